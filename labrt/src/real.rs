@@ -23,6 +23,10 @@ use crate::thread::locals::{DropLocals, Locals};
 use crate::time::process_cpu;
 use pool::Pool;
 
+/// How long a failed run waits for its body, whose destructors may still end processes and
+/// remove files. If another thread has failed, the body may go on for longer.
+const UNWINDING: Duration = Duration::from_secs(2);
+
 /// One run in real mode: the state that its threads share.
 pub(crate) struct RealRun {
     start: Instant,
@@ -128,6 +132,10 @@ pub(crate) fn execute<R: Send + 'static>(
         cpu: process_cpu().saturating_sub(cpu),
         ..Stats::default()
     };
+    if returned.is_none() {
+        // Ignore the result: after a failure, the channel only says that the body has ended.
+        let _ = on_done.recv_timeout(UNWINDING);
+    }
     // Lock `frames` first, then `failure`. A panicking thread keeps `frames`
     // locked until it has written both.
     let backtraces = run.frames.lock().take().into_iter().collect();

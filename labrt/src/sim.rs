@@ -7,11 +7,15 @@
 //! | `thread_budget` | how many threads all simulations may have together |
 //! | `waits`, `wait_lists` | the threads that wait for each lock |
 //! | `operation` | the operations of threads |
-//! | `lock_holder`, `ongoing_call` | what a thread waits for |
+//! | `awaited`, `ongoing_call` | what a thread waits for |
 //! | `scheduler/record` | the steps for the trace and for the recorder |
 //! | `scheduler/destructors` | waits after the end |
+//! | `scheduler/activity` | what a thread does, in words |
 //! | `scheduler/report` | deadlock, time limit, too many threads |
 //! | `scheduler/jam` | locks that are held for long |
+//! | `scheduler/check` | regular checks while the simulation runs |
+//! | `scheduler/cycle` | threads that wait for each other through a channel |
+//! | `scheduler/slow_locks` | locks that threads often hold while they wait |
 //! | `scheduler/busy` | busy waiting |
 //! | `engine` | runs the threads: coroutines or OS threads |
 //! | `execute` | a simulation from start to teardown |
@@ -20,9 +24,9 @@
 //! simulation that the calling OS thread runs, and defines the operations on a
 //! simulation.
 
+mod awaited;
 mod engine;
 mod execute;
-mod lock_holder;
 mod ongoing_call;
 mod operation;
 mod scheduler;
@@ -51,12 +55,12 @@ use engine::{Command, ThreadEngine};
 use scheduler::{Next, Phase, Scheduler, report};
 use thread_table::Thread;
 
+pub(crate) use awaited::{Awaited, LastUser};
 pub(crate) use execute::execute;
-pub(crate) use lock_holder::LockHolder;
 pub(crate) use ongoing_call::OngoingCall;
-pub(crate) use operation::ThreadOperation;
+pub(crate) use operation::{CallSite, ThreadOperation};
 pub(crate) use scheduler::nanos;
-pub(crate) use thread_table::{CallSite, Job, Slot, Ticket, Wake};
+pub(crate) use thread_table::{Job, Slot, Ticket, Wake};
 pub(crate) use wait_lists::{find_starving, is_starving};
 
 /// One simulation.

@@ -13,10 +13,10 @@ pub use mutex::{Mutex, MutexGuard};
 pub use rwlock::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use std::panic::Location;
-use std::sync::atomic::{AtomicPtr, AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
-use crate::sim::{self, LockHolder, Sim, ThreadOperation};
+use crate::sim::{self, Awaited, LastUser, Sim, ThreadOperation};
 
 /// The message for `expect` when a guard must hold its lock.
 const HELD: &str = "a guard holds its lock";
@@ -35,11 +35,8 @@ struct LockState {
     waiting: AtomicU32,
     /// The simulation that last had the lock; 0 means none.
     simulation: AtomicU32,
-    /// The number of the simulated thread that last took the lock.
-    holder: AtomicU32,
-    /// The line where that thread took the lock; null if no simulated thread
-    /// has taken the lock.
-    taken_at: AtomicPtr<Location<'static>>,
+    /// The simulated thread that last took the lock.
+    holder: LastUser,
 }
 
 impl LockState {
@@ -47,8 +44,7 @@ impl LockState {
         LockState {
             waiting: AtomicU32::new(0),
             simulation: AtomicU32::new(0),
-            holder: AtomicU32::new(0),
-            taken_at: AtomicPtr::new(std::ptr::null_mut()),
+            holder: LastUser::new(),
         }
     }
 
@@ -134,10 +130,8 @@ impl LockState {
     #[cold]
     #[track_caller]
     fn panic_held_inside(&self) -> ! {
-        // SAFETY: the pointer is null or points to a location, which is
-        // `'static`.
-        let taken_at = unsafe { self.taken_at.load(Relaxed).as_ref() };
-        let place = taken_at.map_or_else(String::new, |line| format!(" (taken at {line})"));
+        let holder = self.holder.get();
+        let place = holder.map_or_else(String::new, |(_, line)| format!(" (taken at {line})"));
         panic!(
             "cannot take a lock from outside a simulation: a simulated thread holds the \
              lock{place}. If the simulation has failed, that thread never releases the lock; \
@@ -162,8 +156,7 @@ impl LockState {
     #[track_caller]
     fn record_holder(&self, sim: &Sim) {
         self.simulation.store(sim.id(), Relaxed);
-        self.holder.store(sim.current_serial(), Relaxed);
-        self.taken_at.store(std::ptr::from_ref(Location::caller()).cast_mut(), Relaxed);
+        self.holder.set(sim.current_serial(), Location::caller());
     }
 
     /// Records that the caller is about to wait for this lock, because reports
@@ -177,15 +170,13 @@ impl LockState {
     /// this panic, the timers of other threads could delay the deadlock report.
     #[track_caller]
     fn record_wait(&self, sim: &Sim, operation: ThreadOperation) {
-        // SAFETY: the pointer is null or points to a location, which is
-        // `'static`.
-        let Some(taken_at) = (unsafe { self.taken_at.load(Relaxed).as_ref() }) else { return };
-        let holder = self.holder.load(Relaxed);
-        assert!(
-            operation != ThreadOperation::Lock || holder != sim.current_serial(),
-            "deadlock: this thread locks a mutex that it already holds (taken at {taken_at})"
-        );
-        sim.record_wait_for_lock(LockHolder::new(&self.holder, &self.taken_at, operation));
+        if let Some((holder, taken_at)) = self.holder.get() {
+            assert!(
+                operation != ThreadOperation::Lock || holder != sim.current_serial(),
+                "deadlock: this thread locks a mutex that it already holds (taken at {taken_at})"
+            );
+        }
+        sim.record_wait(Awaited::new(&self.holder, operation));
     }
 
     /// Wakes one waiting thread, after an exclusive guard was dropped.
@@ -194,6 +185,8 @@ impl LockState {
         if self.waiting.load(Relaxed) != 0
             && let Some(sim) = sim::current()
         {
+            // Until the next thread has the lock, the others wait for nobody.
+            self.holder.clear();
             sim.pass_lock_to_one(self.address());
         }
     }
@@ -205,6 +198,7 @@ impl LockState {
         if self.waiting.load(Relaxed) != 0
             && let Some(sim) = sim::current()
         {
+            self.holder.clear();
             sim.pass_lock_to_all(self.address());
         }
     }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use crate::real;
-use crate::sim::{self, OngoingCall, Sim, ThreadOperation};
+use crate::sim::{self, Awaited, LastUser, OngoingCall, Sim, ThreadOperation};
 use exit::{Exit, unwind};
 pub use local_key::{AccessError, LocalKey};
 pub use name::ThreadName;
@@ -210,9 +210,14 @@ impl Builder {
             let handle = real::spawn(self.name, body)?;
             return Ok(JoinHandle { flavor: JoinFlavor::Real(handle) });
         };
-        let packet = Arc::new(Packet { sim: sim.id(), result: Mutex::new(None) });
+        let packet =
+            Arc::new(Packet { sim: sim.id(), thread: LastUser::new(), result: Mutex::new(None) });
         let fill = FillOnExit(Arc::clone(&packet));
+        let spawned_at = Location::caller();
         let job = move || {
+            if let Some(sim) = sim::current() {
+                fill.0.thread.set(sim.current_serial(), spawned_at);
+            }
             let value = body();
             *fill.0.result.lock() = Some(Ok(value));
         };
@@ -224,6 +229,8 @@ impl Builder {
 /// Holds the result of a simulated thread until the thread is joined.
 struct Packet<T> {
     sim: u32,
+    /// The thread, for reports about threads that join it.
+    thread: LastUser,
     result: Mutex<Option<std::thread::Result<T>>>,
 }
 
@@ -240,6 +247,7 @@ impl<T> Packet<T> {
             if let Some(result) = self.result.lock().take() {
                 return result;
             }
+            sim.record_wait(Awaited::new(&self.thread, ThreadOperation::Join));
             sim.wait_at(self.address(), ThreadOperation::Join, None);
         }
     }

@@ -298,6 +298,7 @@ impl SelectedOperation<'_> {
     }
 
     /// Completes a receive arm.
+    #[track_caller]
     pub fn recv<T>(mut self, receiver: &Receiver<T>) -> Result<T, RecvError> {
         match (self.chosen.take().expect("an arm is completed once"), &receiver.flavor) {
             (Chosen::Real(operation), ReceiverFlavor::Real(rx)) => operation.recv(rx),

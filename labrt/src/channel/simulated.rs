@@ -25,6 +25,8 @@ mod arm;
 mod overtaking;
 
 use std::collections::VecDeque;
+use std::panic::Location;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use crossbeam_channel::{RecvTimeoutError, SendTimeoutError, TryRecvError, TrySendError};
 use parking_lot::Mutex;
@@ -33,12 +35,20 @@ use smallvec::SmallVec;
 pub(super) use arm::SendTarget;
 use overtaking::{Admission, Admitted};
 
-use crate::sim::{self, Sim, Slot, ThreadOperation, Ticket, Wake, find_starving};
+use crate::sim::{
+    self, Awaited, LastUser, Sim, Slot, ThreadOperation, Ticket, Wake, find_starving,
+};
 
 /// A channel of virtual mode; see the module documentation.
 pub(super) struct SimChannel<T> {
     /// The id of the simulation that the channel belongs to.
     sim: u32,
+    /// The only thread that has received so far, for reports about senders that
+    /// wait.
+    only_receiver: LastUser,
+    /// Whether several threads may receive: there has been a second receiver, or
+    /// two threads have received. `only_receiver` is empty then.
+    shared: AtomicBool,
     /// No thread ever waits for this lock, because only one simulated thread
     /// runs at a time.
     state: Mutex<ChannelState<T>>,
@@ -232,6 +242,8 @@ impl<T> SimChannel<T> {
     pub(super) fn new(sim: u32, capacity: Option<usize>) -> Self {
         SimChannel {
             sim,
+            only_receiver: LastUser::new(),
+            shared: AtomicBool::new(false),
             state: Mutex::new(ChannelState {
                 capacity,
                 buffer: VecDeque::new(),
@@ -276,6 +288,10 @@ impl<T> SimChannel<T> {
         sim.point(ThreadOperation::Send);
         let mut ticket = self.send_or_register(sim, value)?;
         while let Some(waiting) = ticket {
+            if deadline.is_none() {
+                let receiver = Awaited::new(&self.only_receiver, ThreadOperation::Send);
+                sim.record_wait_for_receiver(receiver);
+            }
             let wake = sim.block(waiting, ThreadOperation::Send, deadline);
             let mut state = self.state.lock();
             if matches!(wake, Wake::Claimed(_)) {
@@ -334,6 +350,7 @@ impl<T> SimChannel<T> {
     pub(super) fn recv(&self, deadline: Option<u64>) -> Result<T, RecvTimeoutError> {
         let sim = self.sim();
         sim.point(ThreadOperation::Receive);
+        self.record_receiver(sim);
         loop {
             let ticket;
             {
@@ -370,6 +387,7 @@ impl<T> SimChannel<T> {
     pub(super) fn try_recv(&self) -> Result<T, TryRecvError> {
         let sim = self.sim();
         sim.point(ThreadOperation::TryReceive);
+        self.record_receiver(sim);
         loop {
             let found = self.state.lock().take(sim);
             match found {
@@ -408,6 +426,27 @@ impl<T> SimChannel<T> {
 
     pub(super) fn add_receiver(&self) {
         self.state.lock().receivers += 1;
+        self.share();
+    }
+
+    /// Records that the current thread receives.
+    #[inline]
+    #[track_caller]
+    fn record_receiver(&self, sim: &Sim) {
+        if self.shared.load(Relaxed) {
+            return;
+        }
+        let current = sim.current_serial();
+        match self.only_receiver.get() {
+            Some((thread, _)) if thread != current => self.share(),
+            _ => self.only_receiver.set(current, Location::caller()),
+        }
+    }
+
+    /// Records that several threads may receive.
+    fn share(&self) {
+        self.shared.store(true, Relaxed);
+        self.only_receiver.clear();
     }
 
     /// Removes one sender. If it was the last sender, disconnects the

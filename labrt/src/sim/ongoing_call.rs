@@ -1,6 +1,6 @@
 //! The remote call that a thread waits for, for reports.
 
-use super::thread_table::CallSite;
+use super::operation::CallSite;
 
 /// A remote call in progress.
 #[derive(Clone, Copy, Debug)]

@@ -1,6 +1,11 @@
 //! The operations of simulated threads.
 
+use std::panic::Location;
+
 use crate::trace::kind::Kind;
+
+/// The source line of an operation, as `#[track_caller]` gives it.
+pub(crate) type CallSite = &'static Location<'static>;
 
 /// Declares the operations with their names in traces and reports.
 macro_rules! operations {

@@ -1,19 +1,23 @@
 //! The scheduler: runs one simulated thread at a time, in seeded order. When no
 //! thread can run, the virtual clock jumps to the next timer.
 
+mod activity;
 mod busy;
+mod check;
+mod cycle;
 mod destructors;
 mod jam;
 mod record;
 pub(crate) mod report;
+mod slow_locks;
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::time::Duration;
 
-use super::operation::ThreadOperation;
+use super::operation::{CallSite, ThreadOperation};
 use super::thread_budget::{MAX_THREADS, ThreadGrant};
-use super::thread_table::{CallSite, Job, Slot, ThreadState, ThreadTable, Ticket, Wake};
+use super::thread_table::{Job, Slot, ThreadState, ThreadTable, Ticket, Wake};
 use super::wait_lists::{Turn, WaitLists};
 use crate::backtrace::Backtrace;
 use crate::config::Config;
@@ -23,6 +27,7 @@ use crate::thread::name::ThreadName;
 use crate::trace::history::Trace;
 use crate::trace::kind::{Declared, FIELDS};
 use crate::trace::moment::{Origin, Recorder};
+use slow_locks::SlowLocks;
 
 /// The cost of every operation in virtual nanoseconds. Because of this cost,
 /// time passes while a loop polls a lock, a channel or the clock, so timers can
@@ -74,6 +79,9 @@ pub(crate) struct Scheduler {
     /// Virtual nanoseconds since the start.
     now: u64,
     limit: u64,
+    /// The time of the next [`check`](Self::check), at the latest the limit.
+    next_check: u64,
+    slow_locks: SlowLocks,
     preempt: u32,
     pub(crate) seed: u64,
     pub(crate) streams: Streams,
@@ -125,6 +133,8 @@ impl Scheduler {
         Scheduler {
             now: 0,
             limit: nanos(config.limit),
+            next_check: 0,
+            slow_locks: SlowLocks::default(),
             preempt: config.preempt,
             seed: config.seed,
             streams: Streams::from_seed(config.seed),
@@ -420,8 +430,10 @@ impl Scheduler {
             self.now = self.now.max(*deadline);
             self.fire_timers();
         }
-        if self.now > self.limit {
-            return self.end_with_report(report::limit(self));
+        if self.now > self.next_check
+            && let Some(report) = self.check()
+        {
+            return self.end_with_report(report);
         }
         let slot = self.take_urgent().unwrap_or_else(|| self.draw_runnable());
         self.decisions += 1;

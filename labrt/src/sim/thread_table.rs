@@ -2,16 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::panic::Location;
 
-use super::lock_holder::LockHolder;
+use super::awaited::Awaited;
 use super::ongoing_call::OngoingCall;
-use super::operation::ThreadOperation;
+use super::operation::{CallSite, ThreadOperation};
 use crate::thread::locals::Locals;
 use crate::thread::name::ThreadName;
-
-/// A source line, as `#[track_caller]` gives it.
-pub(crate) type CallSite = &'static Location<'static>;
 
 /// A thread's closure.
 pub(crate) type Job = Box<dyn FnOnce() + Send>;
@@ -82,8 +78,8 @@ pub(crate) struct Thread {
     pub(crate) deadline: Option<u64>,
     /// The time at which the latest wait began, in virtual nanoseconds.
     pub(crate) blocked_since: u64,
-    /// The lock that this thread waits for.
-    pub(crate) waits_for: Option<LockHolder>,
+    /// The lock or the receiver that this thread waits for.
+    pub(crate) waits_for: Option<Awaited>,
     /// The remote call that this thread is in.
     pub(crate) call: Option<OngoingCall>,
     /// The closure, until the engine starts the thread.
@@ -121,8 +117,8 @@ pub(crate) struct ThreadTable {
     live: usize,
     spawned: u32,
     waits: u64,
-    /// The threads that wait for a mutex, by their numbers.
-    mutex_waiters: BTreeMap<u32, Slot>,
+    /// The threads whose wait only one certain thread can end, by their numbers.
+    certain_waiters: BTreeMap<u32, Slot>,
 }
 
 impl ThreadTable {
@@ -223,45 +219,40 @@ impl ThreadTable {
         let thread = self.get(slot);
         thread.state = ThreadState::Runnable;
         thread.wait = 0;
-        self.forget_lock(slot);
+        self.forget_awaited(slot);
     }
 
-    /// Records that a thread is about to wait for a lock.
-    pub(crate) fn wait_for_lock(&mut self, slot: Slot, lock: LockHolder) {
+    /// Records what a thread is about to wait for.
+    pub(crate) fn wait_for(&mut self, slot: Slot, awaited: Awaited) {
         let thread = self.get(slot);
         let serial = thread.serial;
-        thread.waits_for = Some(lock);
-        if lock.is_mutex() {
-            self.mutex_waiters.insert(serial, slot);
+        thread.waits_for = Some(awaited);
+        if awaited.is_certain() {
+            self.certain_waiters.insert(serial, slot);
         }
     }
 
-    /// Records that a thread no longer waits for a lock.
-    fn forget_lock(&mut self, slot: Slot) {
+    /// Records that a thread no longer waits for anything.
+    fn forget_awaited(&mut self, slot: Slot) {
         let thread = self.get(slot);
         let serial = thread.serial;
-        if thread.waits_for.take().is_some_and(|lock| lock.is_mutex()) {
-            self.mutex_waiters.remove(&serial);
+        if thread.waits_for.take().is_some_and(|awaited| awaited.is_certain()) {
+            self.certain_waiters.remove(&serial);
         }
     }
 
-    /// If a thread waits for a mutex whose holder waits for another mutex, and so
-    /// on back to this thread, returns these threads.
-    pub(crate) fn mutex_cycle(&self, slot: Slot) -> Option<Vec<&Thread>> {
+    /// Iterates over the threads that wait for a mutex or for the end of a thread.
+    pub(crate) fn certain_waiters(&self) -> impl Iterator<Item = &Thread> {
+        self.certain_waiters.values().filter_map(|&slot| self.threads[slot].as_ref())
+    }
+
+    /// If a thread waits for a thread that waits for another one, and so on back to the
+    /// first, returns these threads. Each of them waits for a mutex or for the end of a
+    /// thread.
+    pub(crate) fn certain_cycle(&self, slot: Slot) -> Option<Vec<&Thread>> {
         let first = self.threads[slot].as_ref()?;
-        first.waits_for.filter(|lock| lock.is_mutex())?;
-        let mut cycle = vec![first];
-        loop {
-            let (holder, _) = cycle.last()?.waits_for?.read()?;
-            if holder == first.serial {
-                return Some(cycle);
-            }
-            let next = self.threads[*self.mutex_waiters.get(&holder)?].as_ref()?;
-            if cycle.iter().any(|thread| thread.serial == next.serial) {
-                return None; // The threads of another cycle, which was reported before.
-            }
-            cycle.push(next);
-        }
+        first.waits_for.filter(|awaited| awaited.is_certain())?;
+        cycle_from(first, |holder| self.threads[*self.certain_waiters.get(&holder)?].as_ref())
     }
 
     /// Ends the wait of a thread. The caller must put the thread into the run
@@ -273,6 +264,26 @@ impl ThreadTable {
         thread.wait = 0;
         thread.wake = wake;
         thread.deadline = None;
-        self.forget_lock(slot);
+        self.forget_awaited(slot);
+    }
+}
+
+/// Returns the threads from `first` back to `first` if each of them waits for the
+/// next one. `find` returns the waiting thread with a number.
+pub(crate) fn cycle_from<'a>(
+    first: &'a Thread,
+    find: impl Fn(u32) -> Option<&'a Thread>,
+) -> Option<Vec<&'a Thread>> {
+    let mut cycle = vec![first];
+    loop {
+        let (user, _) = cycle.last()?.waits_for?.user()?;
+        if user == first.serial {
+            return Some(cycle);
+        }
+        let next = find(user)?;
+        if cycle.iter().any(|thread| thread.serial == next.serial) {
+            return None; // The first thread waits for a cycle, but is no part of it.
+        }
+        cycle.push(next);
     }
 }

@@ -1,32 +1,43 @@
 //! The waits of the current thread at an address: for a lock, for a condition
-//! variable or for the end of a thread.
+//! variable or for the end of a thread. Also records which thread can end a wait.
 
 use std::panic::Location;
 
 use super::scheduler::{Phase, Scheduler, report};
-use super::{LockHolder, Sim, Slot, ThreadOperation, Wake};
+use super::{Awaited, Sim, Slot, ThreadOperation, Wake};
 
 impl Sim {
-    /// Records the lock that the current thread is about to wait for.
+    /// Records the lock that the current thread is about to wait for, or the thread
+    /// whose end it awaits.
     ///
     /// # Panics
     ///
-    /// If the holder of the lock waits for a lock of the current thread, directly
+    /// If the other thread waits for a lock or the end of the current thread, directly
     /// or through other threads.
     #[track_caller]
-    pub(crate) fn record_wait_for_lock(&self, lock: LockHolder) {
+    pub(crate) fn record_wait(&self, awaited: Awaited) {
         let site = Location::caller();
         let mut scheduler = self.scheduler.borrow_mut();
         let slot = scheduler.current();
         scheduler.threads.get(slot).site = site;
-        scheduler.threads.wait_for_lock(slot, lock);
+        scheduler.threads.wait_for(slot, awaited);
         // After the end, destructors may wait for each other. The simulator leaks them.
         let is_running = scheduler.phase() == Phase::Running;
-        let cycle = scheduler.threads.mutex_cycle(slot).filter(|_| is_running);
-        let deadlock = cycle.map(|cycle| report::cycle(&cycle));
+        let cycle = scheduler.threads.certain_cycle(slot).filter(|_| is_running);
+        let deadlock = cycle.map(|cycle| report::certain_cycle(&cycle));
         drop(scheduler);
         if let Some(deadlock) = deadlock {
             panic!("{deadlock}");
+        }
+    }
+
+    /// Records that the current thread is about to wait until another thread
+    /// receives from a channel.
+    pub(crate) fn record_wait_for_receiver(&self, receiver: Awaited) {
+        let mut scheduler = self.scheduler.borrow_mut();
+        if scheduler.phase() == Phase::Running {
+            let slot = scheduler.current();
+            scheduler.threads.wait_for(slot, receiver);
         }
     }
 

@@ -6,6 +6,7 @@
 
 mod channels;
 mod child;
+mod cycles;
 mod determinism;
 mod examples;
 mod fairness;

@@ -275,3 +275,24 @@ fn a_panic_records_a_backtrace() {
         assert!(!first.frames.contains("/rustc/"), "{}", first.frames);
     }
 }
+
+/// The process may end right after a failed run in real time, so the run waits for
+/// destructors that remove files.
+#[test]
+fn a_failed_run_waits_for_the_destructors_of_its_body() {
+    struct Slow(Arc<AtomicU32>);
+    impl Drop for Slow {
+        fn drop(&mut self) {
+            thread::sleep(200 * MS);
+            self.0.store(1, SeqCst);
+        }
+    }
+    let dropped = Arc::new(AtomicU32::new(0));
+    let slow = Slow(Arc::clone(&dropped));
+    let run = run(&Config { clock: Clock::Real, ..Config::default() }, move || {
+        let _slow = slow;
+        panic!("the body fails");
+    });
+    assert_eq!(run.result.unwrap_err().message, "the body fails");
+    assert_eq!(dropped.load(SeqCst), 1);
+}

@@ -12,7 +12,7 @@ use crate::child::in_child;
 const SECOND: Duration = Duration::from_secs(1);
 
 /// Returns the failure of a body. Both engines must report the same failure.
-fn report(config: &Config, body: fn()) -> Failure {
+pub(crate) fn report(config: &Config, body: fn()) -> Failure {
     let [coro, os] = [Engine::Coro, Engine::Os].map(|engine| {
         let config = Config { engine, ..config.clone() };
         run(&config, body).result.expect_err("the body should fail")
@@ -21,7 +21,7 @@ fn report(config: &Config, body: fn()) -> Failure {
     coro
 }
 
-fn assert_message_contains(failure: &Failure, parts: &[&str]) {
+pub(crate) fn assert_message_contains(failure: &Failure, parts: &[&str]) {
     for part in parts {
         assert!(failure.message.contains(part), "{part:?} is missing in:\n{failure}");
     }
@@ -83,13 +83,6 @@ fn lock_later(mutex: &Mutex<()>) {
     drop(mutex.lock());
 }
 
-#[inline(never)]
-fn lock_both(one: &Mutex<()>, two: &Mutex<()>) {
-    let _one = one.lock();
-    thread::sleep(SECOND);
-    let _two = two.lock();
-}
-
 #[test]
 fn a_deadlock_names_every_thread() {
     let failure = report(&Config { seed: 5, ..Config::default() }, all_threads_wait);
@@ -100,7 +93,7 @@ fn a_deadlock_names_every_thread() {
         &[
             "deadlock: 'left' #1 holds a lock (taken at labrt/tests/labrt/reports.rs:",
             ") while it waits in Receiver::recv at labrt/tests/labrt/reports.rs:",
-            "\n  2 threads wait for this lock, the first for 0.0 s\n",
+            "\n  2 threads wait for this lock, the first for 0.0 s: release the lock before the receive",
             "every simulated thread waits for another, and no timer is set",
             "seed 0x5, virtual time 1.00",
             "'main' #0 spawned at ",
@@ -111,30 +104,6 @@ fn a_deadlock_names_every_thread() {
             "waits in select! at labrt/tests/labrt/reports.rs:",
             "waits in Condvar::wait at labrt/tests/labrt/reports.rs:",
             "waits in RwLock::write at labrt/tests/labrt/reports.rs:",
-        ],
-    );
-}
-
-/// Threads that lock two mutexes in different orders fail as soon as the last of them
-/// waits, although the body would go on.
-#[test]
-fn a_cycle_of_mutexes_is_reported_when_it_closes() {
-    let failure = report(&Config::default(), || {
-        let (one, two) = (Arc::new(Mutex::new(())), Arc::new(Mutex::new(())));
-        let (first, second) = (Arc::clone(&one), Arc::clone(&two));
-        thread::Builder::new().name("left").spawn(move || lock_both(&first, &second)).unwrap();
-        thread::Builder::new().name("right").spawn(move || lock_both(&two, &one)).unwrap();
-        thread::sleep(100 * SECOND);
-    });
-    assert!(failure.time < 2 * SECOND, "{failure}");
-    assert_message_contains(
-        &failure,
-        &[
-            "deadlock: ",
-            "'left' #1 waits at labrt/tests/labrt/reports.rs:",
-            "for the lock that 'right' #2 took at labrt/tests/labrt/reports.rs:",
-            "'right' #2 waits at labrt/tests/labrt/reports.rs:",
-            "for the lock that 'left' #1 took at labrt/tests/labrt/reports.rs:",
         ],
     );
 }

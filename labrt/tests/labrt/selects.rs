@@ -289,9 +289,11 @@ fn dropping_the_last_handle_wakes_a_select() {
     in_all_modes(|| {
         let (tx, rx) = bounded::<()>(0);
         let (wanted, unwanted) = bounded::<()>(0);
+        let (first_ends, second_begins) = bounded::<()>(0);
         let handle = thread::spawn(move || {
             thread::sleep(MS);
             drop(tx);
+            assert_eq!(second_begins.recv(), Err(RecvError));
             thread::sleep(MS);
             drop(unwanted);
         });
@@ -299,6 +301,7 @@ fn dropping_the_last_handle_wakes_a_select() {
             recv(rx) -> gone => assert_eq!(gone, Err(RecvError)),
             send(wanted, ()) -> _ => unreachable!(),
         }
+        drop(first_ends);
         select! {
             send(wanted, ()) -> back => assert_eq!(back, Err(SendError(()))),
             recv(never::<()>()) -> _ => unreachable!(),

@@ -63,6 +63,7 @@ impl<T> SimChannel<T> {
     #[track_caller]
     pub(in crate::channel) fn complete_receive(&self) -> Option<T> {
         let sim = self.sim();
+        self.record_receiver(sim);
         let found = self.state.lock().take(sim);
         match found {
             Found::Value(value) => Some(value),
@@ -85,7 +86,9 @@ impl<T> SimChannel<T> {
 
     /// Completes a receive arm after a sender has claimed the wait and
     /// delivered the value.
+    #[track_caller]
     pub(in crate::channel) fn complete_claimed_receive(&self, own: Ticket) -> T {
+        self.record_receiver(self.sim());
         self.state.lock().take_delivered(own).expect("the value was there when the arm was chosen")
     }
 

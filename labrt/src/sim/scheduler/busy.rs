@@ -1,6 +1,7 @@
 //! Busy waiting: threads that check something again and again, without a pause.
 
-use super::report::{busiest, line_of};
+use super::activity::line_of;
+use super::report::busiest;
 use super::{OPERATION_COST, Scheduler};
 use crate::sim::operation::ThreadOperation;
 

@@ -2,8 +2,8 @@
 //! unwound.
 
 use super::{Phase, Scheduler};
-use crate::sim::operation::ThreadOperation;
-use crate::sim::thread_table::{CallSite, ThreadState, Ticket, Wake};
+use crate::sim::operation::{CallSite, ThreadOperation};
+use crate::sim::thread_table::{ThreadState, Ticket, Wake};
 
 /// How long destructors may wait after the end of the body, in virtual
 /// nanoseconds.

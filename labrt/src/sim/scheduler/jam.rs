@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Scheduler;
-use super::report::{describe_activity, line_of};
-use crate::sim::operation::ThreadOperation;
-use crate::sim::thread_table::{CallSite, Thread};
+use super::activity::{describe_activity, line_of};
+use crate::sim::operation::{CallSite, ThreadOperation};
+use crate::sim::thread_table::Thread;
 
 /// How many locks a report describes.
 const LOCKS: usize = 3;
@@ -54,9 +54,9 @@ fn with_wait<'a>(scheduler: &Scheduler, jam: Jam<'a>) -> (Jam<'a>, u64) {
 /// Follows the locks from a waiting thread to the last holder. Returns this
 /// holder, and where it took the lock.
 fn last_holder(thread: &Thread, threads: &BTreeMap<u32, &Thread>) -> Option<(u32, CallSite)> {
-    let mut last = thread.waits_for?.read()?;
+    let mut last = thread.waits_for?.holder()?;
     for _ in 0..STEPS {
-        let next = threads.get(&last.0).and_then(|holder| holder.waits_for?.read());
+        let next = threads.get(&last.0).and_then(|holder| holder.waits_for?.holder());
         let Some(next) = next else { return Some(last) };
         last = next;
     }
@@ -93,13 +93,19 @@ impl Jam<'_> {
 }
 
 /// Says what the holder of a lock should do.
-fn advice(holder: &Thread) -> &'static str {
+pub(super) fn advice(holder: &Thread) -> &'static str {
     match holder.operation {
         _ if holder.call.is_some() => {
             ": release the lock before a call, because the other server may need this one"
         }
         ThreadOperation::Send => {
             ": release the lock before the send, because the receiver may need the lock"
+        }
+        ThreadOperation::Receive => {
+            ": release the lock before the receive, because the sender may need the lock"
+        }
+        ThreadOperation::Join => {
+            ": release the lock before the join, because the other thread may need the lock"
         }
         ThreadOperation::Sleep => ": release the lock before the sleep",
         _ => "",

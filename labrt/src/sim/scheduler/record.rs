@@ -1,7 +1,8 @@
 //! The steps of a simulation, for the trace and for the recorder.
 
 use super::Scheduler;
-use crate::sim::thread_table::{CallSite, Slot};
+use crate::sim::operation::CallSite;
+use crate::sim::thread_table::Slot;
 use crate::trace::kind::{FIELDS, Kind};
 use crate::trace::moment::{Event, Moment, Origin};
 

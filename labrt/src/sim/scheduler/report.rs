@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::Duration;
 
-use super::{Scheduler, jam};
-use crate::sim::operation::ThreadOperation;
-use crate::sim::thread_table::{CallSite, Thread, ThreadState};
+use super::activity::{describe_activity, line_of};
+use super::{Scheduler, cycle, jam};
+use crate::sim::thread_table::Thread;
 
 /// The maximum number of lines about threads in a report.
 const THREADS: usize = 50;
@@ -23,14 +23,12 @@ pub(super) fn seconds(nanos: u64) -> String {
     format!("{:.6} s", Duration::from_nanos(nanos).as_secs_f64())
 }
 
-/// Returns the file and the line of a call, without the column.
-pub(super) fn line_of(site: CallSite) -> String {
-    format!("{}:{}", site.file(), site.line())
-}
-
 /// Reports a deadlock: no thread can run and no timer is set.
 pub(super) fn deadlock(scheduler: &Scheduler) -> String {
     let what = "every simulated thread waits for another, and no timer is set";
+    if let Some(cycle) = cycle::find(scheduler, 0) {
+        return channel_cycle(scheduler, &cycle);
+    }
     let mut text = match first_jam(scheduler, 0) {
         Some(jam) => format!("deadlock: {jam}\n  {what}\n"),
         None => format!("deadlock: {what}\n"),
@@ -44,7 +42,8 @@ pub(super) fn deadlock(scheduler: &Scheduler) -> String {
 pub(super) fn limit(scheduler: &Scheduler) -> String {
     let what =
         "the virtual time limit of the run has passed (LAB_LIMIT sets the limit, in seconds)";
-    let mut text = match first_jam(scheduler, LONG_WAIT) {
+    let cause = first_jam(scheduler, LONG_WAIT).or_else(|| scheduler.slow_locks.describe());
+    let mut text = match cause {
         Some(jam) => format!("stuck: {jam}\n  {what}\n"),
         None => format!("{what}\n"),
     };
@@ -76,26 +75,45 @@ fn first_jam(scheduler: &Scheduler, shortest: u64) -> Option<String> {
 /// Describes the locks for which threads wait for long. A failure that was
 /// found by the test, such as a missing leader, may be due to such a lock.
 pub(super) fn held_locks(scheduler: &Scheduler) -> Vec<String> {
-    jam::describe(scheduler, LONG_WAIT)
+    let jams = jam::describe(scheduler, LONG_WAIT);
+    match jams.is_empty() {
+        true => scheduler.slow_locks.describe().into_iter().collect(),
+        false => jams,
+    }
 }
 
-/// Reports threads that wait for each other's mutexes.
-pub(crate) fn cycle(threads: &[&Thread]) -> String {
-    let mut text = String::from("deadlock: ");
-    for (position, thread) in threads.iter().enumerate() {
-        let next = threads[(position + 1) % threads.len()];
-        let taken_at = thread.waits_for.and_then(|lock| lock.read()).map(|(_, site)| line_of(site));
-        let _ = write!(
-            text,
-            "{}{} waits at {} for the lock that {} took at {}",
-            if position == 0 { "" } else { ", and " },
-            thread.label(),
-            line_of(thread.site),
-            next.label(),
-            taken_at.unwrap_or_default()
-        );
-    }
+/// Reports threads that wait for each other's mutexes, or for each other's end.
+pub(crate) fn certain_cycle(threads: &[&Thread]) -> String {
+    format!("deadlock: {}", links(threads).join(", and "))
+}
+
+/// Reports threads that wait for each other through a channel.
+pub(super) fn channel_cycle(scheduler: &Scheduler, threads: &[&Thread]) -> String {
+    let links = links(threads).join(", and\n  ");
+    let mut text = format!(
+        "deadlock: {links}: release the lock before the send, because the receiver needs it\n"
+    );
+    write_facts(scheduler, &mut text);
+    list_threads(scheduler, &mut text);
     text
+}
+
+/// Says of each thread in a cycle how it waits for the next thread.
+fn links(cycle: &[&Thread]) -> Vec<String> {
+    let link = |(thread, next): (&&Thread, &&Thread)| {
+        let awaited = thread.waits_for?;
+        let (_, last_use) = awaited.user()?;
+        let (thread, site, next) = (thread.label(), line_of(thread.site), next.label());
+        let what = if awaited.is_receiver() {
+            format!("until {next} receives, which it last did")
+        } else if awaited.is_end() {
+            format!("for the end of {next}, which was spawned")
+        } else {
+            format!("for the lock that {next} took")
+        };
+        Some(format!("{thread} waits at {site} {what} at {}", line_of(last_use)))
+    };
+    cycle.iter().zip(cycle.iter().cycle().skip(1)).filter_map(link).collect()
 }
 
 /// Describes the threads that work for a server, except threads of tests.
@@ -179,26 +197,8 @@ fn describe(thread: &Thread) -> String {
     if let (None, Some(deadline)) = (thread.call, thread.deadline) {
         let _ = write!(text, " until {}", seconds(deadline));
     }
-    if let Some((holder, taken_at)) = thread.waits_for.and_then(|lock| lock.read()) {
+    if let Some((holder, taken_at)) = thread.waits_for.and_then(|awaited| awaited.holder()) {
         let _ = write!(text, ", held by #{holder} since {}", line_of(taken_at));
     }
     text
-}
-
-/// Says what a thread does, and where. If the thread is in a remote call, the
-/// text names the method and the line of the call.
-pub(super) fn describe_activity(thread: &Thread) -> String {
-    let (operation, site) = (thread.operation, line_of(thread.site));
-    if let Some(call) = &thread.call {
-        return format!(
-            "waits for the reply to {}, called at {}",
-            call.method(),
-            line_of(call.site)
-        );
-    }
-    match thread.state {
-        ThreadState::Runnable if operation == ThreadOperation::Start => "has not started".into(),
-        ThreadState::Runnable => format!("can run, after {} at {site}", operation.name()),
-        _ => format!("waits in {} at {site}", operation.name()),
-    }
 }

@@ -1,0 +1,91 @@
+//! What a thread waits for, and which other thread can end the wait, for reports.
+
+use std::panic::Location;
+use std::sync::atomic::{AtomicPtr, AtomicU32, Ordering::Relaxed};
+
+use super::operation::CallSite;
+use super::operation::ThreadOperation;
+
+/// The thread that last took a lock or received from a channel, and the line
+/// where it did this. Or a thread that others can join, and the line that spawned it.
+///
+/// Relaxed ordering is enough: only one thread of a simulation runs at a time,
+/// and each switch between two threads orders their memory accesses.
+#[derive(Debug, Default)]
+pub(crate) struct LastUser {
+    thread: AtomicU32,
+    /// Null if there is no such thread.
+    site: AtomicPtr<Location<'static>>,
+}
+
+impl LastUser {
+    pub(crate) const fn new() -> Self {
+        LastUser { thread: AtomicU32::new(0), site: AtomicPtr::new(std::ptr::null_mut()) }
+    }
+
+    /// Records the thread with this number.
+    #[inline]
+    pub(crate) fn set(&self, thread: u32, site: CallSite) {
+        self.thread.store(thread, Relaxed);
+        self.site.store(std::ptr::from_ref(site).cast_mut(), Relaxed);
+    }
+
+    /// Forgets the thread.
+    pub(crate) fn clear(&self) {
+        self.site.store(std::ptr::null_mut(), Relaxed);
+    }
+
+    /// Returns the number of the thread, and the line.
+    #[inline]
+    pub(crate) fn get(&self) -> Option<(u32, CallSite)> {
+        // SAFETY: the pointer is null or points to a location, which is `'static`.
+        let site = unsafe { self.site.load(Relaxed).as_ref() }?;
+        Some((self.thread.load(Relaxed), site))
+    }
+}
+
+/// What a thread waits for: a lock, the receiver of a channel, or the end of another
+/// thread. The lock or the channel itself records its user, so a report names the user
+/// at the time of the report, not at the start of the wait.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Awaited {
+    user: *const LastUser,
+    operation: ThreadOperation,
+}
+
+impl Awaited {
+    /// Refers to the last user of a lock or a channel, or to a thread. The caller must
+    /// borrow this value until its wait is over.
+    pub(crate) fn new(user: &LastUser, operation: ThreadOperation) -> Self {
+        Awaited { user, operation }
+    }
+
+    /// Whether only one thread can end the wait: the holder of a mutex, or the thread
+    /// whose end is awaited.
+    pub(crate) fn is_certain(self) -> bool {
+        matches!(self.operation, ThreadOperation::Lock | ThreadOperation::Join)
+    }
+
+    /// Whether the thread waits for the end of another thread.
+    pub(crate) fn is_end(self) -> bool {
+        self.operation == ThreadOperation::Join
+    }
+
+    /// Whether the thread waits for the receiver of a channel.
+    pub(crate) fn is_receiver(self) -> bool {
+        self.operation == ThreadOperation::Send
+    }
+
+    /// Returns the number of the thread that can end the wait, as far as the simulator
+    /// knows, and the line where it last used the lock or the channel.
+    pub(crate) fn user(self) -> Option<(u32, CallSite)> {
+        // SAFETY: the waiting thread borrows the lock or the channel, and `waits_for`
+        // contains this value only during the wait.
+        unsafe { &*self.user }.get()
+    }
+
+    /// Returns the same as [`user`](Self::user) if the thread waits for a lock.
+    pub(crate) fn holder(self) -> Option<(u32, CallSite)> {
+        self.user().filter(|_| !self.is_receiver() && !self.is_end())
+    }
+}
