@@ -39,6 +39,9 @@ pub(crate) enum Mistake {
     LeaksAThread,
     /// It locks a mutex that it already holds.
     Deadlocks,
+    /// It holds a lock while it sends a message to the service. The service needs
+    /// this lock for a snapshot.
+    SendsWithLock,
     /// It waits in a busy loop.
     Spins,
     /// It sleeps on the real clock.
@@ -52,7 +55,7 @@ pub(crate) enum Mistake {
 struct Broken {
     mistake: Mistake,
     raft: RaftUnderTest,
-    lock: Mutex<()>,
+    lock: Arc<Mutex<()>>,
     never: AtomicBool,
     went_back: AtomicBool,
 }
@@ -68,7 +71,9 @@ impl Broken {
         if mistake == Mistake::ForgetsItsState {
             setup.persister = Arc::new(Persister::new());
         }
-        let raft = RaftUnderTest::make(setup, intercept(mistake, me, apply_tx));
+        let lock = Arc::new(Mutex::new(()));
+        let apply_tx = intercept(mistake, me, Arc::clone(&lock), apply_tx);
+        let raft = RaftUnderTest::make(setup, apply_tx);
         if mistake == Mistake::LeaksAThread {
             let raft = raft.clone();
             thread::go(format!("S{me} zombie"), move || {
@@ -78,18 +83,23 @@ impl Broken {
                 }
             });
         }
-        let (lock, never, went_back) =
-            (Mutex::new(()), AtomicBool::default(), AtomicBool::default());
+        let (never, went_back) = (AtomicBool::default(), AtomicBool::default());
         Arc::new(Broken { mistake, raft, lock, never, went_back })
     }
 }
 
 /// Forwards messages from Raft to the service, except those that the mistake
 /// drops.
-fn intercept(mistake: Mistake, me: usize, apply_tx: Sender<ApplyMsg>) -> Sender<ApplyMsg> {
+fn intercept(
+    mistake: Mistake,
+    me: usize,
+    lock: Arc<Mutex<()>>,
+    apply_tx: Sender<ApplyMsg>,
+) -> Sender<ApplyMsg> {
     let (raft_tx, raft_rx) = bounded(0);
     thread::go(format!("S{me} interceptor"), move || {
         while let Ok(mut message) = raft_rx.recv() {
+            let _held = (mistake == Mistake::SendsWithLock).then(|| lock.lock());
             if alter(mistake, me, &mut message) && apply_tx.send(message).is_err() {
                 return;
             }
@@ -149,9 +159,12 @@ impl Peer for Broken {
     }
 
     fn snapshot(&self, index: u64, snapshot: Bytes) {
-        if self.mistake != Mistake::NeverTrims {
-            self.raft.snapshot(index, snapshot);
+        match self.mistake {
+            Mistake::NeverTrims => return,
+            Mistake::SendsWithLock => drop(self.lock.lock()),
+            _ => {}
         }
+        self.raft.snapshot(index, snapshot);
     }
 
     fn kill(&self) {

@@ -101,6 +101,17 @@ caught!(
     "tests/raft/broken.rs:"
 );
 caught!(
+    sends_with_lock,
+    snapshots,
+    broken(Mistake::SendsWithLock),
+    SEEDS,
+    "deadlock: 'S",
+    " interceptor' #",
+    " receives, which it last did at ",
+    " for the lock that 'S",
+    ": release the lock before the send"
+);
+caught!(
     spins,
     basic_agree,
     broken(Mistake::Spins),

@@ -21,6 +21,7 @@
 //! 9. The harness checks that each result of `Start` and `GetState` is
 //!    consistent with all earlier results, of all servers: see `claims`.
 
+mod calls;
 mod claims;
 mod evidence;
 mod ledger;
@@ -36,6 +37,7 @@ use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use tester::{Cluster, Context, Net, TestNetwork};
 
+use calls::CallCounter;
 pub(crate) use claims::Life;
 pub(crate) use ledger::Ledger;
 pub(crate) use node::{MakeRaft, RaftNode, reference};
@@ -103,6 +105,7 @@ pub(crate) enum Waited {
 pub(crate) struct Harness {
     cluster: Cluster<RaftNode>,
     ledger: Arc<Ledger>,
+    calls: Arc<CallCounter>,
     edition: Edition,
     context: Context,
 }
@@ -123,16 +126,18 @@ impl Harness {
         edition: Edition,
     ) -> Self {
         let ledger = Arc::new(Ledger::new(context, n, snapshots, edition));
-        let kept = Arc::clone(&ledger);
+        let calls = Arc::<CallCounter>::default();
+        let (kept, counter) = (Arc::clone(&ledger), Arc::clone(&calls));
         let at_first = if edition == Edition::Y2025 { Net::Reliable } else { net };
         let test_network = TestNetwork::new(context, at_first);
         // As in the course, only the Raft lab enables long delays: a call that reaches
         // no server then fails after up to 7 s.
         test_network.network().set_long_delays(true);
-        let cluster =
-            Cluster::on(&test_network, "", n, move |setup| node::start(&make, &kept, setup));
+        let cluster = Cluster::on(&test_network, "", n, move |setup| {
+            node::start(&make, &kept, counter.around(setup))
+        });
         cluster.set_reliable(net == Net::Reliable);
-        Harness { cluster, ledger, edition, context: context.clone() }
+        Harness { cluster, ledger, calls, edition, context: context.clone() }
     }
 
     /// The cluster, which starts, crashes, disconnects and connects servers.

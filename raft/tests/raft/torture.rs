@@ -60,3 +60,9 @@ tester::lab_test!(
     |ctx, make| scenes::deposed_leaders(ctx, make, Snapshots::Eager),
     reference()
 );
+tester::lab_test!(
+    useless_requests_X,
+    "Test: requests from an outdated server come again and again",
+    scenes::useless_requests,
+    reference()
+);

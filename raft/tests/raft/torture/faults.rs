@@ -1,6 +1,6 @@
 //! Faults that the tester's network and cluster do not have: crashes at a
 //! chosen save or right after a reply, slow disks, late requests and replies,
-//! and requests that arrive twice.
+//! and requests that arrive twice or again and again.
 //!
 //! All of them happen outside the Raft under test, in its client ends and in its
 //! storage. So they work with any Raft, whatever messages it sends.
@@ -12,7 +12,7 @@ use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
 use labrt::channel::{Receiver, Sender, unbounded};
 use labrt::storage::{Change, Persister, SaveObserver};
 use labrt::sync::Mutex;
-use labrt::thread::sleep;
+use labrt::thread::{go, sleep};
 use labrt::time::{Duration, Instant};
 use tester::{Factory, Setup};
 
@@ -32,6 +32,9 @@ pub(crate) struct Weather {
     pub(crate) late: u64,
     /// How often an answered request arrives again, up to [`LATE`] later.
     pub(crate) repeated: u64,
+    /// If this is set, each request from the first of these servers to the
+    /// second arrives again and again, every [`ECHO_INTERVAL`].
+    pub(crate) echoed: Option<[usize; 2]>,
     /// How often a server crashes right after it has replied.
     pub(crate) crashes_after_reply: u64,
     /// If this is set, every server except these two crashes after each of its
@@ -43,6 +46,10 @@ pub(crate) struct Weather {
 
 /// The longest delay of a late or repeated request, in ms.
 const LATE: u64 = 2000;
+
+/// The time between two arrivals of an echoed request. It is shorter than any
+/// election timeout.
+const ECHO_INTERVAL: Duration = ms(50);
 
 /// A call from a machine that is down fails within this many ms.
 const UNREACHABLE_DELAY: u64 = 100;
@@ -243,8 +250,12 @@ impl Transport for DisturbedEnd {
             pause(UNREACHABLE_DELAY);
             return Ok(None);
         }
+        let weather = self.faults.weather();
+        if weather.echoed == Some([self.from.server, self.to]) {
+            self.echo(method, argument.clone());
+        }
         let mut rng = labrt::rng();
-        let late = rng.chance(self.faults.weather().late, 1000);
+        let late = rng.chance(weather.late, 1000);
         let reply = match late {
             true => self.deliver_late(method, argument.clone())?,
             false => self.deliver(method, argument.clone())?,
@@ -284,6 +295,23 @@ impl DisturbedEnd {
         let receiver = self.faults.machine(self.to);
         let reply = receiver.loopback.call(method, argument, None)?;
         Ok(reply.filter(|_| !receiver.is_down()))
+    }
+
+    /// Delivers a request again and again, until the weather changes.
+    fn echo(&self, method: MethodName<'_>, argument: Payload) {
+        let (link, method) = ([self.from.server, self.to], method.to_string());
+        let faults = Arc::clone(&self.faults);
+        go("echoed request", move || {
+            let method = MethodName::parse(&method).expect("the first call had the same name");
+            loop {
+                sleep(ECHO_INTERVAL);
+                if faults.weather().echoed != Some(link) {
+                    return;
+                }
+                // Nobody waits for this reply, and the first call reports any error.
+                let _ = faults.machine(link[1]).loopback.call(method, argument.clone(), None);
+            }
+        });
     }
 }
 

@@ -228,3 +228,33 @@ fn disturb(walk: &Walk, server: usize) {
     let calm = Weather::default();
     walk.faults.set(Weather { request_delay, reply_delay, late, repeated, ..calm });
 }
+
+/// The leader fails. Of the other two servers, only one can win an election,
+/// because the log of the other one is out of date. The requests of the outdated
+/// server arrive again and again. A server that restarts its election timer for
+/// such a request never starts an election.
+///
+/// The outdated server is a deposed leader or a follower in turn. So the requests
+/// come from the leader of an old term, and from a candidate of an old or the
+/// current term.
+pub(crate) fn useless_requests(ctx: &Context, make: MakeRaft) {
+    let walk = Walk::new(ctx, make, 3, Snapshots::Off);
+    let cluster = walk.h.cluster();
+    for round in walk.rounds(4) {
+        let old_leader = walk.h.check_one_leader();
+        let outdated = if round % 2 == 0 { old_leader } else { (old_leader + 1) % 3 };
+        cluster.disconnect(outdated);
+        // A follower gets far ahead of the others' terms, and asks for votes in them.
+        walk.run(2 * ACT);
+        walk.h.one(random(), 2, true);
+        let leader = walk.h.check_one_leader();
+        let winner = 3 - outdated - leader;
+        walk.faults.set(Weather { echoed: Some([outdated, winner]), ..Weather::default() });
+        cluster.disconnect(leader);
+        walk.run(ACT);
+        cluster.connect(outdated);
+        walk.h.check_one_leader();
+        walk.h.one(random(), 2, true);
+        walk.heal();
+    }
+}

@@ -153,6 +153,7 @@ fn weather() -> Weather {
         reply_delay: rarely(200),
         late: rarely(100),
         repeated: rarely(200),
+        echoed: None,
         crashes_after_reply: rarely(60),
         sturdy: None,
         save_delay: rarely(10),
