@@ -1,15 +1,17 @@
 # Sourced by the launchers, which set root to the top of the clone.
 
-# launch PROGRAM ARGUMENTS...: builds the program if needed, and replaces the shell with it.
+# launch PACKAGE PROGRAM ARGUMENTS...: builds the program if needed, and replaces the shell
+# with it.
 launch() {
-    program=$1
-    shift
+    package=$1
+    program=$2
+    shift 2
     binary=${CARGO_TARGET_DIR:-$root/target}/release/$program
     quiet=--quiet
     if [ ! -x "$binary" ]; then
         echo "building $program (first use, takes a minute or two) ..." >&2
         quiet=
     fi
-    cargo build $quiet --release --manifest-path "$root/Cargo.toml" -p scripts --bin "$program" >&2 || exit 2
+    cargo build $quiet --release --manifest-path "$root/Cargo.toml" -p "$package" --bin "$program" >&2 || exit 2
     exec "$binary" "$@"
 }

@@ -117,9 +117,6 @@ impl Call<'_> {
                 let reply = reply?;
                 self.network.count_reply(reply.len());
                 trace::event(events::Reply { end, call, bytes: reply.len(), to });
-                if let Some(content) = reply.content() {
-                    trace::note(events::Response { call }, || content.to_owned());
-                }
                 log::trace!(target: "TRCE", "{} gets the reply to {self}", caller());
                 Ok(Some(reply))
             }
@@ -162,12 +159,16 @@ impl Call<'_> {
             trace::event(events::Deliver { to: route.id, call, bytes: argument.len() });
             route.server.count_request();
             let reply = handler(argument);
+            // Discard the reply if the network was dropped, or if the route is no longer
+            // valid.
+            if !network.upgrade().is_some_and(|network| network.is_alive(&route)) {
+                return done.send_after(Duration::ZERO, CallOutcome::Dead);
+            }
+            if let Ok(reply) = &reply {
+                let content = || reply.content().unwrap_or_default().to_owned();
+                trace::note(events::Response { call }, content);
+            }
             match reply {
-                // Discard the reply: the network was dropped, or the route is
-                // no longer valid.
-                _ if !network.upgrade().is_some_and(|network| network.is_alive(&route)) => {
-                    done.send_after(Duration::ZERO, CallOutcome::Dead);
-                }
                 Ok(reply) if back.lost => {
                     done.send_after(Duration::ZERO, CallOutcome::Lost(reply.len()));
                 }

@@ -15,11 +15,12 @@ labrt::trace_events! {
     /// The request reaches its server, and the handler starts.
     Deliver = "deliver" { to: ServerId, call: u64, bytes: u64 }
 
+    /// The handler returns, and the reply leaves the server. `text` has the content
+    /// of the reply.
+    Response = "response" { call: u64 }
+
     /// The reply reaches the caller.
     Reply = "reply" { end: EndId, call: u64, bytes: u64, to: Option<ServerId> }
-
-    /// The content of the reply that reaches the caller, as `text`.
-    Response = "response" { call: u64 }
 
     /// The network loses the request.
     DropRequest = "drop_request" { end: EndId, call: u64, bytes: u64, to: Option<ServerId> }

@@ -13,6 +13,7 @@ mod coordinator;
 mod generate;
 mod inputs;
 mod program;
+mod recording;
 mod sequential;
 mod worker;
 

@@ -3,7 +3,7 @@
 //! The job (`job.rs`) records each state transition once, as an [`Event`]. The
 //! coordinator passes the events to all [`Observers`], in order. Data flows one
 //! way: observers return nothing, and the job reads no events. The progress
-//! bar, the counters and the status page are observers.
+//! bar, the counters, the timeline and the status page are observers.
 
 use std::fmt;
 

@@ -175,7 +175,7 @@
 //! Data flows one way, from the job to its observers:
 //!
 //! ```text
-//! calls of workers ─> Coordinator ─> Job ─ events ─> progress bar, counters
+//! calls of workers ─> Coordinator ─> Job ─ events ─> progress bar, counters, timeline
 //!                                          └───────> status ledger ─> page
 //! ```
 

@@ -1,9 +1,9 @@
-//! Shows the events of a simulated job in the bundle's timeline.
+//! Shows the events of a job on a timeline.
 
 use labrt::trace::{self, Form, Traced};
 
 use crate::event::Event;
-use crate::protocol::TaskId;
+use crate::protocol::{TaskId, WorkerId};
 
 labrt::trace_events! {
     /// A step of a MapReduce job. `worker` is null if the step concerns the
@@ -12,8 +12,8 @@ labrt::trace_events! {
 }
 
 /// What happens in a job.
-#[derive(Clone, Copy)]
-struct Step(&'static str);
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Step(pub(crate) &'static str);
 
 /// The names of the steps, in the order of their numbers in the trace.
 const STEPS: &[&str] = &[
@@ -29,14 +29,22 @@ impl Traced for Step {
     }
 }
 
-/// Shows an event of a job, if the run is recorded.
+/// Shows an event of a simulated job in the bundle's timeline, if the run is recorded.
 pub(crate) fn show(event: &Event) {
-    if !trace::is_recorded() {
-        return;
+    if trace::is_recorded()
+        && let Some((worker, step, text)) = step(event)
+    {
+        trace::note(Job { worker, step }, || text);
     }
+}
+
+/// Returns what the timeline shows of an event: a worker, a step and a text.
+pub(crate) fn step(event: &Event) -> Option<(Option<WorkerId>, Step, String)> {
     let (worker, step, text) = match event {
         // The event `WorkerLost` came before `TaskLost`.
-        Event::JobStarted { .. } | Event::TaskRequested { .. } | Event::TaskLost { .. } => return,
+        Event::JobStarted { .. } | Event::TaskRequested { .. } | Event::TaskLost { .. } => {
+            return None;
+        }
         Event::WorkerRegistered { worker, app } => (Some(*worker), "joins", app.clone()),
         Event::TaskAssigned { worker, task, is_backup } => {
             (Some(*worker), if *is_backup { "backup" } else { "begins" }, name(*task))
@@ -51,9 +59,9 @@ pub(crate) fn show(event: &Event) {
         Event::WorkerRefused { reason } => (None, "refused", reason.clone()),
         Event::WorkerDismissed { worker } => (Some(*worker), "leaves", String::new()),
         Event::ReducePhaseStarted => (None, "reduces", String::new()),
-        Event::JobEnded { end } => (None, "ends", format!("{end:?}")),
+        Event::JobEnded { end } => (None, "ends", end.clone().err().unwrap_or_default()),
     };
-    trace::note(Job { worker, step: Step(step) }, || text);
+    Some((worker, Step(step), text))
 }
 
 fn name(task: TaskId) -> String {

@@ -43,8 +43,9 @@ use crate::dstest::options::Clock;
 use crate::dstest::runner::Runner;
 use crate::dstest::stop::Stop;
 use crate::dstest::table::counted;
-use crate::git;
+use crate::dstest::workspace;
 use catalogue::{Bug, Kind};
+use handout::git;
 use hunt::{Finding, Hunter};
 use options::Options;
 use tree::Tree;
@@ -140,7 +141,7 @@ fn prepare(
     clean: &Tree,
     stop: Stop,
 ) -> Result<Hunter, String> {
-    clean.seed(&tree::target(root)?)?;
+    clean.seed(&workspace::target_of(root)?)?;
     let workspace = clean.workspace();
     let mut labs = workspace.labs()?;
     labs.retain(|lab| chosen.iter().any(|bug| bug.package == lab.package));

@@ -96,7 +96,7 @@ use page::{Page, Style};
 /// Why a log cannot be shown.
 #[derive(Debug)]
 enum Error {
-    /// The input cannot be opened or read.
+    /// The input cannot be opened or read. The error names the file.
     Input(io::Error),
     /// The output cannot be written.
     Output(io::Error),
@@ -115,7 +115,7 @@ pub fn main() -> ExitCode {
             return ExitCode::SUCCESS;
         }
         Err(Error::Output(error)) => format!("the output cannot be written: {error}"),
-        Err(Error::Input(error)) => format!("{}: cannot be read: {error}", args.source_name()),
+        Err(Error::Input(error)) => error.to_string(),
         Err(Error::NotFound(what)) => format!("{}: {what}", args.source_name()),
     };
     printing::error_line!("dslogs: {message}");
@@ -124,7 +124,8 @@ pub fn main() -> ExitCode {
 
 /// Shows the log that the arguments name.
 fn run(args: &Args) -> Result<(), Error> {
-    let found = args.file().map(bundle::find).transpose().map_err(Error::Input)?;
+    let find = |path| bundle::find(path).map_err(|error| Error::Input(input::named(path, &error)));
+    let found = args.file().map(find).transpose()?;
     let (log, bundle) = match found {
         None => (None, None),
         Some(Found::Log(path)) => (Some(path), None),
@@ -186,7 +187,7 @@ fn follow_entry(
     let trace = bundle.map(Bundle::trace).transpose().map_err(Error::Input)?.flatten();
     let clock = if trace.is_some() { Clock::Micros } else { Clock::Tenths };
     let mut groups = Groups::new(index, args.group.as_deref());
-    let names = bundle.map(Bundle::names).unwrap_or_default();
+    let names = bundle.map(Bundle::names).transpose().map_err(Error::Input)?.unwrap_or_default();
     names.iter().for_each(|(server, name)| groups.name(*server, name));
     (0..bundle.map_or(0, Bundle::servers)).for_each(|server| groups.add_server(server));
     let mut events = Events::default();
@@ -246,8 +247,8 @@ fn print_end<W: Write>(hidden: u64, bundle: Option<&Bundle>, page: &mut Page<W>)
             HumanCount(hidden)
         ))?;
     }
-    if let Some(bundle) = bundle {
-        page.print_failure(bundle.failure())?;
+    if let Some(failure) = bundle.and_then(Bundle::failure) {
+        page.print_failure(failure)?;
     }
     page.flush()
 }

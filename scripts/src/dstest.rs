@@ -97,7 +97,7 @@ use runner::Runner;
 use stop::Stop;
 use workspace::{Test, Workspace};
 
-use crate::course;
+use handout::course;
 
 /// The exit status if a test failed, or if the user interrupted the batch.
 const FAILED: u8 = 1;
@@ -143,7 +143,9 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode, String> {
         Stop::on_signals().map_err(|error| format!("cannot install a signal handler: {error}"))?;
     let runner = Runner::new(options.clock(), timeout, stop.clone())
         .map_err(|error| format!("cannot create a temporary folder: {error}"))?;
-    let replay = replay::Command::new(options.clock(), &workspace, options.manifest_path.as_ref());
+    let variable = |name: &str| std::env::var(name).ok();
+    let manifest = options.manifest_path.as_ref();
+    let replay = replay::Command::new(options.clock(), &workspace, manifest, variable);
     announce(options, &tests);
     let batch = Batch::new(options, &tests, &runner, &replay, Folder::new(output), paint);
     let (results, broken) = batch.run(&starts(options, &tests));

@@ -15,6 +15,9 @@
 //! | `console raft/fixed-timeout` | the same, with this bug from `bugs/` |
 //! | `console skeleton` | a student's workspace with the skeletons of all labs |
 //!
+//! Commands of a chapter may make folders next to the workspace, such as `../labs`, and use
+//! them later in the chapter.
+//!
 //! `output` says which differences between the text and the real output are allowed. The
 //! commands use the seed 1, unless they set `LAB_SEED`.
 //!
@@ -87,7 +90,7 @@ pub fn main() -> ExitCode {
 
 /// Checks the chapters, and returns the number of wrong places.
 fn run(options: &Options) -> Result<usize, String> {
-    let root = crate::kit()?;
+    let root = handout::kit()?;
     let mut chapters = read_chapters(&root, &options.chapters)?;
     let mut wrong = links::check(&root)?;
     wrong.iter().for_each(|error| printing::error_line!("{error}"));
@@ -96,13 +99,22 @@ fn run(options: &Options) -> Result<usize, String> {
     // Examples with the same bug follow each other, so that each bug is built only once.
     examples.sort_by(|a, b| a.place.cmp(&b.place));
     let mut workspaces = Workspaces::new(&root)?;
+    let mut chapter = PathBuf::new();
     for example in examples {
-        let printed = output::clean(&workspaces.run(&example.place, &example.command)?);
+        if chapter != example.chapter {
+            workspaces.tidy()?;
+            chapter.clone_from(&example.chapter);
+        }
+        let printed = workspaces.run(&example.place, &with_manifest(&example.command))?;
+        let printed = output::clean(&printed);
         let place = format!("{}:{}", example.chapter.display(), example.line);
+        let report = |problem: &str| {
+            let command = &example.command;
+            printing::to_stderr(format!("{place}: $ {command}\n{problem}:\n{printed}\n\n"));
+        };
         let is_reference = example.place == Place::Reference;
         if output::is_unbuilt(&printed) || is_reference && output::has_failed(&printed) {
-            let command = &example.command;
-            printing::error_line!("{place}: $ {command}\nthis must not fail:\n{printed}\n");
+            report("this must not fail");
             wrong.push(place);
             continue;
         }
@@ -115,12 +127,17 @@ fn run(options: &Options) -> Result<usize, String> {
             // Write now, so that an interruption does not lose the output.
             chapter.write(&root)?;
         } else {
-            let command = &example.command;
-            printing::error_line!("{place}: $ {command}\n{difference}\nit printed:\n{printed}\n");
+            report(&format!("{difference}\nit printed"));
             wrong.push(place);
         }
     }
     Ok(wrong.len())
+}
+
+/// Lets dstest run the tests in the workspace of the command. The workspaces share finished
+/// programs with this repository, so dstest would otherwise run the tests of this repository.
+fn with_manifest(command: &str) -> String {
+    command.replace("scripts/dstest", "scripts/dstest --manifest-path Cargo.toml")
 }
 
 /// Reads the chapters with these names, or all chapters if there are no names.
@@ -128,7 +145,7 @@ fn read_chapters(root: &Path, names: &[String]) -> Result<Vec<Chapter>, String> 
     let is_chapter = |path: &PathBuf| {
         path.starts_with(CHAPTERS) && path.extension().is_some_and(|extension| extension == "md")
     };
-    let mut paths: Vec<PathBuf> = crate::git::files(root)?;
+    let mut paths: Vec<PathBuf> = handout::git::files(root)?;
     paths.retain(is_chapter);
     paths.sort();
     paths.dedup();

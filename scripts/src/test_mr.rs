@@ -12,11 +12,12 @@
 //! The tests are in `mapreduce/tests/mapreduce/course.rs`. test-mr builds that test
 //! binary and the programs that the tests start, and runs the tests one after the other.
 //! For each test it prints a line with the result. After a failure it also prints the
-//! output of the test, unless the first argument is `quiet`.
+//! output of the test, unless the first argument is `quiet`. The output names the test's
+//! bundle, whose page `timeline.html` shows the job.
 
 use std::fs::File;
 use std::io::{self, Read, Seek};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use std::time::{Duration, Instant};
 
@@ -86,6 +87,8 @@ fn finish(program: &str, passed: Result<bool, String>) -> ExitCode {
 /// The built tests of the lab.
 struct Lab {
     tests: Vec<Test>,
+    /// The folder for the bundles of failed tests, if the user chooses no other.
+    bundles: PathBuf,
     quiet: bool,
     stop: Stop,
 }
@@ -101,7 +104,8 @@ impl Lab {
         let tests = workspace.tests(&labs)?;
         let stop = Stop::on_signals()
             .map_err(|error| format!("cannot install a signal handler: {error}"))?;
-        Ok(Lab { tests, quiet, stop })
+        let bundles = workspace.target_folder()?.join("test-mr");
+        Ok(Lab { tests, bundles, quiet, stop })
     }
 
     /// Runs all tests `count` times. Stops after the first trial with a failed test.
@@ -140,6 +144,9 @@ impl Lab {
         let mut output = tempfile::tempfile()?;
         let mut command = Command::new(&*test.binary);
         command.args([&test.path, "--exact"]).current_dir(&test.folder);
+        if std::env::var_os("LAB_BUNDLE").is_none() {
+            command.env("LAB_BUNDLE", &self.bundles);
+        }
         command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output.try_clone()?);
         let process = Process::start(&mut command)?;
         while !process.wait(POLL) && !self.stop.interrupted() && Instant::now() < deadline {}

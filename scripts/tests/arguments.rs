@@ -1,9 +1,12 @@
 //! If an argument is wrong, a program prints one line to the standard error and
-//! ends with status 2.
+//! ends with status 2. The commands in the documentation have no wrong options.
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 use std::process::Command;
+
+use pulldown_cmark::{Event, Parser};
 
 #[test]
 fn wrong_argument_is_one_line_that_names_it() {
@@ -28,4 +31,58 @@ fn wrong_argument_is_one_line_that_names_it() {
         assert!(stderr.starts_with(&format!("{name}: {message}")), "{stderr}");
         assert_eq!((stderr.lines().count(), output.status.code()), (1, Some(2)), "{stderr}");
     }
+}
+
+/// The program `handbook` runs the commands of many examples. The others would change files
+/// outside of the repository, or take too long. This test checks at least their options.
+#[test]
+fn commands_in_the_pages_have_valid_options() {
+    let mut errors = Vec::new();
+    let mut checked = 0;
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
+    let mut git = Command::new("git");
+    // The changelog also has the commands of former versions.
+    let files =
+        git.args(["ls-files", "*.md", ":!CHANGELOG.md"]).current_dir(root).output().unwrap();
+    for page in String::from_utf8(files.stdout).unwrap().lines() {
+        let text = std::fs::read_to_string(root.join(page)).unwrap();
+        for event in Parser::new(&text) {
+            let (Event::Code(code) | Event::Text(code)) = event else { continue };
+            for line in code.lines() {
+                let line = line.strip_prefix("$ ").unwrap_or(line);
+                let Some(command) = line.strip_prefix("scripts/") else { continue };
+                let Some(error) = wrong_option(command) else { continue };
+                checked += 1;
+                errors.extend((!error.is_empty()).then(|| format!("{page}: {line}: {error}")));
+            }
+        }
+    }
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
+    assert!(checked > 50, "the pages have more than {checked} commands");
+}
+
+/// Returns the error message of a program for these options, without doing its work. Returns
+/// `None` if the text is no command with options, or has a placeholder such as `BUNDLE`.
+fn wrong_option(command: &str) -> Option<String> {
+    let words = command.split_whitespace();
+    let words: Vec<&str> = words.take_while(|word| !["#", "|", ">", "&&"].contains(word)).collect();
+    let (&name, arguments) = words.split_first()?;
+    let program: &Path = match name {
+        "bughunt" => env!("CARGO_BIN_EXE_bughunt").as_ref(),
+        "dslogs" => env!("CARGO_BIN_EXE_dslogs").as_ref(),
+        "dstest" => env!("CARGO_BIN_EXE_dstest").as_ref(),
+        "handbook" => env!("CARGO_BIN_EXE_handbook").as_ref(),
+        "lab" => env!("CARGO_BIN_EXE_lab").as_ref(),
+        // This program is from another package. `cargo test --workspace` builds it.
+        "handout" => &Path::new(env!("CARGO_BIN_EXE_lab")).with_file_name("handout"),
+        _ => return None,
+    };
+    let is_placeholder =
+        |word: &&str| word.len() > 3 && word.chars().all(|letter| letter.is_ascii_uppercase());
+    if arguments.is_empty() || arguments.iter().any(is_placeholder) || !program.exists() {
+        return None;
+    }
+    // With `--help` at the end, a program reads the options before it, and does nothing else.
+    let output = Command::new(program).args(arguments).arg("--help").output().unwrap();
+    Some(String::from_utf8(output.stderr).unwrap())
 }

@@ -137,7 +137,8 @@ fn outcome(
     let descriptions = if failed { context.descriptions() } else { Vec::new() };
     let attachments = context.take_attachments();
     let attachments = if failed && keeps_files {
-        attachments.into_iter().map(|(name, contents)| (name, contents())).collect()
+        let files = attachments.into_iter().map(|(name, contents)| (name, contents()));
+        files.filter(|(_, contents)| !contents.is_empty()).collect()
     } else {
         Vec::new()
     };

@@ -87,7 +87,7 @@ impl Draft {
     /// Writes the page that shows the other files. Call this last.
     pub(crate) fn write_timeline(&self) -> io::Result<()> {
         let mut out = BufWriter::new(File::create(self.working.join(TIMELINE))?);
-        timeline::write_page(&self.working, &mut out)?;
+        timeline::Page::read(&self.working)?.write(&mut out)?;
         out.flush()
     }
 

@@ -315,7 +315,7 @@ impl Context {
     /// Adds a file to the failure bundle (`LAB_BUNDLE`). If the run leaves a
     /// bundle, the tester calls `contents` after the run. So `contents` must not
     /// use locks or channels of labrt. An attached file replaces an earlier file
-    /// of the same name.
+    /// of the same name. The bundle leaves out empty files.
     ///
     /// # Panics
     ///

@@ -64,7 +64,8 @@ impl Data {
         let is_shown = |line: &str| !line.contains(" TRCE ");
         let is_late = |line: &str| number(line).is_some_and(|tenths| tenths * 100_000 > end);
         data.log = data.lines(folder, "log.txt", MAX_LINES, is_shown, is_late)?;
-        if data.bundle["clock"] == "real" {
+        // In real time, only MapReduce jobs record events.
+        if data.bundle["clock"] == "real" && !folder.join("trace.jsonl").exists() {
             data.missing.push("A run in real time has no trace, so it has no messages.".to_owned());
         } else {
             data.read_trace(folder, end)?;
@@ -85,10 +86,14 @@ impl Data {
     /// Reads a file with one JSON value.
     fn json(&mut self, folder: &Path, name: &str) -> io::Result<Value> {
         let Some(file) = self.open(folder, name)? else { return Ok(Value::Null) };
-        Ok(serde_json::from_reader(file).unwrap_or_else(|error| {
-            self.missing.push(format!("{name} is damaged: {error}."));
-            Value::Null
-        }))
+        match serde_json::from_reader(file) {
+            Ok(value) => Ok(value),
+            Err(error) if error.is_io() => Err(unreadable(folder, name, &error.into())),
+            Err(error) => {
+                self.missing.push(format!("{name} is damaged: {error}."));
+                Ok(Value::Null)
+            }
+        }
     }
 
     /// Opens a file. Returns `None` if it is missing.
@@ -99,7 +104,7 @@ impl Data {
                 self.missing.push(format!("{name} is missing."));
                 Ok(None)
             }
-            Err(error) => Err(error),
+            Err(error) => Err(unreadable(folder, name, &error)),
         }
     }
 
@@ -116,7 +121,8 @@ impl Data {
         let Some(file) = self.open(folder, name)? else { return Ok(Vec::new()) };
         let (mut kept, mut total) = (VecDeque::new(), 0);
         for line in file.split(b'\n') {
-            let line = String::from_utf8_lossy(&line?).into_owned();
+            let line = line.map_err(|error| unreadable(folder, name, &error))?;
+            let line = String::from_utf8_lossy(&line).into_owned();
             if !wanted(&line) {
                 continue;
             }
@@ -182,6 +188,12 @@ impl Data {
         row.extend(values);
         row
     }
+}
+
+/// Returns the error of a read with the path of the file.
+fn unreadable(folder: &Path, name: &str, error: &io::Error) -> io::Error {
+    let path = folder.join(name);
+    io::Error::new(error.kind(), format!("{}: cannot be read: {error}", path.display()))
 }
 
 /// Returns the number at the start of a text.

@@ -4,7 +4,7 @@
 //! The page has one lane for each server and each client, on one time axis. It is
 //! one file: it needs no network, and a browser opens it from the disk.
 //!
-//! [`write_page`] reads the files of a bundle. The page shows what these files
+//! [`Page::read`] reads the files of a bundle. The page shows what these files
 //! contain, and lists what is missing. `trace.rs` reads events, and other programs
 //! can use it too. `data.rs` packs everything for the page. The page itself is in
 //! `page/`:
@@ -49,28 +49,46 @@ const SCRIPTS: [&str; 11] = [
     include_str!("page/interaction.js"),
 ];
 
-/// Writes the page of the bundle in `folder`.
-///
-/// The page has at most 100,000 events. Of a longer trace it has the end, or the part up
-/// to the first operation that fits no order. If a file of the bundle is missing or
-/// damaged, the page says so.
-///
-/// # Errors
-///
-/// If a file exists but cannot be read, or if writing to `out` fails.
-pub fn write_page(folder: &Path, mut out: impl Write) -> io::Result<()> {
-    let json = serde_json::to_string(&data::Data::read(folder)?)?;
-    // In a script element, only `<` can end the element or begin a comment. In JSON, `<`
-    // occurs only in strings, where its escape means the same.
-    let json = json.replace('<', "\\u003c");
-    let mut rest = TEMPLATE;
-    for (mark, part) in
-        [("{{style}}", STYLE), ("{{data}}", &json), ("{{script}}", &SCRIPTS.concat())]
-    {
-        let (before, after) = rest.split_once(mark).expect("the template has all marks, in order");
-        out.write_all(before.as_bytes())?;
-        out.write_all(part.as_bytes())?;
-        rest = after;
+/// The page of a bundle.
+#[derive(Debug)]
+pub struct Page {
+    /// The data that the page shows, as JSON without `<`.
+    json: String,
+}
+
+impl Page {
+    /// Reads the bundle in `folder`.
+    ///
+    /// The page has at most 100,000 events. Of a longer trace it has the end, or the part up
+    /// to the first operation that fits no order. If a file of the bundle is missing or
+    /// damaged, the page says so.
+    ///
+    /// # Errors
+    ///
+    /// If a file exists but cannot be read. The error names the file.
+    pub fn read(folder: &Path) -> io::Result<Page> {
+        let json = serde_json::to_string(&data::Data::read(folder)?)?;
+        // In a script element, only `<` can end the element or begin a comment. In JSON, `<`
+        // occurs only in strings, where its escape means the same.
+        Ok(Page { json: json.replace('<', "\\u003c") })
     }
-    out.write_all(rest.as_bytes())
+
+    /// Writes the page.
+    ///
+    /// # Errors
+    ///
+    /// If writing fails.
+    pub fn write(&self, mut out: impl Write) -> io::Result<()> {
+        let mut rest = TEMPLATE;
+        for (mark, part) in
+            [("{{style}}", STYLE), ("{{data}}", &self.json), ("{{script}}", &SCRIPTS.concat())]
+        {
+            let (before, after) =
+                rest.split_once(mark).expect("the template has all marks, in order");
+            out.write_all(before.as_bytes())?;
+            out.write_all(part.as_bytes())?;
+            rest = after;
+        }
+        out.write_all(rest.as_bytes())
+    }
 }

@@ -221,6 +221,22 @@ def check_hostile(browser, page):
     assert browser.errors() == []
 
 
+def check_replies(browser, dslogs, folder):
+    """The page shows when a server replies, and what becomes of the reply."""
+    make_bundle(folder, 0)
+    kinds = [["send", "deliver", "response", "reply"], ["send", "deliver", "give_up", "response"]]
+    with open(folder / "trace.jsonl", "w") as trace:
+        for call, steps in enumerate(kinds):
+            for t, kind in enumerate(steps, 1):
+                event = {"t": t * 10**6, "thread": 1, "server": 1, "kind": kind, "call": call, "to": 2, "text": "true"}
+                trace.write(json.dumps(event) + "\n")
+    browser.open(write_page(dslogs, folder))
+    outcomes = browser.run("return messages.map((one) => one.outcome)")
+    assert outcomes == ["answered", "the caller gave up before the reply came; the server replied later"], outcomes
+    assert browser.run("return arrowsOf(messages[0]).reply[0] === x(3e6)")
+    assert browser.errors() == []
+
+
 def check_damaged(browser, dslogs, folder):
     """A page of a damaged bundle says what is missing."""
     trace = folder / "trace.jsonl"
@@ -254,6 +270,7 @@ def main():
             check_use(browser, folder / "10000" / "timeline.html")
             make_bundle(folder / "hostile", 1000, HOSTILE)
             check_hostile(browser, write_page(dslogs, folder / "hostile"))
+            check_replies(browser, dslogs, folder / "replies")
             check_damaged(browser, dslogs, folder / "1000")
         for bundle in map(pathlib.Path, bundles):
             browser.open(write_page(dslogs, bundle.resolve()))

@@ -16,7 +16,8 @@ fn data(files: &[(&str, &str)]) -> Value {
 
 fn page_data(folder: &Path) -> Value {
     let mut page = Vec::new();
-    timeline::write_page(folder, &mut page).expect("the files are readable");
+    let read = timeline::Page::read(folder).expect("the files are readable");
+    read.write(&mut page).expect("a write to memory cannot fail");
     let page = String::from_utf8(page).expect("the page is UTF-8");
     let (_, rest) = page.split_once(r#"id="data">"#).expect("the page has data");
     // The data end at the first end tag, whatever the texts of the run contain.

@@ -1,6 +1,6 @@
 //! The program `mrcoordinator`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
@@ -9,12 +9,13 @@ use indicatif::{ProgressBar, ProgressStyle};
 use labrpc::Server;
 use labrpc_socket::Listener;
 use labrt::channel::{self, Receiver};
-use labrt::time::Duration;
+use labrt::time::{Duration, Instant};
 use mrapps::Counts;
 
 use super::connection::Connection;
 use super::inputs;
 use super::program::{MAX_REDUCES, REDUCES, finish, print_counts, start};
+use super::recording::{self, Recording};
 use crate::bad_records::BadRecords;
 use crate::coordinator::{Coordinator, JobOptions, WORKER_LOSSES};
 use crate::counters;
@@ -61,6 +62,11 @@ struct CoordinatorOptions {
     /// Port 0 lets the system choose the port
     #[arg(long, value_name = "HOST:PORT")]
     status: Option<String>,
+    /// Write the page timeline.html into this folder when the job ends. It shows workers,
+    /// tasks, backups and crashes. The folder also gets the files from which dslogs can make
+    /// the page if the coordinator is killed
+    #[arg(long, value_name = "FOLDER")]
+    timeline: Option<PathBuf>,
     /// The input files, as paths that the workers can open. If there are several
     /// arguments and the first looks like a socket address, it sets --socket, as in
     /// the course of 2026
@@ -124,7 +130,8 @@ fn run(mut options: CoordinatorOptions) -> End {
         page.serve(ledger)
     });
     let audience = audience.transpose()?;
-    let (end, counts) = follow(&events);
+    let folder = options.timeline.or_else(|| std::env::var_os(recording::VARIABLE).map(Into::into));
+    let (end, counts) = follow(&events, folder.map(Recording::new));
     coordinator.dismiss(GRACE);
     if let Some(audience) = audience {
         audience.dismiss(PAGE_GRACE);
@@ -152,25 +159,26 @@ fn other_outputs_warning(reduces: u32) -> Option<String> {
 
 /// Sends the events of a job to a channel. The observer itself does not print,
 /// because printing may be slow and an observer must be fast.
-fn receive(observers: &mut Observers) -> Receiver<Event> {
+fn receive(observers: &mut Observers) -> Receiver<(Instant, Event)> {
     let (sender, receiver) = channel::unbounded();
     // If there is no receiver, the program is about to exit.
-    observers.add(move |_, event| _ = sender.send(event.clone()));
+    observers.add(move |at, event| _ = sender.send((at, event.clone())));
     receiver
 }
 
-/// Shows the progress of the job until it ends. Returns how it ended, and its
-/// counters.
-fn follow(events: &Receiver<Event>) -> (End, Counts) {
+/// Shows and records the progress of the job until it ends. Returns how it ended, and
+/// its counters.
+fn follow(events: &Receiver<(Instant, Event)>, mut recording: Option<Recording>) -> (End, Counts) {
     // The bar draws nothing unless the standard error is a terminal.
     let bar = ProgressBar::new(1);
     let style = ProgressStyle::with_template("{msg:>20} {wide_bar} {pos}/{len} tasks {elapsed}");
     bar.set_style(style.expect("the template is valid"));
     let mut counts = Counts::new();
     loop {
-        let event = events.recv().expect("the coordinator sends until the job ends");
+        let (at, event) = events.recv().expect("the coordinator sends until the job ends");
         counters::apply(&mut counts, &event);
-        for line in event.messages() {
+        let problem = recording.as_mut().and_then(|recording| recording.add(at, &event));
+        for line in event.messages().into_iter().chain(problem) {
             bar.suspend(|| printing::error_line!("mrcoordinator: {line}"));
         }
         match event {

@@ -34,8 +34,8 @@ use crate::processes::{Place, Process};
 
 #[test]
 fn wc_MR() {
-    tester::test_in_real_time("Test (MR): wc", |_| {
-        let place = Place::with_books();
+    tester::test_in_real_time("Test (MR): wc", |context| {
+        let place = Place::with_books().recorded_for(context);
         let output = place.run("wc", 3);
         assert_same(&output, &place.reference("wc"));
     });
@@ -43,8 +43,8 @@ fn wc_MR() {
 
 #[test]
 fn indexer_MR() {
-    tester::test_in_real_time("Test (MR): indexer", |_| {
-        let place = Place::with_books();
+    tester::test_in_real_time("Test (MR): indexer", |context| {
+        let place = Place::with_books().recorded_for(context);
         let output = place.run("indexer", 2);
         assert_same(&output, &place.reference("indexer"));
     });
@@ -52,8 +52,8 @@ fn indexer_MR() {
 
 #[test]
 fn map_parallel_MR() {
-    tester::test_in_real_time("Test (MR): map parallelism", |_| {
-        let place = Place::with_books();
+    tester::test_in_real_time("Test (MR): map parallelism", |context| {
+        let place = Place::with_books().recorded_for(context);
         let output = place.run("mtiming", 2);
         let times = output.iter().filter(|line| line.starts_with("times-")).count();
         assert_eq!(times, 2, "exactly two workers run maps: {output:?}");
@@ -64,8 +64,8 @@ fn map_parallel_MR() {
 
 #[test]
 fn reduce_parallel_MR() {
-    tester::test_in_real_time("Test (MR): reduce parallelism", |_| {
-        let place = Place::with_books();
+    tester::test_in_real_time("Test (MR): reduce parallelism", |context| {
+        let place = Place::with_books().recorded_for(context);
         let output = place.run("rtiming", 2);
         let two = |line: &&String| matches!(line.as_bytes(), [b'a'..=b'z', b' ', b'2']);
         let count = output.iter().filter(two).count();
@@ -75,8 +75,8 @@ fn reduce_parallel_MR() {
 
 #[test]
 fn job_count_MR() {
-    tester::test_in_real_time("Test (MR): job count", |_| {
-        let place = Place::with_books();
+    tester::test_in_real_time("Test (MR): job count", |context| {
+        let place = Place::with_books().recorded_for(context);
         assert_eq!(place.run("jobcount", 4), ["a 8"], "one call of Map per input");
     });
 }
@@ -85,8 +85,8 @@ fn job_count_MR() {
 /// coordinator or a worker.
 #[test]
 fn early_exit_MR() {
-    tester::test_in_real_time("Test (MR): early exit", |_| {
-        let place = Place::with_books();
+    tester::test_in_real_time("Test (MR): early exit", |context| {
+        let place = Place::with_books().recorded_for(context);
         let mut coordinator = place.coordinator();
         let mut workers: Vec<Process> = (0..3).map(|_| place.worker("early_exit")).collect();
         while !coordinator.has_ended() && !workers.iter_mut().any(Process::has_ended) {
@@ -106,8 +106,8 @@ fn early_exit_MR() {
 
 #[test]
 fn crash_worker_MR() {
-    tester::test_in_real_time("Test (MR): crash", |_| {
-        let place = Place::with_books();
+    tester::test_in_real_time("Test (MR): crash", |context| {
+        let place = Place::with_books().recorded_for(context);
         let limit = Duration::from_secs(120);
         let output = place.keep_running("crash", 3, limit, |_| {});
         assert_same(&output, &place.reference("nocrash"));

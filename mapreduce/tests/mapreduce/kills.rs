@@ -1,6 +1,7 @@
 //! The tests kill workers at random moments, as `kill -9` does.
 
 use labrt::time::{Duration, Instant};
+use tester::Context;
 
 use crate::outputs::assert_same;
 use crate::processes::Place;
@@ -13,8 +14,9 @@ const KILLS: usize = 6;
 const LONG: Duration = Duration::from_secs(120);
 
 /// Runs a job, and kills its workers. Its output must be the same as without kills.
-fn output_survives(app: &str) {
-    let (place, mut rng) = (Place::new(20, 4_000_000), labrt::rng());
+fn output_survives(context: &Context, app: &str) {
+    let place = Place::new(20, 4_000_000).recorded_for(context);
+    let mut rng = labrt::rng();
     let workers = rng.between(1, 4) as usize;
     let mut kills = 0;
     let mut next = Instant::now();
@@ -30,10 +32,14 @@ fn output_survives(app: &str) {
 
 #[test]
 fn word_count_survives_kill_9_X() {
-    tester::test_in_real_time("Test (X): word count survives kill -9", |_| output_survives("wc"));
+    tester::test_in_real_time("Test (X): word count survives kill -9", |context| {
+        output_survives(context, "wc");
+    });
 }
 
 #[test]
 fn indexer_survives_kill_9_X() {
-    tester::test_in_real_time("Test (X): indexer survives kill -9", |_| output_survives("indexer"));
+    tester::test_in_real_time("Test (X): indexer survives kill -9", |context| {
+        output_survives(context, "indexer");
+    });
 }

@@ -4,11 +4,13 @@ use std::fs;
 use std::io::Read;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::Arc;
 
 use labrt::Generator;
 use labrt::thread;
 use labrt::time::{Duration, Instant};
 use tempfile::TempDir;
+use tester::Context;
 
 use crate::books;
 use crate::outputs::{assert_same, read_outputs, sorted_lines};
@@ -229,9 +231,11 @@ impl Drop for Process {
 /// A temporary folder for one job. It contains the socket, the folder `in` for the
 /// inputs, and the folder `job` in which all programs run.
 pub(crate) struct Place {
-    root: TempDir,
+    root: Arc<TempDir>,
     /// The inputs, as paths that are valid in `job`.
     pub(crate) inputs: Vec<String>,
+    /// Whether the coordinator should record its job.
+    is_recorded: bool,
 }
 
 impl Place {
@@ -254,7 +258,26 @@ impl Place {
             fs::write(root.path().join("in").join(name), text).expect("there is room");
         }
         let inputs = names.iter().map(|name| format!("../in/{name}")).collect();
-        Place { root, inputs }
+        Place { root: Arc::new(root), inputs, is_recorded: false }
+    }
+
+    /// Shows the last job on the timeline of the test, if the test fails and leaves a
+    /// bundle.
+    pub(crate) fn recorded_for(mut self, context: &Context) -> Self {
+        self.is_recorded = context.keeps_bundle();
+        let (root, trace) = (Arc::clone(&self.root), self.trace());
+        context.attach("trace.jsonl", move || {
+            // The tester reads the file while the failed test ends.
+            let _root = root;
+            // A coordinator of another implementation may not record its job.
+            fs::read(trace).unwrap_or_default()
+        });
+        self
+    }
+
+    /// Returns the path of the events that a coordinator records.
+    pub(crate) fn trace(&self) -> PathBuf {
+        self.root.path().join("timeline/trace.jsonl")
     }
 
     /// Returns the folder in which all programs run.
@@ -283,6 +306,9 @@ impl Place {
         command.stdout(Stdio::piped()).args(options);
         command.current_dir(self.job());
         command.arg(self.socket()).args(inputs);
+        if self.is_recorded {
+            command.env("MR_TIMELINE", self.root.path().join("timeline"));
+        }
         command
     }
 

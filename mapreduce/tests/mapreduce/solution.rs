@@ -7,6 +7,7 @@
 //! | `lost_workers` | how soon lost workers and a lost coordinator are noticed |
 //! | `resource_limits` | a coordinator with too few descriptors or threads, and clients that do not authenticate |
 //! | `status` | the status of a job, and its page |
+//! | `timeline` | the timeline of a job |
 //! | `backups` | a slow worker: in the simulator, and with processes |
 //! | `streaming` | applications that read and write pipes, as Hadoop and Spark run them |
 //! | `refinements` | the refinements of applications, in one thread |
@@ -24,6 +25,7 @@ mod resource_limits;
 mod simulated;
 mod status;
 mod streaming;
+mod timeline;
 
 use std::path::Path;
 use std::sync::Arc;

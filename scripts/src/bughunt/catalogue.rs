@@ -3,8 +3,8 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use crate::course::FOLDERS_OF_YEARS;
-use crate::failed;
+use handout::course::FOLDERS_OF_YEARS;
+use handout::failed;
 
 /// The folder of the catalogue in the workspace.
 pub(crate) const FOLDER: &str = "bugs";

@@ -4,11 +4,12 @@ use std::path::Path;
 
 use super::catalogue::{self, Bug};
 use super::options::Options;
-use super::tree::{self, Tree};
+use super::tree::Tree;
 use super::unless_interrupted;
 use crate::dstest::stop::Stop;
 use crate::dstest::table::counted;
-use crate::git;
+use crate::dstest::workspace;
+use handout::git;
 
 /// Checks that each patch applies to the working tree, without changing a file.
 pub(crate) fn applies(root: &Path, bugs: &[Bug]) -> Result<(), String> {
@@ -34,7 +35,7 @@ pub(crate) fn compile(
     bugs.truncate(options.compile.unwrap_or(0));
     if !bugs.is_empty() {
         let copy = Tree::copy(root, options.folder.as_deref())?;
-        copy.seed(&tree::target(root)?)?;
+        copy.seed(&workspace::target_of(root)?)?;
         // Sort the bugs by package: Cargo builds less if the next bug is in the same
         // package.
         bugs.sort_by(|one, other| one.name.cmp(&other.name));

@@ -87,7 +87,7 @@ impl Options {
         let here = concat!(env!("CARGO_MANIFEST_DIR"), "/../Cargo.toml");
         let manifest = self.manifest_path.clone().unwrap_or_else(|| PathBuf::from(here));
         let found = manifest.canonicalize();
-        let found = found.map_err(|error| crate::failed("read", &manifest, &error))?;
+        let found = found.map_err(|error| handout::failed("read", &manifest, &error))?;
         Ok(found.parent().expect("a file has a parent").to_owned())
     }
 }

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::catalogue::{self, Bug, Kind};
-use super::tree;
-use crate::{failed, git};
+use crate::copies;
+use handout::{failed, git};
 
 /// The file with the answer. It has the patch in hexadecimal, so that nobody reads the
 /// answer by accident.
@@ -81,7 +81,7 @@ fn create(root: &Path, bug: &Bug, folder: &Path) -> Result<(), String> {
 }
 
 fn fill(root: &Path, bug: &Bug, folder: &Path) -> Result<(), String> {
-    tree::copy_files(root, folder)?;
+    copies::copy_files(root, folder)?;
     for name in SPOILERS {
         let path = folder.join(name);
         let removed =

@@ -14,7 +14,7 @@ use super::catalogue::Bug;
 use super::tree::Tree;
 use super::{ESCAPED, unless_interrupted};
 use crate::dstest::stop::Stop;
-use crate::{failed, git};
+use handout::{failed, git};
 
 /// Commits the copied files. The options replace settings that the user may have made in
 /// Git.

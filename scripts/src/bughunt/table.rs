@@ -8,7 +8,7 @@ use comfy_table::{ContentArrangement, Table, presets};
 use super::catalogue::{Bug, Kind};
 use super::hunt::{Finding, Verdict};
 use crate::dstest::table::counted;
-use crate::failed;
+use handout::failed;
 
 /// The lines before and after the table in a document.
 const MARKS: [&str; 2] = ["<!-- bughunt: begin -->", "<!-- bughunt: end -->"];

@@ -1,6 +1,5 @@
 //! Reads the folder that a failed run leaves behind; `docs/bundle.md` describes it.
 
-use std::fs::File;
 use std::io::{self, BufReader, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -10,6 +9,7 @@ use printing::escaped_name;
 use serde::Deserialize;
 
 use super::filter::Moment;
+use super::input::{Source, named};
 use super::line::leading_peer;
 
 /// The format of bundles that dslogs reads.
@@ -42,7 +42,8 @@ type Dated = (SystemTime, PathBuf);
 #[derive(Debug, Deserialize)]
 struct About {
     test: String,
-    seed: String,
+    /// A MapReduce job has no seed.
+    seed: Option<String>,
     clock: String,
     message: Option<String>,
     place: Option<String>,
@@ -126,7 +127,8 @@ fn newest_latest() -> Option<PathBuf> {
 
 impl Bundle {
     fn open(folder: PathBuf, others: Vec<Dated>) -> io::Result<Bundle> {
-        let text = std::fs::read(folder.join(ABOUT))?;
+        let text = std::fs::read(folder.join(ABOUT))
+            .map_err(|error| io::Error::new(error.kind(), format!("{ABOUT}: {error}")))?;
         // Check `format` first, because a bundle of another format may lack all other fields.
         match parse(&text)? {
             Format { format: FORMAT } => Ok(Bundle { folder, about: parse(&text)?, others }),
@@ -143,8 +145,8 @@ impl Bundle {
 
     /// Opens the trace. Returns `None` if the bundle has no trace, because the test ran
     /// in real time.
-    pub(crate) fn trace(&self) -> io::Result<Option<BufReader<File>>> {
-        match File::open(self.folder.join("trace.jsonl")) {
+    pub(crate) fn trace(&self) -> io::Result<Option<BufReader<Source>>> {
+        match Source::open(&self.folder.join("trace.jsonl")) {
             Ok(file) => Ok(Some(BufReader::with_capacity(1 << 16, file))),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error),
@@ -158,7 +160,8 @@ impl Bundle {
 
     /// Returns the test and its seed.
     pub(crate) fn title(&self) -> String {
-        format!("{} {}", self.about.test, self.about.seed)
+        let About { test, seed, .. } = &self.about;
+        seed.as_ref().map_or(test.clone(), |seed| format!("{test} {seed}"))
     }
 
     /// Returns the message of the failure.
@@ -173,14 +176,18 @@ impl Bundle {
 
     /// Reads the names of the servers from `servers.txt`. Leaves out servers without a
     /// name.
-    pub(crate) fn names(&self) -> Vec<(usize, String)> {
-        // If the file is missing, no server has a name.
-        let text = std::fs::read_to_string(self.folder.join("servers.txt")).unwrap_or_default();
-        let named = text.lines().filter_map(|line| {
+    pub(crate) fn names(&self) -> io::Result<Vec<(usize, String)>> {
+        let path = self.folder.join("servers.txt");
+        let text = match std::fs::read(&path) {
+            Ok(text) => String::from_utf8_lossy(&text).into_owned(),
+            Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
+            Err(error) => return Err(named(&path, &error)),
+        };
+        let names = text.lines().filter_map(|line| {
             let (_, rest) = line.split_once(" name=")?;
             Some((leading_peer(line.as_bytes())?, rest.split(' ').next()?.to_owned()))
         });
-        named.collect()
+        Ok(names.collect())
     }
 
     /// Returns the lines that say which bundle is shown, and which others there are.
@@ -201,17 +208,19 @@ impl Bundle {
         lines
     }
 
-    /// Returns the time and the message of the failure, for the end of the log.
-    pub(crate) fn failure(&self) -> (Moment, String) {
-        let tenths = self.about.time_s.unwrap_or_default() * 10_000.0;
+    /// Returns the time and the message of the failure, for the end of the log. A recorded
+    /// MapReduce job may have succeeded.
+    pub(crate) fn failure(&self) -> Option<(Moment, String)> {
+        let tenths = self.about.time_s? * 10_000.0;
         let text = shortened(self.message().lines().next().unwrap_or("without a message"));
-        (Moment(tenths.round() as u64), format!("the test fails: {text}"))
+        Some((Moment(tenths.round() as u64), format!("the test fails: {text}")))
     }
 
     /// Returns the lines above the log: what failed, and how to replay it.
     pub(crate) fn header(&self) -> Vec<String> {
         let About { test, seed, clock, place, thread, time_s, replay, warning, .. } = &self.about;
-        let mut failed = format!("{test}, seed {seed} ({clock} clock)");
+        let seed = seed.as_ref().map_or(String::new(), |seed| format!(", seed {seed}"));
+        let mut failed = format!("{test}{seed} ({clock} clock)");
         if let Some(time) = time_s {
             failed.push_str(&format!(": failed at {time:.4} s"));
         }
@@ -310,7 +319,7 @@ mod tests {
         for minutes in 1..=7 {
             let other = temp.path().join(format!("x_2A-0x{minutes}"));
             std::fs::create_dir(&other).expect("the folder can be created");
-            let file = File::create(other.join(ABOUT)).expect("the file can be created");
+            let file = std::fs::File::create(other.join(ABOUT)).expect("the file can be created");
             let time = SystemTime::now() - Duration::from_secs(60 * minutes + 5);
             file.set_modified(time).expect("the time can be set");
         }

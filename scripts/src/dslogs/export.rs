@@ -38,7 +38,7 @@ pub(super) fn export(
     out: &mut impl Write,
 ) -> Result<(), Error> {
     let run = || {
-        let no_trace = "the bundle has no trace; only runs in virtual time have one";
+        let no_trace = "the bundle has no trace; in real time, only MapReduce jobs have one";
         let trace = bundle.trace().map_err(Error::Input)?;
         let trace = trace.ok_or_else(|| Error::NotFound(no_trace.to_owned()))?;
         Run::read(trace, wanted).map_err(Error::Input)
@@ -47,7 +47,7 @@ pub(super) fn export(
         Format::Perfetto => perfetto::write(&run()?, out),
         Format::Shiviz => shiviz::write(&run()?, out),
         Format::OtlpJson => otlp::write(bundle, &run()?, out),
-        Format::Timeline => timeline::write_page(bundle.folder(), out),
+        Format::Timeline => timeline::Page::read(bundle.folder()).map_err(Error::Input)?.write(out),
     };
     written.map_err(Error::Output)
 }
@@ -60,10 +60,11 @@ pub(crate) mod tests {
 {"t":1000,"thread":1,"server":1,"kind":"request","call":1,"text":"Raft.RequestVote {\"term\":1}"}
 {"t":2000,"thread":2,"server":0,"kind":"deliver","to":0,"call":1,"bytes":9}
 {"t":2500,"thread":2,"server":0,"kind":"role","term":1,"role":"follower","vote":1}
-{"t":3000,"thread":1,"server":1,"kind":"reply","end":1,"call":1,"bytes":1,"to":0}
-{"t":3000,"thread":1,"server":1,"kind":"response","call":1,"text":"true"}
+{"t":3000,"thread":2,"server":0,"kind":"response","call":1,"text":"true"}
+{"t":3200,"thread":1,"server":1,"kind":"reply","end":1,"call":1,"bytes":1,"to":0}
 {"t":4000,"thread":3,"name":"clerk","server":null,"kind":"send","end":2,"call":2,"bytes":9,"to":1}
 {"t":5000,"thread":4,"server":1,"kind":"deliver","to":1,"call":2,"bytes":9}
+{"t":5200,"thread":4,"server":1,"kind":"response","call":2,"text":"7"}
 {"t":6000,"thread":3,"name":"clerk","server":null,"kind":"drop_reply","end":2,"call":2,"bytes":1,"to":1}
 {"t":7000,"thread":0,"server":null,"kind":"crash","peer":0}
 {"t":7000,"thread":0,"server":null,"ki"#;

@@ -2,8 +2,10 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Seek};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
+
+use printing::escaped_name;
 
 /// The interval at which dslogs checks a followed file for more lines.
 const POLL: Duration = Duration::from_millis(50);
@@ -12,19 +14,52 @@ const POLL: Duration = Duration::from_millis(50);
 /// are shorter. Without this limit, a file that is not a log could fill the memory.
 const MAX_LINE: u64 = 1 << 20;
 
+/// Returns the error of a read with the name of the file.
+pub(crate) fn named(path: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("{}: cannot be read: {error}", escaped_name(path)))
+}
+
+/// A file or a pipe. Its errors contain its name.
+pub(crate) struct Source {
+    name: PathBuf,
+    reader: Box<dyn Read>,
+}
+
+impl Source {
+    /// Opens a file.
+    pub(crate) fn open(path: &Path) -> io::Result<Source> {
+        let file = File::open(path).map_err(|error| named(path, &error))?;
+        Ok(Source { name: path.to_owned(), reader: Box::new(file) })
+    }
+
+    /// Opens a file that grows.
+    fn follow(path: &Path) -> io::Result<Source> {
+        let file = File::open(path).map_err(|error| named(path, &error))?;
+        Ok(Source { name: path.to_owned(), reader: Box::new(Follow::new(file)) })
+    }
+}
+
+impl Read for Source {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.reader.read(buffer).map_err(|error| named(&self.name, &error))
+    }
+}
+
 /// A log that is read line by line: a pipe, a file, or a file that grows.
 pub(crate) struct Input {
-    reader: BufReader<Box<dyn Read>>,
+    reader: BufReader<Source>,
 }
 
 impl Input {
     /// Opens a file or the standard input. `follow` has no effect on the standard
     /// input, because the standard input ends only when its writer closes it.
     pub(crate) fn open(file: Option<&Path>, follow: bool) -> io::Result<Input> {
-        let source: Box<dyn Read> = match file {
-            None => Box::new(io::stdin().lock()),
-            Some(path) if follow => Box::new(Follow::new(File::open(path)?)),
-            Some(path) => Box::new(File::open(path)?),
+        let source = match file {
+            None => {
+                Source { name: "the standard input".into(), reader: Box::new(io::stdin().lock()) }
+            }
+            Some(path) if follow => Source::follow(path)?,
+            Some(path) => Source::open(path)?,
         };
         Ok(Input { reader: BufReader::with_capacity(1 << 16, source) })
     }

@@ -19,7 +19,7 @@
 use std::collections::BTreeSet;
 
 use super::workspace::Test;
-use crate::course::{self, PARTS, Part, USUAL_YEAR};
+use handout::course::{self, PARTS, Part, USUAL_YEAR};
 
 /// The number of names that the error for an unknown name suggests.
 const SUGGESTED: usize = 4;

@@ -9,7 +9,7 @@ use clap::{ArgAction, CommandFactory, Parser, Subcommand};
 use serde::{Deserialize, Serialize};
 
 use super::logs;
-use crate::course;
+use handout::course;
 
 /// The first year that `--year` accepts.
 const FIRST_YEAR: i64 = course::FIRST_YEAR as i64;

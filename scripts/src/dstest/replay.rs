@@ -26,14 +26,20 @@ pub(crate) struct Command {
 
 impl Command {
     /// Creates the command for the tests of a workspace. The command names the
-    /// workspace only if the user has named a workspace.
-    pub(crate) fn new(clock: Clock, workspace: &Workspace, named: Option<&PathBuf>) -> Self {
+    /// workspace only if the user has named a workspace. `environment` returns the value of
+    /// a variable.
+    pub(crate) fn new(
+        clock: Clock,
+        workspace: &Workspace,
+        named: Option<&PathBuf>,
+        environment: impl Fn(&str) -> Option<String>,
+    ) -> Self {
         let mut variables = String::new();
         if clock == Clock::Real {
             variables.push_str(" LAB_CLOCK=real");
         }
         for name in INHERITED {
-            if let Ok(value) = std::env::var(name) {
+            if let Some(value) = environment(name) {
                 variables.push_str(&format!(" {name}={}", shell_quoted(&value)));
             }
         }
@@ -99,21 +105,23 @@ mod tests {
         let mut workspace = Workspace { manifest: PathBuf::new(), release: true, target: None };
         let test = Test::new("raft", "persistence::figure_8_2C");
         let line = |command: Command| command.line(&test, 42);
+        let nothing = |_: &str| None;
+        let preempt = |name: &str| (name == "LAB_PREEMPT").then(|| "1".to_owned());
         assert_eq!(
-            line(Command::new(Clock::Virtual, &workspace, None)),
+            line(Command::new(Clock::Virtual, &workspace, None, nothing)),
             "LAB_SEED=0x2a cargo test --release -p raft persistence::figure_8_2C -- \
              --exact --nocapture"
         );
         let manifest = PathBuf::from("/my labs/Cargo.toml");
         assert!(
-            line(Command::new(Clock::Virtual, &workspace, Some(&manifest)))
+            line(Command::new(Clock::Virtual, &workspace, Some(&manifest), nothing))
                 .contains(" --manifest-path '/my labs/Cargo.toml' -p raft ")
         );
         workspace.release = false;
         let manifest = PathBuf::from("/w/Cargo.toml");
         assert_eq!(
-            line(Command::new(Clock::Real, &workspace, Some(&manifest))),
-            "LAB_SEED=0x2a LAB_CLOCK=real cargo test --manifest-path /w/Cargo.toml -p raft \
+            line(Command::new(Clock::Real, &workspace, Some(&manifest), preempt)),
+            "LAB_SEED=0x2a LAB_CLOCK=real LAB_PREEMPT=1 cargo test --manifest-path /w/Cargo.toml -p raft \
              persistence::figure_8_2C -- --exact --nocapture"
         );
     }

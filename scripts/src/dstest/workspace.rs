@@ -138,6 +138,11 @@ impl Lab {
     }
 }
 
+/// Returns the target folder that Cargo chooses for the workspace in a folder.
+pub(crate) fn target_of(root: &Path) -> Result<PathBuf, String> {
+    Workspace { manifest: root.join("Cargo.toml"), release: false, target: None }.target_folder()
+}
+
 impl Workspace {
     /// Returns the labs.
     pub(crate) fn labs(&self) -> Result<Vec<Lab>, String> {

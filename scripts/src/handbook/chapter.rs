@@ -4,7 +4,7 @@ use std::fs;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use crate::failed;
+use handout::failed;
 
 /// The kind of code block whose commands run.
 const KIND: &str = "```console";

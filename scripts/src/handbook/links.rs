@@ -6,7 +6,7 @@ use std::path::{Component, Path, PathBuf};
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 
 use super::CHAPTERS;
-use crate::{failed, git};
+use handout::{failed, git};
 
 /// The folder with pages for a student's workspace. Their links are right only there.
 const FOR_STUDENTS: &str = "starter/workspace";
@@ -114,7 +114,7 @@ mod tests {
 
     #[test]
     fn the_links_of_this_repository_lead_somewhere() {
-        assert_eq!(check(&crate::kit().unwrap()), Ok(Vec::new()));
+        assert_eq!(check(&handout::kit().unwrap()), Ok(Vec::new()));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //! The text may differ from the real output in these points:
 //!
 //! * A number matches any number: a time, a count, a seed. Digits in a name, such as `2A`,
-//!   must be the same.
+//!   must be the same. Only `0 failed` does not match other numbers of failures.
 //! * A line `...` matches any lines, also none.
 //! * The character `…` at the end of a line matches any end.
 //! * Tests run in parallel, so they may finish in another order.
@@ -175,7 +175,9 @@ fn general(line: &str) -> String {
         let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '.';
         let end = rest.find(|c| !is_word(c)).unwrap_or(rest.len()).max(next.len_utf8());
         let (word, after) = rest.split_at(end);
-        result += if is_number(word.trim_end_matches('.')) { "#" } else { word };
+        let is_free = is_number(word.trim_end_matches('.'));
+        let says_that_none_failed = word == "0" && after.starts_with(" failed");
+        result += if is_free && !says_that_none_failed { "#" } else { word };
         rest = after;
     }
     result
@@ -244,6 +246,7 @@ mod tests {
         assert_eq!(compare("...\nTest (2A): b ...", "Test (2B): b ..."), {
             Err("no line of the output matches `Test (2A): b ...`".to_owned())
         });
+        assert!(compare("5 runs, 0 failed", "5 runs, 1 failed").is_err());
         assert_eq!(compare("seed 1", "seed 1\nmore"), Err("the text lacks `more`".to_owned()));
         assert_eq!(compare("", "more"), Err("the text lacks `more`".to_owned()));
     }

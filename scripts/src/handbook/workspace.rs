@@ -12,11 +12,12 @@ use std::time::SystemTime;
 
 use super::chapter::Place;
 use crate::bughunt::catalogue::{self, Bug};
-use crate::bughunt::tree;
+use crate::copies;
 use crate::dstest::lock::Lock;
-use crate::handout::contents::Handout;
-use crate::handout::sync::{self, TARGET};
-use crate::{failed, git};
+use crate::dstest::workspace::target_of;
+use handout::contents::Handout;
+use handout::sync::{self, TARGET};
+use handout::{failed, git};
 
 /// The folder of the workspaces.
 const FOLDER: &str = "target/book";
@@ -24,6 +25,7 @@ const FOLDER: &str = "target/book";
 /// The workspaces, and the bug that is planted in one of them.
 #[derive(Debug)]
 pub(crate) struct Workspaces {
+    folder: PathBuf,
     skeleton: PathBuf,
     reference: PathBuf,
     bugs: Vec<Bug>,
@@ -42,18 +44,35 @@ impl Workspaces {
         let items = Handout::of_all_labs().items(root)?;
         sync::write(&skeleton, &items.iter().collect::<Vec<_>>())?;
         update_copy(root, &reference)?;
+        // Some tools ask Git for the files of the repository.
+        git::create(&reference, "The labs")?;
         for target in [&skeleton, &reference].map(|folder| folder.join(TARGET)) {
             if !target.exists() {
-                tree::seed(&tree::target(root)?, &target)?;
+                copies::seed(&target_of(root)?, &target)?;
             }
         }
-        Ok(Workspaces {
+        let workspaces = Workspaces {
+            folder,
             skeleton,
             reference,
             bugs: catalogue::read(root)?,
             planted: None,
             _lock: lock,
-        })
+        };
+        workspaces.tidy()?;
+        Ok(workspaces)
+    }
+
+    /// Removes the folders that commands have made next to the workspaces, such as `../labs`.
+    pub(crate) fn tidy(&self) -> Result<(), String> {
+        let entries =
+            fs::read_dir(&self.folder).map_err(|error| failed("read", &self.folder, &error))?;
+        for path in entries.flatten().map(|entry| entry.path()) {
+            if path.is_dir() && path != self.skeleton && path != self.reference {
+                fs::remove_dir_all(&path).map_err(|error| failed("remove", &path, &error))?;
+            }
+        }
+        Ok(())
     }
 
     /// Runs a command, and returns everything that it prints.
@@ -70,7 +89,8 @@ impl Workspaces {
         // These variables would change the output, or the folder in which Cargo builds.
         let is_lab = |name: &OsString| name.as_encoded_bytes().starts_with(b"LAB_");
         let names = std::env::vars_os().map(|(name, _)| name).filter(is_lab);
-        let others = ["CARGO_TARGET_DIR", "RUST_BACKTRACE", "VERBOSE"].map(OsString::from);
+        let others =
+            ["CARGO_TARGET_DIR", "COLUMNS", "RUST_BACKTRACE", "VERBOSE"].map(OsString::from);
         names.chain(others).for_each(|name| _ = shell.env_remove(name));
         shell.env("LAB_SEED", "1").env("CARGO_TERM_COLOR", "never");
         let output = shell.current_dir(&folder).stdin(Stdio::null()).output();
@@ -109,7 +129,7 @@ fn update_copy(root: &Path, copy: &Path) -> Result<(), String> {
         if fs::read(&to).is_ok_and(|present| present == contents) {
             continue;
         }
-        tree::copy_file(&from, &to)?;
+        copies::copy_file(&from, &to)?;
         if is_built {
             // Cargo builds a file again only if it is newer than the last build.
             touch(&to).map_err(|error| failed("write", &to, &error))?;
@@ -121,9 +141,10 @@ fn update_copy(root: &Path, copy: &Path) -> Result<(), String> {
 /// The launchers build optimised programs. Replaces the launchers, so that the programs
 /// share a build with the tests.
 fn with_dev_profile(command: &str) -> String {
-    ["dstest", "dslogs", "bughunt"].iter().fold(command.to_owned(), |command, program| {
-        let run = format!("cargo run --quiet -p scripts --bin {program} --");
-        command.replace(&format!("scripts/{program}"), &run)
+    let programs = ["bughunt", "dslogs", "dstest", "handout", "lab"];
+    programs.iter().fold(command.to_owned(), |command, program| {
+        let run = format!("cargo run --quiet --bin {program} --");
+        command.replace(&format!("scripts/{program} "), &format!("{run} "))
     })
 }
 

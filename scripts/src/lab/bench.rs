@@ -2,7 +2,8 @@
 //! each lab's `src` folder the files of one student.
 //!
 //! The workspace stays in the target folder of this repository, so that Cargo need not
-//! build the simulator and the tools again each time.
+//! build the simulator and the tools again each time. The first time, it gets copies of the
+//! dependencies that Cargo has built for this repository.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -10,15 +11,16 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use crate::copies;
 use crate::dstest::lock::Lock;
 use crate::dstest::process::Process;
 use crate::dstest::stop::Stop;
 use crate::dstest::workspace::{self, Test, Workspace};
-use crate::failed;
-use crate::handout::contents::{Handout, Item};
-use crate::handout::edition::Lab;
-use crate::handout::sync;
 use crate::sandbox::{Limits, Sandbox};
+use handout::contents::{Handout, Item};
+use handout::edition::Lab;
+use handout::failed;
+use handout::sync;
 
 use super::submission::Submission;
 
@@ -60,8 +62,7 @@ impl Bench {
     /// Writes the workspace with the skeletons, builds the tests, and lists them. The list
     /// must not come from a binary with a student's code.
     pub(super) fn new(kit: &Path, handout: Handout, isolates: bool) -> Result<Self, String> {
-        let manifest = kit.join("Cargo.toml");
-        let target = Workspace { manifest, release: false, target: None }.target_folder()?;
+        let target = workspace::target_of(kit)?;
         let root = target.join("grade").join(handout.edition.year.to_string());
         let lock = Lock::take(&root).map_err(|_| {
             "another `lab grade` is using this repository: wait until it has ended".to_owned()
@@ -76,6 +77,11 @@ impl Bench {
             isolates,
             _lock: lock,
         };
+        if !bench.target().exists() {
+            // Cargo builds a lab only if its files are newer than these copies.
+            let _ = fs::remove_dir_all(bench.folder());
+            copies::seed(&target, &bench.target())?;
+        }
         bench.write(&[])?;
         let workspace = bench.workspace();
         bench.packages = workspace.labs()?;

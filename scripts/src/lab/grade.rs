@@ -17,9 +17,9 @@ use crate::dstest::results::{Failed, Tally};
 use crate::dstest::runner::{Failure, Measured, Purpose, Run, Runner};
 use crate::dstest::stop::Stop;
 use crate::dstest::workspace::Test;
-use crate::handout::contents::Handout;
-use crate::handout::edition::{Edition, Lab};
 use crate::sandbox::{self, Limits, Sandbox};
+use handout::contents::Handout;
+use handout::edition::{Edition, Lab};
 
 /// What a run of a test may use.
 const LIMITS: Limits = Limits { cpu: 20, memory: 1 << 10, files: 64, processes: 64, output: 10 };
@@ -32,7 +32,7 @@ const FIRST_SEED: u64 = 1;
 
 /// Runs `lab grade`.
 pub(super) fn run(options: &Options) -> Result<(), String> {
-    let kit = crate::kit()?;
+    let kit = handout::kit()?;
     if !kit.join("starter").is_dir() {
         return Err("this workspace is for students: grade with the repository from which \
                     scripts/handout has made it"
@@ -245,7 +245,9 @@ impl<'a> Grader<'a> {
             tally.run(&run);
             let is_simulation = run.measured.as_ref().is_none_or(Measured::is_simulation);
             if run.failure.is_some() {
-                let command = replay::Command::new(clock, &self.bench.workspace(), None);
+                // The run got no variables from the environment.
+                let nothing = |_: &str| None;
+                let command = replay::Command::new(clock, &self.bench.workspace(), None, nothing);
                 // In the student's workspace, the package has the name of that year.
                 let named = Test { package: self.bench.name(&test.package), ..test.clone() };
                 tally.failure(Failed::new(run, command.line(&named, seed)));

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Parser, Subcommand};
 
-use crate::course::USUAL_YEAR;
+use handout::course::USUAL_YEAR;
 
 /// Shows the next step in the labs, and grades the code of students.
 #[derive(Debug, Parser)]

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::course;
 use crate::dstest::workspace::Test;
-use crate::failed;
-use crate::handout::edition::{Edition, is_lab};
+use handout::course;
+use handout::edition::{Edition, is_lab};
+use handout::failed;
 
 /// The table that applies if the instructor has no other.
 const DEFAULT: &str = include_str!("../../points.toml");

@@ -1,20 +1,24 @@
 //! What a student has done so far, for `lab status` and `lab next`.
 
+use std::cmp::Reverse;
 use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use crate::course::{self, USUAL_YEAR};
 use crate::dstest::latest::{self, Latest};
 use crate::dstest::results::Tally;
-use crate::dstest::workspace::Workspace;
-use crate::handout::contents::Handout;
-use crate::handout::edition::{Edition, Lab};
-use crate::handout::record::Record;
+use crate::dstest::workspace;
+use handout::contents::Handout;
+use handout::course::{self, USUAL_YEAR};
+use handout::edition::{Edition, Lab};
+use handout::record::Record;
 
 /// The number of runs that `lab next` suggests for a part.
 const ENOUGH_RUNS: u64 = 100;
+
+/// The text before the message of a `todo!`.
+const MISSING: &str = "not yet implemented: ";
 
 /// A part of a lab.
 struct Part {
@@ -27,7 +31,7 @@ struct Part {
     chapter: PathBuf,
     /// Whether the workspace came with a solution of the lab.
     is_solved: bool,
-    /// When the student last changed the code of the lab.
+    /// When the student last changed the code of the lab, or of a lab on which it builds.
     changed: Option<SystemTime>,
     /// The latest results of its tests. There are none if dstest has never run a test of
     /// the lab.
@@ -36,8 +40,9 @@ struct Part {
 
 /// Prints the state of each part.
 pub(super) fn status() -> Result<(), String> {
-    let parts = parts()?;
-    let mut text = format!("{:<24} {:<10} {:<14} {:<8} RPCs\n", "part", "tests", "runs", "time");
+    let parts = parts_here()?;
+    let mut text =
+        format!("{:<24} {:<13} {:<16} {:<6} RPCs\n", "part", "passed tests", "passed runs", "time");
     for part in &parts {
         let _ = writeln!(text, "{:<24} {}", part.name(), part.state());
     }
@@ -47,26 +52,32 @@ pub(super) fn status() -> Result<(), String> {
 
 /// Prints what the student should do next.
 pub(super) fn next() -> Result<(), String> {
-    printing::to_stdout(next_step(&parts()?))
+    printing::to_stdout(next_step(&parts_here()?))
 }
 
-/// Returns the parts of this workspace, in the order of the course.
-fn parts() -> Result<Vec<Part>, String> {
-    let root = crate::kit()?;
+/// Returns the parts of the workspace to which this program belongs.
+fn parts_here() -> Result<Vec<Part>, String> {
+    let root = handout::kit()?;
+    let target = workspace::target_of(&root)?;
+    parts(&root, &latest::read(&target))
+}
+
+/// Returns the parts of a workspace, in the order of the course.
+fn parts(root: &Path, latest: &[Latest]) -> Result<Vec<Part>, String> {
     let handout = if root.join("starter").is_dir() {
         // This is the repository, not a student's workspace.
         let edition = Edition::of(USUAL_YEAR)?;
         Handout { edition, labs: edition.choose(&[])?, solved: Vec::new() }
     } else {
-        Record::read(&root)?.handout()?
+        Record::read(root)?.handout()?
     };
-    let manifest = root.join("Cargo.toml");
-    let target = Workspace { manifest, release: false, target: None }.target_folder()?;
-    let latest = latest::read(&target);
     let mut parts = Vec::new();
     for lab in &handout.labs {
         let package = handout.edition.rename_items(lab.package);
         let year = handout.edition.year;
+        let source = |lab: &str| root.join(handout.edition.rename_items(lab)).join("src");
+        let sources = std::iter::once(&lab.package).chain(lab.builds_on);
+        let changed = sources.filter_map(|lab| last_change(&source(lab))).max();
         for part in course::parts_in(year, lab.package) {
             let is_of_part = |latest: &&Latest| {
                 let last = latest.tally.name().rsplit('_').next().unwrap_or_default();
@@ -74,9 +85,9 @@ fn parts() -> Result<Vec<Part>, String> {
             };
             parts.push(Part {
                 lab,
-                chapter: chapter(&root, &package, part.word),
+                chapter: chapter(root, &package, part.word),
                 is_solved: handout.solved.contains(&lab.package),
-                changed: last_change(&root.join(&package).join("src")),
+                changed,
                 tests: latest.iter().filter(is_of_part).cloned().collect(),
                 package: package.clone(),
                 word: handout.edition.rename(lab.package, part.word),
@@ -121,10 +132,14 @@ impl Part {
             || !self.tests.is_empty() && self.tests.iter().all(|latest| has_passed(&latest.tally))
     }
 
+    /// Returns when the batches with tests of this part ended.
+    fn batches(&self) -> impl Iterator<Item = SystemTime> {
+        self.tests.iter().filter(|latest| latest.tally.runs > 0).map(|latest| latest.ended)
+    }
+
     /// Returns whether the student has changed the code since a batch.
     fn is_outdated(&self) -> bool {
-        let mut ran = self.tests.iter().filter(|latest| latest.tally.runs > 0);
-        ran.any(|latest| self.changed.is_some_and(|changed| changed > latest.ended))
+        self.batches().any(|ended| self.changed.is_some_and(|changed| changed > ended))
     }
 
     /// Returns the figures of the latest batch.
@@ -143,7 +158,7 @@ impl Part {
         let outdated = if self.is_outdated() { "  (before your last change)" } else { "" };
         let tests = format!("{passed} of {}", self.tests.len());
         let runs = format!("{} of {runs}", runs - failed);
-        format!("{tests:<10} {runs:<14} {time:<8} {rpcs}{outdated}")
+        format!("{tests:<13} {runs:<16} {time:<6} {rpcs}{outdated}")
     }
 
     /// Returns how many times as much as in Go the tests need.
@@ -154,19 +169,38 @@ impl Part {
     }
 }
 
-/// Returns what to do for the first part that is not done.
+/// Returns the part with which the student continues: the first one that is not done, in the
+/// lab of the latest batch or after it. So a student can skip a lab. If all parts are done,
+/// returns the first one that the student has changed since.
+fn next_part(parts: &[Part]) -> Option<&Part> {
+    let latest = parts.iter().min_by_key(|part| Reverse(part.batches().max()))?;
+    let (before, after) = parts.split_at(parts.iter().position(|part| part.lab == latest.lab)?);
+    let undone = after.iter().chain(before).find(|part| !part.is_done());
+    undone.or_else(|| parts.iter().find(|part| part.is_outdated()))
+}
+
+/// Returns what the student should do next.
 fn next_step(parts: &[Part]) -> String {
-    let Some(part) = parts.iter().find(|part| !part.is_done()) else {
+    let Some(part) = next_part(parts) else {
         return "all parts are done; the harder tests are next: scripts/dstest X\n".to_owned();
     };
     let Part { package, word, lab, chapter, .. } = part;
     let mut text = format!("next: {}, part {word}\n", lab.title);
-    let failed = part.ran().find_map(|tally| Some((tally, tally.failures.first()?)));
-    if let Some((tally, first)) = failed {
-        let Tally { failed, runs, .. } = tally;
+    if let Some((tally, first)) =
+        part.ran().find_map(|tally| Some((tally, tally.failures.first()?)))
+    {
         let headline = printing::escaped(&first.headline()).into_owned();
-        let _ = writeln!(text, "  {} fails in {failed} of {runs} runs: {headline}", tally.name());
-        let _ = writeln!(text, "  repeat it:  {}", first.replay);
+        if let Some(missing) = headline.strip_prefix(MISSING) {
+            let missing = missing.split("; read ").next().unwrap_or(missing);
+            let _ = writeln!(text, "  write:      {missing}");
+        } else {
+            let Tally { failed, runs, .. } = tally;
+            let _ =
+                writeln!(text, "  {} fails in {failed} of {runs} runs: {headline}", tally.name());
+            let _ = writeln!(text, "  repeat it:  {}", first.replay);
+        }
+    } else if part.is_done() {
+        text.push_str("  its tests passed before your last change; run them again\n");
     }
     let _ = writeln!(text, "  read:       {}", chapter.display());
     let _ = writeln!(text, "  test:       cargo test -p {package} {word}");
@@ -174,4 +208,59 @@ fn next_step(parts: &[Part]) -> String {
     let runs = if lab.package == "mapreduce" { 3 } else { ENOUGH_RUNS };
     let _ = writeln!(text, "  then:       scripts/dstest -n {runs} {package}:{word}");
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::dstest::results::Failed;
+    use crate::dstest::runner::{Failure, Run};
+    use crate::dstest::workspace::Test;
+    use std::time::Duration;
+
+    /// The result of a batch with one run of a test.
+    fn latest(package: &str, name: &str, failure: Option<&str>) -> Latest {
+        let mut tally = Tally::new(&Test::new(package, &format!("a::{name}")));
+        let failure = failure.map(|message| Failure { message: message.into(), place: None });
+        let run = Run { seed: 1, seconds: None, measured: None, failure };
+        tally.run(&run);
+        if run.failure.is_some() {
+            tally.failure(Failed::new(run, "LAB_SEED=0x1 cargo test".into()));
+        }
+        Latest { ended: SystemTime::now() + Duration::from_secs(60), tally }
+    }
+
+    #[test]
+    fn the_next_step_follows_the_student() {
+        // A workspace of 2024, in which Raft has the parts 3A to 3D.
+        let folder = tempfile::tempdir().unwrap();
+        let edition = Edition::of(2024).unwrap();
+        let labs = edition.choose(&["kvsrv", "raft"].map(str::to_owned)).unwrap();
+        let handout = Handout { edition, labs, solved: Vec::new() };
+        let items = handout.items(&handout::kit().unwrap()).unwrap();
+        items.iter().try_for_each(|item| item.write(folder.path())).unwrap();
+        Record::new(&handout, &items, folder.path()).unwrap().write(folder.path()).unwrap();
+        let next = |batches: &[Latest]| next_step(&parts(folder.path(), batches).unwrap());
+
+        let text = next(&[]);
+        assert!(text.starts_with("next: A key/value server, part 2\n  read:"), "{text}");
+        assert!(text.contains("cargo test -p kvsrv 2\n"), "{text}");
+
+        // The student has skipped the first lab.
+        let mut batches = vec![latest("raft", "x_3A", None)];
+        let text = next(&batches);
+        assert!(text.starts_with("next: Raft, part 3B\n  read:       book/src/labs/raft-2b.md\n"));
+        batches.push(latest("raft", "y_3B", Some("not yet implemented: 3B: append; read a")));
+        assert!(next(&batches).contains("part 3B\n  write:      3B: append\n"));
+        batches[1] = latest("raft", "y_3B", Some("no leader"));
+        assert!(next(&batches).contains("  y_3B fails in 1 of 1 runs: no leader\n  repeat it:"));
+
+        batches[1] = latest("raft", "y_3B", None);
+        batches.extend(["z_3C", "z_3D"].map(|name| latest("raft", name, None)));
+        assert!(next(&batches).starts_with("next: A key/value server, part 2\n"));
+        batches.push(latest("kvsrv", "z_2", None));
+        assert!(next(&batches).starts_with("all parts are done"));
+        batches[0].ended = SystemTime::UNIX_EPOCH;
+        assert!(next(&batches).contains("Raft, part 3A\n  its tests passed before"));
+    }
 }

@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::options::Grade as Options;
 use crate::dstest::junit::{case, escape};
 use crate::dstest::results::Tally;
-use crate::failed;
+use handout::failed;
 
 /// The top of the page.
 const PAGE: &str = include_str!("page.html");
@@ -99,10 +99,14 @@ impl Grade {
 /// Returns the result for the terminal. If it is `short`, it has one line for a submission.
 pub(super) fn text(grade: &Grade, short: bool) -> String {
     let mut text = String::new();
+    let longest = |field: fn(&Tally) -> &str| {
+        grade.tests.iter().map(|test| field(&test.tally).len()).max().unwrap_or_default()
+    };
+    let (packages, names) = (longest(|tally| &tally.package), longest(Tally::name));
     for test in grade.tests.iter().filter(|_| !short) {
         let (points, of) = (format!("{}/{}", test.points, test.of), &test.tally);
-        let _ = write!(text, "{points:>7}  {:<10} {:<34}", of.package, of.name());
-        let _ = writeln!(text, " {}", printing::escaped(&grade.reason(test)));
+        let _ = write!(text, "{points:>7}  {:<packages$}  {:<names$}", of.package, of.name());
+        let _ = writeln!(text, "  {}", printing::escaped(&grade.reason(test)));
     }
     for problem in grade.problems.values().filter(|_| !short) {
         let _ = writeln!(text, "\n{}", printing::escaped_lines(problem.trim_end()));
@@ -226,9 +230,9 @@ mod tests {
     #[test]
     fn text_says_why_points_are_missing() {
         let expected = "    \
-            4/4  raft       x_2A                               10 of 10 runs passed\n    \
-            0/4  raft       y_2A                               seed 0x3: <no> leader (at a.rs:1)\n    \
-            0/4  kvraft     z_3A                               kvraft does not compile\n\n\
+            4/4  raft    x_2A  10 of 10 runs passed\n    \
+            0/4  raft    y_2A  seed 0x3: <no> leader (at a.rs:1)\n    \
+            0/4  kvraft  z_3A  kvraft does not compile\n\n\
             kvraft does not compile:\nerror: <x>\n\
             alice & bob: 4 of 12 points in 2 s\n";
         assert_eq!(text(&grade(), false), expected);

@@ -6,7 +6,7 @@
 use std::fs::{self, FileType};
 use std::path::{Path, PathBuf};
 
-use crate::failed;
+use handout::failed;
 
 /// The largest number of files that a lab may have.
 const MAX_FILES: usize = 1000;

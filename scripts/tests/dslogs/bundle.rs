@@ -4,7 +4,7 @@ use std::path::Path;
 
 use tempfile::TempDir;
 
-use crate::{dslogs, rejected, shown, text};
+use crate::{dslogs, rejected, run_on, shown, text};
 
 /// A run in which a leader crashes and its entry is lost.
 const LOG: &str = "\
@@ -217,4 +217,29 @@ fn an_entry_without_events_is_an_error() {
         assert_eq!((output.status.code(), text(output.stderr).as_str()), (Some(2), error));
     }
     assert!(rejected(&["--command", "7", "-f"]).contains("--follow"));
+}
+
+#[test]
+fn the_error_names_the_file_of_a_bundle_that_cannot_be_read() {
+    let export = |format| ["--export", format];
+    for (name, args) in [
+        ("bundle.json", &[][..]),
+        ("log.txt", &[]),
+        ("log.txt", &export("timeline")),
+        ("trace.jsonl", &export("timeline")),
+        ("trace.jsonl", &export("perfetto")),
+        ("trace.jsonl", &["--command", "7"]),
+        ("servers.txt", &["--command", "7"]),
+    ] {
+        let out = bundle(true);
+        let file = out.path().join("latest").join(name);
+        // Nobody can read a folder as a file, not even root.
+        let _ = std::fs::remove_file(&file);
+        std::fs::create_dir(&file).expect("the folder can be created");
+        let output = run_on(&[&[path(out.path())], args].concat(), "");
+        let error = text(output.stderr);
+        assert_eq!(output.status.code(), Some(2), "{error}");
+        assert!(error.contains(name) && error.contains("Is a directory"), "{args:?}: {error}");
+        assert!(error.contains("cannot be read") && error.lines().count() == 1, "{error}");
+    }
 }

@@ -70,18 +70,18 @@ fn bad_submissions_get_no_points() {
     let isolates = can_isolate();
     let bad = BAD.iter().filter(|(name, ..)| isolates || !needs_isolation.contains(name));
     for (name, code, _) in bad.clone() {
-        submissions.copy(name, "starter/raft/src");
+        submissions.copy(name, "starter/raft");
         let code = code.replace("KIT", kit().to_str().unwrap());
         let code = code.replace("FOLDER", folder.to_str().unwrap());
         submissions.write(name, "raft/src/raft.rs", &skeleton.replace(LINE, &code));
     }
     // This student has also handed in another tester, other tests and a build script.
-    submissions.copy("tests", "starter/raft/src");
+    submissions.copy("tests", "starter/raft");
     submissions.write("tests", "tester/src/lib.rs", "pub fn test() {}");
     submissions.write("tests", "raft/tests/raft/main.rs", "#[test] fn initial_election_2A() {}");
     submissions.write("tests", "raft/build.rs", "fn main() { std::process::exit(0) }");
     submissions.write("tests", "raft/Cargo.toml", "[package]\nname = \"raft\"\n");
-    submissions.copy("zoe", "plain/raft/src");
+    submissions.copy("zoe", "plain/raft");
 
     let report = submissions.grade(&["initial_election_2A", "--seeds", "1"]);
     let grade = |name: &str| {

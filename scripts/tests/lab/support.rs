@@ -2,9 +2,13 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
+use std::sync::{Mutex, PoisonError};
 
 use serde_json::Value;
 use tempfile::TempDir;
+
+/// Only one `lab grade` can use this repository at a time.
+static GRADER: Mutex<()> = Mutex::new(());
 
 /// The top of this repository.
 pub(crate) fn kit() -> &'static Path {
@@ -22,7 +26,7 @@ pub(crate) fn can_isolate() -> bool {
     Command::new("bwrap").args(options).output().is_ok_and(|output| output.status.success())
 }
 
-/// Some submissions of Raft in a temporary folder.
+/// Some submissions in a temporary folder.
 pub(crate) struct Submissions(TempDir);
 
 impl Submissions {
@@ -41,13 +45,14 @@ impl Submissions {
         std::fs::write(path, text).unwrap();
     }
 
-    /// Copies the source files of a Raft in this repository.
-    pub(crate) fn copy(&self, name: &str, from: &str) {
-        for entry in std::fs::read_dir(kit().join(from)).unwrap() {
+    /// Copies the source files of a lab, such as `starter/raft`, from this repository.
+    pub(crate) fn copy(&self, name: &str, lab: &str) {
+        for entry in std::fs::read_dir(kit().join(lab).join("src")).unwrap() {
             let path = entry.unwrap().path();
             let text = std::fs::read_to_string(&path).unwrap();
+            let (_, package) = lab.rsplit_once('/').unwrap();
             let file = path.file_name().unwrap().to_str().unwrap();
-            self.write(name, &format!("raft/src/{file}"), &text);
+            self.write(name, &format!("{package}/src/{file}"), &text);
         }
     }
 
@@ -56,6 +61,7 @@ impl Submissions {
         let json = self.0.path().join("grades.json");
         let (folder, json) = (self.folder(), json.to_str().unwrap());
         let options = ["grade", "--all", folder.to_str().unwrap(), "--json", json];
+        let _guard = GRADER.lock().unwrap_or_else(PoisonError::into_inner);
         let output = lab(&[&options, arguments].concat());
         assert!(output.status.success(), "{output:?}");
         serde_json::from_str(&std::fs::read_to_string(json).unwrap()).unwrap()

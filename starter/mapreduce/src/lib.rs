@@ -33,8 +33,8 @@
 //!
 //! # The tests
 //!
-//! `cargo test -p mapreduce MR` runs the seven tests. They run in real time, and take
-//! about a minute. The tests start two programs, which you can also start by hand:
+//! `cargo test -p mapreduce MR` runs the seven tests, which take about a minute.
+//! They start two programs, which run in real time. You can also start these by hand:
 //!
 //! ```text
 //! cargo build -p mapreduce

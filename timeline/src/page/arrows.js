@@ -31,12 +31,12 @@ function visibleMessages() {
 }
 
 /** Returns the two parts of a message as lines: the request and the reply. */
-function arrowsOf({ from, target, t, to, delivered, ended, lost }) {
+function arrowsOf({ from, target, t, to, delivered, answered = delivered, ended, lost }) {
   const level = target?.middle ?? from.middle + UNREACHABLE;
   const arrive = delivered ?? (lost ? ended : to);
   const request = [x(t), from.middle, x(arrive), level];
-  const reply = delivered !== undefined && ended !== undefined && ended >= delivered
-    ? [x(delivered), level, x(ended), from.middle] : null;
+  const reply = answered !== undefined && ended !== undefined && ended >= answered
+    ? [x(answered), level, x(ended), from.middle] : null;
   return { request, reply };
 }
 

@@ -11,6 +11,7 @@ const ENDS = {
   drop_request: "request lost",
   drop_reply: "reply lost",
   dead: "the server died during the call",
+  give_up: "the caller gave up before the reply came",
   unreachable: "no server reachable",
 };
 
@@ -43,6 +44,8 @@ function addToMessage(event) {
     guessRoles(message, t, false);
   } else if (kind === "response") {
     message.reply = fields.text;
+    message.answered = t;
+    if (message.ended) message.outcome += "; the server replied later";
   } else if (kind === "deliver") {
     message.delivered = t;
     guessRoles(message, t, true);

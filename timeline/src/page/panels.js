@@ -19,6 +19,7 @@ function make(tag, text, attributes = {}) {
 function describeRun() {
   document.title = `${bundle.test ?? "Run"} ${bundle.seed ?? ""}`;
   byId("failure").textContent = bundle.message ?? "The bundle does not say why the run failed.";
+  byId("failure").classList.toggle("passed", bundle.verdict === "passed");
   const facts = [bundle.test, bundle.seed && `seed ${bundle.seed}`, bundle.place && `at ${bundle.place}`,
     bundle.time_s !== undefined && `after ${seconds(failedAt)}`, bundle.warning].filter(Boolean);
   byId("facts").append(facts.join(" · "), make("br"), make("code", bundle.replay ?? ""));
@@ -75,11 +76,12 @@ function rowsAbout(one) {
     const fields = Object.entries(one.event.fields).map(([name, value]) => [name, String(value)]);
     return [["event", `${one.lane.name} ${one.text}`], ["at", seconds(one.t)], ...fields, ["code", one.event.site]];
   }
-  const { from, target, method, request, reply, outcome, delivered, ended } = one;
+  const { from, target, method, request, reply, outcome, delivered, answered, ended } = one;
   return [
     ["message", `${from.name} → ${target?.name ?? "nobody"} ${method}`], ["call", `call ${one.call}`],
     ["request", readable(request)], ["sent again", one.heartbeat ? "" : copiesOf(one)], ["sent", seconds(one.t)],
     ["arrives", delivered === undefined ? "never" : seconds(delivered)],
+    ["replies", answered !== undefined && seconds(answered)],
     ["outcome", outcome + (ended === undefined ? "" : ` at ${seconds(ended)}`)], ["reply", readable(reply)],
   ];
 }

@@ -9,7 +9,7 @@
 /** The times at which something happens, and their places. Heartbeats get no room of their own. */
 const times = [0, end];
 for (const one of [...messages, ...marks, ...lanes.flatMap((lane) => lane.operations)]) {
-  if (!one.heartbeat) times.push(one.t, one.delivered ?? one.t, one.ended ?? one.to ?? one.t);
+  if (!one.heartbeat) times.push(one.t, one.delivered ?? one.t, one.answered ?? one.t, one.ended ?? one.to ?? one.t);
 }
 const points = Float64Array.from(times).sort().filter((t, i, all) => !i || t - all[i - 1] > 500);
 const places = new Float64Array(points.length);

@@ -47,6 +47,8 @@ pub(crate) enum What {
     Send(u64),
     /// The request of this call arrives.
     Deliver(u64),
+    /// The handler of this call returns, and the reply leaves.
+    Reply(u64),
     /// The call ends at its caller.
     End(u64),
     /// Any other event: its kind, followed by its fields.
@@ -68,7 +70,8 @@ pub(crate) struct Call {
     pub(crate) reply: String,
     /// When the request was sent, in nanoseconds.
     pub(crate) sent: u64,
-    /// When the request arrived, and the last event of the thread that handles it.
+    /// When the request arrived, and when the reply left; without a reply, the last event
+    /// of the thread that handles the request.
     pub(crate) handled: Option<[u64; 2]>,
     /// When and how the call ended at its caller.
     pub(crate) end: Option<(u64, &'static str)>,
@@ -137,10 +140,9 @@ impl Run {
                 return;
             }
             "response" => {
-                if let Some(call) = call {
-                    call.reply = text().to_owned();
-                }
-                return;
+                let Some(call) = call else { return };
+                call.reply = text().to_owned();
+                What::Reply(number)
             }
             // A call that was sent before the wanted part has no sender.
             "deliver" if call.is_none() => return,
@@ -173,6 +175,7 @@ fn outcome(kind: &str) -> Option<&'static str> {
         "reply" => "answered",
         "drop_request" => "request lost",
         "drop_reply" => "reply lost",
+        "give_up" => "no reply in time",
         "dead" => "server died",
         "unreachable" => "no server reachable",
         _ => return None,

@@ -27,19 +27,20 @@ pub(super) fn write(run: &Run, out: &mut impl Write) -> io::Result<()> {
                 merge(clock, requests.remove(number));
                 format!("gets call {number}: {}", call(number).method)
             }
+            What::Reply(number) => format!("replies to call {number}: {}", call(number).reply),
             What::End(number) => {
-                let call = call(number);
-                if call.outcome() == "answered" {
+                let outcome = call(number).outcome();
+                if outcome == "answered" {
                     merge(clock, replies.remove(number));
                 }
-                format!("call {number} ends: {} {}", call.outcome(), call.reply)
+                format!("call {number} ends: {outcome}")
             }
             What::Other(text) => text.clone(),
         };
         *clock.entry(step.host.clone()).or_default() += 1;
         match step.what {
             What::Send(number) => drop(requests.insert(number, clock.clone())),
-            What::Deliver(number) => drop(replies.insert(number, clock.clone())),
+            What::Reply(number) => drop(replies.insert(number, clock.clone())),
             _ => {}
         }
         let seconds = step.t as f64 / 1e9;
@@ -73,15 +74,19 @@ S0 {"S0":1,"S1":1}
 0.000002 gets call 1: Raft.RequestVote
 S0 {"S0":2,"S1":1}
 0.000003 role role=follower term=1 vote=1
-S1 {"S0":1,"S1":2}
-0.000003 call 1 ends: answered true
+S0 {"S0":3,"S1":1}
+0.000003 replies to call 1: true
+S1 {"S0":3,"S1":2}
+0.000003 call 1 ends: answered
 clerk {"clerk":1}
 0.000004 call 2:
-S1 {"S0":1,"S1":3,"clerk":1}
+S1 {"S0":3,"S1":3,"clerk":1}
 0.000005 gets call 2:
+S1 {"S0":3,"S1":4,"clerk":1}
+0.000005 replies to call 2: 7
 clerk {"clerk":2}
 0.000006 call 2 ends: reply lost
-S0 {"S0":3,"S1":1}
+S0 {"S0":4,"S1":1}
 0.000007 crash peer=0
 "#;
         assert_eq!(text, expected);

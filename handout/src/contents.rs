@@ -5,18 +5,19 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path, PathBuf};
 
-use super::edition::{Edition, LABS, Lab, is_lab};
-use super::{failed, manifest};
-use crate::course::{FOLDERS_OF_YEARS, USUAL_YEAR, has_lab};
+use crate::course::{FOLDERS_OF_YEARS, USUAL_YEAR, has_lab, parts_in};
+use crate::edition::{Edition, LABS, Lab, is_lab};
 use crate::git;
+use crate::{failed, manifest};
 
 /// The files in the top folder of the kit that a handout also contains.
 const TOP: [&str; 5] =
     [".gitignore", "LICENSE", "clippy.toml", "rust-toolchain.toml", "rustfmt.toml"];
 
 /// The packages that every lab needs. Their own tests are left out.
-const PACKAGES: [&str; 9] = [
+const PACKAGES: [&str; 10] = [
     "arguments",
+    "handout",
     "labrpc",
     "labrpc-socket",
     "labrt",
@@ -57,28 +58,31 @@ const PLAIN: &str = "plain";
 
 /// What a handout contains.
 #[derive(Debug)]
-pub(crate) struct Handout {
-    pub(crate) edition: Edition,
-    pub(crate) labs: Vec<&'static Lab>,
+pub struct Handout {
+    /// The year, with its labs and names.
+    pub edition: Edition,
+    /// The labs of the workspace.
+    pub labs: Vec<&'static Lab>,
     /// The packages of the labs that come with a solution.
-    pub(crate) solved: Vec<&'static str>,
+    pub solved: Vec<&'static str>,
 }
 
 /// A file of a handout.
 #[derive(Debug)]
-pub(crate) struct Item {
+pub struct Item {
     /// The path in the handout.
-    pub(crate) path: PathBuf,
-    pub(crate) contents: Vec<u8>,
+    pub path: PathBuf,
+    /// The bytes of the file, with the names of the year.
+    pub contents: Vec<u8>,
     /// Whether the file belongs to the student. An update does not change such a file.
-    pub(crate) is_students: bool,
+    pub is_students: bool,
     /// Whether the system may execute the file.
-    pub(crate) is_program: bool,
+    pub is_program: bool,
 }
 
 impl Item {
     /// Writes the file into the folder of the handout.
-    pub(crate) fn write(&self, folder: &Path) -> Result<(), String> {
+    pub fn write(&self, folder: &Path) -> Result<(), String> {
         let path = folder.join(&self.path);
         let parent = path.parent().expect("a file is in a folder");
         let mode = if self.is_program { 0o755 } else { 0o644 };
@@ -92,14 +96,14 @@ impl Item {
 impl Handout {
     /// Returns a handout with the skeletons of all years, for the handbook. It has the names
     /// that the labs have in the kit.
-    pub(crate) fn of_all_labs() -> Self {
+    pub fn of_all_labs() -> Self {
         let edition = Edition { year: USUAL_YEAR };
         let others = LABS.iter().filter(|lab| !has_lab(edition.year, lab.package));
         Handout { edition, labs: edition.labs().chain(others).collect(), solved: Vec::new() }
     }
 
     /// Returns all files, made from the working tree of the kit.
-    pub(crate) fn items(&self, kit: &Path) -> Result<Vec<Item>, String> {
+    pub fn items(&self, kit: &Path) -> Result<Vec<Item>, String> {
         let files = git::files(kit)?;
         let read = |name: &str| {
             let from = kit.join(name);
@@ -216,7 +220,7 @@ impl Handout {
         if !self.has(&top) {
             // The tools contain names of packages. Replace these names, because they
             // differ between the years.
-            return if top == "scripts" {
+            return if top == "scripts" || top == "handout" {
                 self.edition.rename_items(text)
             } else {
                 text.to_owned()
@@ -239,7 +243,7 @@ impl Handout {
         // Raft has a chapter for each part. The general chapters also use its names.
         let package = if is_lab(&chapter) { &chapter } else { "raft" };
         // A lab that this year does not have keeps the numbers of its own years.
-        if has_lab(self.edition.year, package) {
+        if parts_in(self.edition.year, package).next().is_some() {
             self.edition.rename(package, text)
         } else {
             self.edition.rename_items(text)

@@ -6,17 +6,17 @@ use crate::course::{FIRST_YEAR, LAST_YEAR, Part, has_lab, parts, parts_in};
 
 /// A lab of the course. `course::PARTS` says which years have it.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Lab {
+pub struct Lab {
     /// The package in this repository.
-    pub(crate) package: &'static str,
+    pub package: &'static str,
     /// The lab's subject, for the list in the README.
-    pub(crate) title: &'static str,
+    pub title: &'static str,
     /// The labs that this lab uses.
-    pub(crate) builds_on: &'static [&'static str],
+    pub builds_on: &'static [&'static str],
 }
 
 /// All labs. The labs of each year are in the order of the course.
-pub(crate) const LABS: [Lab; 20] = [
+pub const LABS: [Lab; 20] = [
     Lab { package: "lockservice", title: "A lock service", builds_on: &[] },
     Lab { package: "mapreduce-library", title: "MapReduce as a library", builds_on: &[] },
     Lab { package: "viewservice", title: "The view service", builds_on: &[] },
@@ -68,7 +68,7 @@ pub(crate) const LABS: [Lab; 20] = [
 ];
 
 /// Returns whether a package is a lab of any year.
-pub(crate) fn is_lab(package: &str) -> bool {
+pub fn is_lab(package: &str) -> bool {
     LABS.iter().any(|lab| lab.package == package)
 }
 
@@ -101,24 +101,27 @@ const IN_2020: [(&str, &str); 1] = [("2D", "3B")];
 
 /// Names that changed after 2020: the later name, and the name in 2020. They are also
 /// replaced inside longer names.
-const NAMES_IN_2020: [(&str, &str); 6] = [
+const NAMES_IN_2020: [(&str, &str); 3] = [
     ("shardctrler", "shardmaster"),
     ("ShardCtrler", "ShardMaster"),
     ("shard controller", "shard master"),
-    ("Coordinator", "Master"),
-    ("coordinator", "master"),
-    ("COORDINATOR", "MASTER"),
 ];
+
+/// More such names. They are not replaced in labs that the course never had, whose own names
+/// did not change. For example, `shardtxn` also has coordinators.
+const MAPREDUCE_IN_2020: [(&str, &str); 3] =
+    [("Coordinator", "Master"), ("coordinator", "master"), ("COORDINATOR", "MASTER")];
 
 /// A year of the course.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Edition {
-    pub(crate) year: u16,
+pub struct Edition {
+    /// The year, from [`FIRST_YEAR`] on.
+    pub year: u16,
 }
 
 impl Edition {
     /// Returns the edition of a year, or an error that lists the years.
-    pub(crate) fn of(year: u16) -> Result<Self, String> {
+    pub fn of(year: u16) -> Result<Self, String> {
         if (FIRST_YEAR..=LAST_YEAR).contains(&year) && year != YEAR_OFF {
             return Ok(Edition { year });
         }
@@ -130,13 +133,13 @@ impl Edition {
     }
 
     /// Returns the labs of this year.
-    pub(crate) fn labs(self) -> impl Iterator<Item = &'static Lab> {
+    pub fn labs(self) -> impl Iterator<Item = &'static Lab> {
         LABS.iter().filter(move |lab| has_lab(self.year, lab.package))
     }
 
     /// Returns the labs that the course never had, and that students can solve after the
     /// labs of this year.
-    pub(crate) fn extra_labs(self) -> impl Iterator<Item = &'static Lab> {
+    pub fn extra_labs(self) -> impl Iterator<Item = &'static Lab> {
         let is_possible = move |lab: &&Lab| {
             parts(lab.package).all(Part::is_extra)
                 && lab.builds_on.iter().all(|package| has_lab(self.year, package))
@@ -146,7 +149,7 @@ impl Edition {
 
     /// Returns these labs and the labs on which they build, in the order of the course.
     /// If there are no names, returns all labs.
-    pub(crate) fn choose(self, names: &[String]) -> Result<Vec<&'static Lab>, String> {
+    pub fn choose(self, names: &[String]) -> Result<Vec<&'static Lab>, String> {
         let named = names.iter().map(|name| self.lab(name)).collect::<Result<Vec<_>, _>>()?;
         let is_needed = |lab: &&Lab| {
             named
@@ -158,7 +161,7 @@ impl Edition {
     }
 
     /// Returns the packages of exactly these labs, which come with a solution.
-    pub(crate) fn choose_solved(self, names: &[String]) -> Result<Vec<&'static str>, String> {
+    pub fn choose_solved(self, names: &[String]) -> Result<Vec<&'static str>, String> {
         names.iter().map(|name| self.solved(name)).collect()
     }
 
@@ -184,17 +187,20 @@ impl Edition {
     }
 
     /// Returns the last words in the names of a lab's tests, one for each part.
-    pub(crate) fn parts(self, lab: &Lab) -> Vec<String> {
+    pub fn parts(self, lab: &Lab) -> Vec<String> {
         parts_in(self.year, lab.package).map(|part| self.rename(lab.package, part.word)).collect()
     }
 
     /// Returns a text of a lab with the names of this year.
-    pub(crate) fn rename(self, package: &str, text: &str) -> String {
+    pub fn rename(self, package: &str, text: &str) -> String {
         // Labs that exist only in a few years have the numbers of these years already.
         if parts(package).all(|part| part.tag(self.year) == Some(part.word)) {
             return self.rename_items(text);
         }
         match self.year {
+            ..=2020 if parts(package).all(Part::is_extra) => {
+                replace_all(&replace_words(text, &IN_2020), &NAMES_IN_2020)
+            }
             ..=2020 => self.rename_items(&replace_words(text, &IN_2020)),
             2021..=2023 => text.to_owned(),
             2024.. => replace_words(text, &SINCE_2024),
@@ -203,18 +209,25 @@ impl Edition {
 
     /// Returns a text with the names that packages, types and files have in this year. The
     /// names of parts and tests stay.
-    pub(crate) fn rename_items(self, text: &str) -> String {
-        let names = NAMES_IN_2020.iter().filter(|_| self.year <= 2020);
-        names.fold(text.to_owned(), |text, (new, old)| text.replace(new, old))
+    pub fn rename_items(self, text: &str) -> String {
+        match self.year {
+            ..=2020 => replace_all(&replace_all(text, &NAMES_IN_2020), &MAPREDUCE_IN_2020),
+            2021.. => text.to_owned(),
+        }
     }
 
     /// Returns a path with the names of this year.
-    pub(crate) fn rename_path(self, path: PathBuf) -> PathBuf {
+    pub fn rename_path(self, path: PathBuf) -> PathBuf {
         match path.to_str() {
             Some(name) => self.rename_items(name).into(),
             None => path,
         }
     }
+}
+
+/// Replaces names, also inside longer names.
+fn replace_all(text: &str, pairs: &[(&str, &str)]) -> String {
+    pairs.iter().fold(text.to_owned(), |text, (new, old)| text.replace(new, old))
 }
 
 /// Replaces whole words in one pass, so that no word is replaced twice. If several pairs
@@ -308,6 +321,10 @@ mod tests {
         assert_eq!(
             old.rename("mapreduce", "ShardCtrlerClient, mrcoordinator"),
             "ShardMasterClient, mrmaster"
+        );
+        assert_eq!(
+            old.rename("shardtxn", "the coordinator asks the shardctrler"),
+            "the coordinator asks the shardmaster"
         );
         assert_eq!(old.parts(old.lab("raft").unwrap()), ["2A", "2B", "2C"]);
         assert_eq!(old.lab("shardmaster"), old.lab("shardctrler"));

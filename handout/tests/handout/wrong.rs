@@ -15,7 +15,7 @@ fn wrong_input_is_one_line() {
     let inside = kit().join("target/handout-test");
     let below = scratch.path().join("missing/new");
     for (folder, arguments, message) in [
-        (&full, "", "is not empty"),
+        (&full, "", "is not empty: choose a new folder\n"),
         (&full, "--update", "is not a workspace from scripts/handout"),
         (&new, "--update", "is not a workspace from scripts/handout"),
         (&inside, "", "is inside this repository"),

@@ -7,14 +7,14 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use super::contents::Item;
+use crate::contents::Item;
 use crate::failed;
 
 /// The subfolder in which Cargo builds. It always stays.
-pub(crate) const TARGET: &str = "target";
+pub const TARGET: &str = "target";
 
 /// Writes the files that differ, and removes all others.
-pub(crate) fn write(folder: &Path, items: &[&Item]) -> Result<(), String> {
+pub fn write(folder: &Path, items: &[&Item]) -> Result<(), String> {
     remove_others(folder, &items.iter().map(|item| &*item.path).collect())?;
     let is_old = |item: &&&Item| {
         !fs::read(folder.join(&item.path)).is_ok_and(|present| present == item.contents)
@@ -24,7 +24,7 @@ pub(crate) fn write(folder: &Path, items: &[&Item]) -> Result<(), String> {
 
 /// Removes the files and folders that are not in `files`. The paths in `files` begin at
 /// `folder`.
-pub(crate) fn remove_others(folder: &Path, files: &BTreeSet<&Path>) -> Result<(), String> {
+pub fn remove_others(folder: &Path, files: &BTreeSet<&Path>) -> Result<(), String> {
     remove_below(folder, folder, files)
 }
 

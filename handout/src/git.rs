@@ -27,7 +27,7 @@ fn git<I: IntoIterator<Item: AsRef<OsStr>>>(folder: &Path, arguments: I) -> Comm
 
 /// Runs Git with this input and returns its output. The error is Git's first error
 /// message.
-pub(crate) fn run<I>(folder: &Path, arguments: I, input: &str) -> Result<Vec<u8>, String>
+pub fn run<I>(folder: &Path, arguments: I, input: &str) -> Result<Vec<u8>, String>
 where
     I: IntoIterator<Item: AsRef<OsStr>>,
 {
@@ -44,6 +44,15 @@ where
     Err(line.trim_start_matches("error: ").trim_start_matches("fatal: ").to_owned())
 }
 
+/// Creates a repository, and commits all files of the folder with this message.
+pub fn create(folder: &Path, message: &str) -> Result<(), String> {
+    let as_kit = ["-c", "user.name=labs", "-c", "user.email=labs@localhost"];
+    let commit = ["commit", "--quiet", "--no-verify", "--message", message];
+    run(folder, ["init", "--quiet"], "")?;
+    run(folder, ["add", "--all"], "")?;
+    run(folder, as_kit.iter().chain(&commit), "").map(|_| ())
+}
+
 fn with_input(command: &mut Command, input: &str) -> std::io::Result<Output> {
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn()?;
@@ -55,7 +64,7 @@ fn with_input(command: &mut Command, input: &str) -> std::io::Result<Output> {
 
 /// Returns the tracked files and the new files of a working tree, but not the ignored
 /// files.
-pub(crate) fn files(root: &Path) -> Result<Vec<PathBuf>, String> {
+pub fn files(root: &Path) -> Result<Vec<PathBuf>, String> {
     let arguments = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"];
     let names = run(root, arguments, "")?;
     let names = names.split(|&byte| byte == 0).filter(|name| !name.is_empty());
@@ -63,13 +72,13 @@ pub(crate) fn files(root: &Path) -> Result<Vec<PathBuf>, String> {
 }
 
 /// Returns the number of uncommitted changes.
-pub(crate) fn changes(root: &Path) -> Result<usize, String> {
+pub fn changes(root: &Path) -> Result<usize, String> {
     let lines = run(root, ["status", "--porcelain"], "")?;
     Ok(lines.split(|&byte| byte == b'\n').filter(|line| !line.is_empty()).count())
 }
 
 /// Applies a patch. With `options`, Git can check or revert the patch instead.
-pub(crate) fn apply(folder: &Path, options: &[&str], patch: &str) -> Result<(), String> {
+pub fn apply(folder: &Path, options: &[&str], patch: &str) -> Result<(), String> {
     let arguments = ["apply", "--whitespace=nowarn"].iter().chain(options);
     run(folder, arguments, patch).map(|_| ())
 }

@@ -11,28 +11,34 @@
 //! The file `.handout.json` records which files belong to the kit. `--update` replaces
 //! only these files, and only if nobody has changed them.
 //!
+//! This package is apart from the other tools, because it is the first program that an
+//! instructor or a student builds. The other tools use its modules.
+//!
 //! | file | contents |
 //! |---|---|
 //! | `options` | the command line |
+//! | `course` | the parts of the labs, and the names of their tests in each year |
 //! | `edition` | the labs of each year, and the names that changed |
 //! | `contents` | which file of the kit goes where |
 //! | `manifest` | the `Cargo.toml` files |
 //! | `record` | `.handout.json` |
 //! | `sync` | brings a folder up to date, for `lab grade` and `handbook` |
+//! | `git` | calls Git |
 
-pub(crate) mod contents;
-pub(crate) mod edition;
+pub mod contents;
+pub mod course;
+pub mod edition;
+pub mod git;
 mod manifest;
 mod options;
-pub(crate) mod record;
-pub(crate) mod sync;
+pub mod record;
+pub mod sync;
 
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
-use crate::{failed, git};
 use contents::Handout;
 use edition::Edition;
 use options::Options;
@@ -40,6 +46,21 @@ use record::Record;
 
 /// The exit status after an error.
 const FAILED: u8 = 2;
+
+/// Returns the top folder of the kit to which these tools belong.
+///
+/// # Errors
+///
+/// If somebody has moved or removed the folder since the tools were built.
+pub fn kit() -> Result<PathBuf, String> {
+    let kit = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("handout is in a workspace");
+    kit.canonicalize().map_err(|error| failed("read", kit, &error))
+}
+
+/// Returns the message about a file or folder that could not be used.
+pub fn failed(action: &str, path: &Path, error: &std::io::Error) -> String {
+    format!("cannot {action} {}: {error}", printing::escaped_name(path))
+}
 
 /// Runs the program. Its exit status is 0 if the workspace is complete, and 2 if an error
 /// prevented that.
@@ -55,7 +76,7 @@ pub fn main() -> ExitCode {
 }
 
 fn run(options: &Options) -> Result<(), String> {
-    let kit = crate::kit()?;
+    let kit = kit()?;
     if options.update {
         return update(&kit, &options.folder);
     }
@@ -69,7 +90,7 @@ fn run(options: &Options) -> Result<(), String> {
         let _ = fs::remove_dir_all(&folder);
     }
     made?;
-    let shown = printing::shell_quoted(folder.as_os_str().as_encoded_bytes()).into_owned();
+    let shown = printing::shell_quoted(options.folder.as_os_str().as_encoded_bytes()).into_owned();
     printing::to_stdout(format!("{shown} is ready: continue with its README.md\n"))
 }
 
@@ -79,7 +100,8 @@ fn new_folder(kit: &Path, folder: &Path) -> Result<PathBuf, String> {
         Ok(true) => {}
         Ok(false) => {
             let name = printing::escaped_name(folder).into_owned();
-            return Err(format!("{name} is not empty: choose a new folder, or use --update"));
+            let other = if Record::is_in(folder) { ", or use --update" } else { "" };
+            return Err(format!("{name} is not empty: choose a new folder{other}"));
         }
         Err(error) if error.kind() == ErrorKind::NotFound => {
             fs::create_dir(folder).map_err(|error| failed("create", folder, &error))?;
@@ -104,11 +126,7 @@ fn fill(handout: &Handout, kit: &Path, folder: &Path) -> Result<(), String> {
     items.iter().try_for_each(|item| item.write(folder))?;
     Record::new(handout, &items, folder)?.write(folder)?;
     remove_other_packages(folder);
-    let as_kit = ["-c", "user.name=labs", "-c", "user.email=labs@localhost"];
-    let commit = ["commit", "--quiet", "--no-verify", "--message", "Start of the labs"];
-    git::run(folder, ["init", "--quiet"], "")?;
-    git::run(folder, ["add", "--all"], "")?;
-    git::run(folder, as_kit.iter().chain(&commit), "").map(|_| ())
+    git::create(folder, "Start of the labs")
 }
 
 /// Removes the packages of the kit that are not in the workspace from `Cargo.lock`, so

@@ -3,26 +3,26 @@
 use std::collections::BTreeSet;
 
 /// The first year with labs in Go.
-pub(crate) const FIRST_YEAR: u16 = 2013;
+pub const FIRST_YEAR: u16 = 2013;
 
 /// The last year whose labs are known. Later years use its names.
-pub(crate) const LAST_YEAR: u16 = 2026;
+pub const LAST_YEAR: u16 = 2026;
 
 /// The year whose numbers the tests in this repository have, except the tests of packages
 /// that this year does not have.
-pub(crate) const USUAL_YEAR: u16 = 2023;
+pub const USUAL_YEAR: u16 = 2023;
 
 /// The folders of this repository with the labs that only the first and the last years
 /// have. All other labs are in the top folder.
-pub(crate) const FOLDERS_OF_YEARS: [&str; 2] = ["y2015", "y2025"];
+pub const FOLDERS_OF_YEARS: [&str; 2] = ["y2015", "y2025"];
 
 /// A part of a lab. The course's name for a part, such as `2A`, is called its *tag*.
 #[derive(Debug)]
-pub(crate) struct Part {
+pub struct Part {
     /// The package of the lab.
-    pub(crate) package: &'static str,
+    pub package: &'static str,
     /// The last word of the names of its tests.
-    pub(crate) word: &'static str,
+    pub word: &'static str,
     /// The tags of the part. Each row has the first year, the last year, and the tag. A lab
     /// that the course never had has no tags.
     tags: &'static [(u16, u16, &'static str)],
@@ -30,7 +30,7 @@ pub(crate) struct Part {
 
 impl Part {
     /// Returns the tag of the part in a year, if the year has the part.
-    pub(crate) fn tag(&self, year: u16) -> Option<&'static str> {
+    pub fn tag(&self, year: u16) -> Option<&'static str> {
         let year = year.min(LAST_YEAR);
         let in_year = |(first, last, _): &&(u16, u16, &str)| (*first..=*last).contains(&year);
         self.tags.iter().find(in_year).map(|(.., tag)| *tag)
@@ -38,7 +38,7 @@ impl Part {
 
     /// Returns the tag that one test of this part has in a year, if the year has the part.
     /// `test` is the name of the test without its last word.
-    pub(crate) fn tag_of(&self, test: &str, year: u16) -> Option<&'static str> {
+    pub fn tag_of(&self, test: &str, year: u16) -> Option<&'static str> {
         let tag = self.tag(year)?;
         let moved = self.moved(year).find(|(name, _)| *name == test);
         Some(moved.map_or(tag, |(_, tag)| tag))
@@ -46,7 +46,7 @@ impl Part {
 
     /// Returns the tags that the tests of this part have in a year. Most tests have the
     /// first tag. The other tags belong to tests that were in another part in that year.
-    pub(crate) fn tags(&self, year: u16) -> impl Iterator<Item = &'static str> {
+    pub fn tags(&self, year: u16) -> impl Iterator<Item = &'static str> {
         self.tag(year).into_iter().chain(self.moved(year).map(|(_, tag)| tag))
     }
 
@@ -58,50 +58,50 @@ impl Part {
 
     /// Returns whether a test of the part's lab belongs to this part. `last_word` is the
     /// last word of the test's name, which has the tags of `year`.
-    pub(crate) fn has_test(&self, last_word: &str, year: u16) -> bool {
+    pub fn has_test(&self, last_word: &str, year: u16) -> bool {
         self.word == last_word || self.tags(year).any(|tag| tag == last_word)
     }
 
     /// Returns whether the part belongs to a lab that the course never had.
-    pub(crate) fn is_extra(&self) -> bool {
+    pub fn is_extra(&self) -> bool {
         self.tags.is_empty()
     }
 
     /// Returns the tags of all years.
-    pub(crate) fn all_tags(&self) -> impl Iterator<Item = &'static str> {
+    pub fn all_tags(&self) -> impl Iterator<Item = &'static str> {
         self.tags.iter().map(|(.., tag)| *tag)
     }
 }
 
 /// Returns whether `text` is the tag or its lab's number: `2A`, `2a`, `2`.
-pub(crate) fn is_tag_or_lab(text: &str, tag: &str) -> bool {
+pub fn is_tag_or_lab(text: &str, tag: &str) -> bool {
     tag.eq_ignore_ascii_case(text) || &tag[..1] == text
 }
 
 /// Returns the parts of a lab in any year.
-pub(crate) fn parts(package: &str) -> impl Iterator<Item = &'static Part> {
+pub fn parts(package: &str) -> impl Iterator<Item = &'static Part> {
     PARTS.iter().filter(move |part| part.package == package)
 }
 
 /// Returns the parts that a lab has in a year. A lab that the course never had has the
 /// same parts in all years.
-pub(crate) fn parts_in(year: u16, package: &str) -> impl Iterator<Item = &'static Part> {
+pub fn parts_in(year: u16, package: &str) -> impl Iterator<Item = &'static Part> {
     parts(package).filter(move |part| part.is_extra() || part.tag(year).is_some())
 }
 
 /// Returns whether a year has a lab.
-pub(crate) fn has_lab(year: u16, package: &str) -> bool {
+pub fn has_lab(year: u16, package: &str) -> bool {
     parts(package).any(|part| part.tag(year).is_some())
 }
 
 /// Returns the last year of each group of years with the same tags, the latest first.
-pub(crate) fn last_years() -> impl Iterator<Item = u16> {
+pub fn last_years() -> impl Iterator<Item = u16> {
     let years = PARTS.iter().flat_map(|part| part.tags).map(|(_, last, _)| *last);
     years.collect::<BTreeSet<u16>>().into_iter().rev()
 }
 
 /// The parts of all labs.
-pub(crate) const PARTS: [Part; 32] = [
+pub const PARTS: [Part; 32] = [
     Part { package: "lockservice", word: "L1", tags: &[(2013, 2013, "1")] },
     Part { package: "mapreduce-library", word: "1A", tags: &[(2014, 2018, "1A")] },
     Part { package: "mapreduce-library", word: "1B", tags: &[(2014, 2018, "1B")] },
@@ -156,12 +156,12 @@ const OLD_TESTS: [(&str, &str, &str); 5] = [
 ];
 
 /// Returns the package for its current or its former name.
-pub(crate) fn package(name: &str) -> &str {
+pub fn package(name: &str) -> &str {
     OLD_PACKAGES.iter().find(|(_, old)| *old == name).map_or(name, |(package, _)| package)
 }
 
 /// Returns the older names of a test.
-pub(crate) fn old_names(package: &str, test: &str) -> impl Iterator<Item = &'static str> {
+pub fn old_names(package: &str, test: &str) -> impl Iterator<Item = &'static str> {
     let is = move |(of, name, _): &&(&str, &str, &str)| (*of, *name) == (package, test);
     OLD_TESTS.iter().filter(is).map(|(.., old)| *old)
 }

@@ -6,15 +6,15 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::contents::{Handout, Item};
-use super::edition::Edition;
+use crate::contents::{Handout, Item};
+use crate::edition::Edition;
 use crate::{failed, git};
 
 const NAME: &str = ".handout.json";
 
 /// The contents of the file.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Record {
+pub struct Record {
     year: u16,
     labs: Vec<String>,
     with_solution: Vec<String>,
@@ -24,7 +24,7 @@ pub(crate) struct Record {
 
 impl Record {
     /// Creates the record of a handout. Its files must already be in the folder.
-    pub(crate) fn new(handout: &Handout, items: &[Item], folder: &Path) -> Result<Self, String> {
+    pub fn new(handout: &Handout, items: &[Item], folder: &Path) -> Result<Self, String> {
         let kit = items.iter().filter(|item| !item.is_students).map(|item| item.path.clone());
         Ok(Record {
             year: handout.edition.year,
@@ -34,8 +34,13 @@ impl Record {
         })
     }
 
+    /// Returns whether a folder has a record, so that it can be updated.
+    pub(crate) fn is_in(folder: &Path) -> bool {
+        folder.join(NAME).exists()
+    }
+
     /// Reads the record in a folder.
-    pub(crate) fn read(folder: &Path) -> Result<Self, String> {
+    pub fn read(folder: &Path) -> Result<Self, String> {
         let path = folder.join(NAME);
         let shown = printing::escaped_name(folder).into_owned();
         let text = fs::read(&path).map_err(|error| {
@@ -45,28 +50,28 @@ impl Record {
     }
 
     /// Writes the record into a folder.
-    pub(crate) fn write(&self, folder: &Path) -> Result<(), String> {
+    pub fn write(&self, folder: &Path) -> Result<(), String> {
         let path = folder.join(NAME);
         let text = serde_json::to_string_pretty(self).expect("all keys are texts") + "\n";
         fs::write(&path, text).map_err(|error| failed("write", &path, &error))
     }
 
     /// Returns the handout that this record describes.
-    pub(crate) fn handout(&self) -> Result<Handout, String> {
+    pub fn handout(&self) -> Result<Handout, String> {
         let edition = Edition::of(self.year)?;
         let solved = edition.choose_solved(&self.with_solution)?;
         Ok(Handout { edition, labs: edition.choose(&self.labs)?, solved })
     }
 
     /// Returns the files that belong to the kit.
-    pub(crate) fn kit_files(&self) -> impl Iterator<Item = &PathBuf> {
+    pub fn kit_files(&self) -> impl Iterator<Item = &PathBuf> {
         self.kit.keys()
     }
 
     /// Returns the kit's files that somebody has changed. An interrupted update may have
     /// replaced some files already. These files count as unchanged, so that the user can
     /// repeat the update.
-    pub(crate) fn changed(&self, folder: &Path, new: &[Item]) -> Result<Vec<PathBuf>, String> {
+    pub fn changed(&self, folder: &Path, new: &[Item]) -> Result<Vec<PathBuf>, String> {
         let is_new = |path: &Path| {
             let item = new.iter().find(|item| item.path == path);
             item.is_some_and(|item| fs::read(folder.join(path)).is_ok_and(|is| is == item.contents))

@@ -1,0 +1,176 @@
+//! Records a job for its timeline: `mrcoordinator --timeline FOLDER`.
+//!
+//! The folder gets the files of a failure bundle, so the page `timeline.html` and the
+//! program `dslogs` can show the job. `docs/bundle.md` describes the files. Every time
+//! in them counts from the start of the job, on the clock of the coordinator.
+
+use std::fs::{self, File};
+use std::io::{self, BufWriter, ErrorKind, Write};
+use std::path::PathBuf;
+
+use labrt::time::{Duration, Instant};
+use serde::Serialize;
+use serde_json::json;
+use timeline::Page;
+
+use crate::event::Event;
+use crate::protocol::{End, WorkerId};
+use crate::trace;
+
+/// The environment variable that replaces the option `--timeline`. The tests use the
+/// variable, because other implementations of the lab do not know the option.
+pub(super) const VARIABLE: &str = "MR_TIMELINE";
+
+/// The name of the program, in the bundle.
+const PROGRAM: &str = "mrcoordinator";
+
+/// The file with the facts about the job.
+const FACTS: &str = "bundle.json";
+
+/// The page.
+const PAGE: &str = "timeline.html";
+
+/// The recording of a job.
+#[derive(Debug)]
+pub(super) struct Recording {
+    folder: PathBuf,
+    /// The files that grow with the job. `None` before the first event, and after an
+    /// error.
+    files: Option<Files>,
+}
+
+#[derive(Debug)]
+struct Files {
+    start: Instant,
+    /// The workers in the order in which they joined.
+    workers: Vec<WorkerId>,
+    /// The steps of the job.
+    trace: File,
+    /// The messages for the user.
+    log: File,
+}
+
+/// A line of the trace. Other viewers show the lines of a thread together, so each worker
+/// is a thread.
+#[derive(Serialize)]
+struct Line {
+    t: u64,
+    thread: usize,
+    name: String,
+    server: Option<u64>,
+    kind: &'static str,
+    worker: Option<WorkerId>,
+    step: &'static str,
+    text: String,
+}
+
+impl Recording {
+    /// Creates the recording of a job that has not started.
+    pub(super) fn new(folder: PathBuf) -> Self {
+        Recording { folder, files: None }
+    }
+
+    /// Records an event. If the folder cannot be written, returns a message for the user,
+    /// and records no more events.
+    pub(super) fn add(&mut self, at: Instant, event: &Event) -> Option<String> {
+        let error = self.record(at, event).err()?;
+        self.files = None;
+        let folder = printing::escaped_name(&self.folder);
+        Some(format!("--timeline {folder}: the job has no timeline: {error}"))
+    }
+
+    fn record(&mut self, at: Instant, event: &Event) -> io::Result<()> {
+        if let Event::JobStarted { .. } = event {
+            self.begin(at)?;
+        }
+        let Some(files) = &mut self.files else { return Ok(()) };
+        let time = at.duration_since(files.start);
+        if let Some((worker, trace::Step(step), text)) = trace::step(event) {
+            let (thread, name) = files.thread(worker);
+            let t = time.as_nanos() as u64;
+            let line = Line { t, thread, name, server: None, kind: "job", worker, step, text };
+            let line = serde_json::to_string(&line)?;
+            // One write per line, so that a killed coordinator leaves whole lines.
+            files.trace.write_all(format!("{line}\n").as_bytes())?;
+        }
+        for message in event.messages() {
+            let tenths = time.as_micros() / 100;
+            files.log.write_all(format!("{tenths:06} WARN {message}\n").as_bytes())?;
+        }
+        if let Event::JobEnded { end } = event {
+            self.end(time, end)?;
+        }
+        Ok(())
+    }
+
+    /// Creates the files. They are a bundle from the start, in case the coordinator is
+    /// killed.
+    fn begin(&mut self, start: Instant) -> io::Result<()> {
+        fs::create_dir_all(&self.folder)?;
+        // The bundle of a failed test may mention this program, too.
+        let earlier = fs::read(self.folder.join(FACTS)).unwrap_or_default();
+        let is_own = serde_json::from_slice(&earlier)
+            .is_ok_and(|facts: serde_json::Value| facts["test"] == PROGRAM);
+        if !is_own && fs::read_dir(&self.folder)?.next().is_some() {
+            return Err(io::Error::other("the folder has other files: name a new folder"));
+        }
+        // The page of an earlier job would be wrong until this job ends.
+        match fs::remove_file(self.folder.join(PAGE)) {
+            Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+            _ => {}
+        }
+        self.write_facts("failed", "the coordinator was killed before the end of the job", None)?;
+        fs::write(self.folder.join("servers.txt"), "")?;
+        let create = |name| File::create(self.folder.join(name));
+        let (trace, log) = (create("trace.jsonl")?, create("log.txt")?);
+        self.files = Some(Files { start, workers: Vec::new(), trace, log });
+        Ok(())
+    }
+
+    /// Adds how the job ended, and the page.
+    fn end(&self, time: Duration, end: &End) -> io::Result<()> {
+        match end {
+            Ok(()) => self.write_facts("passed", "the job succeeded", None)?,
+            Err(error) => self.write_facts("failed", error, Some(time))?,
+        }
+        let page = self.folder.join(PAGE);
+        let written = File::create(&page).and_then(|file| {
+            let mut file = BufWriter::new(file);
+            Page::read(&self.folder)?.write(&mut file)?;
+            file.flush()
+        });
+        if written.is_err() {
+            // Half a page would show a wrong job. The message names the first error.
+            let _ = fs::remove_file(page);
+        }
+        written
+    }
+
+    fn write_facts(&self, verdict: &str, message: &str, time: Option<Duration>) -> io::Result<()> {
+        let mut facts = json!({
+            "format": 1,
+            "package": "mapreduce",
+            "test": PROGRAM,
+            "clock": "real",
+            "verdict": verdict,
+            "message": message,
+        });
+        if let Some(time) = time {
+            facts["time_s"] = json!(time.as_secs_f64());
+        }
+        fs::write(self.folder.join(FACTS), format!("{facts:#}\n"))
+    }
+}
+
+impl Files {
+    /// Returns the number and the name of a worker, or of the coordinator.
+    fn thread(&mut self, worker: Option<WorkerId>) -> (usize, String) {
+        let Some(worker) = worker else { return (0, "coordinator".to_owned()) };
+        let known = self.workers.iter().position(|&known| known == worker);
+        let index = known.unwrap_or_else(|| {
+            self.workers.push(worker);
+            self.workers.len() - 1
+        });
+        (index + 1, format!("worker {}", index + 1))
+    }
+}
