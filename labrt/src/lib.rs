@@ -46,8 +46,9 @@
 //! who holds it, and what the holder waits for. Then it names every thread, the
 //! line where the thread was spawned and the line where the thread waits. Threads
 //! that wait for each other's mutexes or for each other's end fail the run at once,
-//! even if others go on. If one of them waits for another to receive from a channel,
-//! the run fails after five seconds. The report of a run that ends at the time limit
+//! even if others go on. If one of them waits for the reply to a call, or for the only
+//! receiver of a channel, the run fails after five seconds: until then a timeout or
+//! another receiver may end the wait. The report of a run that ends at the time limit
 //! names a lock that threads often hold while they wait for something else.
 //!
 //! # Who gets a lock or a message

@@ -1,5 +1,6 @@
 //! Real mode: operating-system threads, each of which knows its run.
 
+pub(crate) mod activity;
 mod pool;
 
 use std::cell::{Cell, RefCell};
@@ -20,6 +21,7 @@ use crate::sim::Job;
 use crate::stats::Stats;
 use crate::thread::exit::unwind;
 use crate::thread::locals::{DropLocals, Locals};
+use crate::thread::name::ThreadName;
 use crate::time::process_cpu;
 use pool::Pool;
 
@@ -163,11 +165,12 @@ pub(crate) fn spawn<T: Send + 'static>(
 }
 
 /// Hands a job to the run's pool.
-pub(crate) fn go(job: Job) -> std::io::Result<()> {
+pub(crate) fn go(name: ThreadName, job: Job) -> std::io::Result<()> {
     leave_if_over();
     let server = server();
     let job = Box::new(move || {
         SERVER.set(server);
+        activity::begin_job(name);
         with_own_locals(job);
     });
     RUN.with_borrow(|run| {
@@ -203,11 +206,6 @@ pub(crate) fn set_server(server: Option<usize>) -> Option<usize> {
     SERVER.replace(server)
 }
 
-/// Returns the name of the calling thread for failure reports.
-pub(crate) fn label() -> String {
-    std::thread::current().name().unwrap_or("without a name").to_string()
-}
-
 /// Fails the run of the calling thread. Returns false if the thread belongs to no
 /// run. Called by the panic hook.
 pub(crate) fn record_panic(
@@ -217,7 +215,7 @@ pub(crate) fn record_panic(
 ) -> bool {
     let run = RUN.try_with(|run| run.try_borrow().ok().and_then(|run| run.clone()));
     let Ok(Some(run)) = run else { return false };
-    let thread = label();
+    let thread = activity::name();
     let failure = Failure { message, location, thread: thread.clone(), time: run.start.elapsed() };
     // Keep `frames` locked until both the failure and the frames are recorded.
     // The body may return meanwhile. `execute` then waits for the lock of

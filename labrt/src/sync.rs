@@ -16,6 +16,7 @@ use std::panic::Location;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
+use crate::real::activity;
 use crate::sim::{self, Awaited, LastUser, Sim, ThreadOperation};
 
 /// The message for `expect` when a guard must hold its lock.
@@ -26,7 +27,7 @@ const HELD: &str = "a guard holds its lock";
 /// releases the lock soon.
 const OUTSIDE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The state of a lock in virtual mode: its holder and the number of waiting
+/// The state of a lock: its holder and, in virtual mode, the number of waiting
 /// threads. Relaxed ordering is enough: only one thread of a simulation runs at
 /// a time, and each switch between two threads orders their memory accesses.
 #[derive(Debug, Default)]
@@ -35,7 +36,7 @@ struct LockState {
     waiting: AtomicU32,
     /// The simulation that last had the lock; 0 means none.
     simulation: AtomicU32,
-    /// The simulated thread that last took the lock.
+    /// The thread that last took the lock.
     holder: LastUser,
 }
 
@@ -99,7 +100,7 @@ impl LockState {
         }
     }
 
-    /// Takes the lock outside simulations, without recording the holder.
+    /// Takes the lock outside simulations.
     ///
     /// # Panics
     ///
@@ -114,16 +115,22 @@ impl LockState {
         lock: impl FnOnce() -> G,
         lock_with_timeout: impl FnOnce() -> Option<G>,
     ) -> G {
-        if let Some(guard) = try_lock() {
-            if self.simulation.load(Relaxed) != 0 {
-                self.simulation.store(0, Relaxed);
+        let guard = match try_lock() {
+            Some(guard) => guard,
+            None if self.simulation.load(Relaxed) == 0 => {
+                activity::waiting_for_lock(&self.holder, lock)
             }
-            return guard;
-        }
-        match self.simulation.load(Relaxed) {
-            0 => lock(),
-            _ => lock_with_timeout().unwrap_or_else(|| self.panic_held_inside()),
-        }
+            None => lock_with_timeout().unwrap_or_else(|| self.panic_held_inside()),
+        };
+        self.record_holder_outside();
+        guard
+    }
+
+    #[inline]
+    #[track_caller]
+    fn record_holder_outside(&self) {
+        self.simulation.store(0, Relaxed);
+        self.holder.set(activity::serial(), Location::caller());
     }
 
     /// Panics as documented at [`LockState::acquire_outside`].
@@ -147,8 +154,9 @@ impl LockState {
             sim.point(ThreadOperation::TryLock);
         }
         let guard = try_lock()?;
-        if let Some(sim) = sim {
-            self.record_holder(sim);
+        match sim {
+            Some(sim) => self.record_holder(sim),
+            None => self.record_holder_outside(),
         }
         Some(guard)
     }

@@ -48,8 +48,8 @@ pub fn spawn<T: Send + 'static>(body: impl FnOnce() -> T + Send + 'static) -> Jo
 }
 
 /// Runs a job on another thread. A job cannot be joined. Virtual mode starts a
-/// simulated thread, and reports contain its name. Real mode uses an idle
-/// thread of the pool or starts a new thread.
+/// simulated thread. Real mode uses an idle thread of the pool or starts a new
+/// thread. In both modes, reports contain the name.
 ///
 /// # Panics
 ///
@@ -73,7 +73,7 @@ pub fn try_go(name: impl Into<ThreadName>, job: impl FnOnce() + Send + 'static) 
             sim.spawn(name.into(), Box::new(job), None);
             Ok(())
         }
-        None => real::go(Box::new(job)),
+        None => real::go(name.into(), Box::new(job)),
     }
 }
 
@@ -124,7 +124,7 @@ pub fn server() -> Option<usize> {
 
 /// Runs `call`, which waits for the reply to a remote call of `method`. If the run
 /// fails meanwhile, the report names the method and the line of the caller, not
-/// the lines of the network.
+/// the lines of the network. The last thread that `call` starts counts as the handler.
 #[track_caller]
 pub fn in_remote_call<R>(method: &str, call: impl FnOnce() -> R) -> R {
     /// Restores the previous call, even if the call unwinds.
@@ -138,8 +138,9 @@ pub fn in_remote_call<R>(method: &str, call: impl FnOnce() -> R) -> R {
         }
     }
 
-    let Some(sim) = sim::current() else { return call() };
-    let _restore = Restore(sim.set_call(Some(OngoingCall::new(method, Location::caller()))));
+    let ongoing = OngoingCall::new(method, Location::caller());
+    let Some(sim) = sim::current() else { return real::activity::in_call(ongoing, call) };
+    let _restore = Restore(sim.set_call(Some(ongoing)));
     call()
 }
 
@@ -152,7 +153,7 @@ pub fn describe_threads_of(server: usize) -> Vec<String> {
 /// Returns the name of the calling thread, as in
 /// [`Failure::thread`](crate::Failure::thread).
 pub fn label() -> String {
-    sim::current().map_or_else(real::label, Sim::label)
+    sim::current().map_or_else(real::activity::name, Sim::label)
 }
 
 /// Blocks the calling thread for `duration`.

@@ -16,15 +16,15 @@
 //! that has overflowed its stack.
 
 pub(crate) mod heartbeat;
+mod waiting;
 
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::backtrace;
 use crate::config::Config;
 use crate::observer::OnStuck;
 use heartbeat::Heartbeat;
+use waiting::WaitingThread;
 
 /// Starts to watch the simulation that the calling OS thread is about to run.
 pub(crate) fn watch(
@@ -38,23 +38,15 @@ pub(crate) fn watch(
     heartbeat
 }
 
-/// Describes the threads of this process that wait in the program's code: the
-/// source line, and how many threads wait there. The most frequent line comes first.
-/// Use this for a run in real time that hangs.
+/// Describes the threads of this process that wait in the program's code. The first
+/// lines name the holders of locks that others have long waited for. Then each source
+/// line follows with the threads that wait there. Use this for a run in real time
+/// that hangs.
 pub fn describe_waiting_threads() -> Vec<String> {
-    let mut counts = BTreeMap::new();
-    for frames in os::frames_of_waiting_threads() {
-        if let Some(line) = backtrace::waiting_line(&frames) {
-            *counts.entry(line).or_insert(0_usize) += 1;
-        }
-    }
-    let mut counts: Vec<(String, usize)> = counts.into_iter().collect();
-    counts.sort_by_key(|&(_, count)| Reverse(count));
-    let line = |(line, count)| match count {
-        1 => format!("1 thread waits at {line}"),
-        _ => format!("{count} threads wait at {line}"),
-    };
-    counts.into_iter().map(line).collect()
+    let threads = os::waiting_threads().into_iter().filter_map(|(activity, frames)| {
+        Some(WaitingThread { activity, line: backtrace::waiting_line(&frames)? })
+    });
+    waiting::describe(&Vec::from_iter(threads))
 }
 
 /// Reads the state of threads from /proc.
@@ -74,6 +66,7 @@ mod os {
     use crate::failure::Failure;
     use crate::observer::OnStuck;
     use crate::outcome::Run;
+    use crate::real::activity::Activity;
     use crate::sim;
 
     /// How often the watchdog checks.
@@ -130,6 +123,8 @@ mod os {
         thread: String,
         time: Duration,
         frames: String,
+        /// What the thread does, if it is not simulated.
+        activity: Activity,
     }
 
     /// Held by the thread that waits for a report.
@@ -262,7 +257,8 @@ mod os {
     fn report_stuck(heartbeat: &Heartbeat, how: Stuck) {
         let on_stuck = stop_watching(heartbeat);
         let Heartbeat { test, seed, replay_vars: replay, stuck_after, .. } = heartbeat;
-        let StuckReport { description, thread, time, frames } = request_report_with_line(heartbeat);
+        let StuckReport { description, thread, time, frames, .. } =
+            request_report_with_line(heartbeat);
         let message = format!("stuck: the thread {}", how.text(*stuck_after));
         if on_stuck.is_none() && !heartbeat.replay {
             printing::to_stderr(format!(
@@ -313,7 +309,7 @@ mod os {
     /// report has a source line. Several reports may be necessary, because some
     /// instructions of a loop have no source line.
     fn request_report_with_line(heartbeat: &Heartbeat) -> StuckReport {
-        let request = || request_report(heartbeat.kernel_id.load(Relaxed), REPORT_TIMEOUT);
+        let request = || request_report(heartbeat.kernel_id.load(Relaxed));
         let mut report = request();
         for _ in 1..REPORT_TRIES {
             if backtrace::innermost_has_line(&report.frames) || report.description.is_empty() {
@@ -324,20 +320,22 @@ mod os {
         report
     }
 
-    /// Returns the calls of each thread of this process that waits in the kernel.
-    pub(super) fn frames_of_waiting_threads() -> Vec<String> {
+    /// Returns the activity and the calls of each thread of this process that waits
+    /// in the kernel.
+    pub(super) fn waiting_threads() -> Vec<(Activity, String)> {
         install_handler();
         // SAFETY: the call only returns the caller's own id.
         let own = unsafe { libc::gettid() };
         let tasks = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
         let ids = tasks.filter_map(|task| task.file_name().to_str()?.parse().ok());
         let waiting = ids.filter(|&id: &i32| id != own && kernel_state(id) == 'S');
-        waiting.map(|id| request_report(id, CHECK_INTERVAL * 4).frames).collect()
+        let reports = waiting.map(request_report);
+        reports.map(|report| (report.activity, report.frames)).collect()
     }
 
     /// Signals a thread and returns its report. If the thread does not answer, the
     /// report is empty.
-    fn request_report(thread: i32, timeout: Duration) -> StuckReport {
+    fn request_report(thread: i32) -> StuckReport {
         let _request = REQUEST.lock();
         *REPORT.lock() = StuckReport::default();
         REPORTED.store(false, Relaxed);
@@ -347,7 +345,8 @@ mod os {
             libc::syscall(libc::SYS_tgkill, libc::getpid(), thread, libc::SIGUSR2);
         }
         let start = Instant::now();
-        while !REPORTED.load(Relaxed) && start.elapsed() < timeout {
+        let exists = || kernel_state(thread) != '?';
+        while !REPORTED.load(Relaxed) && start.elapsed() < REPORT_TIMEOUT && exists() {
             std::thread::sleep(CHECK_INTERVAL / 50);
         }
         REPORT.lock().clone()
@@ -403,6 +402,8 @@ mod os {
             report.description = sim.describe_current().unwrap_or_default();
             report.thread = sim.label();
             report.time = Duration::from_nanos(sim.try_now().unwrap_or(0));
+        } else {
+            report.activity = Activity::current();
         }
         *REPORT.lock() = report;
         REPORTED.store(true, Relaxed);
@@ -414,7 +415,7 @@ mod os {
 mod os {
     pub(super) fn watch(_: &std::sync::Arc<super::Heartbeat>) {}
 
-    pub(super) fn frames_of_waiting_threads() -> Vec<String> {
+    pub(super) fn waiting_threads() -> Vec<(crate::real::activity::Activity, String)> {
         Vec::new()
     }
 }

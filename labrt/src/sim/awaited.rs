@@ -10,7 +10,8 @@ use super::operation::ThreadOperation;
 /// where it did this. Or a thread that others can join, and the line that spawned it.
 ///
 /// Relaxed ordering is enough: only one thread of a simulation runs at a time,
-/// and each switch between two threads orders their memory accesses.
+/// and each switch between two threads orders their memory accesses. In real mode,
+/// only a report reads the holder of a lock.
 #[derive(Debug, Default)]
 pub(crate) struct LastUser {
     thread: AtomicU32,
@@ -55,7 +56,7 @@ pub(crate) struct Awaited {
 
 impl Awaited {
     /// Refers to the last user of a lock or a channel, or to a thread. The caller must
-    /// borrow this value until its wait is over.
+    /// keep `user` borrowed until its wait is over.
     pub(crate) fn new(user: &LastUser, operation: ThreadOperation) -> Self {
         Awaited { user, operation }
     }
@@ -79,8 +80,8 @@ impl Awaited {
     /// Returns the number of the thread that can end the wait, as far as the simulator
     /// knows, and the line where it last used the lock or the channel.
     pub(crate) fn user(self) -> Option<(u32, CallSite)> {
-        // SAFETY: the waiting thread borrows the lock or the channel, and `waits_for`
-        // contains this value only during the wait.
+        // SAFETY: the waiting thread borrows the `LastUser`, and keeps
+        // this value only during the wait.
         unsafe { &*self.user }.get()
     }
 

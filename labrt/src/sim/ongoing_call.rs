@@ -9,13 +9,15 @@ pub(crate) struct OngoingCall {
     method: *const str,
     /// The line of the call.
     pub(crate) site: CallSite,
+    /// The number of the simulated thread that handles the call.
+    pub(crate) handler: Option<u32>,
 }
 
 impl OngoingCall {
     /// Refers to the name of a method. The caller must borrow the name until the
     /// thread is no longer in this call.
     pub(crate) fn new(method: &str, site: CallSite) -> Self {
-        OngoingCall { method, site }
+        OngoingCall { method, site, handler: None }
     }
 
     /// Returns the name of the method.

@@ -215,6 +215,12 @@ impl Scheduler {
     pub(crate) fn spawn(&mut self, name: ThreadName, site: CallSite, job: Job, start: Option<u64>) {
         let server = self.threads.find(self.current).and_then(|spawner| spawner.server);
         let slot = self.threads.insert(name, site, server, job);
+        let serial = self.threads.get(slot).serial;
+        if let Some(call) =
+            self.threads.find(self.current).and_then(|spawner| spawner.call.as_mut())
+        {
+            call.handler = Some(serial);
+        }
         match start.filter(|&start| start > self.now) {
             None => self.run_queue.push(slot),
             Some(_) => {

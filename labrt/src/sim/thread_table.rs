@@ -78,7 +78,7 @@ pub(crate) struct Thread {
     pub(crate) deadline: Option<u64>,
     /// The time at which the latest wait began, in virtual nanoseconds.
     pub(crate) blocked_since: u64,
-    /// The lock or the receiver that this thread waits for.
+    /// What this thread waits for: a lock, a receiver or the end of a thread.
     pub(crate) waits_for: Option<Awaited>,
     /// The remote call that this thread is in.
     pub(crate) call: Option<OngoingCall>,
@@ -91,6 +91,14 @@ pub(crate) struct Thread {
 }
 
 impl Thread {
+    /// Returns the number of the thread that can end this thread's wait, if it is known.
+    fn awaited_thread(&self) -> Option<u32> {
+        match self.waits_for {
+            Some(awaited) => Some(awaited.user()?.0),
+            None => self.call?.handler,
+        }
+    }
+
     /// Returns `'name' #number`, or `#number` for a thread without a name. If the
     /// thread works for a server, ` of S1` follows.
     pub(crate) fn label(&self) -> String {
@@ -276,7 +284,7 @@ pub(crate) fn cycle_from<'a>(
 ) -> Option<Vec<&'a Thread>> {
     let mut cycle = vec![first];
     loop {
-        let (user, _) = cycle.last()?.waits_for?.user()?;
+        let user = cycle.last()?.awaited_thread()?;
         if user == first.serial {
             return Some(cycle);
         }

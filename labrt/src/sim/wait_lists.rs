@@ -56,16 +56,16 @@ pub(crate) struct WaitLists {
 /// The threads that wait at one address.
 #[derive(Default)]
 struct WaitList {
-    blocked: Vec<Waiter>,
+    blocked: Vec<ListedThread>,
     /// The threads that were woken to take a lock, until they have it. Another
     /// thread may take the lock first; then the thread blocks again.
-    woken: Vec<Waiter>,
+    woken: Vec<ListedThread>,
     /// How many times the list was served.
     served: u64,
 }
 
 #[derive(Clone, Copy)]
-struct Waiter {
+struct ListedThread {
     ticket: Ticket,
     /// The value of `served` when the thread started to wait.
     since: u64,
@@ -80,13 +80,13 @@ pub(crate) struct Turn {
 }
 
 impl WaitList {
-    fn starving(&self, waiters: &[Waiter]) -> Option<usize> {
+    fn starving(&self, waiters: &[ListedThread]) -> Option<usize> {
         find_starving(self.served, waiters.iter().map(|waiter| waiter.since))
     }
 
     /// Removes the next thread to wake: a starving thread, or one that is
     /// chosen at random. Returns true for a starving thread.
-    fn choose(&mut self, schedule: &mut Generator) -> Option<(Waiter, bool)> {
+    fn choose(&mut self, schedule: &mut Generator) -> Option<(ListedThread, bool)> {
         if self.blocked.is_empty() {
             return None;
         }
@@ -111,7 +111,7 @@ impl WaitLists {
         let spare = || self.spare.pop().unwrap_or_default();
         let list = self.lists.entry(address).or_insert_with(spare);
         let since = list.remove(ticket.slot).unwrap_or(list.served);
-        list.blocked.push(Waiter { ticket, since });
+        list.blocked.push(ListedThread { ticket, since });
     }
 
     /// Removes a thread that no longer waits at this address.
@@ -161,7 +161,7 @@ impl WaitLists {
         list.served += 1;
         list.woken.append(&mut list.blocked);
         let first = list.starving(&list.woken);
-        let turn = |(position, waiter): (usize, &Waiter)| Turn {
+        let turn = |(position, waiter): (usize, &ListedThread)| Turn {
             ticket: waiter.ticket,
             starving: first == Some(position),
         };

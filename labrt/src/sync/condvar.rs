@@ -49,7 +49,7 @@ impl Condvar {
     #[track_caller]
     pub fn wait<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>) {
         match sim::current() {
-            None => self.inner.wait(guard.inner()),
+            None => guard.wait_outside(|inner| self.inner.wait(inner)),
             Some(sim) => _ = self.wait_simulated(sim, guard, None),
         }
     }
@@ -62,7 +62,7 @@ impl Condvar {
         timeout: Duration,
     ) -> WaitTimeoutResult {
         let timed_out = match sim::current() {
-            None => self.inner.wait_for(guard.inner(), timeout).timed_out(),
+            None => guard.wait_outside(|inner| self.inner.wait_for(inner, timeout)).timed_out(),
             Some(sim) => !self.wait_simulated(sim, guard, Some(sim.after(timeout))),
         };
         WaitTimeoutResult { timed_out }
@@ -78,7 +78,7 @@ impl Condvar {
         let timed_out = match sim::current() {
             None => {
                 let timeout = deadline - Instant::now();
-                self.inner.wait_for(guard.inner(), timeout).timed_out()
+                guard.wait_outside(|inner| self.inner.wait_for(inner, timeout)).timed_out()
             }
             Some(sim) => !self.wait_simulated(sim, guard, Some(deadline.nanos())),
         };

@@ -91,9 +91,15 @@ pub struct MutexGuard<'a, T: ?Sized> {
 }
 
 impl<'a, T: ?Sized> MutexGuard<'a, T> {
-    /// Returns the guard inside, for parking_lot's condition variable.
-    pub(super) fn inner(&mut self) -> &mut parking_lot::MutexGuard<'a, T> {
-        self.inner.as_mut().expect(HELD)
+    /// Runs a wait of parking_lot's condition variable, which needs the guard inside.
+    #[track_caller]
+    pub(super) fn wait_outside<R>(
+        &mut self,
+        wait: impl FnOnce(&mut parking_lot::MutexGuard<'a, T>) -> R,
+    ) -> R {
+        let result = wait(self.inner.as_mut().expect(HELD));
+        self.mutex.state.record_holder_outside();
+        result
     }
 
     pub(super) fn mutex_address(&self) -> usize {

@@ -270,3 +270,42 @@ fn a_receiver_that_changes_hands_is_no_deadlock() {
     });
     assert_eq!(outcome.result, Ok(()));
 }
+
+/// Holds a lock during a call whose handler needs this lock. Gives up after `seconds`.
+fn calls_with_lock(seconds: u32) {
+    let state = Arc::new(Mutex::new(()));
+    let (shared, (tx, rx)) = (Arc::clone(&state), bounded(1));
+    let _state = state.lock();
+    thread::in_remote_call("Raft.RequestVote", || {
+        thread::go("handler", move || {
+            drop(shared.lock());
+            let _ = tx.send(());
+        });
+        (0..seconds).find(|_| rx.recv_timeout(SECOND).is_ok())
+    });
+}
+
+#[test]
+fn a_cycle_through_a_call_is_reported_unless_the_call_ends() {
+    assert_eq!(run(&Config::default(), || calls_with_lock(4)).result, Ok(()));
+    let failure = report(&Config::default(), || calls_with_lock(100));
+    assert!(failure.time < 7 * SECOND, "{failure}");
+    assert_message_contains(
+        &failure,
+        &[
+            "deadlock: 'main' #0 waits for the reply to Raft.RequestVote",
+            "'handler' #1 waits at labrt/tests/labrt/cycles.rs:",
+            "release the lock before a call",
+        ],
+    );
+}
+
+#[test]
+fn slow_locks_of_several_servers_count_once() {
+    let failure = report(&Config { limit: 20 * SECOND, ..Config::default() }, || {
+        (0..4).for_each(|_| named("server", asks_with_lock));
+        asks_with_lock();
+    });
+    let share = failure.message.split(' ').find_map(|word| word.parse::<u32>().ok());
+    assert!(share.is_some_and(|percent| (20..=100).contains(&percent)), "{failure}");
+}

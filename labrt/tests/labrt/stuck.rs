@@ -138,6 +138,32 @@ fn a_busy_simulation_is_not_reported() {
     }
 }
 
+#[test]
+fn the_holder_of_a_lock_in_real_time_is_named_first() {
+    static LOCK: labrt::sync::Mutex<()> = labrt::sync::Mutex::new(());
+    let name = "the_holder_of_a_lock_in_real_time_is_named_first";
+    let output = in_child(module_path!(), name, &[], || {
+        let (_tx, rx) = labrt::channel::bounded::<()>(0);
+        let ticker = move || {
+            let _state = LOCK.lock();
+            labrt::thread::go("applier", || drop(LOCK.lock()));
+            labrt::thread::in_remote_call("Raft.RequestVote", || _ = rx.recv());
+        };
+        labrt::thread::on_behalf_of(Some(1), || labrt::thread::go("ticker", ticker));
+        let mut reports = (0..20).map(|_| {
+            std::thread::sleep(StdDuration::from_millis(600));
+            labrt::describe_waiting_threads().join("\n")
+        });
+        let report = reports.find(|text| text.contains("holds")).expect("the lock is reported");
+        assert!(report.starts_with("'ticker' of S1 holds a lock (taken at labrt/"), "{report}");
+        assert!(report.contains("while it waits for the reply to Raft.RequestVote"), "{report}");
+        assert!(report.contains("'applier' of S1 waits at labrt/tests/"), "{report}");
+    });
+    if let Some(output) = output {
+        assert_eq!(output.code(), Some(0), "{}{}", output.stdout(), output.stderr());
+    }
+}
+
 /// A run in real time that hangs has no simulator that knows its threads. Their
 /// backtraces show where they wait.
 #[test]
@@ -153,7 +179,7 @@ fn threads_that_wait_in_real_time_are_described() {
         }
         let start = std::time::Instant::now();
         let expected = |line: &String| {
-            line.starts_with("3 threads wait at labrt/tests/labrt/stuck.rs:")
+            line.starts_with("3 threads ('without a name') wait at labrt/tests/labrt/stuck.rs:")
                 && line.ends_with(": let _ = rx.recv();")
         };
         while !labrt::describe_waiting_threads().iter().any(expected) {

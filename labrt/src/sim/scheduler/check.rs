@@ -7,9 +7,9 @@ use super::{Scheduler, cycle, report};
 /// moment of such a program.
 const INTERVAL: u64 = 97_000_000;
 
-/// How long threads must have waited for each other through a channel, in virtual
-/// nanoseconds. Meanwhile another thread may receive for the first time. The tests of the
-/// labs wait ten seconds for progress, so the report comes before their own failure.
+/// How long threads must have waited for each other through a channel or a call, in
+/// virtual nanoseconds. The tests of the labs wait ten seconds for progress, so the report
+/// comes before their own failure.
 const PATIENCE: u64 = 5_000_000_000;
 
 impl Scheduler {
@@ -22,6 +22,6 @@ impl Scheduler {
         }
         self.next_check = self.limit.min(self.now + INTERVAL);
         self.slow_locks.look(&self.threads);
-        cycle::find(self, PATIENCE).map(|cycle| report::channel_cycle(self, &cycle))
+        cycle::find(self, PATIENCE).map(|cycle| report::lasting_cycle(self, &cycle))
     }
 }

@@ -27,7 +27,7 @@ pub(super) fn seconds(nanos: u64) -> String {
 pub(super) fn deadlock(scheduler: &Scheduler) -> String {
     let what = "every simulated thread waits for another, and no timer is set";
     if let Some(cycle) = cycle::find(scheduler, 0) {
-        return channel_cycle(scheduler, &cycle);
+        return lasting_cycle(scheduler, &cycle);
     }
     let mut text = match first_jam(scheduler, 0) {
         Some(jam) => format!("deadlock: {jam}\n  {what}\n"),
@@ -75,11 +75,7 @@ fn first_jam(scheduler: &Scheduler, shortest: u64) -> Option<String> {
 /// Describes the locks for which threads wait for long. A failure that was
 /// found by the test, such as a missing leader, may be due to such a lock.
 pub(super) fn held_locks(scheduler: &Scheduler) -> Vec<String> {
-    let jams = jam::describe(scheduler, LONG_WAIT);
-    match jams.is_empty() {
-        true => scheduler.slow_locks.describe().into_iter().collect(),
-        false => jams,
-    }
+    jam::describe(scheduler, LONG_WAIT)
 }
 
 /// Reports threads that wait for each other's mutexes, or for each other's end.
@@ -87,12 +83,12 @@ pub(crate) fn certain_cycle(threads: &[&Thread]) -> String {
     format!("deadlock: {}", links(threads).join(", and "))
 }
 
-/// Reports threads that wait for each other through a channel.
-pub(super) fn channel_cycle(scheduler: &Scheduler, threads: &[&Thread]) -> String {
+/// Reports threads that wait for each other through a channel or a call.
+pub(super) fn lasting_cycle(scheduler: &Scheduler, threads: &[&Thread]) -> String {
     let links = links(threads).join(", and\n  ");
-    let mut text = format!(
-        "deadlock: {links}: release the lock before the send, because the receiver needs it\n"
-    );
+    let holds_lock = threads.last().and_then(|last| last.waits_for?.holder()).is_some();
+    let advice = if holds_lock { jam::advice(threads[0]) } else { "" };
+    let mut text = format!("deadlock: {links}{advice}\n");
     write_facts(scheduler, &mut text);
     list_threads(scheduler, &mut text);
     text
@@ -101,7 +97,9 @@ pub(super) fn channel_cycle(scheduler: &Scheduler, threads: &[&Thread]) -> Strin
 /// Says of each thread in a cycle how it waits for the next thread.
 fn links(cycle: &[&Thread]) -> Vec<String> {
     let link = |(thread, next): (&&Thread, &&Thread)| {
-        let awaited = thread.waits_for?;
+        let Some(awaited) = thread.waits_for else {
+            return Some(format!("{} {}", thread.label(), describe_activity(thread)));
+        };
         let (_, last_use) = awaited.user()?;
         let (thread, site, next) = (thread.label(), line_of(thread.site), next.label());
         let what = if awaited.is_receiver() {

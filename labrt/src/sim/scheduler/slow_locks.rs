@@ -4,17 +4,17 @@
 //! a reply with a timeout. No single wait for this lock is long, but the threads that
 //! need the lock make hardly any progress.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::activity::{describe_activity, line_of};
 use super::jam::advice;
 use crate::sim::operation::CallSite;
 use crate::sim::thread_table::{Thread, ThreadState, ThreadTable};
 
-/// A report names a lock if threads waited for it in at least this many looks.
+/// A report names a lock only if threads waited for it in at least this many looks.
 const FEWEST: u64 = 10;
 
-/// A report names a lock if threads waited for it in at least one of this many looks.
+/// These looks must also be at least 1/`SHARE` of all looks.
 const SHARE: u64 = 5;
 
 /// What the scheduler saw in its regular looks at the threads.
@@ -32,13 +32,14 @@ impl SlowLocks {
         self.looks += 1;
         let awaited = threads.certain_waiters().filter_map(|thread| thread.waits_for?.holder());
         let holders: BTreeMap<u32, CallSite> = awaited.collect();
-        for (serial, taken_at) in holders {
-            if let Some(holder) = threads.iter().find(|thread| thread.serial == serial)
-                && waits_for_no_lock(holder)
-            {
-                let activity = format!("{}{}", describe_activity(holder), advice(holder));
-                *self.seen.entry((taken_at, activity)).or_default() += 1;
-            }
+        let slow = holders.into_iter().filter_map(|(serial, taken_at)| {
+            let holder = threads.iter().find(|thread| thread.serial == serial)?;
+            let activity = || format!("{}{}", describe_activity(holder), advice(holder));
+            waits_for_no_lock(holder).then(|| (taken_at, activity()))
+        });
+        // All servers take their locks at the same lines. A look counts each line once.
+        for key in BTreeSet::from_iter(slow) {
+            *self.seen.entry(key).or_default() += 1;
         }
     }
 

@@ -1,0 +1,106 @@
+//! What a thread does in real mode, for the report of a run that hangs.
+//!
+//! Each thread keeps these facts for itself, so they need no lock. The watchdog
+//! interrupts a thread with a signal, and the thread then describes itself.
+
+use std::cell::{Cell, RefCell};
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::thread::LocalKey;
+use std::time::{Duration, Instant};
+
+use crate::sim::{Awaited, CallSite, LastUser, OngoingCall, ThreadOperation};
+use crate::thread::name::ThreadName;
+
+static NEXT_SERIAL: AtomicU32 = AtomicU32::new(0);
+
+thread_local! {
+    static SERIAL: u32 = NEXT_SERIAL.fetch_add(1, Relaxed);
+
+    /// The name of the latest job, in a thread of the pool.
+    static JOB: RefCell<Option<ThreadName>> = const { RefCell::new(None) };
+
+    /// The remote call that the thread is in.
+    static CALL: Cell<Option<OngoingCall>> = const { Cell::new(None) };
+
+    /// The lock that the thread waits for, and since when.
+    static LOCK: Cell<Option<(Awaited, Instant)>> = const { Cell::new(None) };
+}
+
+/// What a thread does at one instant.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Activity {
+    /// The thread's [`serial`].
+    pub(crate) serial: u32,
+    /// The name and the server: `'applier' of S1`.
+    pub(crate) label: String,
+    /// The method whose reply the thread waits for.
+    pub(crate) method: Option<String>,
+    /// The lock that the thread waits for.
+    pub(crate) lock: Option<LockWait>,
+}
+
+/// A wait for a lock.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LockWait {
+    /// The [`serial`] of the thread that took the lock last.
+    pub(crate) holder: u32,
+    pub(crate) taken_at: CallSite,
+    pub(crate) waited: Duration,
+}
+
+impl Activity {
+    /// Describes the calling thread.
+    pub(crate) fn current() -> Self {
+        let server = super::server().map_or_else(String::new, |server| format!(" of S{server}"));
+        let lock = LOCK.get().and_then(|(awaited, since)| {
+            let (holder, taken_at) = awaited.holder()?;
+            Some(LockWait { holder, taken_at, waited: since.elapsed() })
+        });
+        let method = CALL.get().map(|call| call.method().to_owned());
+        Activity { serial: serial(), label: format!("'{}'{server}", name()), method, lock }
+    }
+}
+
+/// Returns the number of the calling thread, which locks record as their holder.
+#[inline]
+pub(crate) fn serial() -> u32 {
+    SERIAL.with(|serial| *serial)
+}
+
+/// Returns the name of the calling thread, or of its job.
+pub(crate) fn name() -> String {
+    let job = JOB.try_with(|job| Some(job.try_borrow().ok()?.as_ref()?.as_str().to_owned()));
+    let thread = || std::thread::current().name().unwrap_or("without a name").to_owned();
+    job.ok().flatten().unwrap_or_else(thread)
+}
+
+/// Gives a thread of the pool the name of its next job.
+pub(super) fn begin_job(name: ThreadName) {
+    JOB.set(Some(name));
+}
+
+/// Runs `wait`, which waits for the reply to a call.
+pub(crate) fn in_call<R>(call: OngoingCall, wait: impl FnOnce() -> R) -> R {
+    during(&CALL, call, wait)
+}
+
+/// Runs `wait`, which waits for the lock with this holder.
+#[cold]
+pub(crate) fn waiting_for_lock<R>(holder: &LastUser, wait: impl FnOnce() -> R) -> R {
+    during(&LOCK, (Awaited::new(holder, ThreadOperation::Lock), Instant::now()), wait)
+}
+
+/// Sets a fact until `wait` returns or unwinds. The fact points to borrowed data, so it
+/// must not stay longer.
+fn during<T, R>(key: &'static LocalKey<Cell<Option<T>>>, fact: T, wait: impl FnOnce() -> R) -> R {
+    struct Restore<T: 'static>(&'static LocalKey<Cell<Option<T>>>, Option<T>);
+
+    impl<T> Drop for Restore<T> {
+        fn drop(&mut self) {
+            self.0.set(self.1.take());
+        }
+    }
+
+    let _restore = Restore(key, key.replace(Some(fact)));
+    wait()
+}

@@ -1,0 +1,75 @@
+//! The report about the waiting threads of a run in real time.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::real::activity::{Activity, LockWait};
+
+/// How long a thread waits for a lock before the report mentions the lock.
+const LONG_WAIT: Duration = Duration::from_secs(1);
+
+/// How many names of threads a line lists.
+const NAMES: usize = 5;
+
+/// A thread that waits in the program's code.
+pub(super) struct WaitingThread {
+    pub(super) activity: Activity,
+    /// The source line, with its text.
+    pub(super) line: String,
+}
+
+impl WaitingThread {
+    /// Returns the words after "waits".
+    fn place(&self) -> String {
+        match &self.activity.method {
+            Some(method) => format!("for the reply to {method} at {}", self.line),
+            None => format!("at {}", self.line),
+        }
+    }
+}
+
+/// Returns a line for each lock that threads have long waited for, and then a line for
+/// each place where threads wait.
+pub(super) fn describe(threads: &[WaitingThread]) -> Vec<String> {
+    let waits = threads.iter().filter_map(|thread| thread.activity.lock);
+    let long = waits.filter(|wait| wait.waited >= LONG_WAIT);
+    let locks = grouped(long, |wait| (wait.holder, wait.taken_at));
+    let places = grouped(threads, |thread| thread.place());
+    let locks = locks.iter().map(|waits| describe_lock(waits, threads));
+    locks.chain(places.iter().map(|threads| describe_place(threads))).collect()
+}
+
+/// Returns the groups of items with equal keys, the largest group first.
+fn grouped<T, K: Ord>(items: impl IntoIterator<Item = T>, key: impl Fn(&T) -> K) -> Vec<Vec<T>> {
+    let mut groups: BTreeMap<K, Vec<T>> = BTreeMap::new();
+    items.into_iter().for_each(|item| groups.entry(key(&item)).or_default().push(item));
+    let mut groups = Vec::from_iter(groups.into_values());
+    groups.sort_by_key(|group| Reverse(group.len()));
+    groups
+}
+
+fn describe_lock(waits: &[LockWait], threads: &[WaitingThread]) -> String {
+    let longest = waits.iter().max_by_key(|wait| wait.waited).expect("no group is empty");
+    let (file, line) = (longest.taken_at.file(), longest.taken_at.line());
+    let lock = format!(
+        "a lock (taken at {file}:{line}) that another thread has needed for {} s",
+        longest.waited.as_secs()
+    );
+    match threads.iter().find(|thread| thread.activity.serial == longest.holder) {
+        Some(holder) => {
+            format!("{} holds {lock}, while it waits {}", holder.activity.label, holder.place())
+        }
+        None => format!("a thread that computes or has ended holds {lock}"),
+    }
+}
+
+fn describe_place(threads: &[&WaitingThread]) -> String {
+    let labels: BTreeSet<&str> = threads.iter().map(|thread| &*thread.activity.label).collect();
+    let more = (labels.len() > NAMES).then_some("...");
+    let names = Vec::from_iter(labels.into_iter().take(NAMES).chain(more)).join(", ");
+    match threads.len() {
+        1 => format!("{names} waits {}", threads[0].place()),
+        count => format!("{count} threads ({names}) wait {}", threads[0].place()),
+    }
+}
