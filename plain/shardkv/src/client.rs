@@ -9,7 +9,7 @@ use labrt::thread;
 use labrt::time::Duration;
 use shardctrler::Config;
 
-use crate::common::{Error, GetArgs, KvClient, MakeEnd, PutAppendArgs, PutOrAppend, key2shard};
+use crate::common::{GetArgs, KvClient, KvError, MakeEnd, PutAppendArgs, PutOrAppend, key2shard};
 
 /// How long a clerk waits after it has asked a group without success.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -71,7 +71,7 @@ impl Clerk {
     fn ask_group<T>(
         &self,
         key: &str,
-        call: impl Fn(&KvClient) -> Option<Result<T, Error>>,
+        call: impl Fn(&KvClient) -> Option<Result<T, KvError>>,
     ) -> Option<T> {
         loop {
             let config = self.config.lock().clone();
@@ -80,9 +80,9 @@ impl Clerk {
                 let server = KvClient::new((self.make_end)(name));
                 match call(&server) {
                     Some(Ok(reply)) => return Some(reply),
-                    Some(Err(Error::WrongGroup)) => break,
-                    Some(Err(Error::NoKey)) => return None,
-                    Some(Err(Error::WrongLeader | Error::NotReady)) | None => {}
+                    Some(Err(KvError::WrongGroup)) => break,
+                    Some(Err(KvError::NoKey)) => return None,
+                    Some(Err(KvError::WrongLeader | KvError::NotReady)) | None => {}
                 }
             }
             thread::sleep(PAUSE);

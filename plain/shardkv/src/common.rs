@@ -18,7 +18,7 @@ pub(crate) fn key2shard(key: &str) -> usize {
 
 /// Why a server has not done what a clerk or another group asked for.
 #[derive(Serialize, Deserialize)]
-pub(crate) enum Error {
+pub(crate) enum KvError {
     /// The key does not exist.
     NoKey,
     /// This group does not serve the key's shard now.
@@ -72,8 +72,8 @@ pub(crate) struct InstallArgs {
 
 labrpc::service! {
     pub(crate) service Kv = "ShardKV" {
-        fn get(GetArgs) -> Result<String, Error>;
-        fn put_append(PutAppendArgs) -> Result<(), Error>;
-        fn install(InstallArgs) -> Result<(), Error>;
+        fn get(GetArgs) -> Result<String, KvError>;
+        fn put_append(PutAppendArgs) -> Result<(), KvError>;
+        fn install(InstallArgs) -> Result<(), KvError>;
     }
 }

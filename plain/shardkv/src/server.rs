@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use shardctrler::{Config, N_SHARDS};
 
 use crate::common::{
-    Error, GetArgs, InstallArgs, KvClient, KvService, MakeEnd, PutAppendArgs, PutOrAppend, Shard,
+    GetArgs, InstallArgs, KvClient, KvError, KvService, MakeEnd, PutAppendArgs, PutOrAppend, Shard,
     key2shard, kv_service,
 };
 
@@ -65,7 +65,7 @@ struct State {
     data: Data,
     /// The requests that wait, by the index that Raft returned: the command, and where
     /// to send the result.
-    waiting: BTreeMap<u64, (Bytes, Sender<Result<String, Error>>)>,
+    waiting: BTreeMap<u64, (Bytes, Sender<Result<String, KvError>>)>,
 }
 
 /// The replicated state, which is also the snapshot.
@@ -81,15 +81,16 @@ struct Data {
 
 impl Data {
     /// Executes a command. Returns the value that a Get reads.
-    fn execute(&mut self, op: Op) -> Result<String, Error> {
+    fn execute(&mut self, op: Op) -> Result<String, KvError> {
         match op {
             Op::NewLeader => {}
             Op::Get(args) => {
-                let shard = self.shards.get(&key2shard(&args.key)).ok_or(Error::WrongGroup)?;
-                return shard.values.get(&args.key).cloned().ok_or(Error::NoKey);
+                let shard = self.shards.get(&key2shard(&args.key)).ok_or(KvError::WrongGroup)?;
+                return shard.values.get(&args.key).cloned().ok_or(KvError::NoKey);
             }
             Op::PutAppend(args) => {
-                let shard = self.shards.get_mut(&key2shard(&args.key)).ok_or(Error::WrongGroup)?;
+                let shard =
+                    self.shards.get_mut(&key2shard(&args.key)).ok_or(KvError::WrongGroup)?;
                 write(shard, args);
             }
             Op::Configure(next) => {
@@ -151,17 +152,17 @@ fn write(shard: &mut Shard, args: PutAppendArgs) {
 }
 
 impl KvService for ShardKv {
-    fn get(&self, args: GetArgs) -> Result<String, Error> {
+    fn get(&self, args: GetArgs) -> Result<String, KvError> {
         self.submit(&Op::Get(args))
     }
 
-    fn put_append(&self, args: PutAppendArgs) -> Result<(), Error> {
+    fn put_append(&self, args: PutAppendArgs) -> Result<(), KvError> {
         self.submit(&Op::PutAppend(args)).map(|_| ())
     }
 
-    fn install(&self, args: InstallArgs) -> Result<(), Error> {
+    fn install(&self, args: InstallArgs) -> Result<(), KvError> {
         if args.num > self.state.lock().data.config.num {
-            return Err(Error::NotReady);
+            return Err(KvError::NotReady);
         }
         self.submit(&Op::Install(args)).map(|_| ())
     }
@@ -169,16 +170,16 @@ impl KvService for ShardKv {
 
 impl ShardKv {
     /// Lets Raft agree on a command, and waits until this server has executed it.
-    fn submit(&self, op: &Op) -> Result<String, Error> {
+    fn submit(&self, op: &Op) -> Result<String, KvError> {
         let command = Bytes::from(codec::encode(op));
         // Hold the lock until the request is in `waiting`. Otherwise the applier could
         // execute the command first, and would not find the request.
         let mut state = self.state.lock();
-        let (index, _) = self.raft.start(command.clone()).ok_or(Error::WrongLeader)?;
+        let (index, _) = self.raft.start(command.clone()).ok_or(KvError::WrongLeader)?;
         let (done_tx, done) = bounded(1);
         state.waiting.insert(index, (command, done_tx));
         drop(state);
-        done.recv_timeout(TIMEOUT).unwrap_or(Err(Error::WrongLeader))
+        done.recv_timeout(TIMEOUT).unwrap_or(Err(KvError::WrongLeader))
     }
 
     /// Executes what Raft has committed. Ends when Raft has been killed.

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrpc::{ClientEnd, Service};
 use labrt::sync::Mutex;
 
-use crate::common::{Error, GetArgs, KvService, MakeEnd, PutAppendArgs, kv_service};
+use crate::common::{GetArgs, KvError, KvService, MakeEnd, PutAppendArgs, kv_service};
 use crate::disk::Disk;
 
 /// A server of the group `gid`.
@@ -30,11 +30,11 @@ struct State {
 
 /// The handlers. Each request runs on a thread of its own, so it may wait.
 impl KvService for DiskKv {
-    fn get(&self, args: GetArgs) -> Result<String, Error> {
+    fn get(&self, args: GetArgs) -> Result<String, KvError> {
         todo!("5: copy your code of lab 4B")
     }
 
-    fn put_append(&self, args: PutAppendArgs) -> Result<(), Error> {
+    fn put_append(&self, args: PutAppendArgs) -> Result<(), KvError> {
         todo!("5: copy your code of lab 4B")
     }
 }

@@ -8,7 +8,7 @@ use labrt::sync::Mutex;
 use paxos::Paxos;
 use serde::{Deserialize, Serialize};
 
-use crate::common::{Error, GetArgs, KvService, PutAppendArgs, kv_service};
+use crate::common::{GetArgs, KvError, KvService, PutAppendArgs, kv_service};
 
 /// The value of an instance. `labrpc::codec` converts it to bytes and back:
 /// `encode(&op).into()`, and `decode::<Op>(&value)`.
@@ -33,11 +33,11 @@ struct State {
 
 /// The handlers. Each request runs on a thread of its own, so it may wait.
 impl KvService for KvPaxos {
-    fn get(&self, args: GetArgs) -> Result<String, Error> {
+    fn get(&self, args: GetArgs) -> Result<String, KvError> {
         todo!("3B: let Paxos agree on the Get, and return the value that it reads")
     }
 
-    fn put_append(&self, args: PutAppendArgs) -> Result<(), Error> {
+    fn put_append(&self, args: PutAppendArgs) -> Result<(), KvError> {
         todo!("3B: let Paxos agree on the operation, and return when it is executed")
     }
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// Why a server has not done what a clerk asked for.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
-pub enum Error {
+pub enum KvError {
     /// The key does not exist.
     NoKey,
     /// Another server is the leader.
@@ -35,7 +35,7 @@ pub struct GetArgs {
 // the clerks.
 labrpc::service! {
     pub service Kv = "KVServer" {
-        fn get(GetArgs) -> Result<String, Error>;
-        fn put_append(PutAppendArgs) -> Result<(), Error>;
+        fn get(GetArgs) -> Result<String, KvError>;
+        fn put_append(PutAppendArgs) -> Result<(), KvError>;
     }
 }

@@ -12,7 +12,7 @@ use labrt::thread;
 use raft::{ApplyMsg, Raft, raft_service};
 use serde::{Deserialize, Serialize};
 
-use crate::common::{Error, GetArgs, KvService, PutAppendArgs, kv_service};
+use crate::common::{GetArgs, KvError, KvService, PutAppendArgs, kv_service};
 
 /// A command in Raft's log. `labrpc::codec` converts it to bytes and back:
 /// `encode(&op).into()`, and `decode::<Op>(&command)`.
@@ -42,11 +42,11 @@ struct State {
 
 /// The handlers. Each request runs on a thread of its own, so it may wait.
 impl KvService for KvServer {
-    fn get(&self, args: GetArgs) -> Result<String, Error> {
+    fn get(&self, args: GetArgs) -> Result<String, KvError> {
         todo!("3A: let Raft agree on the Get, and return the value that it reads")
     }
 
-    fn put_append(&self, args: PutAppendArgs) -> Result<(), Error> {
+    fn put_append(&self, args: PutAppendArgs) -> Result<(), KvError> {
         todo!("3A: let Raft agree on the operation, and return when it is executed")
     }
 }

@@ -10,7 +10,7 @@ use labrt::time::Duration;
 use paxos::Paxos;
 use serde::{Deserialize, Serialize};
 
-use crate::common::{Error, GetArgs, KvService, MakeEnd, PutAppendArgs, kv_service};
+use crate::common::{GetArgs, KvError, KvService, MakeEnd, PutAppendArgs, kv_service};
 
 /// The value of an instance. `labrpc::codec` converts it to bytes and back:
 /// `encode(&op).into()`, and `decode::<Op>(&value)`.
@@ -40,11 +40,11 @@ struct State {
 
 /// The handlers. Each request runs on a thread of its own, so it may wait.
 impl KvService for ShardKv {
-    fn get(&self, args: GetArgs) -> Result<String, Error> {
+    fn get(&self, args: GetArgs) -> Result<String, KvError> {
         todo!("4B: read the value if this group serves the key's shard")
     }
 
-    fn put_append(&self, args: PutAppendArgs) -> Result<(), Error> {
+    fn put_append(&self, args: PutAppendArgs) -> Result<(), KvError> {
         todo!("4B: change the value if this group serves the key's shard")
     }
 }

@@ -10,7 +10,7 @@ pub type MakeEnd = Arc<dyn Fn(&str) -> ClientEnd + Send + Sync>;
 
 /// Why a server has not done what a clerk asked for.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
-pub enum Error {
+pub enum KvError {
     /// The key does not exist.
     NoKey,
     /// This server is not the primary.
@@ -41,8 +41,8 @@ pub struct GetArgs {
 // clerks and the primary.
 labrpc::service! {
     pub service Pb = "PBServer" {
-        fn get(GetArgs) -> Result<String, Error>;
-        fn put_append(PutAppendArgs) -> Result<(), Error>;
+        fn get(GetArgs) -> Result<String, KvError>;
+        fn put_append(PutAppendArgs) -> Result<(), KvError>;
         // Your messages here: from the primary to the backup.
     }
 }

@@ -8,7 +8,7 @@ use labrt::sync::Mutex;
 use labrt::thread;
 use viewservice::PING_INTERVAL;
 
-use crate::common::{Error, GetArgs, MakeEnd, PbService, PutAppendArgs, pb_service};
+use crate::common::{GetArgs, KvError, MakeEnd, PbService, PutAppendArgs, pb_service};
 
 /// A server of the key/value service.
 pub struct PbServer {
@@ -27,11 +27,11 @@ struct State {
 
 /// The handlers. Each request runs on a thread of its own, so it may wait.
 impl PbService for PbServer {
-    fn get(&self, args: GetArgs) -> Result<String, Error> {
+    fn get(&self, args: GetArgs) -> Result<String, KvError> {
         todo!("2B: return the value of the key, if this server is still the primary")
     }
 
-    fn put_append(&self, args: PutAppendArgs) -> Result<(), Error> {
+    fn put_append(&self, args: PutAppendArgs) -> Result<(), KvError> {
         todo!("2B: execute the operation on this server and on the backup")
     }
 }

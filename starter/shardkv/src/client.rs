@@ -9,7 +9,7 @@ use labrt::thread;
 use labrt::time::Duration;
 use shardctrler::Config;
 
-use crate::common::{Error, GetArgs, KvClient, MakeEnd, PutAppendArgs, PutOrAppend, key2shard};
+use crate::common::{GetArgs, KvClient, KvError, MakeEnd, PutAppendArgs, PutOrAppend, key2shard};
 
 /// A client's access to the service. A client makes one call at a time.
 pub struct Clerk {
@@ -56,7 +56,7 @@ impl Clerk {
     fn ask_group<R>(
         &self,
         key: &str,
-        send: impl Fn(&KvClient) -> Option<Result<R, Error>>,
+        send: impl Fn(&KvClient) -> Option<Result<R, KvError>>,
     ) -> Option<R> {
         loop {
             let config = self.config.lock().clone();
@@ -64,9 +64,9 @@ impl Clerk {
             for name in config.groups.get(&gid).into_iter().flatten() {
                 match send(&KvClient::new((self.make_end)(name))) {
                     Some(Ok(reply)) => return Some(reply),
-                    Some(Err(Error::NoKey)) => return None,
-                    Some(Err(Error::WrongGroup)) => break,
-                    Some(Err(Error::WrongLeader)) | None => {}
+                    Some(Err(KvError::NoKey)) => return None,
+                    Some(Err(KvError::WrongGroup)) => break,
+                    Some(Err(KvError::WrongLeader)) | None => {}
                 }
             }
             thread::sleep(Duration::from_millis(100));

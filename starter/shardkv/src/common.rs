@@ -17,7 +17,7 @@ pub fn key2shard(key: &str) -> usize {
 
 /// Why a server has not done what a clerk asked for.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
-pub enum Error {
+pub enum KvError {
     /// The key does not exist.
     NoKey,
     /// This group does not serve the key's shard now.
@@ -51,7 +51,7 @@ pub struct GetArgs {
 // for the callers.
 labrpc::service! {
     pub service Kv = "ShardKV" {
-        fn get(GetArgs) -> Result<String, Error>;
-        fn put_append(PutAppendArgs) -> Result<(), Error>;
+        fn get(GetArgs) -> Result<String, KvError>;
+        fn put_append(PutAppendArgs) -> Result<(), KvError>;
     }
 }

@@ -80,7 +80,7 @@ pub enum Transaction {
 
 /// Why a server has not done what a clerk asked for.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
-pub enum Error {
+pub enum KvError {
     /// The key does not exist.
     NoKey,
     /// This group does not serve the key's shard now.
@@ -122,9 +122,9 @@ pub struct ExecuteArgs {
 // the trait `KvService` for the handlers, and `KvClient` for the callers.
 labrpc::service! {
     pub service Kv = "ShardTxn" {
-        fn get(GetArgs) -> Result<String, Error>;
-        fn put_append(PutAppendArgs) -> Result<(), Error>;
+        fn get(GetArgs) -> Result<String, KvError>;
+        fn put_append(PutAppendArgs) -> Result<(), KvError>;
         /// Returns the values that the transaction has read.
-        fn execute(ExecuteArgs) -> Result<Result<Values, TxnError>, Error>;
+        fn execute(ExecuteArgs) -> Result<Result<Values, TxnError>, KvError>;
     }
 }

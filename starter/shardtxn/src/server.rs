@@ -13,7 +13,7 @@ use raft::{ApplyMsg, Raft, raft_service};
 use serde::{Deserialize, Serialize};
 
 use crate::common::{
-    Error, ExecuteArgs, Functions, GetArgs, KvService, MakeEnd, PutAppendArgs, TxnError, Values,
+    ExecuteArgs, Functions, GetArgs, KvError, KvService, MakeEnd, PutAppendArgs, TxnError, Values,
     kv_service,
 };
 
@@ -53,15 +53,15 @@ struct State {
 
 /// The handlers. Each request runs on a thread of its own, so it may wait.
 impl KvService for ShardTxn {
-    fn get(&self, args: GetArgs) -> Result<String, Error> {
+    fn get(&self, args: GetArgs) -> Result<String, KvError> {
         todo!("T: read the value if this group serves the key's shard, and it is not locked")
     }
 
-    fn put_append(&self, args: PutAppendArgs) -> Result<(), Error> {
+    fn put_append(&self, args: PutAppendArgs) -> Result<(), KvError> {
         todo!("T: change the value if this group serves the key's shard, and it is not locked")
     }
 
-    fn execute(&self, args: ExecuteArgs) -> Result<Result<Values, TxnError>, Error> {
+    fn execute(&self, args: ExecuteArgs) -> Result<Result<Values, TxnError>, KvError> {
         // Phase 1: lock this group's keys, and ask the other groups to lock theirs.
         // Phase 2: decide, and tell the other groups the decision until they have executed
         // it. If this server crashes, the next leader must continue.
