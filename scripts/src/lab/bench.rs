@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use crate::copies;
 use crate::dstest::lock::Lock;
 use crate::dstest::process::Process;
 use crate::dstest::stop::Stop;
@@ -77,11 +76,8 @@ impl Bench {
             isolates,
             _lock: lock,
         };
-        if !bench.target().exists() {
-            // Cargo builds a lab only if its files are newer than these copies.
-            let _ = fs::remove_dir_all(bench.folder());
-            copies::seed(&target, &bench.target())?;
-        }
+        // Do not reuse the repository's build: it has the compiled solutions, and a submission
+        // can read this target folder.
         bench.write(&[])?;
         let workspace = bench.workspace();
         bench.packages = workspace.labs()?;

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use super::bench::Bench;
-use super::options::Grade as Options;
+use super::options::Options;
 use super::points::Points;
 use super::report::{self, Grade, Graded};
 use super::submission::Submission;
@@ -197,16 +197,14 @@ impl<'a> Grader<'a> {
         let mut tallies: Vec<Tally> = tests.iter().map(|(_, test)| Tally::new(test)).collect();
         let workers = std::thread::available_parallelism().map_or(1, usize::from);
         // In real time, tests that run at the same time would disturb each other.
-        for (clock, runs, workers) in
-            [(Clock::Virtual, self.options.seeds, workers), (Clock::Real, self.options.real, 1)]
-        {
+        for (clock, workers) in [(Clock::Virtual, workers), (Clock::Real, 1)] {
             let usable = tests.iter().map(|(_, test)| test).zip(&mut tallies);
             let usable = usable.filter(|(test, _)| !problems.contains_key(&*test.package));
             let queue = Mutex::new(usable);
             let next = || queue.lock().expect("no worker panics here").next();
             let work = || {
                 while let Some((test, tally)) = next() {
-                    self.run_test(test, clock, runs, tally);
+                    self.run_test(test, clock, self.runs(test, clock), tally);
                 }
             };
             std::thread::scope(|scope| {
@@ -220,6 +218,18 @@ impl<'a> Grader<'a> {
             Graded { points: if has_passed { *of } else { 0.0 }, of: *of, tally }
         });
         graded.collect()
+    }
+
+    /// Returns how often a test runs with a clock. Real time is slow, so by default only
+    /// the first test of each part uses it.
+    fn runs(&self, test: &Test, clock: Clock) -> u64 {
+        let is_of_part =
+            |other: &&Test| other.package == test.package && other.last_word() == test.last_word();
+        let first = self.tests.iter().map(|(_, test)| test).find(is_of_part);
+        match clock {
+            Clock::Virtual => self.options.seeds,
+            Clock::Real => self.options.real.unwrap_or(u64::from(first == Some(test))),
+        }
     }
 
     /// Runs a test with several seeds, up to the first failure. Each run has a new process,

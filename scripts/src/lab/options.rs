@@ -23,13 +23,13 @@ pub(super) enum Subcommands {
     /// Show the next step: what to read, and which command to run.
     Next,
     /// Grade the code of students with the tests of this repository.
-    Grade(Grade),
+    Grade(Options),
 }
 
 /// How to grade.
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER)]
-pub(super) struct Grade {
+pub(super) struct Options {
     /// The submission: a folder such as a student's workspace, with the code of each lab in
     /// LAB/src. Other files in the folder do not count.
     #[arg(value_name = "DIR")]
@@ -48,9 +48,10 @@ pub(super) struct Grade {
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) seeds: u64,
 
-    /// Number of runs of each test in real time.
-    #[arg(long, value_name = "N", default_value_t = 0)]
-    pub(super) real: u64,
+    /// Number of runs of each test in real time [default: one run of the first test of
+    /// each part].
+    #[arg(long, value_name = "N")]
+    pub(super) real: Option<u64>,
 
     /// Year of the course, 2013 to 2026. It sets the labs, and the names of their tests.
     #[arg(long, value_name = "YEAR", default_value_t = USUAL_YEAR)]

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::options::Grade as Options;
+use super::options::Options;
 use crate::dstest::junit::{case, escape};
 use crate::dstest::results::Tally;
 use handout::failed;
@@ -53,7 +53,7 @@ struct Contents<'a> {
     format: u32,
     year: u16,
     seeds: u64,
-    real: u64,
+    real: Option<u64>,
     /// Whether bubblewrap isolated the submissions.
     isolated: bool,
     submissions: &'a [Grade],
