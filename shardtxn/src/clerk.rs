@@ -100,7 +100,8 @@ impl Clerk {
     ///
     /// # Errors
     ///
-    /// If the transaction can never be executed. It has no effect then.
+    /// If the transaction can never be executed. It has no effect then, except
+    /// possibly after [`TxnError::NoGroup`].
     pub fn execute(&self, transaction: Transaction) -> Outcome {
         let home = transaction.keys()?.home();
         let args = ExecuteArgs { request: self.requests.next(), transaction };

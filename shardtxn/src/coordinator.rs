@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use shardctrler::Gid;
 use shardkv::KvError;
 
+use crate::events::show_phase;
 use crate::keys::Keys;
 use crate::locks::AttemptId;
 use crate::peers::{Peers, owners, with_messages};
@@ -100,6 +101,7 @@ impl Coordinator {
         self.latest = number;
         let phase = Phase::Voting(transaction, peers);
         self.attempts.insert(number, Attempt { request, phase });
+        show_phase(self.attempt(number), "begins");
         Ok(Progress::Voting(number))
     }
 
@@ -142,6 +144,7 @@ impl Coordinator {
                 Err(KvError::NotReady)
             }
         };
+        show_phase(id, if result.is_ok() { "decides to commit" } else { "decides to abort" });
         self.forget_if_over(number);
         result
     }

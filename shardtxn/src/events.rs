@@ -1,4 +1,4 @@
-//! The events that a bundle's timeline shows as locks.
+//! The events that a bundle's timeline shows as locks and phases.
 
 use std::collections::BTreeSet;
 
@@ -14,6 +14,10 @@ labrt::trace_events! {
 
     /// A server releases the locks of an attempt.
     Unlock = "unlock" { coordinator: u64, number: u64 }
+
+    /// A server executes a step of two-phase commit. `text` has the attempt and
+    /// the step.
+    PhaseStep = "phase" { coordinator: u64, number: u64 }
 }
 
 /// Shows that an attempt locks keys.
@@ -29,4 +33,10 @@ pub(crate) fn show_lock(attempt: AttemptId, keys: &Keys) {
 pub(crate) fn show_unlock(attempt: AttemptId) {
     let AttemptId { coordinator, number } = attempt;
     trace::note(Unlock { coordinator, number }, || attempt.to_string());
+}
+
+/// Shows a step of two-phase commit, such as `votes yes`.
+pub(crate) fn show_phase(attempt: AttemptId, step: &str) {
+    let AttemptId { coordinator, number } = attempt;
+    trace::note(PhaseStep { coordinator, number }, || format!("{attempt}: {step}"));
 }

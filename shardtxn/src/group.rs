@@ -9,8 +9,9 @@ use shardctrler::Gid;
 use shardkv::{Group, KvError, Value};
 
 use crate::coordinator::{Coordinator, Progress};
+use crate::events::show_phase;
 use crate::participant::Participant;
-use crate::service::{FinishArgs, PrepareArgs, ReadArgs, Reading, Vote};
+use crate::service::{Decision, FinishArgs, PrepareArgs, ReadArgs, Reading, Vote};
 use crate::store::Store;
 use crate::transaction::{Functions, Transaction};
 
@@ -25,7 +26,7 @@ pub enum Op {
         request: RequestId,
         /// What to execute.
         transaction: Transaction,
-        /// See [`Op::Acknowledge`]. Under load, this saves an entry of its own.
+        /// See [`Op::Acknowledge`]. Under load, acknowledgements need no entry of their own.
         executed: BTreeSet<(u64, Gid)>,
     },
     /// The coordinator decides an attempt.
@@ -144,8 +145,14 @@ impl StateMachine for TxnGroup {
                 coordinator.acknowledge(executed);
                 Reply::Done
             }
-            Op::Prepare(args) => Reply::Vote(participant.prepare(store, args)),
+            Op::Prepare(args) => {
+                let (attempt, vote) = (args.attempt, participant.prepare(store, args));
+                show_phase(attempt, if vote == Vote::No { "votes no" } else { "votes yes" });
+                Reply::Vote(vote)
+            }
             Op::Finish(args) => {
+                let aborts = args.decision == Decision::Abort;
+                show_phase(args.attempt, if aborts { "gets the abort" } else { "gets the commit" });
                 participant.finish(store, args);
                 Reply::Done
             }

@@ -157,6 +157,7 @@
 //! * `links.rs`, `peers.rs`, `service.rs`: calls between groups.
 //! * `server.rs`, `clerk.rs`, `backoff.rs`: the server, the client, and their
 //!   retries.
+//! * `events.rs`: locks and phases, as events for the timeline.
 
 mod backoff;
 mod changes;

@@ -130,7 +130,7 @@ impl<M: Machine> ShardTxn<M> {
             let group = group.store().group();
             (group.gid(), owners(keys.clone(), group.config()))
         });
-        // A group that does not own the home shard may be in an old configuration.
+        // A group that owns none of the keys may be in an old configuration.
         let is_possible = owners.len() > 1 && owners.contains_key(&gid);
         is_possible.then(|| reader::read(&self.links, owners))?
     }
@@ -144,8 +144,8 @@ impl<M: Machine> ShardTxn<M> {
     ) -> Result<T, KvError> {
         let mut backoff = Backoff::new();
         for _ in 0..TRIES {
-            // If this server knows that the key is locked, it saves the log entry. But the
-            // locks of a follower can be old.
+            // A leader that sees the lock skips the call, which would waste a log entry. A
+            // follower makes the call, because its locks can be out of date.
             if self.query(&is_free) || !self.is_leader() {
                 match call() {
                     Err(KvError::NotReady) => {}

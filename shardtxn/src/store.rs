@@ -74,7 +74,7 @@ impl Store {
     }
 
     /// Returns whether the group can enter a configuration: whether no shard with a
-    /// locked key leaves.
+    /// locked key leaves. If one does, the leaving shards accept no new locks from now on.
     fn can_enter(&mut self, next: &Config) -> bool {
         let is_new = next.num > self.group.config().num;
         let is_blocked = is_new && self.locks.keys().any(|key| self.leaves(key, next));
@@ -87,7 +87,7 @@ impl Store {
         next.shards[key2shard(key)] != self.group.gid()
     }
 
-    /// Returns whether the group can execute a transaction on these keys now.
+    /// Checks that the group can execute a transaction on these keys now.
     pub(crate) fn check(&mut self, keys: &Keys) -> Result<(), KvError> {
         for key in keys.iter() {
             self.group.contents_mut(key2shard(key))?;

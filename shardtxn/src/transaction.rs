@@ -28,7 +28,8 @@ pub type Function = fn(argument: &str, values: &Values) -> Writes;
 pub type Functions = BTreeMap<&'static str, Function>;
 
 /// The result of a transaction: the values that it has read, or the reason why
-/// it can never be executed. After an error, the transaction has no effect.
+/// it can never be executed. After an error other than [`TxnError::NoGroup`], the
+/// transaction has no effect.
 pub type Outcome = Result<Values, TxnError>;
 
 /// The largest number of keys in a transaction.

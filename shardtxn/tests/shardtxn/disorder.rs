@@ -77,22 +77,35 @@ fn leave_under_load(ctx: &Context, make: MakeServer) {
 /// The keys often get an old value back while the network loses a part of a read, and
 /// delivers its repetition later.
 fn flipping_values(ctx: &Context, make: MakeServer) {
+    const PHASE: Duration = Duration::from_secs(10);
     let h = Harness::joined(ctx, make, Net::Unreliable, Shape::groups(2));
     let keys = Vec::from_iter(h.shards_of_all_groups().into_iter().map(|shard| key(shard, "flip")));
-    let end = Instant::now() + Duration::from_secs(10);
-    let clients = h.spawn(5, move |number, client| {
+    let end = Instant::now() + 2 * PHASE;
+    let clients = h.spawn(9, move |number, client| {
         while Instant::now() < end {
             if number == 0 {
-                for (key, value) in keys.iter().flat_map(|key| [(key, "1"), (key, "0")]) {
-                    client.put(key, value);
+                for key in &keys {
+                    client.put(key, "1");
+                    sleep(ms(30));
+                    client.put(key, "0");
                 }
             } else {
                 let read = client.multi_get(&Vec::from_iter(keys.iter().map(|key| &**key)));
                 let ones = read.values().filter(|value| *value == "1").count();
-                assert!(ones <= 1, "the keys were never \"1\" at the same time");
+                assert!(ones <= 1, "multi_get returned {read:?}, which was never the state");
             }
         }
     });
+    sleep(PHASE);
+    // From now on, only calls between groups get lost. So the writer is much faster than
+    // the readers, and can change both keys between the parts of one read.
+    h.network().set_reliable(true);
+    while Instant::now() < end {
+        for (open, time) in [(false, ms(2)), (true, ms(4))] {
+            (0..h.count()).for_each(|g| h.open_links(g, open));
+            sleep(time);
+        }
+    }
     clients.into_iter().for_each(Helper::join);
 }
 

@@ -44,6 +44,8 @@ function addToMessage(event) {
     guessRoles(message, t, false);
   } else if (kind === "response") {
     message.reply = fields.text;
+    // Older bundles have the content only after the reply has arrived.
+    if (message.outcome === ENDS.reply) return true;
     message.answered = t;
     if (message.ended) message.outcome += "; the server replied later";
   } else if (kind === "deliver") {

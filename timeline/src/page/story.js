@@ -9,6 +9,7 @@ const MARKS = {
   apply: ["entries", "●", (f) => `applies #${f.index}`],
   snapshot: ["entries", "◆", (f) => `snapshot up to #${f.index}`],
   install: ["entries", "◇", (f) => `installs the snapshot up to #${f.index}`],
+  phase: ["other", "▸", (f) => f.text],
   persist: ["storage", "·", (f) => `saves ${f.state} + ${f.snapshot} bytes`],
 };
 
