@@ -18,6 +18,7 @@
 //! | `options` | the command line |
 //! | `catalogue` | the patches and their headers |
 //! | `tree` | a copy of the workspace |
+//! | `queue` | which copy gets which bug |
 //! | `hunt` | the hunt for one bug |
 //! | `table` | the table, for a terminal and in Markdown |
 //! | `check`, `refresh` | `--check` and `--refresh`, which maintain the patches |
@@ -28,6 +29,7 @@ mod check;
 mod hunt;
 mod options;
 mod play;
+mod queue;
 mod refresh;
 mod table;
 pub(crate) mod tree;
@@ -48,6 +50,7 @@ use catalogue::{Bug, Kind};
 use handout::git;
 use hunt::{Finding, Hunter};
 use options::Options;
+use queue::Queue;
 use tree::Tree;
 
 /// The exit status if the tests missed a bug.
@@ -173,16 +176,16 @@ fn side_by_side<'a>(
     let style = ProgressStyle::with_template("{bar:30} {pos}/{len} bugs, {elapsed}, {eta} left");
     let bar = ProgressBar::new(bugs.len() as u64).with_style(style.expect("the template is valid"));
     bar.enable_steady_tick(Duration::from_secs(1));
-    let queue = Mutex::new(bugs.iter());
-    let next = || queue.lock().expect("no worker panics here").next();
+    let queue = Mutex::new(Queue::new(bugs));
+    let next = |previous| queue.lock().expect("no worker panics here").take(previous);
     let work = |copy: &Tree| {
         let mut findings = Vec::new();
-        while let Some(bug) = next() {
+        while let Some(bug) = next(findings.last().map(|&(bug, _)| bug)) {
             match hunter.hunt(copy, bug) {
                 Ok(finding) => findings.push((bug, finding)),
                 Err(error) => {
                     // Empty the queue, so that the other workers end too.
-                    *queue.lock().expect("no worker panics here") = [].iter();
+                    *queue.lock().expect("no worker panics here") = Queue::default();
                     return (findings, Some(error));
                 }
             }

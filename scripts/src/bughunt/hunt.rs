@@ -14,14 +14,17 @@ struct Suite {
     contains: fn(&Test) -> bool,
     /// The number of seeds per test.
     seeds: u64,
+    /// The time after which the search ends early, in seconds.
+    limit: f64,
 }
 
 /// The course's tests. If 300 seeds do not reveal a bug, we assume that a student could
-/// pass the course with this bug.
-const COURSE: Suite = Suite { contains: names::is_of_course, seeds: 300 };
+/// pass the course with this bug. They miss every third bug, so their limit decides how
+/// long the whole hunt takes.
+const COURSE: Suite = Suite { contains: names::is_of_course, seeds: 300, limit: 10.0 };
 
 /// Our torture tests. They must find a bug with fewer seeds than the course's tests.
-const TORTURE: Suite = Suite { contains: names::is_torture, seeds: 50 };
+const TORTURE: Suite = Suite { contains: names::is_torture, seeds: 50, limit: 60.0 };
 
 /// The result of the hunt for a bug.
 #[derive(Clone, Debug, PartialEq)]
@@ -89,8 +92,8 @@ pub(crate) struct Hunter {
     pub(crate) clean: Vec<Test>,
     /// The number of seeds per test, if the user has set it.
     pub(crate) seeds: Option<u64>,
-    /// The time limit for each suite, in seconds.
-    pub(crate) limit: f64,
+    /// The time limit for each suite, in seconds, if the user has set it.
+    pub(crate) limit: Option<f64>,
 }
 
 impl Hunter {
@@ -127,7 +130,7 @@ impl Hunter {
                     let seeds = run.seed;
                     return Ok(Verdict { caught: Some(self.caught(test, run)?), seeds, cpu });
                 }
-                if used > self.limit && done > 0 {
+                if used > self.limit.unwrap_or(suite.limit) && done > 0 {
                     return Ok(Verdict { caught: None, seeds: done, cpu });
                 }
             }

@@ -9,7 +9,7 @@ use clap::Parser;
 #[derive(Debug, Parser)]
 #[command(name = "bughunt", version, after_help = AFTER)]
 pub(crate) struct Options {
-    /// Bugs to plant: packages (raft) or names (raft/forgets-vote, forgets-vote)
+    /// Bugs to plant: packages (raft) or names (raft/half-elects, half-elects)
     /// [default: all].
     #[arg(value_name = "BUGS")]
     pub(crate) bugs: Vec<String>,
@@ -21,9 +21,9 @@ pub(crate) struct Options {
 
     /// Time limit in seconds to find a bug. The course's tests and the torture tests
     /// each get this time. The limit is on CPU time for simulations, and on wall-clock
-    /// time for other tests.
-    #[arg(long, value_name = "N", default_value_t = 30.0)]
-    pub(crate) seconds: f64,
+    /// time for other tests [default: 10 for the course's tests, 60 for the torture tests].
+    #[arg(long, value_name = "N")]
+    pub(crate) seconds: Option<f64>,
 
     /// Number of bugs to test at the same time, each in its own copy [default: one per
     /// core].

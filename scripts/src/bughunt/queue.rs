@@ -1,0 +1,33 @@
+//! The bugs that wait for a copy of the workspace.
+//!
+//! The first build of a package in a copy takes much longer than the next ones. So a copy
+//! stays with its package, and copies share a package only when no other one is left.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use super::catalogue::Bug;
+
+/// The bugs that no copy has taken yet.
+#[derive(Debug, Default)]
+pub(super) struct Queue<'a> {
+    bugs: VecDeque<&'a Bug>,
+    /// The packages of the bugs that are taken.
+    begun: BTreeSet<&'a str>,
+}
+
+impl<'a> Queue<'a> {
+    /// Creates a queue with all these bugs.
+    pub(super) fn new(bugs: &'a [Bug]) -> Self {
+        Queue { bugs: bugs.iter().collect(), begun: BTreeSet::new() }
+    }
+
+    /// Takes the next bug for a copy whose last bug was `previous`.
+    pub(super) fn take(&mut self, previous: Option<&Bug>) -> Option<&'a Bug> {
+        let is_built = |bug: &&Bug| previous.is_some_and(|last| last.package == bug.package);
+        let is_new = |bug: &&Bug| !self.begun.contains(bug.package.as_str());
+        let best = self.bugs.iter().position(is_built).or(self.bugs.iter().position(is_new));
+        let bug = self.bugs.remove(best.unwrap_or(0))?;
+        self.begun.insert(&bug.package);
+        Some(bug)
+    }
+}
