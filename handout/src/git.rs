@@ -47,7 +47,7 @@ where
 /// Creates a repository, and commits all files of the folder with this message.
 pub fn create(folder: &Path, message: &str) -> Result<(), String> {
     let as_kit = ["-c", "user.name=labs", "-c", "user.email=labs@localhost"];
-    let commit = ["commit", "--quiet", "--no-verify", "--message", message];
+    let commit = ["commit", "--quiet", "--no-verify", "--no-gpg-sign", "--message", message];
     run(folder, ["init", "--quiet"], "")?;
     run(folder, ["add", "--all"], "")?;
     run(folder, as_kit.iter().chain(&commit), "").map(|_| ())

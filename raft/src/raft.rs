@@ -57,8 +57,7 @@ impl Raft {
     ) -> Arc<Raft> {
         let durable = Durable::restore(&persister);
         let state = State::new(me, peers.len(), durable, Instant::now());
-        let id = state.my_id();
-        let (term, last) = (state.term(), state.log().last());
+        let (id, term, last) = (state.my_id(), state.term(), state.log().last());
         log::debug!(target: "PERS", "S{id} begins in T{term} with the log up to {last}");
         // `kill` sends one message to stop the applier. The channel has room for this
         // message, so `kill` never waits.
@@ -72,9 +71,8 @@ impl Raft {
             stop,
             weak: Weak::clone(weak),
         });
-        let ticker = Arc::clone(&raft);
+        let (ticker, applier) = (Arc::clone(&raft), Arc::clone(&raft));
         spawn(format!("S{id} ticker"), move || ticker.run_ticker());
-        let applier = Arc::clone(&raft);
         spawn(format!("S{id} applier"), move || applier.run_applier(&apply_tx, &stopped));
         raft
     }
@@ -101,8 +99,7 @@ impl Raft {
     ///
     /// If the service has not received the command at `index` yet.
     pub fn snapshot(&self, index: u64, bytes: impl Into<Bytes>) {
-        let bytes = bytes.into();
-        self.step(|state| state.take_snapshot(index, bytes));
+        self.step(|state| state.take_snapshot(index, bytes.into()));
     }
 
     /// Stops this server. Returns immediately. The server's threads end soon

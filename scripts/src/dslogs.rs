@@ -83,7 +83,7 @@ use std::process::ExitCode;
 
 use args::Args;
 use bundle::{Bundle, Found};
-use chart::Clock;
+use chart::Resolution;
 use events::Events;
 use filter::Moment;
 use groups::Groups;
@@ -185,7 +185,7 @@ fn follow_entry(
     bundle: Option<&Bundle>,
 ) -> Result<(), Error> {
     let trace = bundle.map(Bundle::trace).transpose().map_err(Error::Input)?.flatten();
-    let clock = if trace.is_some() { Clock::Micros } else { Clock::Tenths };
+    let clock = if trace.is_some() { Resolution::Micros } else { Resolution::Tenths };
     let mut groups = Groups::new(index, args.group.as_deref());
     let names = bundle.map(Bundle::names).transpose().map_err(Error::Input)?.unwrap_or_default();
     names.iter().for_each(|(server, name)| groups.name(*server, name));

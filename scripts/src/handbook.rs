@@ -105,7 +105,7 @@ fn run(options: &Options) -> Result<usize, String> {
             workspaces.tidy()?;
             chapter.clone_from(&example.chapter);
         }
-        let printed = workspaces.run(&example.place, &with_manifest(&example.command))?;
+        let printed = workspaces.run(&example.place, &example.command)?;
         let printed = output::clean(&printed);
         let place = format!("{}:{}", example.chapter.display(), example.line);
         let report = |problem: &str| {
@@ -132,12 +132,6 @@ fn run(options: &Options) -> Result<usize, String> {
         }
     }
     Ok(wrong.len())
-}
-
-/// Lets dstest run the tests in the workspace of the command. The workspaces share finished
-/// programs with this repository, so dstest would otherwise run the tests of this repository.
-fn with_manifest(command: &str) -> String {
-    command.replace("scripts/dstest", "scripts/dstest --manifest-path Cargo.toml")
 }
 
 /// Reads the chapters with these names, or all chapters if there are no names.

@@ -15,7 +15,7 @@ use std::process::{Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 use crate::dstest::process::Process;
-use usage::Usage;
+use usage::Consumption;
 
 /// The program that isolates other programs.
 const BUBBLEWRAP: &str = "bwrap";
@@ -131,7 +131,7 @@ impl Sandbox {
     /// Returns which limit a program has exceeded. `output` is the file with its output.
     pub(crate) fn excess(&self, process: &Process, output: &Path) -> Option<String> {
         let Limits { cpu, memory, processes, output: printed, .. } = self.limits;
-        let usage = Usage::of(process.id());
+        let usage = Consumption::of(process.id());
         let length = std::fs::metadata(output).map_or(0, |data| data.len());
         if usage.cpu > Duration::from_secs(cpu) {
             Some(format!("used more than {cpu} s of CPU time"))

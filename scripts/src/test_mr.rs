@@ -13,7 +13,7 @@
 //! binary and the programs that the tests start, and runs the tests one after the other.
 //! For each test it prints a line with the result. After a failure it also prints the
 //! output of the test, unless the first argument is `quiet`. The output names the test's
-//! bundle, whose page `timeline.html` shows the job.
+//! bundle. If the coordinator records its job, the page `timeline.html` shows it.
 
 use std::fs::File;
 use std::io::{self, Read, Seek};
@@ -53,7 +53,7 @@ pub fn main() -> ExitCode {
         [word] if word == "quiet" => true,
         _ => return usage("test-mr [quiet]"),
     };
-    finish("test-mr", Lab::build(quiet).and_then(|lab| lab.trial()))
+    finish("test-mr", BuiltTests::build(quiet).and_then(|lab| lab.trial()))
 }
 
 /// Runs the program `test-mr-many N`. It stops after the first trial with a failed test.
@@ -64,7 +64,7 @@ pub fn main_many() -> ExitCode {
         _ => None,
     };
     let Some(count) = count else { return usage("test-mr-many NUMBER-OF-TRIALS") };
-    finish("test-mr-many", Lab::build(false).and_then(|lab| lab.trials(count)))
+    finish("test-mr-many", BuiltTests::build(false).and_then(|lab| lab.trials(count)))
 }
 
 fn usage(usage: &str) -> ExitCode {
@@ -85,7 +85,7 @@ fn finish(program: &str, passed: Result<bool, String>) -> ExitCode {
 }
 
 /// The built tests of the lab.
-struct Lab {
+struct BuiltTests {
     tests: Vec<Test>,
     /// The folder for the bundles of failed tests, if the user chooses no other.
     bundles: PathBuf,
@@ -93,7 +93,7 @@ struct Lab {
     stop: Stop,
 }
 
-impl Lab {
+impl BuiltTests {
     fn build(quiet: bool) -> Result<Self, String> {
         let root =
             Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the crate is in the workspace");
@@ -105,7 +105,7 @@ impl Lab {
         let stop = Stop::on_signals()
             .map_err(|error| format!("cannot install a signal handler: {error}"))?;
         let bundles = workspace.target_folder()?.join("test-mr");
-        Ok(Lab { tests, bundles, quiet, stop })
+        Ok(BuiltTests { tests, bundles, quiet, stop })
     }
 
     /// Runs all tests `count` times. Stops after the first trial with a failed test.

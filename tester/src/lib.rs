@@ -182,5 +182,5 @@ pub use save_alarm::SaveAlarm;
 pub use status::Status;
 pub use stopwatch::{Stopwatch, Taken};
 pub use test_network::TestNetwork;
-pub use waiting::wait_for;
+pub use waiting::{wait_for, wait_for_ok};
 pub use wiring::Net;

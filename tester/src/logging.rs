@@ -106,11 +106,11 @@ fn since_start() -> Duration {
 }
 
 /// env_logger writes the lines to show into this. Each write is one line.
-struct Shown {
+struct LineSink {
     immediately: bool,
 }
 
-impl Write for Shown {
+impl Write for LineSink {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.immediately {
             printing::to_stderr(bytes);
@@ -193,7 +193,7 @@ pub(crate) fn install(options: &RunOptions) {
         return;
     }
     let logger = Dispatcher {
-        shown: logger(level(options), Shown { immediately: streams(options) }),
+        shown: logger(level(options), LineSink { immediately: streams(options) }),
         kept: logger(LevelFilter::Trace, Kept),
         keeps_all: keeps_all(options),
     };

@@ -15,12 +15,32 @@ const POLL: Duration = Duration::from_millis(10);
 /// in the panic's message.
 #[track_caller]
 pub fn wait_for<T>(what: &str, limit: Duration, mut find: impl FnMut() -> Option<T>) -> T {
+    let Ok(found) = poll(limit, || find().ok_or(())) else {
+        panic!("timeout: waited {limit:?} for {what}")
+    };
+    found
+}
+
+/// Waits like [`wait_for`]. An error of `find` says what is there instead of the value.
+///
+/// # Panics
+///
+/// If `find` returns errors for longer than `limit`. The message ends with the last error.
+#[track_caller]
+pub fn wait_for_ok<T>(what: &str, limit: Duration, find: impl FnMut() -> Result<T, String>) -> T {
+    match poll(limit, find) {
+        Ok(found) => found,
+        Err(seen) => panic!("timeout: waited {limit:?} for {what}, but {seen}"),
+    }
+}
+
+/// Returns the first value of `find`, or its error after `limit`.
+fn poll<T, E>(limit: Duration, mut find: impl FnMut() -> Result<T, E>) -> Result<T, E> {
     let begin = Instant::now();
     loop {
-        if let Some(found) = find() {
-            return found;
+        match find() {
+            Err(_) if begin.elapsed() < limit => thread::sleep(POLL),
+            result => return result,
         }
-        assert!(begin.elapsed() < limit, "timeout: waited {limit:?} for {what}");
-        thread::sleep(POLL);
     }
 }

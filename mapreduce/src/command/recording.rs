@@ -107,7 +107,7 @@ impl Recording {
     /// killed.
     fn begin(&mut self, start: Instant) -> io::Result<()> {
         fs::create_dir_all(&self.folder)?;
-        // The bundle of a failed test may mention this program, too.
+        // Overwrite only an earlier recording, never a test's bundle or other files.
         let earlier = fs::read(self.folder.join(FACTS)).unwrap_or_default();
         let is_own = serde_json::from_slice(&earlier)
             .is_ok_and(|facts: serde_json::Value| facts["test"] == PROGRAM);

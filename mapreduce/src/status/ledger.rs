@@ -31,7 +31,7 @@ pub struct Ledger {
     inputs: Vec<String>,
     maps: Progress,
     reduces: Progress,
-    workers: BTreeMap<WorkerId, WorkerRecord>,
+    workers: BTreeMap<WorkerId, WorkerEntry>,
     /// The tasks that were done in the last ten seconds.
     recent: VecDeque<Completion>,
 }
@@ -47,7 +47,7 @@ struct Progress {
 
 /// What the ledger knows about a worker.
 #[derive(Debug)]
-struct WorkerRecord {
+struct WorkerEntry {
     number: u64,
     state: WorkerState,
     /// The task that the worker is running, and the time when it got the task.
@@ -131,14 +131,14 @@ impl Ledger {
         self.known.app.get_or_insert_with(|| shorten(app.to_owned()));
         self.known.workers_joined += 1;
         let (number, state) = (self.known.workers_joined, WorkerState::Idle);
-        self.workers.insert(worker, WorkerRecord { number, state, task: None, done: 0, late: 0 });
+        self.workers.insert(worker, WorkerEntry { number, state, task: None, done: 0, late: 0 });
         self.forget_oldest_gone();
     }
 
     /// Adds a failure: a worker has not reported its task in time. The worker may
     /// still be running the task.
     fn silent(&mut self, now: Instant, worker: WorkerId, task: TaskId) {
-        let Some(WorkerRecord { number, task: Some((_, since)), .. }) = self.workers.get(&worker)
+        let Some(WorkerEntry { number, task: Some((_, since)), .. }) = self.workers.get(&worker)
         else {
             return;
         };
@@ -321,7 +321,7 @@ impl Ledger {
     }
 }
 
-impl WorkerRecord {
+impl WorkerEntry {
     fn is_connected(&self) -> bool {
         matches!(self.state, WorkerState::Idle | WorkerState::Busy)
     }

@@ -267,7 +267,7 @@ impl Place {
         self.is_recorded = context.keeps_bundle();
         let (root, trace) = (Arc::clone(&self.root), self.trace());
         context.attach("trace.jsonl", move || {
-            // The tester reads the file while the failed test ends.
+            // Keep the folder until the tester has read the file, after the test.
             let _root = root;
             // A coordinator of another implementation may not record its job.
             fs::read(trace).unwrap_or_default()

@@ -40,7 +40,7 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use raft::{Raft, raft_service};
 use rsm::Rsm;
-use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup, Watch, wait_for, watch};
+use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup, Watch, wait_for_ok, watch};
 
 use crate::client::Client;
 use crate::counter::{Counter, Op};
@@ -255,9 +255,13 @@ impl Harness {
     /// still leads.
     #[track_caller]
     pub(crate) fn leader(&self) -> usize {
-        wait_for("a stable leader", TIMEOUT, || {
-            self.client.submit(Op::Null, &self.all())?;
-            self.cluster.leader().filter(|&leader| leader == self.client.latest_leader())
+        wait_for_ok("a stable leader", TIMEOUT, || {
+            self.client.submit(Op::Null, &self.all()).ok_or("no server executes an operation")?;
+            match (self.client.latest_leader(), self.cluster.leader()) {
+                (replied, Some(leader)) if leader == replied => Ok(leader),
+                (replied, Some(leader)) => Err(format!("S{replied} replied, and S{leader} leads")),
+                (replied, None) => Err(format!("S{replied} replied, and no server leads")),
+            }
         })
     }
 

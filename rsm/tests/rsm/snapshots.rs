@@ -1,6 +1,6 @@
 //! Part 4C: snapshots keep the log short, and no operation is lost.
 
-use tester::{Context, wait_for};
+use tester::{Context, wait_for_ok};
 
 use crate::harness::{Harness, MakeServer, SERVERS, TIMEOUT, reference};
 
@@ -85,9 +85,10 @@ fn a_server_that_was_disconnected_catches_up_from_a_snapshot(ctx: &Context, make
     // the old operations until it adds an operation in its own term, so submit more.
     let count = h.inc();
     let what = format!("server {away}, which is connected again, to count to more than {count}");
-    wait_for(&what, TIMEOUT, || {
+    wait_for_ok(&what, TIMEOUT, || {
         h.inc();
-        (h.server(away).count() > count).then_some(())
+        let found = h.server(away).count();
+        (found > count).then_some(()).ok_or_else(|| format!("its count is {found}"))
     });
     h.check_count(h.inc(), SERVERS);
 }

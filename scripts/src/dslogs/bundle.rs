@@ -56,7 +56,7 @@ struct About {
 
 /// The format of `bundle.json`.
 #[derive(Debug, Deserialize)]
-struct Format {
+struct Header {
     format: u32,
 }
 
@@ -131,8 +131,8 @@ impl Bundle {
             .map_err(|error| io::Error::new(error.kind(), format!("{ABOUT}: {error}")))?;
         // Check `format` first, because a bundle of another format may lack all other fields.
         match parse(&text)? {
-            Format { format: FORMAT } => Ok(Bundle { folder, about: parse(&text)?, others }),
-            Format { format } => {
+            Header { format: FORMAT } => Ok(Bundle { folder, about: parse(&text)?, others }),
+            Header { format } => {
                 Err(invalid(&format!("the bundle has format {format}, not {FORMAT}")))
             }
         }

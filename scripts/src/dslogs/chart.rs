@@ -24,14 +24,14 @@ use super::timeline::{Content, Row, Timeline};
 
 /// The resolution of times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Clock {
+pub(crate) enum Resolution {
     /// Tenths of milliseconds, from a log.
     Tenths,
     /// Microseconds, from a trace.
     Micros,
 }
 
-impl Clock {
+impl Resolution {
     /// Returns the width, in cells, of the time and the gap in front of the columns.
     pub(crate) fn margin(self) -> usize {
         self.margin_of(0, Some(0)).len() + 2
@@ -41,18 +41,18 @@ impl Clock {
     fn margin_of(self, time: u64, gap: Option<u64>) -> String {
         let (time, gap) = (time as f64 / 1e6, gap.map(|gap| gap as f64 / 1e3));
         match (self, gap) {
-            (Clock::Tenths, Some(gap)) => format!("{time:>9.4} {gap:>+10.1}"),
-            (Clock::Tenths, None) => format!("{time:>9.4}"),
-            (Clock::Micros, Some(gap)) => format!("{time:>11.6} {gap:>+12.3}"),
-            (Clock::Micros, None) => format!("{time:>11.6}"),
+            (Resolution::Tenths, Some(gap)) => format!("{time:>9.4} {gap:>+10.1}"),
+            (Resolution::Tenths, None) => format!("{time:>9.4}"),
+            (Resolution::Micros, Some(gap)) => format!("{time:>11.6} {gap:>+12.3}"),
+            (Resolution::Micros, None) => format!("{time:>11.6}"),
         }
     }
 
     /// Returns the heading above time and gap.
     fn title(self) -> String {
         match self {
-            Clock::Tenths => format!("{:>9} {:>10}", "time", "gap"),
-            Clock::Micros => format!("{:>11} {:>12}", "time", "gap"),
+            Resolution::Tenths => format!("{:>9} {:>10}", "time", "gap"),
+            Resolution::Micros => format!("{:>11} {:>12}", "time", "gap"),
         }
     }
 }
@@ -62,7 +62,7 @@ impl Clock {
 pub(crate) fn print<W: Write>(
     group: &str,
     timeline: &Timeline,
-    clock: Clock,
+    clock: Resolution,
     filter: &Filter,
     page: &mut Page<W>,
 ) -> io::Result<()> {
@@ -87,7 +87,7 @@ pub(crate) fn print<W: Write>(
 fn print_row<W: Write>(
     row: &Row,
     margin: &str,
-    clock: Clock,
+    clock: Resolution,
     page: &mut Page<W>,
 ) -> io::Result<()> {
     let topic = row.topic();
@@ -114,7 +114,7 @@ fn print_row<W: Write>(
 
 /// Returns the text at the end of a row that has more events than it shows: the number
 /// of events, and the time of the last one.
-fn repeated(row: &Row, shown: usize, clock: Clock) -> String {
+fn repeated(row: &Row, shown: usize, clock: Resolution) -> String {
     if row.times <= shown as u64 {
         return String::new();
     }

@@ -14,7 +14,7 @@ use clap::ValueEnum;
 
 use super::Error;
 use super::bundle::Bundle;
-use calls::Run;
+use calls::Excerpt;
 
 /// A format of another viewer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -41,7 +41,7 @@ pub(super) fn export(
         let no_trace = "the bundle has no trace; in real time, only MapReduce jobs have one";
         let trace = bundle.trace().map_err(Error::Input)?;
         let trace = trace.ok_or_else(|| Error::NotFound(no_trace.to_owned()))?;
-        Run::read(trace, wanted).map_err(Error::Input)
+        Excerpt::read(trace, wanted).map_err(Error::Input)
     };
     let written = match format {
         Format::Perfetto => perfetto::write(&run()?, out),

@@ -29,7 +29,7 @@ pub(crate) struct Columns {
 
 /// The position of a server's message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct Position {
     /// The number of cells to the left of the message.
     pub(crate) indent: usize,
     /// The largest number of cells in a row of the message.
@@ -39,12 +39,12 @@ pub(crate) struct Place {
 impl Columns {
     /// Returns the position of a server's message on a page of this width. Adds columns
     /// if there is no column for this server yet.
-    pub(crate) fn place(&mut self, peer: usize, page_width: usize) -> Place {
+    pub(crate) fn place(&mut self, peer: usize, page_width: usize) -> Position {
         let column = peer.saturating_sub(self.first).min(MAX_COLUMNS - 1);
         self.count = self.count.max(column + 1);
         let pitch = page_width.saturating_sub(self.margin) / self.count;
         let width = pitch.saturating_sub(1).max(MIN_WIDTH);
-        Place { indent: self.margin + column * (width + 1), width }
+        Position { indent: self.margin + column * (width + 1), width }
     }
 }
 
@@ -58,27 +58,27 @@ mod tests {
 
     #[test]
     fn all_columns_have_the_same_width() {
-        assert_eq!(columns(5).place(0, 100), Place { indent: 0, width: 19 });
-        assert_eq!(columns(5).place(3, 100), Place { indent: 60, width: 19 });
+        assert_eq!(columns(5).place(0, 100), Position { indent: 0, width: 19 });
+        assert_eq!(columns(5).place(3, 100), Position { indent: 60, width: 19 });
         let mut with_time = Columns { count: 5, first: 0, margin: 8 };
-        assert_eq!(with_time.place(4, 108), Place { indent: 88, width: 19 });
+        assert_eq!(with_time.place(4, 108), Position { indent: 88, width: 19 });
         let mut from_third = Columns { first: 3, ..with_time };
-        assert_eq!(from_third.place(7, 108), Place { indent: 88, width: 19 });
+        assert_eq!(from_third.place(7, 108), Position { indent: 88, width: 19 });
     }
 
     #[test]
     fn a_new_server_adds_columns() {
         let mut columns = columns(3);
         assert_eq!(columns.place(2, 60).width, 19);
-        assert_eq!(columns.place(11, 120), Place { indent: 110, width: 9 });
-        assert_eq!(columns.place(0, 120), Place { indent: 0, width: 9 });
+        assert_eq!(columns.place(11, 120), Position { indent: 110, width: 9 });
+        assert_eq!(columns.place(0, 120), Position { indent: 0, width: 9 });
         assert_eq!(columns.count, 12);
     }
 
     #[test]
     fn columns_have_a_least_width_and_a_limit() {
-        assert_eq!(columns(50).place(49, 80), Place { indent: 49 * 7, width: 6 });
+        assert_eq!(columns(50).place(49, 80), Position { indent: 49 * 7, width: 6 });
         assert_eq!(columns(1).place(usize::MAX, 80), columns(1).place(99, 80));
-        assert_eq!(columns(2).place(1, 0), Place { indent: 7, width: 6 });
+        assert_eq!(columns(2).place(1, 0), Position { indent: 7, width: 6 });
     }
 }

@@ -13,16 +13,16 @@ const FOR_STUDENTS: &str = "starter/workspace";
 
 /// A Markdown file.
 #[derive(Debug, Default)]
-struct Page {
+struct MarkdownFile {
     /// The targets of the links, with their lines.
     links: Vec<(usize, String)>,
     /// The names of the headings in links: `a-plan`.
     anchors: Vec<String>,
 }
 
-impl Page {
+impl MarkdownFile {
     fn new(text: &str) -> Self {
-        let mut page = Page::default();
+        let mut page = MarkdownFile::default();
         let mut heading = None;
         for (event, range) in Parser::new_ext(text, Options::ENABLE_TABLES).into_offset_iter() {
             match event {
@@ -61,7 +61,7 @@ pub(crate) fn check(root: &Path) -> Result<Vec<String>, String> {
     for path in files.iter().filter(is_page) {
         let text = std::fs::read_to_string(root.join(path));
         let text = text.map_err(|error| failed("read", path, &error))?;
-        pages.insert(path.clone(), Page::new(&text));
+        pages.insert(path.clone(), MarkdownFile::new(&text));
     }
     let mut errors = Vec::new();
     for (path, page) in &pages {
@@ -76,7 +76,12 @@ pub(crate) fn check(root: &Path) -> Result<Vec<String>, String> {
 }
 
 /// Returns what is wrong with a link in the page `from`.
-fn broken(root: &Path, pages: &HashMap<PathBuf, Page>, from: &Path, link: &str) -> Option<String> {
+fn broken(
+    root: &Path,
+    pages: &HashMap<PathBuf, MarkdownFile>,
+    from: &Path,
+    link: &str,
+) -> Option<String> {
     if link.contains("://") || link.starts_with("mailto:") {
         return None;
     }
@@ -88,8 +93,9 @@ fn broken(root: &Path, pages: &HashMap<PathBuf, Page>, from: &Path, link: &str) 
     if from.starts_with(CHAPTERS) && !to.starts_with(CHAPTERS) {
         return Some(format!("the link to {link} leaves the book, which has only its own pages"));
     }
-    let has_heading =
-        |page: &Page| heading.is_empty() || page.anchors.iter().any(|anchor| anchor == heading);
+    let has_heading = |page: &MarkdownFile| {
+        heading.is_empty() || page.anchors.iter().any(|anchor| anchor == heading)
+    };
     let is_missing = pages.get(&to).is_some_and(|page| !has_heading(page));
     is_missing.then(|| format!("the link to {link} leads to no heading"))
 }
@@ -119,7 +125,9 @@ mod tests {
 
     #[test]
     fn headings_and_links_are_found() {
-        let page = Page::new("# A plan, in `steps`\n\n[a](b.md#c) ![d](e.svg)\n\n    [no](link)\n");
+        let page = MarkdownFile::new(
+            "# A plan, in `steps`\n\n[a](b.md#c) ![d](e.svg)\n\n    [no](link)\n",
+        );
         assert_eq!(page.anchors, ["a-plan-in-steps"]);
         assert_eq!(page.links, [(3, "b.md#c".to_owned()), (3, "e.svg".to_owned())]);
         assert_eq!(resolve(Path::new("book/src/labs/a.md"), "../b.md"), Path::new("book/src/b.md"));

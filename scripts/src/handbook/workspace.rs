@@ -85,7 +85,7 @@ impl Workspaces {
         self.plant(place)?;
         let mut shell = Command::new("sh");
         // Both streams go into one pipe, so that their lines keep their order.
-        shell.arg("-c").arg(format!("exec 2>&1; {}", with_dev_profile(command)));
+        shell.arg("-c").arg(format!("exec 2>&1; {}", with_dev_profile(&with_manifest(command))));
         // These variables would change the output, or the folder in which Cargo builds.
         let is_lab = |name: &OsString| name.as_encoded_bytes().starts_with(b"LAB_");
         let names = std::env::vars_os().map(|(name, _)| name).filter(is_lab);
@@ -136,6 +136,12 @@ fn update_copy(root: &Path, copy: &Path) -> Result<(), String> {
         }
     }
     Ok(())
+}
+
+/// Lets dstest run the tests in the workspace of the command. The workspaces share finished
+/// programs with this repository, so dstest would otherwise run the tests of this repository.
+fn with_manifest(command: &str) -> String {
+    command.replace("scripts/dstest", "scripts/dstest --manifest-path Cargo.toml")
 }
 
 /// The launchers build optimised programs. Replaces the launchers, so that the programs

@@ -7,7 +7,7 @@ use procfs::process::{Stat, all_processes};
 
 /// What some processes use.
 #[derive(Debug, Default)]
-pub(crate) struct Usage {
+pub(crate) struct Consumption {
     /// The number of processes.
     pub(crate) processes: usize,
     /// Memory in bytes.
@@ -16,7 +16,7 @@ pub(crate) struct Usage {
     pub(crate) cpu: Duration,
 }
 
-impl Usage {
+impl Consumption {
     /// Measures the process that leads a process group, the other processes of this group,
     /// and the descendants of all these.
     pub(crate) fn of(leader: i32) -> Self {
@@ -31,7 +31,7 @@ impl Usage {
             let children = stats.iter().filter(|stat| family.contains(&stat.ppid));
             family.extend(children.map(|stat| stat.pid).collect::<Vec<_>>());
         }
-        let mut usage = Usage::default();
+        let mut usage = Consumption::default();
         for stat in stats.iter().filter(|stat| family.contains(&stat.pid)) {
             // A process that has ended counts in the time of its parent.
             let children = stat.cutime.max(0).cast_unsigned() + stat.cstime.max(0).cast_unsigned();
@@ -55,10 +55,10 @@ mod tests {
     fn children_are_counted() {
         let script = "sleep 100 & (while :; do :; done) & wait";
         let process = Process::start(Command::new("sh").args(["-c", script])).unwrap();
-        while Usage::of(process.id()).cpu < Duration::from_millis(50) {
+        while Consumption::of(process.id()).cpu < Duration::from_millis(50) {
             assert!(!process.wait(Duration::from_millis(10)), "the shell waits for its children");
         }
-        let usage = Usage::of(process.id());
+        let usage = Consumption::of(process.id());
         process.end();
         assert_eq!(usage.processes, 3);
         assert!(usage.memory > 100_000, "{usage:?}");

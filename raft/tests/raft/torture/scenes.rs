@@ -253,6 +253,11 @@ pub(crate) fn useless_requests(ctx: &Context, make: MakeRaft) {
         cluster.disconnect(leader);
         walk.run(ACT);
         cluster.connect(outdated);
+        // Many Rafts restart the timer when they enter a new term. Their winner may lose
+        // the race for the next election several times, but not forever.
+        for _ in (0..25).take_while(|_| !walk.leads(winner)) {
+            walk.run(ms(1000));
+        }
         walk.h.check_one_leader();
         walk.h.one(random(), 2, true);
         walk.heal();

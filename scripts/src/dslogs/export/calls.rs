@@ -22,16 +22,16 @@ const LEFT_OUT: [&str; 10] = [
 
 /// A part of a run.
 #[derive(Debug, Default)]
-pub(crate) struct Run {
+pub(crate) struct Excerpt {
     /// The steps in the order of time.
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<Moment>,
     /// The calls by their numbers.
     pub(crate) calls: BTreeMap<u64, Call>,
 }
 
 /// Something that happens at one moment, in a server, a client or the test.
 #[derive(Debug)]
-pub(crate) struct Step {
+pub(crate) struct Moment {
     /// The time in nanoseconds.
     pub(crate) t: u64,
     /// Where it happens: `S1` for a server, otherwise the name of a thread.
@@ -95,10 +95,10 @@ impl Call {
     }
 }
 
-impl Run {
+impl Excerpt {
     /// Reads the events that `wanted` accepts.
-    pub(crate) fn read(trace: impl BufRead, wanted: impl Fn(u64) -> bool) -> io::Result<Run> {
-        let mut run = Run::default();
+    pub(crate) fn read(trace: impl BufRead, wanted: impl Fn(u64) -> bool) -> io::Result<Excerpt> {
+        let mut run = Excerpt::default();
         // The calls that threads handle.
         let mut handlers = BTreeMap::new();
         for event in timeline::events(trace, |kind| !LEFT_OUT.contains(&kind)) {
@@ -126,7 +126,7 @@ impl Run {
             let to = event.number("to").map(|to| format!("S{to}"));
             let call = Call { from: host.clone(), to, sent: t, ..Call::default() };
             self.calls.insert(number, call);
-            self.steps.push(Step { t, host, what: What::Send(number) });
+            self.steps.push(Moment { t, host, what: What::Send(number) });
             return;
         }
         let call = self.calls.get_mut(&number);
@@ -142,6 +142,10 @@ impl Run {
             "response" => {
                 let Some(call) = call else { return };
                 call.reply = text().to_owned();
+                // Older bundles have the content only after the reply has arrived.
+                if call.outcome() == "answered" {
+                    return;
+                }
                 What::Reply(number)
             }
             // A call that was sent before the wanted part has no sender.
@@ -156,7 +160,7 @@ impl Run {
                 (None, _) => What::Other(describe(event)),
             },
         };
-        self.steps.push(Step { t, host, what });
+        self.steps.push(Moment { t, host, what });
     }
 }
 

@@ -7,7 +7,7 @@ use std::io::{self, Write};
 
 use serde_json::{Value, json};
 
-use super::calls::{Call, Run, What};
+use super::calls::{Call, Excerpt, What};
 use crate::dslogs::bundle::Bundle;
 
 /// The id of the only trace. It must have 32 hexadecimal digits, not all zero.
@@ -25,7 +25,7 @@ const CLIENT: u32 = 3;
 const ERROR: u32 = 2;
 
 /// Writes a run as one request of the protocol.
-pub(super) fn write(bundle: &Bundle, run: &Run, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(bundle: &Bundle, run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
     let mut spans = vec![root(bundle, run)];
     for (&number, call) in &run.calls {
         spans.push(caller(number, call));
@@ -38,7 +38,7 @@ pub(super) fn write(bundle: &Bundle, run: &Run, out: &mut impl Write) -> io::Res
     writeln!(out)
 }
 
-fn root(bundle: &Bundle, run: &Run) -> Value {
+fn root(bundle: &Bundle, run: &Excerpt) -> Value {
     let events = run.steps.iter().filter_map(|step| match &step.what {
         What::Other(text) => Some(json!({
             "timeUnixNano": step.t.to_string(),

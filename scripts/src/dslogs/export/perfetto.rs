@@ -9,7 +9,7 @@ use std::io::{self, Write};
 
 use prost::Message;
 
-use super::calls::{Run, What};
+use super::calls::{Excerpt, What};
 
 #[derive(Clone, PartialEq, Message)]
 struct Trace {
@@ -67,7 +67,7 @@ const SLICE_END: i32 = 2;
 const INSTANT: i32 = 3;
 
 /// Writes the calls and the other events of a run.
-pub(super) fn write(run: &Run, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
     let mut tracks = Tracks::default();
     for step in &run.steps {
         if let What::Other(text) = &step.what {
@@ -164,7 +164,7 @@ mod tests {
 
     #[test]
     fn slices_of_a_track_do_not_overlap() {
-        let run = Run::read(TRACE.as_bytes(), |_| true).expect("the trace is in memory");
+        let run = Excerpt::read(TRACE.as_bytes(), |_| true).expect("the trace is in memory");
         let mut bytes = Vec::new();
         write(&run, &mut bytes).expect("a write to memory cannot fail");
         let trace = Trace::decode(&bytes[..]).expect("the bytes are a trace");

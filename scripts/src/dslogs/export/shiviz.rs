@@ -6,13 +6,13 @@ use std::io::{self, Write};
 
 use serde_json::json;
 
-use super::calls::{Run, What};
+use super::calls::{Excerpt, What};
 
 /// For each host, the number of its events that the owner of the clock knows.
 type Clock = BTreeMap<String, u64>;
 
 /// Writes the steps of a run.
-pub(super) fn write(run: &Run, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
     let mut clocks: BTreeMap<&str, Clock> = BTreeMap::new();
     // The clocks that messages carry: requests and replies by the number of their call.
     let (mut requests, mut replies) = (BTreeMap::new(), BTreeMap::new());
@@ -40,7 +40,9 @@ pub(super) fn write(run: &Run, out: &mut impl Write) -> io::Result<()> {
         *clock.entry(step.host.clone()).or_default() += 1;
         match step.what {
             What::Send(number) => drop(requests.insert(number, clock.clone())),
-            What::Reply(number) => drop(replies.insert(number, clock.clone())),
+            What::Deliver(number) | What::Reply(number) => {
+                replies.insert(number, clock.clone());
+            }
             _ => {}
         }
         let seconds = step.t as f64 / 1e9;
@@ -64,7 +66,7 @@ mod tests {
 
     #[test]
     fn clocks_follow_the_messages() {
-        let run = Run::read(TRACE.as_bytes(), |_| true).expect("the trace is in memory");
+        let run = Excerpt::read(TRACE.as_bytes(), |_| true).expect("the trace is in memory");
         let mut text = Vec::new();
         write(&run, &mut text).expect("a write to memory cannot fail");
         let text = String::from_utf8(text).expect("the text is UTF-8");
