@@ -342,6 +342,14 @@ impl Ledger {
             return;
         };
         self.context.explain_in_replay();
+        // The evidence assumes that each command has stayed at its index.
+        if logs.servers.iter().any(|log| log.snapshot_end > 0) {
+            self.context.explain(
+                "a snapshot came before: if the tests without snapshots pass, a server has \
+                 probably trimmed its log at a wrong index"
+                    .to_owned(),
+            );
+        }
         if let Some(explanation) = logs.evidence.explain(index, self.term_of(index, agreed)) {
             self.context.explain(explanation);
         }
