@@ -272,7 +272,9 @@ impl ThreadTable {
         thread.wait = 0;
         thread.wake = wake;
         thread.deadline = None;
-        self.forget_awaited(slot);
+        if thread.waits_for.is_some() {
+            self.forget_awaited(slot);
+        }
     }
 }
 

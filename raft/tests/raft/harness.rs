@@ -21,6 +21,7 @@
 //! 9. The harness checks that each result of `Start` and `GetState` is
 //!    consistent with all earlier results, of all servers: see `claims`.
 
+mod by_index;
 mod calls;
 mod claims;
 mod evidence;

@@ -19,6 +19,8 @@ use std::fmt;
 
 use bytes::Bytes;
 
+use super::by_index::ByIndex;
+
 /// One life of a server, from a start to the next crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Life {
@@ -44,7 +46,7 @@ pub(super) struct Claims {
     /// The latest term that each life has reported.
     reported: BTreeMap<Life, u64>,
     /// The commands that leaders have accepted, by index and term.
-    accepted: BTreeMap<(u64, u64), Bytes>,
+    accepted: ByIndex<Vec<(u64, Bytes)>>,
 }
 
 impl Claims {
@@ -80,9 +82,11 @@ impl Claims {
         command: Bytes,
     ) -> Result<(), String> {
         self.leads(life, term)?;
-        if self.accepted.insert((index, term), command).is_some() {
+        let accepted = self.accepted.entry(index);
+        if accepted.iter().any(|&(other, _)| other == term) {
             return Err(format!("{life} gave index {index} of term {term} twice"));
         }
+        accepted.push((term, command));
         Ok(())
     }
 
@@ -94,8 +98,8 @@ impl Claims {
     /// Returns the term of a command at this index, unless several terms are
     /// possible.
     pub(super) fn term_of(&self, index: u64, command: &Bytes) -> Option<u64> {
-        let accepted = self.accepted.range((index, 0)..=(index, u64::MAX));
-        let mut terms = accepted.filter(|(_, its)| *its == command).map(|(&(_, term), _)| term);
+        let accepted = self.accepted.get(index)?.iter();
+        let mut terms = accepted.filter(|(_, its)| its == command).map(|&(term, _)| term);
         terms.next().filter(|_| terms.next().is_none())
     }
 

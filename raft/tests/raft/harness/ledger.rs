@@ -1,6 +1,5 @@
 //! The record of what each server applied, with checks.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::{Buf, BufMut, Bytes};
@@ -9,6 +8,7 @@ use labrt::sync::Mutex;
 use labrt::thread::sleep;
 use tester::Context;
 
+use super::by_index::ByIndex;
 use super::claims::Claims;
 use super::evidence::Evidence;
 use super::{Edition, Life, Snapshots, ms, show};
@@ -104,7 +104,7 @@ fn slot(index: u64) -> usize {
 struct Logs {
     servers: Vec<ServerLog>,
     /// The command at each applied index, and the first server that applied it.
-    agreed: BTreeMap<u64, (usize, Bytes)>,
+    agreed: ByIndex<Option<(usize, Bytes)>>,
     max_index: u64,
     evidence: Evidence,
 }
@@ -114,7 +114,7 @@ impl Logs {
     fn new(n: usize) -> Self {
         Logs {
             servers: vec![ServerLog::default(); n],
-            agreed: BTreeMap::new(),
+            agreed: ByIndex::default(),
             max_index: 0,
             evidence: Evidence::new(n),
         }
@@ -142,7 +142,7 @@ impl Logs {
     /// command. The other servers must apply the same command even if the first
     /// server crashes, because the command is committed.
     fn agree(&mut self, i: usize, index: u64, command: &Bytes) -> Result<(), String> {
-        let (j, agreed) = self.agreed.entry(index).or_insert_with(|| (i, command.clone()));
+        let (j, agreed) = self.agreed.entry(index).get_or_insert_with(|| (i, command.clone()));
         if agreed != command {
             let (new, old) = (show(command), show(agreed));
             return Err(format!("commit index={index} server={i} {new} != server={j} {old}"));
@@ -337,8 +337,8 @@ impl Ledger {
     /// If another server applied another command at this index, says why. Only a replay
     /// has the evidence for this.
     fn explain(&self, logs: &Logs, index: u64, command: &Bytes) {
-        let Some((_, agreed)) = logs.agreed.get(&index).filter(|(_, agreed)| agreed != command)
-        else {
+        let agreed = logs.agreed.get(index).and_then(Option::as_ref);
+        let Some((_, agreed)) = agreed.filter(|(_, agreed)| agreed != command) else {
             return;
         };
         self.context.explain_in_replay();
@@ -346,8 +346,7 @@ impl Ledger {
         if logs.servers.iter().any(|log| log.snapshot_end > 0) {
             self.context.explain(
                 "a snapshot came before: if the tests without snapshots pass, a server has \
-                 probably trimmed its log at a wrong index"
-                    .to_owned(),
+                 probably trimmed its log at a wrong index",
             );
         }
         if let Some(explanation) = logs.evidence.explain(index, self.term_of(index, agreed)) {
