@@ -150,6 +150,7 @@ fn outcome(
         unknown,
         warnings: context.warnings(),
         replay_explains: failed && context.replay_explains(),
+        taken: context.taken(),
         passed_line: context.passed_line(context.taken().unwrap_or(run.stats.lab_time)),
         descriptions,
         attachments,

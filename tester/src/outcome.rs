@@ -39,6 +39,8 @@ pub(crate) struct Outcome {
     pub(crate) replay_explains: bool,
     /// The line that is printed if the run passed.
     pub(crate) passed_line: String,
+    /// How long the test took without the wait for killed servers, if it got that far.
+    pub(crate) taken: Option<std::time::Duration>,
     /// The state of the servers and of other parts, if the run failed.
     pub(crate) descriptions: Vec<String>,
     /// Files for the bundle: names and contents.
@@ -86,6 +88,7 @@ impl Outcome {
             unknown: 0,
             warnings: 0,
             replay_explains: false,
+            taken: None,
             passed_line: "  ... Passed".to_owned(),
             descriptions: Vec::new(),
             attachments: Vec::new(),

@@ -43,7 +43,7 @@ struct ReportLine<'a> {
     seed: String,
     /// `passed` or `failed`.
     verdict: &'static str,
-    /// The duration of the whole run in seconds, on the run's clock.
+    /// The duration of the test in seconds, on the run's clock, as in its `Passed` line.
     virtual_s: f64,
     /// CPU time of the run in seconds.
     cpu_s: f64,
@@ -76,7 +76,7 @@ impl<'a> ReportLine<'a> {
             test: &outcome.test.path,
             seed: format!("{:#x}", outcome.options.config.seed),
             verdict: if failure.is_some() { "failed" } else { "passed" },
-            virtual_s: stats.lab_time.as_secs_f64(),
+            virtual_s: outcome.taken.unwrap_or(stats.lab_time).as_secs_f64(),
             cpu_s: stats.cpu.as_secs_f64(),
             rpcs: totals.rpcs,
             bytes: totals.bytes,

@@ -46,7 +46,7 @@ pub(super) fn status() -> Result<(), String> {
     for part in &parts {
         let _ = writeln!(text, "{:<24} {}", part.name(), part.state());
     }
-    text.push_str("\ntime and RPCs: compared with a solution in Go, where they were measured\n");
+    text.push_str("\ntime and RPCs: x 2.0 is twice as much as a solution in Go needs\n");
     printing::to_stdout(text + &next_step(&parts))
 }
 
@@ -163,7 +163,9 @@ impl Part {
 
     /// Returns how many times as much as in Go the tests need.
     fn compared(&self, ours: fn(&Tally) -> f64, go: fn(&Tally) -> Option<f64>) -> String {
-        let measured = self.ran().filter_map(|tally| Some((ours(tally), go(tally)?)));
+        // A run that fails ends early, so its figures would look too good.
+        let passed = self.ran().filter(|tally| tally.failed == 0);
+        let measured = passed.filter_map(|tally| Some((ours(tally), go(tally)?)));
         let (ours, go) = measured.fold((0.0, 0.0), |sum, one| (sum.0 + one.0, sum.1 + one.1));
         if go > 0.0 { format!("x {:.1}", ours / go) } else { "-".to_owned() }
     }
@@ -198,6 +200,10 @@ fn next_step(parts: &[Part]) -> String {
             let _ =
                 writeln!(text, "  {} fails in {failed} of {runs} runs: {headline}", tally.name());
             let _ = writeln!(text, "  repeat it:  {}", first.replay);
+            text.push_str("  debug it:   book/src/debugging.md\n");
+        }
+        if part.is_outdated() {
+            text.push_str("  this was before your last change; run the tests again\n");
         }
     } else if part.is_done() {
         text.push_str("  its tests passed before your last change; run them again\n");
