@@ -21,7 +21,7 @@ use mapreduce::{Coordinator, coordinator_service, work};
 use mrapps::App;
 
 use crate::connection::{Call, Connection, Host, Reports};
-use crate::env::{Faults, SimulatedEnv};
+use crate::env::{Faults, SimulatedEnv, names};
 use crate::outputs::{read_outputs, sorted_lines};
 use crate::reference::reference;
 
@@ -77,6 +77,7 @@ struct Job {
 /// made. Returns the reports of the job's workers.
 pub(crate) fn run(folder: &Path, plan: Plan, earlier: Vec<Call>) -> Vec<Call> {
     let expected = reference(&*plan.app, folder, &plan.inputs);
+    let is_first = !names(folder).iter().any(|name| name.starts_with("mr-out-"));
     let job = Arc::new(Job {
         folder: folder.into(),
         coordinator: Coordinator::make(plan.inputs.clone(), plan.reduces),
@@ -101,9 +102,7 @@ pub(crate) fn run(folder: &Path, plan: Plan, earlier: Vec<Call>) -> Vec<Call> {
             let _ = host.deliver(call);
         }
     });
-    while !job.coordinator.done() {
-        thread::sleep(Duration::from_millis(10));
-    }
+    job.wait_until_done(is_first);
     let output = || read_outputs(folder, job.plan.reduces);
     assert_eq!(output().as_ref(), Ok(&expected), "when the job is done");
     // The coordinator's process ends a little later. Some workers may still work.
@@ -118,6 +117,23 @@ pub(crate) fn run(folder: &Path, plan: Plan, earlier: Vec<Call>) -> Vec<Call> {
 }
 
 impl Job {
+    /// Waits for the end of the job. If the job `is_first` in its folder, also checks
+    /// that the first output is complete as soon as it exists.
+    fn wait_until_done(&self, is_first: bool) {
+        let size = || Some(fs::metadata(self.folder.join("mr-out-0")).ok()?.len());
+        let mut first = None;
+        for step in (0_u64..).take_while(|_| !self.coordinator.done()) {
+            if is_first && step % 10 == 0 {
+                first = first.or_else(size);
+            }
+            thread::sleep(Duration::from_millis(10));
+        }
+        assert!(
+            first.is_none() || first == size(),
+            "mr-out-0 existed before it was complete: write a temporary file, and rename it"
+        );
+    }
+
     /// Returns the coordinator, as a connection sees it.
     fn host(&self, service: Service) -> Host {
         Host::new(Server::new().with_service(service), Arc::clone(&self.is_gone))

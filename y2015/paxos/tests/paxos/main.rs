@@ -13,6 +13,7 @@
 #![allow(non_snake_case)]
 
 mod agreement;
+mod erratic;
 mod forgetting;
 mod harness;
 #[cfg(feature = "fixtures")]

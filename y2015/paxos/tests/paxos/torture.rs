@@ -3,9 +3,10 @@
 use labrpc::Latency;
 use labrt::Clock;
 use labrt::thread::sleep;
-use labrt::time::Duration;
+use labrt::time::{Duration, Instant};
 use tester::Context;
 
+use crate::erratic::erratic;
 use crate::harness::{Group, MakePeer, reference};
 use crate::services::Services;
 
@@ -117,6 +118,20 @@ fn contention(ctx: &Context, make: MakePeer) {
     }
 }
 
+/// Two of three peers propose, and their requests overtake each other. So the third peer
+/// may accept a proposal whose Prepare it has never seen, and then get an older Accept.
+fn overtaking(ctx: &Context, make: MakePeer) {
+    const INSTANCES: u32 = 2000;
+    const INTERVAL: Duration = Duration::from_millis(5);
+    let group = Group::new(ctx, erratic(make, Instant::now() + INSTANCES * INTERVAL), 3);
+    for seq in 0..INSTANCES.into() {
+        (0..2).for_each(|i| group.start(i, seq, i));
+        sleep(INTERVAL);
+    }
+    (0..INSTANCES.into()).for_each(|seq| group.wait_for(seq, 2));
+}
+
+tester::lab_test!(overtaking_X, "Test: requests overtake each other", overtaking, reference());
 tester::lab_test!(walk_X, "Test: random faults", walk, reference());
 tester::lab_test!(storm_X, "Test: every message is lost to some peers", storm, reference());
 tester::lab_test!(halves_X, "Test: half of the peers decide nothing", halves, reference());

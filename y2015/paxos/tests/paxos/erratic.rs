@@ -1,0 +1,44 @@
+//! Ends that lose or delay each request on its own.
+
+use std::sync::Arc;
+
+use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
+use labrt::thread::sleep;
+use labrt::time::{Duration, Instant};
+use tester::{Factory, Setup};
+
+use crate::harness::MakePeer;
+
+/// Makes peers whose requests are erratic until `calm`: half of them are lost, and the
+/// others take up to 1, 8 or 64 ms. So one request often takes longer than a whole round.
+pub(crate) fn erratic(make: MakePeer, calm: Instant) -> MakePeer {
+    Factory::new(move |setup: Setup, ()| {
+        let wrap = |end: &ClientEnd| ClientEnd::new(ErraticEnd { end: end.transport(), calm });
+        let ends = setup.ends.iter().map(wrap).collect();
+        make.make(Setup { ends, ..setup }, ())
+    })
+}
+
+struct ErraticEnd {
+    end: Arc<dyn Transport>,
+    calm: Instant,
+}
+
+impl Transport for ErraticEnd {
+    fn call(
+        &self,
+        method: MethodName<'_>,
+        argument: Payload,
+        deadline: Option<Instant>,
+    ) -> Result<Option<Payload>, CallError> {
+        if Instant::now() < self.calm {
+            let mut rng = labrt::rng();
+            let longest = [1_000, 8_000, 64_000][rng.below(3) as usize];
+            sleep(Duration::from_micros(rng.below(longest)));
+            if rng.chance(1, 2) {
+                return Ok(None);
+            }
+        }
+        self.end.call(method, argument, deadline)
+    }
+}
