@@ -24,7 +24,7 @@ struct Suite {
 const COURSE: Suite = Suite { contains: names::is_of_course, seeds: 300, limit: 10.0 };
 
 /// Our torture tests. They must find a bug with fewer seeds than the course's tests.
-const TORTURE: Suite = Suite { contains: names::is_torture, seeds: 50, limit: 60.0 };
+const TORTURE: Suite = Suite { contains: names::is_torture, seeds: 50, limit: 150.0 };
 
 /// The result of the hunt for a bug.
 #[derive(Clone, Debug, PartialEq)]

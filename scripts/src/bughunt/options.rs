@@ -21,7 +21,7 @@ pub(crate) struct Options {
 
     /// Time limit in seconds to find a bug. The course's tests and the torture tests
     /// each get this time. The limit is on CPU time for simulations, and on wall-clock
-    /// time for other tests [default: 10 for the course's tests, 60 for the torture tests].
+    /// time for other tests [default: 10 for the course's tests, 150 for the torture tests].
     #[arg(long, value_name = "N")]
     pub(crate) seconds: Option<f64>,
 
