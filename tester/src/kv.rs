@@ -61,8 +61,9 @@ pub type Mix<C> = clients::Mix<C, KvCalls>;
 #[track_caller]
 pub fn random_walk<N: Node, C: Clerk>(
     context: &Context,
+    rounds: usize,
     make_server: impl Fn(Setup, std::sync::Arc<Machine>) -> N + Send + Sync + 'static,
     make_clerk: impl Fn(Vec<ClientEnd>) -> C + Send + Sync + 'static,
 ) {
-    clients::random_walk::<N, C, KvCalls>(context, make_server, make_clerk);
+    clients::random_walk::<N, C, KvCalls>(context, rounds, make_server, make_clerk);
 }

@@ -45,8 +45,9 @@ pub type Harness<N, C> = clients::Harness<N, C, VersionedCalls>;
 #[track_caller]
 pub fn random_walk<N: Node, C: Clerk>(
     context: &Context,
+    rounds: usize,
     make_server: impl Fn(Setup, std::sync::Arc<Machine>) -> N + Send + Sync + 'static,
     make_clerk: impl Fn(Vec<ClientEnd>) -> C + Send + Sync + 'static,
 ) {
-    clients::random_walk::<N, C, VersionedCalls>(context, make_server, make_clerk);
+    clients::random_walk::<N, C, VersionedCalls>(context, rounds, make_server, make_clerk);
 }

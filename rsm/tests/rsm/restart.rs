@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use labrt::thread::sleep;
+use labrt::thread::{sleep, yield_now};
 use labrt::time::Duration;
 use tester::Context;
 
@@ -91,5 +91,28 @@ tester::lab_test!(
     shutdown_ends_submissions_X,
     "Test: shutdown while callers wait",
     shutdown_ends_submissions,
+    reference()
+);
+
+/// The leader is killed at the moment at which callers submit. So Raft may accept an
+/// operation and close its channel before the caller has begun to wait.
+fn shutdown_overtakes_callers(ctx: &Context, make: MakeServer) {
+    let h = Harness::new(ctx, make, None);
+    for _ in 0..5 {
+        let leader = h.server(h.leader());
+        let server = Arc::clone(&leader);
+        let nulls = Callers::spawn(ctx, 10, move || server.submit(Op::Null));
+        yield_now();
+        leader.kill();
+        nulls.all(SHUTDOWN_TIMEOUT);
+        h.shut_down();
+        h.start();
+    }
+}
+
+tester::lab_test!(
+    shutdown_overtakes_callers_X,
+    "Test: shutdown while callers arrive",
+    shutdown_overtakes_callers,
     reference()
 );

@@ -7,12 +7,16 @@ use tester::kv::random_walk;
 
 use crate::store::{Clerk, Executed, StoreNode};
 
+/// The number of rounds of faults. The walks are short, like the course's tests of this
+/// lab, so run them with many seeds. The key/value labs have longer walks.
+const ROUNDS: usize = 2;
+
 /// All kinds of faults, and a random limit for Raft's log.
 fn walk(ctx: &Context, limits: &[Option<usize>]) {
     let limit = limits[labrt::rng().below(limits.len() as u64) as usize];
     let executed = Executed::default();
     let make = move |setup, machine| StoreNode::make(setup, limit, machine, Arc::clone(&executed));
-    random_walk(ctx, make, Clerk::new);
+    random_walk(ctx, ROUNDS, make, Clerk::new);
 }
 
 #[test]

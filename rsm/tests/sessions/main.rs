@@ -11,9 +11,11 @@ use std::sync::Arc;
 
 use labrpc::{ClientEnd, Service};
 use labrt::sync::Mutex;
+use labrt::thread::sleep;
+use labrt::time::Duration;
 use rsm::{NotLeader, RequestId, Requests, Servers, Sessions};
 use serde::{Deserialize, Serialize};
-use tester::kv::{Harness, crowd};
+use tester::kv::{Harness, Mix};
 use tester::{Cluster, Net, Node};
 
 labrpc::service! {
@@ -109,9 +111,38 @@ impl tester::kv::Clerk for Clerk {
 }
 
 #[test]
-fn crowd_X() {
-    tester::test("Test: late requests among many clients", |ctx| {
+fn late_requests_X() {
+    tester::test("Test: late requests", |ctx| {
         let cluster = Cluster::new(ctx, 1, Net::Reliable, |_| StoreNode::default());
-        crowd(&Harness::new(cluster, Clerk::new));
+        let harness = Harness::new(cluster, Clerk::new);
+        let clients = Mix::start(&harness);
+        sleep(Duration::from_secs(1));
+        clients.stop();
+    });
+}
+
+/// The reply to a client's latest request is not the reply to an earlier one.
+#[test]
+fn an_old_request_gets_no_reply_X() {
+    tester::test("Test: an old request", |_| {
+        let (requests, mut sessions) = (Requests::new(), Sessions::new());
+        let [old, new] = [requests.next(), requests.next()];
+        assert!(sessions.is_empty());
+        assert_eq!(sessions.once(old, || "old"), Some("old"));
+        assert_eq!(sessions.once(new, || "new"), Some("new"));
+        assert_eq!(sessions.once(old, || "again"), None, "the reply to an old request");
+        assert_eq!(sessions.latest(new.client), Some(&(new.sequence, "new")));
+        assert!(!sessions.is_empty());
+    });
+}
+
+#[test]
+fn a_client_finds_every_leader_X() {
+    tester::test("Test: the search for the leader", |_| {
+        let servers = Servers::new(vec![0, 1, 2]);
+        for leader in [2, 1, 0, 1] {
+            let call = |&server: &i32| Some((server == leader).then_some(server).ok_or(NotLeader));
+            assert_eq!(servers.ask_once(call), Some(leader), "the server that has answered");
+        }
     });
 }

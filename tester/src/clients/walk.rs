@@ -17,11 +17,7 @@ use crate::node::{Node, Setup};
 use crate::test_network::TestNetwork;
 use crate::wiring::Net;
 
-/// The number of rounds in virtual time. At the end of a round all servers are
-/// healthy.
-const ROUNDS: usize = 16;
-
-/// The number of rounds in real time, where a round takes three seconds.
+/// The largest number of rounds in real time, where a round takes three seconds.
 const REAL_ROUNDS: usize = 2;
 
 /// The largest number of faults in a round.
@@ -39,8 +35,9 @@ struct Walk<N: Node, C, R: Calls> {
 }
 
 /// Starts 1 to 7 servers and clients that use the same few keys, and injects
-/// faults. Then all faults end, every client must get its reply, and the history
-/// of all calls must be linearizable.
+/// `rounds` rounds of faults. At the end of a round all servers are healthy. After the
+/// last round every client must get its reply, and the history of all calls must be
+/// linearizable.
 ///
 /// Requests of clients can arrive again much later. Servers crash at any time,
 /// also right before or after they save their state.
@@ -51,6 +48,7 @@ struct Walk<N: Node, C, R: Calls> {
 #[track_caller]
 pub fn random_walk<N: Node, C: Send + Sync + 'static, R: Calls>(
     context: &Context,
+    rounds: usize,
     make_server: impl Fn(Setup, Arc<Machine>) -> N + Send + Sync + 'static,
     make_clerk: impl Fn(Vec<ClientEnd>) -> C + Send + Sync + 'static,
 ) where
@@ -67,7 +65,7 @@ pub fn random_walk<N: Node, C: Send + Sync + 'static, R: Calls>(
     let harness = Harness::new(cluster, make_clerk);
     let clients = Mix::start(&harness);
     let walk = Walk { harness, machines, clients };
-    let rounds = if labrt::clock() == Clock::Virtual { ROUNDS } else { REAL_ROUNDS };
+    let rounds = if labrt::clock() == Clock::Virtual { rounds } else { rounds.min(REAL_ROUNDS) };
     for _ in 0..rounds {
         for _ in 0..labrt::rng().between(1, FAULTS) {
             walk.step();

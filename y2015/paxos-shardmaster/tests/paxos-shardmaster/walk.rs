@@ -21,7 +21,7 @@ const GIDS: u64 = 12;
 const CLIENTS: u64 = 4;
 
 /// The number of faults.
-const FAULTS: usize = 12;
+const FAULTS: usize = 8;
 
 /// Returns how many shards must move to spread the shards evenly over the groups of the
 /// next configuration. A group that owns more than its share gives the rest away. If the

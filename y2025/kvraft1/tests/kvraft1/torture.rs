@@ -5,10 +5,13 @@ use tester::{Context, Net};
 
 use crate::harness::{Clerk, MakeServer, harness, reference};
 
+/// The number of rounds of faults.
+const ROUNDS: usize = 16;
+
 /// All kinds of faults, and a random limit for Raft's log.
 fn walk(ctx: &Context, make: MakeServer, limits: &[Option<usize>]) {
     let limit = limits[labrt::rng().below(limits.len() as u64) as usize];
-    random_walk(ctx, move |setup, _| make.make(setup, limit), Clerk::new);
+    random_walk(ctx, ROUNDS, move |setup, _| make.make(setup, limit), Clerk::new);
 }
 
 tester::lab_test!(walk_X, "Test: random faults", |ctx, make| walk(ctx, make, &[None]), reference());
