@@ -117,8 +117,9 @@ fn hunt_all(
     let folder = options.folder.as_deref();
     let clean = Tree::copy(root, folder)?;
     let hunter = prepare(root, options, chosen, &clean, stop)?;
-    let cores = || std::thread::available_parallelism().map_or(1, |cores| cores.get() as u64);
-    let jobs = options.jobs.unwrap_or_else(cores).min(chosen.len() as u64);
+    let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u64);
+    // MapReduce's tests mostly wait, so their copy needs no core of its own.
+    let jobs = options.jobs.unwrap_or(cores + 1).min(chosen.len() as u64);
     let copies = (0..jobs).map(|_| {
         let copy = Tree::copy(root, folder)?;
         copy.seed(&clean.target())?;

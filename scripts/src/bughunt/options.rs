@@ -25,8 +25,8 @@ pub(crate) struct Options {
     #[arg(long, value_name = "N")]
     pub(crate) seconds: Option<f64>,
 
-    /// Number of bugs to test at the same time, each in its own copy [default: one per
-    /// core].
+    /// Number of bugs to test at the same time, each in its own copy [default: one more
+    /// than the number of cores].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) jobs: Option<u64>,
 
