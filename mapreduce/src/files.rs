@@ -212,6 +212,12 @@ mod tests {
     }
 
     #[test]
+    fn a_file_of_the_user_is_no_old_temporary() {
+        assert!(is_old_temporary("mr-tmp-0123456789abcdef"));
+        assert!(!is_old_temporary("mr-tmp-1") && !is_old_temporary("mr-tmp-notes-of-the-job"));
+    }
+
+    #[test]
     fn job_of_accepts_only_names_of_job_files() {
         let job = JobId(0x0123_4567_89ab_cdef);
         for name in

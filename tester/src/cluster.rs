@@ -137,7 +137,7 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Returns the id of server `i` in log, trace and reports.
-    fn server_id(&self, i: usize) -> usize {
+    pub fn server_id(&self, i: usize) -> usize {
         self.wiring.server_id(i)
     }
 

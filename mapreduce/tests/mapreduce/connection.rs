@@ -94,7 +94,7 @@ impl Transport for Connection {
         if !self.faults.strike(if is_report { 3 } else { 15 }) {
             return self.host.deliver(call);
         }
-        match labrt::rng().below(5) {
+        match labrt::rng().below(6) {
             // The call arrives twice.
             0 => {
                 self.host.deliver_late(call.clone());
@@ -109,6 +109,8 @@ impl Transport for Connection {
                 self.host.deliver(call)?;
                 thread::exit();
             }
+            // The worker crashes before it sends the call.
+            4 => thread::exit(),
             // The call is lost.
             _ => {}
         }

@@ -2,6 +2,8 @@
 
 use tester::{Context, wait_for_ok};
 
+use crate::client::Callers;
+use crate::counter::Op;
 use crate::harness::{Harness, MakeServer, SERVERS, TIMEOUT, reference};
 
 /// The limit in the course's tests: if Raft's log has more bytes, the servers must trim
@@ -59,6 +61,27 @@ tester::lab_test!(
     the_log_stays_short_and_nothing_is_lost_X,
     "Test: snapshots and restarts",
     the_log_stays_short_and_nothing_is_lost,
+    reference()
+);
+
+/// Many callers arrive at once. So the log grows far beyond the limit before the servers
+/// can execute the operations.
+fn the_log_shrinks_after_a_burst(ctx: &Context, make: MakeServer) {
+    let h = Harness::new(ctx, make, Some(MAX_RAFT_STATE));
+    h.inc();
+    let (client, servers) = (h.client().clone(), h.all());
+    Callers::spawn(ctx, 150, move || client.submit(Op::Null, &servers)).all(TIMEOUT);
+    wait_for_ok("the servers to trim their logs", TIMEOUT, || {
+        h.inc();
+        let size = h.cluster().log_size();
+        (size <= 2 * MAX_RAFT_STATE).then_some(()).ok_or_else(|| format!("a log has {size} bytes"))
+    });
+}
+
+tester::lab_test!(
+    the_log_shrinks_after_a_burst_X,
+    "Test: snapshots after a burst",
+    the_log_shrinks_after_a_burst,
     reference()
 );
 

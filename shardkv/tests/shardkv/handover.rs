@@ -1,10 +1,10 @@
 //! Servers and whole groups crash in each step of a handover.
 
 use labrpc::Latency;
-use labrt::thread::sleep;
+use labrt::thread::{describe_threads_of, sleep};
 use labrt::time::Duration;
 use shardctrler::N_SHARDS;
-use tester::{Context, Net, SaveAlarm};
+use tester::{Context, Net, SaveAlarm, wait_for_ok};
 
 use crate::harness::{Harness, KEYS, MakeServer, Mix, SERVERS, Table, gid, ms, reference};
 use crate::walk::repetitive_call;
@@ -144,6 +144,21 @@ fn deposed_givers(ctx: &Context, make: MakeServer) {
     table.check(&client);
 }
 
+/// A group is killed during a handover that cannot complete. Its retries must end.
+fn killed_givers(ctx: &Context, make: MakeServer) {
+    let h = Harness::with(ctx, make, Net::Reliable, None, 2);
+    h.ctrler().join(&[0]);
+    h.ctrler().make_clerk().put("2", "x");
+    h.shutdown_group(1);
+    h.ctrler().join(&[1]);
+    sleep(ms(1000));
+    h.shutdown_group(0);
+    wait_for_ok("the threads of the killed servers to end", IDLE, || {
+        let mut threads = (0..SERVERS).flat_map(|i| describe_threads_of(h.group(0).server_id(i)));
+        threads.next().map_or(Ok(()), Err)
+    });
+}
+
 /// Every append of a clerk is applied once and in order, although the network
 /// loses requests and replies while the shard moves from group to group.
 pub(crate) fn one_client(ctx: &Context, make: MakeServer) {
@@ -184,6 +199,22 @@ fn controller_minority(ctx: &Context, make: MakeServer) {
     }
 }
 
+/// The only group has joined with a wrong name, so it leaves and joins again. In between,
+/// no group can take its shards. Afterwards, a waiting clerk must use the new names.
+fn new_names(ctx: &Context, make: MakeServer) {
+    let h = Harness::with(ctx, make, Net::Reliable, None, 1);
+    h.ctrler().join_with_wrong_name(0);
+    let writer = h.ctrler().clerks().spawn_clients(1, |_, client| client.put("2", "x"));
+    sleep(ms(500));
+    h.ctrler().leave(&[0]);
+    // The group must have left before it gets the put, or it may drop the value.
+    sleep(IDLE);
+    h.ctrler().join(&[0]);
+    writer.into_iter().for_each(tester::Helper::join);
+    h.ctrler().make_clerk().check("2", "x");
+}
+
+tester::lab_test!(new_names_X, "Test: the only group leaves and returns", new_names, reference());
 tester::lab_test!(crash_points_X, "Test: crashes in each step", crash_points, reference());
 tester::lab_test!(exchange_X, "Test: groups exchange their shards", exchange, reference());
 tester::lab_test!(
@@ -193,6 +224,7 @@ tester::lab_test!(
     reference()
 );
 tester::lab_test!(deposed_givers_X, "Test: deposed givers", deposed_givers, reference());
+tester::lab_test!(killed_givers_X, "Test: killed givers", killed_givers, reference());
 tester::lab_test!(one_client_X, "Test: one client while a shard moves", one_client, reference());
 tester::lab_test!(
     controller_minority_X,

@@ -125,6 +125,13 @@ impl CtrlerHarness {
         let _ = self.admin.join(&groups);
     }
 
+    /// Makes a group join with a name that no server has.
+    #[track_caller]
+    pub(crate) fn join_with_wrong_name(&self, g: usize) {
+        let groups = [(gid(g), vec!["nobody".to_owned()])].into_iter().collect();
+        let _ = self.admin.join(&groups);
+    }
+
     /// Makes groups leave. They hand over their shards some time later.
     #[track_caller]
     pub(crate) fn leave(&self, groups: &[usize]) {
