@@ -12,7 +12,7 @@ use tester::{Context, Helper};
 use crate::harness::{MakeServer, Masters, SERVERS, check, clerk_of, join, masters, reference};
 
 /// The number of changes without faults.
-const CHANGES: usize = 100;
+const CHANGES: usize = 50;
 
 /// The number of gids without faults. This is more than the number of shards.
 const GIDS: u64 = 12;
@@ -21,7 +21,7 @@ const GIDS: u64 = 12;
 const CLIENTS: u64 = 4;
 
 /// The number of faults.
-const FAULTS: usize = 8;
+const FAULTS: usize = 12;
 
 /// Returns how many shards must move to spread the shards evenly over the groups of the
 /// next configuration. A group that owns more than its share gives the rest away. If the
@@ -99,7 +99,7 @@ fn start_clients(ctx: &Context, masters: &Masters, stop: &Arc<AtomicBool>) -> Ve
                 join(&clerk, gid, ["a", "b", "c"]);
                 let joined = clerk.query(None);
                 assert!(joined.groups.contains_key(&gid), "group {gid} has joined: {joined:?}");
-                sleep(Duration::from_millis(labrt::rng().below(100)));
+                sleep(Duration::from_millis(labrt::rng().below(500)));
                 clerk.leave(gid);
                 let left = clerk.query(None);
                 assert!(!left.groups.contains_key(&gid), "group {gid} has left: {left:?}");

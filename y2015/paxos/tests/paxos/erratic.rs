@@ -9,8 +9,8 @@ use tester::{Factory, Setup};
 
 use crate::harness::MakePeer;
 
-/// Makes peers whose requests are erratic until `calm`: half of them are lost, and the
-/// others take up to 1, 8 or 64 ms. So one request often takes longer than a whole round.
+/// Makes peers whose requests are erratic until `calm`: three of five are lost, and the
+/// others take up to 1 ms. So many rounds end when only some peers have accepted.
 pub(crate) fn erratic(make: MakePeer, calm: Instant) -> MakePeer {
     Factory::new(move |setup: Setup, ()| {
         let wrap = |end: &ClientEnd| ClientEnd::new(ErraticEnd { end: end.transport(), calm });
@@ -33,9 +33,8 @@ impl Transport for ErraticEnd {
     ) -> Result<Option<Payload>, CallError> {
         if Instant::now() < self.calm {
             let mut rng = labrt::rng();
-            let longest = [1_000, 8_000, 64_000][rng.below(3) as usize];
-            sleep(Duration::from_micros(rng.below(longest)));
-            if rng.chance(1, 2) {
+            sleep(Duration::from_micros(rng.below(1000)));
+            if rng.chance(3, 5) {
                 return Ok(None);
             }
         }

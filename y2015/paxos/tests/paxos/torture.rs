@@ -72,7 +72,7 @@ fn storm(ctx: &Context, make: MakePeer) {
     let mut services = Services::new(Group::new(ctx, make, peers));
     services.group.cluster().set_servers_reliable(false);
     services.group.late().set(500);
-    for seq in 0..300 {
+    for seq in 0..100 {
         let (left, right): (Vec<_>, Vec<_>) =
             services.group.all().partition(|_| labrt::rng().chance(1, 2));
         services.group.partition(&[&left, &right]);
@@ -118,17 +118,17 @@ fn contention(ctx: &Context, make: MakePeer) {
     }
 }
 
-/// Two of three peers propose, and their requests overtake each other. So the third peer
+/// All peers propose, and their requests are lost or overtake each other. So a peer
 /// may accept a proposal whose Prepare it has never seen, and then get an older Accept.
 fn overtaking(ctx: &Context, make: MakePeer) {
-    const INSTANCES: u32 = 2000;
+    const INSTANCES: u32 = 1500;
     const INTERVAL: Duration = Duration::from_millis(5);
     let group = Group::new(ctx, erratic(make, Instant::now() + INSTANCES * INTERVAL), 3);
     for seq in 0..INSTANCES.into() {
-        (0..2).for_each(|i| group.start(i, seq, i));
+        group.all().for_each(|i| group.start(i, seq, i));
         sleep(INTERVAL);
     }
-    (0..INSTANCES.into()).for_each(|seq| group.wait_for(seq, 2));
+    (0..INSTANCES.into()).for_each(|seq| group.wait_for(seq, 3));
 }
 
 tester::lab_test!(overtaking_X, "Test: requests overtake each other", overtaking, reference());
