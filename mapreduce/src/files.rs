@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_the_user_is_no_old_temporary() {
+    fn is_old_temporary_rejects_user_files() {
         assert!(is_old_temporary("mr-tmp-0123456789abcdef"));
         assert!(!is_old_temporary("mr-tmp-1") && !is_old_temporary("mr-tmp-notes-of-the-job"));
     }

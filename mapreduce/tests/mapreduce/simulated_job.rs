@@ -148,9 +148,9 @@ impl Job {
             let job = Arc::clone(self);
             let worker = thread::Builder::new().name(format!("worker {id}"));
             self.alive.lock().insert(id);
-            // An error means that the worker crashed.
-            let _ = worker.spawn(move || job.live(id, host)).expect("a thread").join();
-            let is_done = self.plan.faults > 0 || self.coordinator.done();
+            let worker = worker.spawn(move || job.live(id, host)).expect("a thread");
+            let has_crashed = worker.join().is_err();
+            let is_done = has_crashed || self.plan.faults > 0 || self.coordinator.done();
             assert!(
                 is_done,
                 "a worker ended before the job was done, but the test injects no faults"

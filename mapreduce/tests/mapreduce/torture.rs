@@ -132,6 +132,8 @@ fn simulated_odd_pairs_arrive_unchanged_X() {
 struct Counted {
     maps: AtomicU64,
     reduces: AtomicU64,
+    /// The number of the call of Map, from 0, at whose end the worker crashes.
+    crash: Option<u64>,
 }
 
 impl App for Counted {
@@ -144,8 +146,11 @@ impl App for Counted {
     }
 
     fn map(&self, env: &dyn Env, file: &str, _contents: &str, sink: &mut dyn Sink) {
-        self.maps.fetch_add(1, Relaxed);
+        let number = self.maps.fetch_add(1, Relaxed);
         env.sleep(Duration::from_millis(env.random_below(9000)));
+        if self.crash == Some(number) {
+            labrt::thread::exit();
+        }
         sink.emit("files", file);
     }
 
@@ -161,18 +166,30 @@ impl App for Counted {
 #[test]
 fn simulated_tasks_run_once_without_faults_X() {
     tester::test("Test (X): tasks run once without faults", |ctx| {
-        in_parallel(ctx, &(), |()| {
-            let folder = tempfile::tempdir().expect("a folder");
-            let (counted, faults) = (Arc::new(Counted::default()), 0);
-            let (app, inputs) = (Arc::clone(&counted) as _, write_inputs(folder.path(), "in"));
-            let maps = inputs.len() as u64;
-            run(folder.path(), Plan { app, inputs, reduces: 3, workers: 3, faults }, Vec::new());
-            // Expect each call of Map and Reduce twice: a worker makes it once, and `run`
-            // makes it again to compute the expected output.
-            let calls = (counted.maps.load(Relaxed), counted.reduces.load(Relaxed));
-            assert_eq!(calls, (2 * maps, 2), "calls of Map and Reduce");
-        });
+        in_parallel(ctx, &false, counted_job);
     });
+}
+
+/// The other workers keep their tasks when one worker crashes.
+#[test]
+fn simulated_crash_repeats_only_one_task_X() {
+    tester::test("Test (X): a crash repeats only one task", |ctx| {
+        in_parallel(ctx, &true, counted_job);
+    });
+}
+
+/// Runs a job, and checks how often its tasks have run.
+fn counted_job(with_crash: bool) {
+    let folder = tempfile::tempdir().expect("a folder");
+    let inputs = write_inputs(folder.path(), "in");
+    let maps = inputs.len() as u64;
+    // Each call of Map and Reduce happens twice: first `run` makes it to compute the
+    // expected output, and then a worker.
+    let counted = Arc::new(Counted { crash: with_crash.then_some(maps), ..Counted::default() });
+    let app = Arc::clone(&counted) as _;
+    run(folder.path(), Plan { app, inputs, reduces: 3, workers: 3, faults: 0 }, Vec::new());
+    let calls = (counted.maps.load(Relaxed), counted.reduces.load(Relaxed));
+    assert_eq!(calls, (2 * maps + u64::from(with_crash), 2), "calls of Map and Reduce");
 }
 
 /// When a job has ended, another one starts in the same folder, with other inputs.

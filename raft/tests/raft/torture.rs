@@ -34,11 +34,23 @@ tester::lab_test!(
     reference()
 );
 tester::lab_test!(one_server_X, "Test: a cluster of one server", scenes::one_server, reference());
+tester::lab_test!(
+    halves_X,
+    "Test: half of the servers commit nothing",
+    scenes::halves,
+    reference()
+);
 tester::lab_test!(elections_X, "Test: voters restart in elections", scenes::elections, reference());
 tester::lab_test!(
     second_votes_X,
     "Test: a voter restarts between two candidates",
     scenes::second_votes,
+    reference()
+);
+tester::lab_test!(
+    every_crash_point_X,
+    "Test: a crash at each save in turn",
+    scenes::every_crash_point,
     reference()
 );
 tester::lab_test!(figure_8_X, "Test: Figure 8, step by step", scenes::figure_8, reference());

@@ -94,7 +94,7 @@ tester::lab_test!(
     reference()
 );
 
-/// The leader is killed at the moment at which callers submit. So Raft may accept an
+/// The test kills the leader while callers submit. So Raft may accept an
 /// operation and close its channel before the caller has begun to wait.
 fn shutdown_overtakes_callers(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, None);

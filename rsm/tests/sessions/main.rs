@@ -1,7 +1,8 @@
 //! Tests of what only this crate has: sessions, and the client side of a service.
 //!
-//! The service here runs on a single server. So these tests check only that each
-//! request takes effect once, and not the replication.
+//! The service here runs on a single server. These tests check that each request
+//! takes effect once, and that a client finds the leader. They do not check
+//! replication.
 
 // A test's name ends in the tag of its part, in capitals.
 #![allow(non_snake_case)]

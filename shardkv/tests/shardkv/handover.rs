@@ -1,4 +1,4 @@
-//! Servers and whole groups crash in each step of a handover.
+//! Handovers during crashes, lost messages and changes of the groups.
 
 use labrpc::Latency;
 use labrt::thread::{describe_threads_of, sleep};
@@ -9,7 +9,8 @@ use tester::{Context, Net, SaveAlarm, wait_for_ok};
 use crate::harness::{Harness, KEYS, MakeServer, Mix, SERVERS, Table, gid, ms, reference};
 use crate::walk::repetitive_call;
 
-/// How long groups may take to complete a change without a request from a client.
+/// How long groups may take to complete a change without a request from a client,
+/// or to stop after `kill`.
 const IDLE: Duration = Duration::from_secs(10);
 
 /// Crashes all servers of group `g`, only its leader, or no server at all. Crashed
@@ -144,17 +145,21 @@ fn deposed_givers(ctx: &Context, make: MakeServer) {
     table.check(&client);
 }
 
-/// A group is killed during a handover that cannot complete. Its retries must end.
-fn killed_givers(ctx: &Context, make: MakeServer) {
+/// A group is killed during a handover that cannot complete. Its retries must
+/// end. Only the simulator can list the threads that are left.
+fn kill_ends_retries(ctx: &Context, make: MakeServer) {
+    // In some designs the old owner sends, and in others the new owner fetches.
+    let (killed, down) = if labrt::rng().chance(1, 2) { (0, 1) } else { (1, 0) };
     let h = Harness::with(ctx, make, Net::Reliable, None, 2);
     h.ctrler().join(&[0]);
     h.ctrler().make_clerk().put("2", "x");
-    h.shutdown_group(1);
+    h.shutdown_group(down);
     h.ctrler().join(&[1]);
     sleep(ms(1000));
-    h.shutdown_group(0);
+    h.shutdown_group(killed);
     wait_for_ok("the threads of the killed servers to end", IDLE, || {
-        let mut threads = (0..SERVERS).flat_map(|i| describe_threads_of(h.group(0).server_id(i)));
+        let mut threads =
+            (0..SERVERS).flat_map(|i| describe_threads_of(h.group(killed).server_id(i)));
         threads.next().map_or(Ok(()), Err)
     });
 }
@@ -224,7 +229,12 @@ tester::lab_test!(
     reference()
 );
 tester::lab_test!(deposed_givers_X, "Test: deposed givers", deposed_givers, reference());
-tester::lab_test!(killed_givers_X, "Test: killed givers", killed_givers, reference());
+tester::lab_test!(
+    kill_ends_retries_X,
+    "Test: kill during a handover",
+    kill_ends_retries,
+    reference()
+);
 tester::lab_test!(one_client_X, "Test: one client while a shard moves", one_client, reference());
 tester::lab_test!(
     controller_minority_X,

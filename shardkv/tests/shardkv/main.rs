@@ -36,4 +36,4 @@ mod throughput;
 mod unreliable;
 mod walk;
 
-tester::parts![("4B", 14), ("X", 11)];
+tester::parts![("4B", 14), ("X", 12)];

@@ -1,10 +1,10 @@
-//! A leader that has lost its majority must not answer from memory.
+//! Servers that still have old values must not return them.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::{Context, Net, wait_for};
+use tester::{Context, Net, SaveAlarm, wait_for};
 
-use crate::harness::{Harness, KEYS, MakeServer, ms, reference};
+use crate::harness::{Harness, KEYS, MakeServer, SERVERS, ms, reference, shard_of};
 
 /// How long the test waits for the leader of a group that has just replied.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -43,6 +43,50 @@ fn deposed_leader(ctx: &Context, make: MakeServer) {
     (0..KEYS).for_each(|key| drop(writer.get(&key.to_string())));
 }
 
+/// Opens or closes the connections from all groups to other groups and to the
+/// controller.
+fn open_links(h: &Harness, open: bool) {
+    let nodes = h.groups().iter().flat_map(|group| (0..SERVERS).filter_map(|i| group.node(i)));
+    nodes.for_each(|node| node.links.open_all(open));
+}
+
+/// The groups lose contact during a handover: at its first save, in the next
+/// round at its second save, and so on. In some rounds both groups then have
+/// the shard. One client writes at the new owner, and another one asks the old.
+fn interrupted_handovers(ctx: &Context, make: MakeServer) {
+    /// Four commands, which each server of a group saves: the configuration in
+    /// both groups, the arrival of the shard, and its deletion.
+    const SAVES: usize = 4 * SERVERS;
+    let saves = SaveAlarm::new();
+    let h = Harness::with(ctx, saves.watch(make), Net::Reliable, None, 2);
+    h.ctrler().join(&[0, 1]);
+    h.ctrler().move_shard(shard_of("2"), 0);
+    for round in 1..=SAVES {
+        let [mut reader, mut writer] = [(); 2].map(|()| h.ctrler().make_clerk());
+        reader.record_as(0);
+        writer.record_as(1);
+        // From this call on, the reader knows the old owner.
+        reader.get("2");
+        sleep(ms(200));
+        h.ctrler().move_shard(shard_of("2"), round % 2);
+        saves.wait_for_save(round as u64, ms(500));
+        open_links(&h, false);
+        let writer = ctx.spawn("writer", move || writer.put("2", &round.to_string()));
+        sleep(ms(300));
+        let reader = ctx.spawn("reader", move || reader.get("2"));
+        sleep(ms(100));
+        open_links(&h, true);
+        writer.join();
+        reader.join();
+    }
+}
+
+tester::lab_test!(
+    interrupted_handovers_X,
+    "Test: groups lose contact in each step",
+    interrupted_handovers,
+    reference()
+);
 tester::lab_test!(
     deposed_leader_X,
     "Test: a deposed leader talks to clients",

@@ -110,6 +110,7 @@ impl ShardKv {
         let applier = Arc::clone(&server);
         thread::go("kv applier", move || applier.applier(&applied));
         // Your code here: start a thread that asks the controller for new configurations.
+        // Gid 0 means "no group": a shard from gid 0 is empty, and a shard for gid 0 is dropped.
         server
     }
 

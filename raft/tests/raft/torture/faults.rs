@@ -142,6 +142,11 @@ impl Faults {
         *self.machine(server).crash_point.lock() = Some(point);
     }
 
+    /// Returns whether a server has not reached its crash point yet.
+    pub(crate) fn will_crash(&self, server: usize) -> bool {
+        self.machine(server).crash_point.lock().is_some()
+    }
+
     /// Waits for the next crash of a server. The caller has to start the server
     /// again.
     pub(crate) fn next_crash(&self, timeout: Duration) -> Option<usize> {

@@ -45,6 +45,22 @@ pub(crate) fn one_server(ctx: &Context, make: MakeRaft) {
     walk.heal();
 }
 
+/// A cluster of 2, 4 or 6 servers is split into halves. A half is no majority,
+/// so the leader must not commit a new command.
+pub(crate) fn halves(ctx: &Context, make: MakeRaft) {
+    let half = labrt::rng().between(1, 3) as usize;
+    let walk = Walk::new(ctx, make, 2 * half, Snapshots::Off);
+    let leader = walk.h.check_one_leader();
+    let mut servers = Vec::from_iter(0..2 * half);
+    labrt::rng().shuffle(&mut servers);
+    walk.h.cluster().partition(&[&servers[..half], &servers[half..]]);
+    if let Some((index, _)) = walk.h.submit(leader, &random()) {
+        walk.run(ACT);
+        walk.h.check_no_agreement(index);
+    }
+    walk.heal();
+}
+
 /// Runs one election after another. In some elections, two servers compete, and
 /// every other server restarts after each vote. Some votes arrive only in the
 /// next election. A server that votes twice in a term, or counts an old vote,
@@ -213,6 +229,33 @@ pub(crate) fn catching_up(ctx: &Context, make: MakeRaft) {
         // Sometimes the late messages arrive while the servers have nothing else to do.
         walk.run(if rng.chance(1, 3) { ms(2000) } else { ms(0) });
         walk.heal();
+    }
+}
+
+/// Repeats a short story: a leader is cut off with an entry that it will lose,
+/// returns, and catches up. One server crashes right before its first save in
+/// the story, next time right after it, and so on for all its saves.
+pub(crate) fn every_crash_point(ctx: &Context, make: MakeRaft) {
+    let walk = Walk::new(ctx, make, 3, Snapshots::Eager);
+    let distance = labrt::rng().below(3) as usize;
+    for round in walk.rounds(u64::MAX) {
+        let leader = walk.h.check_one_leader();
+        let victim = (leader + distance) % 3;
+        walk.faults.crash_at(victim, CrashPoint { after: round / 2, saved: round % 2 == 1 });
+        walk.h.cluster().disconnect(leader);
+        walk.h.submit(leader, &random());
+        walk.run(ms(1000));
+        for _ in 0..3 {
+            walk.h.submit_to_all(random);
+            walk.run(ms(50));
+        }
+        walk.h.cluster().connect(leader);
+        walk.run(ms(300));
+        let was_last = walk.faults.will_crash(victim);
+        walk.heal();
+        if was_last {
+            break;
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use tester::{Factory, Setup};
 use crate::harness::MakePeer;
 
 /// Makes peers whose requests are erratic until `calm`: three of five are lost, and the
-/// others take up to 1 ms. So many rounds end when only some peers have accepted.
+/// others take up to 1 ms. A round often ends when only some peers have accepted.
 pub(crate) fn erratic(make: MakePeer, calm: Instant) -> MakePeer {
     Factory::new(move |setup: Setup, ()| {
         let wrap = |end: &ClientEnd| ClientEnd::new(ErraticEnd { end: end.transport(), calm });
