@@ -128,12 +128,13 @@
 //! | layer | modules |
 //! |---|---|
 //! | the run | `run`; `hook`, `overflow`, `watchdog` report failures |
-//! | primitives | [`channel`], [`storage`], [`collections`]; [`sync`], [`thread`], [`time`], [`trace`], [`work`], `progress`, `rng` |
+//! | primitives | [`channel`], [`storage`], [`collections`]; [`sync`], [`thread`], [`time`], [`trace`], [`work`], [`stall`], `progress`, `rng` |
 //! | modes | `sim`, `real`, `platform` |
 //! | values | `config`, `environment`, `failure`, `backtrace`, `stats`, `outcome`, `observer`; `trace::{kind, moment, history}`, `rng::generator`, `thread::{exit, life, locals, name}`, `overflow::facts`, `watchdog::heartbeat` |
 
 pub mod channel;
 pub mod collections;
+pub mod stall;
 pub mod storage;
 pub mod sync;
 pub mod thread;

@@ -18,6 +18,7 @@
 //! | `scheduler/slow_locks` | locks that threads often hold while they wait |
 //! | `scheduler/busy` | busy waiting |
 //! | `scheduler/work` | the cost of saved and sent bytes |
+//! | `scheduler/stalls` | waits that a test imposes |
 //! | `engine` | runs the threads: coroutines or OS threads |
 //! | `execute` | a simulation from start to teardown |
 //!
@@ -168,8 +169,14 @@ impl Sim {
     #[inline]
     #[track_caller]
     pub(crate) fn point(&self, operation: ThreadOperation) {
-        if self.scheduler.borrow_mut().charge(operation) {
+        let mut scheduler = self.scheduler.borrow_mut();
+        let (switches, has_stalls) = (scheduler.charge(operation), scheduler.stalls.are_on());
+        drop(scheduler);
+        if switches {
             self.yield_now(operation);
+        }
+        if has_stalls && operation.may_stall() {
+            self.stall(Location::caller());
         }
     }
 
@@ -285,6 +292,7 @@ impl Sim {
     #[track_caller]
     pub(crate) fn spawn(&self, name: ThreadName, job: Job, start: Option<u64>) {
         let site = Location::caller();
+        let job = self.stall_before(job, site);
         let mut scheduler = self.scheduler.borrow_mut();
         if scheduler.phase() != Phase::Running {
             return; // After the end, a destructor cannot start a thread.

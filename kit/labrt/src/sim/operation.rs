@@ -45,12 +45,18 @@ operations! {
     Receive = "Receiver::recv",
     TryReceive = "Receiver::try_recv",
     Select = "select!",
+    Stall = "a stall of the test",
 }
 
 impl ThreadOperation {
     /// Returns the name in traces and reports.
     pub(crate) fn name(self) -> &'static str {
         self.kind().name()
+    }
+
+    /// Whether a test may [stall](crate::stall) the thread before this operation.
+    pub(crate) fn may_stall(self) -> bool {
+        self.may_preempt() || self == ThreadOperation::Select
     }
 
     /// Whether the scheduler may preempt the thread at random in this

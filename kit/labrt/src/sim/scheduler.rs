@@ -10,6 +10,7 @@ mod jam;
 mod record;
 pub(crate) mod report;
 mod slow_locks;
+mod stalls;
 mod work;
 
 use std::cmp::Reverse;
@@ -91,6 +92,7 @@ pub(crate) struct Scheduler {
     checked_at: Arc<AtomicU64>,
     work: work::Account,
     slow_locks: SlowLocks,
+    pub(super) stalls: stalls::Stalls,
     preempt: u32,
     pub(crate) seed: u64,
     pub(crate) streams: Streams,
@@ -147,6 +149,7 @@ impl Scheduler {
             checked_at: Arc::default(),
             work: work::Account::default(),
             slow_locks: SlowLocks::default(),
+            stalls: stalls::Stalls::default(),
             preempt: config.preempt,
             seed: config.seed,
             streams: Streams::from_seed(config.seed),

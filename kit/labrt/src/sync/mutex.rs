@@ -86,12 +86,22 @@ impl<T: ?Sized + fmt::Debug> fmt::Debug for Mutex<T> {
 #[must_use = "the lock is released immediately if the guard is not kept"]
 pub struct MutexGuard<'a, T: ?Sized> {
     mutex: &'a Mutex<T>,
-    /// `None` only while the thread waits for a condition variable, because the
-    /// mutex is unlocked then.
+    /// `None` only while the thread waits for a condition variable, and in
+    /// [`unlocked`](Self::unlocked).
     inner: Option<parking_lot::MutexGuard<'a, T>>,
 }
 
 impl<'a, T: ?Sized> MutexGuard<'a, T> {
+    /// Unlocks the mutex, runs `work`, and locks the mutex again. Other threads may change the
+    /// value meanwhile, so check again what you have read before.
+    #[track_caller]
+    pub fn unlocked<R>(guard: &mut Self, work: impl FnOnce() -> R) -> R {
+        guard.unlock();
+        let result = work();
+        *guard = guard.mutex.lock();
+        result
+    }
+
     /// Runs a wait of parking_lot's condition variable, which needs the guard inside.
     #[track_caller]
     pub(super) fn wait_outside<R>(

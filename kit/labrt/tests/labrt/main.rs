@@ -21,6 +21,7 @@ mod programs;
 mod randomness;
 mod reports;
 mod selects;
+mod stalls;
 mod storage;
 mod stuck;
 mod teardown;

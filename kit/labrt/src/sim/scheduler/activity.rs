@@ -22,6 +22,7 @@ pub(super) fn describe_activity(thread: &Thread) -> String {
     match thread.state {
         ThreadState::Runnable if operation == ThreadOperation::Start => "has not started".into(),
         ThreadState::Runnable => format!("can run, after {} at {site}", operation.name()),
+        _ if operation == ThreadOperation::Stall => "is stalled by the test".into(),
         _ => format!("waits in {} at {site}", operation.name()),
     }
 }

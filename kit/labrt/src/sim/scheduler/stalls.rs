@@ -1,0 +1,85 @@
+//! The stalls of a simulation; [`crate::stall`] explains them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::{Phase, Scheduler, nanos};
+use crate::sim::operation::{CallSite, ThreadOperation};
+use crate::sim::thread_table::Job;
+use crate::sim::{self, Sim};
+use crate::stall::{Decide, Stop};
+use crate::trace::kind::Declared;
+
+/// The wait list of stalled threads. No lock has this address.
+const STALLED: usize = 1;
+
+crate::trace_events! {
+    /// The test makes a thread wait before a lock, a send or its start; `site` is that place.
+    Stalled = "fault_stall" { nanos: u64 }
+}
+
+/// Who decides about stalls, and the places that the run has reached meanwhile.
+#[derive(Default)]
+pub(in crate::sim) struct Stalls {
+    decide: Option<Decide>,
+    /// The key is not the address, because the compiler may copy a location.
+    places: BTreeMap<(u32, u32, &'static str), usize>,
+}
+
+impl Stalls {
+    #[inline]
+    pub(in crate::sim) fn are_on(&self) -> bool {
+        self.decide.is_some()
+    }
+}
+
+impl Sim {
+    /// See [`crate::stall::set`].
+    pub(crate) fn set_stalls(&self, decide: Option<Decide>) {
+        // Drop the old function after the borrow, because it may own channels.
+        let old = std::mem::replace(&mut self.scheduler.borrow_mut().stalls.decide, decide);
+        drop(old);
+    }
+
+    /// See [`crate::stall::release`].
+    pub(crate) fn release_stalls(&self) {
+        self.wake_all_at(STALLED);
+    }
+
+    /// Stalls the current thread at `site`, if the test wants that.
+    #[cold]
+    pub(in crate::sim) fn stall(&self, site: CallSite) {
+        let Some((decide, stop)) = self.stop_at(site) else { return };
+        let nanos = nanos(decide(&stop));
+        if nanos > 0 {
+            self.record(Stalled::KIND, &Stalled { nanos }.numbers(), site);
+            let deadline = self.now().saturating_add(nanos);
+            self.wait_at(STALLED, ThreadOperation::Stall, Some(deadline));
+        }
+    }
+
+    /// Returns a job that may stall before it begins. `site` is where it was started.
+    pub(in crate::sim) fn stall_before(&self, job: Job, site: CallSite) -> Job {
+        let is_handler = self.with_current(|spawner| spawner.call.is_some()) == Some(true);
+        if is_handler || !self.scheduler.borrow().stalls.are_on() {
+            return job;
+        }
+        Box::new(move || {
+            sim::current().expect("a simulated thread runs the job").stall(site);
+            job();
+        })
+    }
+
+    fn stop_at(&self, site: CallSite) -> Option<(Decide, Stop)> {
+        let Scheduler { stalls, threads, current, phase, .. } = &mut *self.scheduler.borrow_mut();
+        let thread = threads.find(*current)?;
+        if *phase != Phase::Running || thread.serial == 0 {
+            return None;
+        }
+        let (decide, next) = (Arc::clone(stalls.decide.as_ref()?), stalls.places.len());
+        let key = (site.line(), site.column(), site.file());
+        let place = thread.call.is_none().then(|| *stalls.places.entry(key).or_insert(next));
+        let process = thread.process.as_ref().map_or(0, |life| Arc::as_ptr(life).addr());
+        Some((decide, Stop { place, site, server: thread.server, process }))
+    }
+}

@@ -1,0 +1,59 @@
+//! Stalls: a test makes threads wait at places that it chooses.
+//!
+//! A preemption lasts microseconds, so a message seldom arrives between an unlock and the next
+//! lock. A real thread can wait there for much longer, for a page fault or a busy core. With
+//! [`set`], the simulator asks the test before each lock, before each send and at the start of
+//! each thread, how long the thread must wait. `tester::faults` uses this.
+//!
+//! The body of a run never stalls. In real mode these functions have no effect.
+//!
+//! ```
+//! use labrt::time::{Duration, Instant};
+//!
+//! let run = labrt::run(&labrt::Config::default(), || {
+//!     labrt::stall::set(Some(std::sync::Arc::new(|_| Duration::from_secs(1))));
+//!     let begin = Instant::now();
+//!     labrt::thread::spawn(move || begin.elapsed().as_secs()).join().ok()
+//! });
+//! assert_eq!(run.result, Ok(Some(1)));
+//! ```
+
+use std::panic::Location;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::sim;
+
+/// A thread that is about to lock, to send or to start.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Stop {
+    /// The number of this place in the source, or `None` inside a remote call. Places are
+    /// numbered in the order in which the run reaches them. So a decision that uses this
+    /// number does not depend on paths or line numbers.
+    pub place: Option<usize>,
+    /// The place in the source, for reports.
+    pub site: &'static Location<'static>,
+    /// The server that the thread works for.
+    pub server: Option<usize>,
+    /// Equal for all threads of a [`Process`](crate::thread::Process). The value itself
+    /// differs from run to run.
+    pub process: usize,
+}
+
+/// Returns how long a thread stalls. It may draw random numbers, but must not wait or lock.
+pub type Decide = Arc<dyn Fn(&Stop) -> Duration + Send + Sync>;
+
+/// Sets the function that decides about stalls from now on. Stalls in progress continue.
+pub fn set(decide: Option<Decide>) {
+    if let Some(sim) = sim::current() {
+        sim.set_stalls(decide);
+    }
+}
+
+/// Ends all stalls that are in progress.
+pub fn release() {
+    if let Some(sim) = sim::current() {
+        sim.release_stalls();
+    }
+}
