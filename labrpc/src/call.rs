@@ -30,16 +30,10 @@ use crate::topology::{EndId, Route};
 const DEAD_CHECK: Duration = Duration::from_millis(100);
 
 /// An end of the simulated network.
+#[derive(Clone)]
 pub(crate) struct SimulatedEnd {
-    network: WeakCore,
-    id: EndId,
-}
-
-impl SimulatedEnd {
-    /// Creates the end with that id.
-    pub(crate) fn new(network: WeakCore, id: EndId) -> Self {
-        Self { network, id }
-    }
+    pub(crate) network: WeakCore,
+    pub(crate) id: EndId,
 }
 
 impl Transport for SimulatedEnd {

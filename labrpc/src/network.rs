@@ -17,6 +17,7 @@ use crate::name::Name;
 use crate::profile::Profile;
 use crate::server::Server;
 use crate::topology::ServerId;
+use crate::wire::Wire;
 
 /// A network of client ends and servers inside this process.
 ///
@@ -106,7 +107,23 @@ impl Network {
     pub fn make_end(&self, name: impl Into<Name>) -> ClientEnd {
         let id = self.core.state.lock().topology.make_end(name.into());
         trace::event(events::MakeEnd { end: id });
-        ClientEnd::new(SimulatedEnd::new(Arc::downgrade(&self.core), id))
+        let end = SimulatedEnd { network: Arc::downgrade(&self.core), id };
+        match self.core.interceptor.get() {
+            Some(intercept) => intercept(Wire(end)),
+            None => ClientEnd::new(end),
+        }
+    }
+
+    /// From now on, [`make_end`](Self::make_end) returns the end that `intercept` makes from
+    /// the new wire. So a test sees all calls, also on ends that the code under test makes.
+    ///
+    /// # Panics
+    ///
+    /// If this method was called before.
+    #[track_caller]
+    pub fn intercept(&self, intercept: impl Fn(Wire) -> ClientEnd + Send + Sync + 'static) {
+        let is_first = self.core.interceptor.set(Arc::new(intercept)).is_ok();
+        assert!(is_first, "the calls of this network are already intercepted");
     }
 
     /// Deletes an end. Later calls on the deleted end fail, as on a disabled

@@ -51,6 +51,8 @@ struct ServerSlot {
     name: Name,
     server: Option<Arc<Server>>,
     ingress: Ingress,
+    /// An end to this name that has no name itself, so that nobody can disable it.
+    bypass: Option<EndId>,
 }
 
 /// The route of a request. The route leads to one server object. The sender's
@@ -160,6 +162,18 @@ impl Topology {
         Some(Route { end, id, name: slot.name.clone(), server, ingress })
     }
 
+    /// Returns the owner of the server to which an end leads. If the end is enabled, also
+    /// returns the bypass to that server's name.
+    pub(crate) fn destination(&mut self, end: EndId) -> (Option<usize>, Option<EndId>) {
+        let End { enabled, server: Some(id) } = self.ends[end.0] else { return (None, None) };
+        let slot = &mut self.slots[id.0];
+        let bypass = *slot.bypass.get_or_insert_with(|| {
+            self.ends.push(End { enabled: true, server: Some(id) });
+            EndId(self.ends.len() - 1)
+        });
+        (slot.server.as_ref().and_then(|server| server.owner()), enabled.then_some(bypass))
+    }
+
     /// Returns whether a route is still valid. Its end must be enabled, and the
     /// server's name must still belong to the same server object. After a
     /// restart the name belongs to another object.
@@ -191,6 +205,7 @@ impl Topology {
                 name: name.clone(),
                 server: None,
                 ingress: Ingress::default(),
+                bypass: None,
             });
             ServerId(slots.len() - 1)
         })

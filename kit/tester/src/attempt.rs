@@ -155,6 +155,7 @@ fn outcome(
         ops: context.ops(),
         unknown,
         warnings: context.warnings(),
+        covered: context.coverage().get(),
         replay_explains: failed && context.replay_explains(),
         taken: context.taken(),
         passed_line: context.passed_line(context.taken().unwrap_or(run.stats.lab_time)),

@@ -12,10 +12,10 @@
     reason = "waits for libtest, which is outside all runs"
 )]
 
-use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::Duration;
 
+use crate::platform::OsThread;
 use crate::shared::Turn;
 
 /// How long a text waits for libtest. A stuck thread may never release the standard output,
@@ -32,21 +32,20 @@ static PRINTING: Turn = Turn::new();
 /// Prints whole lines to the standard error, past libtest's capture.
 pub(crate) fn print(lines: impl AsRef<[u8]>) {
     let _turn = PRINTING.wait();
-    let main_thread = format!("/proc/self/task/{}", std::process::id());
-    let _pause = pause(main_thread.into(), PATIENCE);
+    let _pause = pause(OsThread::main(), PATIENCE);
     printing::to_stderr(lines);
 }
 
 /// Waits until a thread sleeps, and then keeps the standard output locked until the result
-/// is dropped. `thread` is the thread's folder in `/proc`.
-fn pause(thread: PathBuf, patience: Duration) -> Option<Sender<()>> {
+/// is dropped.
+fn pause(thread: OsThread, patience: Duration) -> Option<Sender<()>> {
     let ((paused, on_pause), (pause, on_end)) = (mpsc::channel(), mpsc::channel());
     // The lock has no timeout, so another thread waits for it.
     let holder = move || {
-        while let Some(before) = Sleep::of(&thread) {
+        while let Some(before) = thread.sleep() {
             if before.is_asleep {
                 let _stdout = std::io::stdout().lock();
-                if Sleep::of(&thread) == Some(before) {
+                if thread.sleep() == Some(before) {
                     let _ = paused.send(());
                     let _ = on_end.recv();
                     return;
@@ -61,23 +60,6 @@ fn pause(thread: PathBuf, patience: Duration) -> Option<Sender<()>> {
     on_pause.recv_timeout(patience).ok().map(|()| pause)
 }
 
-/// Whether a thread sleeps. If two values are equal and say so, it has not run in between.
-#[derive(PartialEq, Eq)]
-struct Sleep {
-    is_asleep: bool,
-    /// How often the thread has begun to sleep.
-    count: String,
-}
-
-impl Sleep {
-    fn of(thread: &Path) -> Option<Self> {
-        let status = std::fs::read_to_string(thread.join("status")).ok()?;
-        let field = |name| status.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
-        let is_asleep = field("State:")?.starts_with('S');
-        Some(Sleep { is_asleep, count: field("voluntary_ctxt_switches:")?.to_owned() })
-    }
-}
-
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
     use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
@@ -89,8 +71,7 @@ mod tests {
         static IS_IN_LINE: AtomicBool = AtomicBool::new(true);
         let ((named, on_name), (_alive, on_end)) = (mpsc::channel(), mpsc::channel::<()>());
         std::thread::spawn(move || {
-            let folder = std::fs::canonicalize("/proc/thread-self").expect("Linux has this link");
-            named.send(folder).expect("the test waits");
+            named.send(OsThread::current()).expect("the test waits");
             let begin = std::time::Instant::now();
             while begin.elapsed() < Duration::from_millis(50) {}
             IS_IN_LINE.store(false, SeqCst);

@@ -6,19 +6,21 @@
 //! `Client<C, ThatType>`. The tests of a lab can do the same for a service of
 //! their own.
 
+mod bulk;
 mod client;
 mod faults;
 mod harness;
 mod history;
-mod late;
 mod mix;
 mod page;
 mod partitioner;
 mod shown;
+mod twins;
 pub(crate) mod values;
 mod verdict;
 mod walk;
 
+pub use bulk::{Bulk, Store};
 pub use client::Client;
 pub use harness::Harness;
 pub use history::{Calls, RecordedCall};

@@ -16,6 +16,7 @@ use crate::context::Context;
 use crate::description::shorten;
 use crate::events;
 use crate::fault_log::{Incident, IncidentKind};
+use crate::faults::{Kind, Machine};
 use crate::node::{Node, Setup, Watch, watch};
 use crate::outcome::Totals;
 use crate::shared::Shared;
@@ -179,6 +180,7 @@ impl<N: Node> Cluster<N> {
         // Watch the storage too: if a thread still runs after the kill, it usually
         // holds the storage.
         let storage = watch(&persister);
+        let persister = self.put_on_machine(i, persister);
         let incarnation = self.status.with(|status| {
             status.incarnations[i] += 1;
             status.incarnations[i]
@@ -195,6 +197,30 @@ impl<N: Node> Cluster<N> {
         });
     }
 
+    /// Starts server `i` and connects it. Its constructor can call the connected servers.
+    pub(crate) fn revive(&self, i: usize) {
+        self.start_reaching(i, &self.connected());
+        self.connect(i);
+    }
+
+    /// If the test has faults, puts server `i` on a new machine. Returns the server's storage.
+    fn put_on_machine(&self, i: usize, disk: Arc<Persister>) -> Arc<Persister> {
+        let Some(faults) = self.context().faults() else { return disk };
+        let (machine, storage) = faults.boot(self.server_id(i), disk);
+        let (network, wiring) = (self.network().clone(), self.wiring());
+        machine.at_failure(move || {
+            network.delete_server(wiring.servers()[i].clone());
+            (0..wiring.servers().len()).for_each(|peer| wiring.enable(i, peer, false));
+        });
+        Arc::new(storage)
+    }
+
+    /// Returns the machine of server `i`, if the test has [faults](crate::faults) and the server
+    /// has been started.
+    pub fn machine(&self, i: usize) -> Option<Arc<Machine>> {
+        self.context().faults()?.machine(self.server_id(i))
+    }
+
     /// Makes a server and adds it to the network. The threads that the server
     /// starts here, and the threads of its handlers, belong to the server.
     fn boot(&self, setup: Setup) {
@@ -208,7 +234,10 @@ impl<N: Node> Cluster<N> {
         // Add the server to the network last, so that the harness knows the server before
         // the first request arrives.
         let server = services.into_iter().fold(Server::new(), Server::with_service);
-        self.network().add_server(self.names()[i].clone(), server);
+        // The machine may have failed at a save of the constructor.
+        if !self.machine(i).is_some_and(|machine| machine.has_failed()) {
+            self.network().add_server(self.names()[i].clone(), server);
+        }
     }
 
     /// Adds an incident of server `i` to the fault log.
@@ -230,6 +259,8 @@ impl<N: Node> Cluster<N> {
         trace::event(events::Crash { peer: self.server_id(i) });
         self.note(i, IncidentKind::Crash);
         log::info!(target: "TEST", "S{} crashes", self.server_id(i));
+        self.context().coverage().fault(Kind::Crash, true);
+        self.machine(i).inspect(|machine| machine.fail());
         self.status.with(|status| status.alive[i] = false);
         self.disconnect(i);
         // Remove the server from the network before copying its storage. Otherwise the
@@ -259,6 +290,7 @@ impl<N: Node> Cluster<N> {
     /// Stops a server. The server's threads may still write for a moment. They
     /// write only to the old storage, because the next incarnation gets a copy.
     fn stop(&self, i: usize, node: &N) {
+        self.machine(i).inspect(|machine| machine.retire());
         let storage = self.saved.with(|saved| Arc::clone(&saved[i]));
         let survived = Arc::new(storage.copy());
         self.saved.with(|saved| saved[i] = survived);

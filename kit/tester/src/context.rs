@@ -9,7 +9,9 @@ use labrt::Failure;
 use labrt::thread::{Builder, JoinHandle, Process};
 use labrt::time::{Duration, Instant};
 
+use crate::coverage::Coverage;
 use crate::fault_log::{Incident, IncidentKind, nanos};
+use crate::faults::Faults;
 use crate::options::RunOptions;
 use crate::outcome::Totals;
 use crate::output::{Columns, TestLines, passed_line};
@@ -76,6 +78,8 @@ struct RunState {
     explanations: Shared<Vec<String>>,
     replay_explains: AtomicBool,
     on_leak: Shared<OnLeak>,
+    faults: Shared<Option<Faults>>,
+    coverage: Coverage,
 }
 
 /// A handle on the running test. Clones refer to the same test.
@@ -259,6 +263,26 @@ impl Context {
         Arc::clone(&self.0.incidents)
     }
 
+    /// Returns the faults of the test, if it has created them.
+    pub fn faults(&self) -> Option<Faults> {
+        self.0.faults.get()
+    }
+
+    pub(crate) fn set_faults(&self, faults: Faults) {
+        let earlier = self.0.faults.with(|slot| slot.replace(faults));
+        assert!(earlier.is_none(), "a test creates its faults once");
+    }
+
+    /// Notes that the test has looked for a situation, and whether it has found it.
+    /// `dstest --coverage` prints in how many runs it has happened.
+    pub fn cover(&self, situation: &'static str, happened: bool) {
+        self.0.coverage.situation(situation, happened);
+    }
+
+    pub(crate) fn coverage(&self) -> &Coverage {
+        &self.0.coverage
+    }
+
     /// Counts one finished operation, or agreement, for the `Passed` line.
     pub fn add_op(&self) {
         self.0.ops.fetch_add(1, Ordering::Relaxed);
@@ -390,6 +414,8 @@ impl Context {
 
     /// Runs the actions added by [`at_end`](Self::at_end).
     pub(crate) fn finish(&self) {
+        // The context outlives the run, but the channels of the faults must not.
+        drop(self.0.faults.with(Option::take));
         for action in self.0.final_actions.with(std::mem::take) {
             action();
         }

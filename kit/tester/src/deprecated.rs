@@ -1,9 +1,14 @@
 //! The names of earlier releases. `docs/upgrading.md` explains why they stay.
 
 use std::ops::Deref;
+use std::sync::Arc;
+
+use labrt::time::{Duration, Instant};
 
 use crate::clients::{Calls, Harness};
-use crate::{CheckResult, Cluster, Context, Node};
+use crate::faults::Faults;
+use crate::shared::Shared;
+use crate::{CheckResult, Cluster, Context, CrashPoint, Machine, Node, Setup, TestNetwork};
 
 #[doc(hidden)]
 #[deprecated = "use `TestNetwork`"]
@@ -60,4 +65,55 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Deref for Harness<N, C, R> {
 #[deprecated = "use `CountingAllocator::settled_bytes`"]
 pub fn kept_log_bytes() -> usize {
     crate::logging::kept_log_bytes()
+}
+
+#[doc(hidden)]
+#[deprecated = "use `faults::Faults` and `Cluster::machine`"]
+pub struct Machines {
+    faults: Faults,
+    /// The latest machine of each server, until its failure is known.
+    watched: Shared<std::collections::BTreeMap<usize, Arc<Machine>>>,
+}
+
+#[expect(deprecated)]
+impl Machines {
+    pub fn new(network: &TestNetwork) -> Self {
+        let faults = network.context().faults().unwrap_or_else(|| {
+            let faults = Faults::new(network.context());
+            faults.attach(network.network());
+            faults
+        });
+        Machines { faults, watched: Shared::default() }
+    }
+
+    pub fn boot(&self, setup: Setup) -> (Setup, Arc<Machine>) {
+        let machine = self.faults.booting().expect("the factory of a cluster calls this");
+        self.watched.with(|watched| watched.insert(setup.me, Arc::clone(&machine)));
+        (setup, machine)
+    }
+
+    pub fn crash_at(&self, server: usize, point: CrashPoint) {
+        self.watched.get().get(&server).inspect(|machine| machine.crash_at(Some(point)));
+    }
+
+    pub fn stop(&self, server: usize) {
+        self.watched.with(|watched| watched.remove(&server)).inspect(|machine| machine.fail());
+    }
+
+    pub fn calm(&self) {
+        self.watched.get().values().for_each(|machine| machine.crash_at(None));
+    }
+
+    pub fn next_failure(&self, timeout: Duration) -> Option<usize> {
+        let begin = Instant::now();
+        loop {
+            let failed = self.watched.get().into_iter().find(|(_, machine)| machine.has_failed());
+            if let Some((server, _)) = failed {
+                self.stop(server);
+                return Some(server);
+            }
+            let left = timeout.checked_sub(begin.elapsed())?;
+            labrt::thread::sleep(left.min(Duration::from_millis(1)));
+        }
+    }
 }

@@ -48,7 +48,7 @@ pub use self::put_hash::PutHash;
 pub use self::speed::speed;
 use crate::clients;
 use crate::context::Context;
-use crate::machines::Machine;
+use crate::faults::Machine;
 use crate::node::{Node, Setup};
 
 /// The [random walk](clients::random_walk) of these labs.

@@ -96,12 +96,11 @@
 //! | `wiring` | which servers can reach each other |
 //! | `status` | which servers are alive and connected |
 //! | `fault_log` | the faults that the tester injected |
-//! | `machines` | machines that crash when their server saves, for example at its third save |
+//! | [`faults`] | the faults of the torture tests, and the walk that injects them |
+//! | `coverage` | which faults and situations have happened |
 //! | `events` | the injected faults as events of the trace |
 //! | `clerk` | the client ends that connect a clerk to the servers |
 //! | `links` | client ends that a server makes from the names of other servers |
-//! | `late` | client ends whose requests arrive again later |
-//! | `save_alarm` | wakes the test when a server saves |
 //! | [`clients`] | the clients of a test, and the history of their calls |
 //! | [`kv`] | shared tests and checks of the key/value labs of 2018 to 2024 |
 //! | [`versioned`] | the same for the labs of 2025 and 2026, whose keys have versions |
@@ -130,6 +129,7 @@ mod clerk;
 pub mod clients;
 mod cluster;
 mod context;
+mod coverage;
 mod deprecated;
 mod description;
 mod driver;
@@ -138,13 +138,12 @@ mod events;
 mod factory;
 mod failure_report;
 mod fault_log;
+pub mod faults;
 mod filter_hint;
 pub mod kv;
 mod lab_test;
-mod late;
 mod links;
 mod logging;
-mod machines;
 mod name;
 mod node;
 mod options;
@@ -158,7 +157,6 @@ mod progress;
 mod random;
 mod recording;
 mod report;
-mod save_alarm;
 pub mod sharded;
 mod shared;
 mod slips;
@@ -178,19 +176,17 @@ pub use context::{Context, Helper};
 pub use deprecated::*;
 pub use driver::{test, test_alone, test_in_real_time, test_in_virtual_time};
 pub use factory::Factory;
+pub use faults::{CrashPoint, LateRequests, Machine, SaveAlarm};
 #[doc(hidden)]
 pub use lab_test::run_body;
-pub use late::LateRequests;
 pub use links::Links;
 pub use logging::lab_logs;
-pub use machines::{CrashPoint, Machine, Machines};
 pub use node::{Node, Setup, Watch, watch};
 pub use options::RunOptions;
 pub use output::Columns;
 pub use parts::assert_parts;
 pub use post_run::CheckResult;
 pub use random::{rand_value, randstring};
-pub use save_alarm::SaveAlarm;
 pub use status::Status;
 pub use stopwatch::{Stopwatch, Taken};
 pub use test_network::TestNetwork;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use labrpc::{ClientEnd, Name, Network};
 use labrt::sync::Mutex;
 
-use crate::late::LateRequests;
+use crate::faults::{Faults, LateRequests};
 use crate::test_network::TestNetwork;
 use crate::wiring::fresh_end;
 
@@ -52,6 +52,21 @@ impl Links {
     pub fn with_late_requests(network: &Network, late: &LateRequests) -> Self {
         let table = Mutex::new(Table { open: true, links: BTreeMap::new() });
         Links(Arc::new(LinksState { network: network.clone(), late: late.clone(), table }))
+    }
+
+    /// Creates the connections of the server that is starting. If it runs on a machine, they
+    /// are cut when the machine fails, so that its left-over threads never reach anybody.
+    pub(crate) fn of_server(
+        network: &Network,
+        late: &LateRequests,
+        faults: Option<&Faults>,
+    ) -> Self {
+        let links = Self::with_late_requests(network, late);
+        if let Some(machine) = faults.and_then(Faults::booting) {
+            let links = links.clone();
+            machine.at_failure(move || links.open_all(false));
+        }
+        links
     }
 
     /// Returns the end to a server.

@@ -2,6 +2,7 @@
 
 use labrt::{Failure, Run};
 
+use crate::coverage::Covered;
 use crate::name::TestName;
 use crate::options::RunOptions;
 
@@ -35,6 +36,8 @@ pub(crate) struct Outcome {
     pub(crate) unknown: u64,
     /// The number of warnings about the run.
     pub(crate) warnings: u64,
+    /// The faults and situations of the run.
+    pub(crate) covered: Covered,
     /// Whether a repeated run can explain the failure better.
     pub(crate) replay_explains: bool,
     /// The line that is printed if the run passed.
@@ -87,6 +90,7 @@ impl Outcome {
             ops: 0,
             unknown: 0,
             warnings: 0,
+            covered: Covered::default(),
             replay_explains: false,
             taken: None,
             passed_line: "  ... Passed".to_owned(),

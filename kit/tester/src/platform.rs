@@ -30,6 +30,36 @@ pub(crate) fn shell_folder() -> Option<PathBuf> {
     std::env::var_os("PWD").map(PathBuf::from).or_else(top)
 }
 
+/// A thread of this process, as the operating system sees it.
+pub(crate) struct OsThread(PathBuf);
+
+/// Whether a thread sleeps. If two values are equal and say so, it has not run in between.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Sleep {
+    pub(crate) is_asleep: bool,
+    /// How often the thread has begun to sleep.
+    count: String,
+}
+
+impl OsThread {
+    pub(crate) fn main() -> Self {
+        OsThread(format!("/proc/self/task/{}", std::process::id()).into())
+    }
+
+    #[cfg(all(test, target_os = "linux"))]
+    pub(crate) fn current() -> Self {
+        OsThread(std::fs::canonicalize("/proc/thread-self").expect("Linux has this link"))
+    }
+
+    /// Returns `None` on other systems than Linux, which do not tell.
+    pub(crate) fn sleep(&self) -> Option<Sleep> {
+        let status = std::fs::read_to_string(self.0.join("status")).ok()?;
+        let field = |name| status.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
+        let is_asleep = field("State:")?.starts_with('S');
+        Some(Sleep { is_asleep, count: field("voluntary_ctxt_switches:")?.to_owned() })
+    }
+}
+
 /// Returns whether a path is a link of the kind that [`link`] makes, or is free for one.
 pub(crate) fn may_be_link(path: &Path) -> bool {
     let is_name = |text: String| text.contains('-') && !text.contains(char::is_whitespace);

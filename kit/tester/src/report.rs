@@ -12,6 +12,7 @@ use std::path::Path;
 use labrt::time::Duration;
 use serde::Serialize;
 
+use crate::coverage::Covered;
 use crate::early_exit;
 use crate::name::TestName;
 use crate::options::RunOptions;
@@ -63,6 +64,9 @@ struct ReportLine<'a> {
     place: Option<&'a str>,
     /// The hash of the trace.
     hash: String,
+    /// The faults and situations that the run has looked for, and whether each has happened.
+    #[serde(skip_serializing_if = "Covered::is_empty")]
+    coverage: &'a Covered,
     /// The key that a grader has put into the report.
     #[serde(skip_serializing_if = "Option::is_none")]
     key: Option<&'a str>,
@@ -86,6 +90,7 @@ impl<'a> ReportLine<'a> {
             panic: failure.map(|failure| failure.message.as_str()),
             place: failure.and_then(|failure| failure.location.as_deref()),
             hash: format!("{:#018x}", stats.hash),
+            coverage: &outcome.covered,
             key,
         }
     }

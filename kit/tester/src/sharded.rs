@@ -4,12 +4,14 @@
 //! network and the groups to [`Groups`]. The labs of 2013 to 2015 have another network, and
 //! share the bodies of their tests too: see [`y2015`].
 
+mod walk;
 pub mod y2015;
 
 use std::any::Any;
 
 use labrpc::{ClientEnd, Name, Network, Service};
 
+pub use self::walk::Change;
 use crate::{Cluster, Context, Factory, LateRequests, Links, Net, Node, TestNetwork, Watch};
 
 /// The id of a group.
@@ -105,9 +107,10 @@ impl Groups {
         // The closure must not capture the test network itself: the network cannot be closed
         // while a closure holds it.
         let (network, late) = (self.network().clone(), self.late.clone());
+        let faults = self.test_network.context().faults();
         let (g, make, ctrlers) = (self.groups.len(), make.clone(), ctrlers.to_vec());
         self.groups.push(Cluster::on(&self.test_network, &prefix(g), servers, move |setup| {
-            let links = Links::with_late_requests(&network, &late);
+            let links = Links::of_server(&network, &late, faults.as_ref());
             let ctrlers = links.to_all(&ctrlers);
             make.make(setup, Member { gid: gid(g), max_raft_state, ctrlers, links })
         }));

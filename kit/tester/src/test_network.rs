@@ -30,8 +30,14 @@ impl TestNetwork {
     pub fn new(context: &Context, net: Net) -> Self {
         let network = Network::new();
         network.set_reliable(net != Net::Unreliable);
+        if net == Net::Unreliable {
+            context.coverage().lossy();
+        }
         if net == Net::Sockets {
             network.set_profile(Profile::Sockets);
+        }
+        if let Some(faults) = context.faults() {
+            faults.attach(&network);
         }
         let counted = network.clone();
         context.count_by(move || Totals {

@@ -32,7 +32,7 @@ pub use self::clerk::{Clerk, KvError};
 pub use self::writers::{Puts, Writers};
 use crate::clients;
 use crate::context::Context;
-use crate::machines::Machine;
+use crate::faults::Machine;
 use crate::node::{Node, Setup};
 
 /// The [random walk](clients::random_walk) of these labs.

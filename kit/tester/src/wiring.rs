@@ -8,6 +8,7 @@ use labrpc::{ClientEnd, Name, Network};
 
 use crate::context::Context;
 use crate::fault_log::Incident;
+use crate::faults::Kind;
 use crate::random::randstring;
 use crate::shared::Shared;
 
@@ -98,6 +99,7 @@ impl Wiring {
     /// each other. Adds this to the fault log of the test.
     pub(crate) fn partition(&self, context: &Context, groups: &[&[usize]]) {
         context.note(Incident::partition(groups));
+        context.coverage().fault(Kind::Partition, groups.len() > 1);
         let name = |&i: &usize| format!("S{}", self.server_id(i));
         let names = |group: &&[usize]| group.iter().map(name).collect::<Vec<_>>().join(" ");
         let parts: Vec<String> = groups.iter().map(names).collect();

@@ -1,5 +1,6 @@
 //! Torture tests: hard tests beyond the course's, for any implementation.
 
+use tester::faults::Crashes;
 use tester::kv::{crowd, random_walk};
 use tester::{Context, Net};
 
@@ -25,5 +26,17 @@ tester::lab_test!(
     crowd_X,
     "Test: late requests among many clients",
     |ctx, make| crowd(&harness(ctx, make, 3, Net::Reliable, None)),
+    reference()
+);
+tester::lab_test!(
+    sizes_X,
+    "Test: many keys, large values, odd texts",
+    |ctx, make| harness(ctx, make, 3, Net::Reliable, Some(20_000)).check_sizes(Crashes::Restart),
+    reference()
+);
+tester::lab_test!(
+    twins_X,
+    "Test: new clients of two leaders",
+    |ctx, make| harness(ctx, make, 3, Net::Reliable, None).check_twins(),
     reference()
 );

@@ -3,6 +3,7 @@
 use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::Duration;
+use tester::faults::{Crashes, Faults};
 use tester::kv::{Mix, crowd};
 use tester::{Context, Net};
 
@@ -24,6 +25,19 @@ fn shared_keys(ctx: &Context, make: MakeServer) {
     clients.stop();
 }
 
+/// Clients use the same few keys, while messages and threads have all kinds of faults.
+fn walk(ctx: &Context, make: MakeServer) {
+    Faults::new(ctx);
+    harness(ctx, make, Net::Reliable).walk(4, Crashes::Never);
+}
+
+tester::lab_test!(walk_X, "Test: random faults", walk, reference());
+tester::lab_test!(
+    sizes_X,
+    "Test: many keys, large values, odd texts",
+    |ctx, make| harness(ctx, make, Net::Reliable).check_sizes(Crashes::Never),
+    reference()
+);
 tester::lab_test!(shared_keys_X, "Test: shared keys, late requests", shared_keys, reference());
 tester::lab_test!(
     crowd_X,

@@ -1,7 +1,9 @@
 //! The state and counters that all handles and ends of a network share.
 
-use std::sync::Weak;
+#![expect(clippy::disallowed_types, reason = "no thread waits while the interceptor is set")]
+
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{OnceLock, Weak};
 
 use labrt::sync::Mutex;
 
@@ -9,10 +11,12 @@ use crate::fault_plan::{Conditions, LOST_PER_MILLE};
 use crate::latency::Latency;
 use crate::profile::Profile;
 use crate::topology::{EndId, Route, Topology};
+use crate::wire::Interceptor;
 
 /// The state that all handles and ends of a network share.
 pub(crate) struct Core {
     pub(super) state: Mutex<NetworkState>,
+    pub(super) interceptor: OnceLock<Interceptor>,
     calls: AtomicU64,
     bytes: AtomicU64,
 }
@@ -52,7 +56,12 @@ impl Core {
             latency: Latency::default(),
         };
         let state = NetworkState { conditions, topology: Topology::default(), closed: false };
-        Core { state: Mutex::new(state), calls: 0.into(), bytes: 0.into() }
+        Core {
+            state: Mutex::new(state),
+            interceptor: OnceLock::new(),
+            calls: 0.into(),
+            bytes: 0.into(),
+        }
     }
 
     /// Accepts a request: counts it, and reads the network's settings once for
@@ -83,6 +92,11 @@ impl Core {
     /// Returns whether the server of this route still accepts requests.
     pub(crate) fn is_current(&self, route: &Route) -> bool {
         self.state.lock().topology.is_current(route)
+    }
+
+    /// See [`Topology::destination`].
+    pub(crate) fn destination(&self, end: EndId) -> (Option<usize>, Option<EndId>) {
+        self.state.lock().topology.destination(end)
     }
 
     /// Counts the bytes of a delivered reply.

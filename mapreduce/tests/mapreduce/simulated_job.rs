@@ -59,6 +59,8 @@ pub(crate) struct Plan {
     pub(crate) faults: u64,
     /// Whether the application itself crashes a worker.
     pub(crate) app_crashes: bool,
+    /// The faults of a walk, which also reach the workers' calls.
+    pub(crate) walk: Option<tester::faults::Faults>,
 }
 
 /// A running job.
@@ -158,7 +160,8 @@ impl Job {
             let is_planned_crash = on_end.recv() == Ok(Ending::Crashed) && self.plan.app_crashes;
             // The end of a program is also the end of the threads that it has left behind.
             process.crash();
-            let may_end = is_planned_crash || self.plan.faults > 0 || self.coordinator.done();
+            let has_faults = self.plan.faults > 0 || self.plan.walk.is_some();
+            let may_end = is_planned_crash || has_faults || self.coordinator.done();
             assert!(
                 may_end,
                 "a worker ended before the job was done, but the test injects no faults"
@@ -182,6 +185,7 @@ impl Job {
         let (worked, reports) = (env.worked(), Arc::clone(&self.reports));
         let end =
             ClientEnd::new(Connection { host, faults, worked, reports, ended: ended.clone() });
+        let end = self.plan.walk.as_ref().map_or(end.clone(), |faults| faults.wrap(&end));
         // A worker may end with an error when it gets no reply.
         let _ = work(end, &*self.plan.app, &env, &self.folder);
         // Ignore an error: another thread of the worker may have crashed.

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use labrt::time::Duration;
 use mrapps::{App, Combiner, Env, Sink, Values};
 use tester::Context;
+use tester::faults::{Faults, Walk};
 
 use crate::simulated_job::{Plan, run, write_inputs};
 
@@ -54,9 +55,13 @@ impl App for Slow {
     }
 }
 
-/// Runs jobs with faults, all at the same time.
+/// Runs jobs with faults, all at the same time. A walk adds faults of messages and threads.
 fn jobs(ctx: &Context, app: &Arc<dyn App>) {
-    in_parallel(ctx, app, job);
+    ctx.set_limit(Duration::from_secs(180));
+    let (with, test) = ((Arc::clone(app), Faults::new(ctx)), ctx.clone());
+    let jobs = ctx.spawn("jobs", move || in_parallel(&test, &with, job));
+    Walk::new(ctx).round(Duration::from_secs(8));
+    jobs.join();
 }
 
 /// Calls `run` for each of several jobs, all at the same time.
@@ -71,7 +76,7 @@ fn in_parallel<T: Clone + Send + 'static>(ctx: &Context, with: &T, run: fn(T)) {
 }
 
 /// Runs a job with faults.
-fn job(app: Arc<dyn App>) {
+fn job((app, faults): (Arc<dyn App>, Faults)) {
     let folder = tempfile::tempdir().expect("a folder");
     let mut rng = labrt::rng();
     let plan = Plan {
@@ -81,6 +86,7 @@ fn job(app: Arc<dyn App>) {
         workers: rng.between(1, 4) as usize,
         faults: rng.below(8),
         app_crashes: false,
+        walk: rng.chance(1, 2).then_some(faults),
     };
     run(folder.path(), plan, Vec::new());
 }
@@ -188,7 +194,7 @@ fn counted_job(app_crashes: bool) {
     // expected output, and then a worker.
     let counted = Arc::new(Counted { crash: app_crashes.then_some(maps), ..Counted::default() });
     let app = Arc::clone(&counted) as _;
-    let plan = Plan { app, inputs, reduces: 3, workers: 3, faults: 0, app_crashes };
+    let plan = Plan { app, inputs, reduces: 3, workers: 3, faults: 0, app_crashes, walk: None };
     run(folder.path(), plan, Vec::new());
     let calls = (counted.maps.load(Relaxed), counted.reduces.load(Relaxed));
     assert_eq!(calls, (2 * maps + u64::from(app_crashes), 2), "calls of Map and Reduce");
@@ -206,8 +212,15 @@ fn simulated_reports_of_the_last_job_do_not_count_X() {
             let mut reports = Vec::new();
             for job in ["old", "new"] {
                 let (app, inputs) = (slow("indexer"), write_inputs(folder.path(), job));
-                let plan =
-                    Plan { app, inputs, reduces: 3, workers: 2, faults: 2, app_crashes: false };
+                let plan = Plan {
+                    app,
+                    inputs,
+                    reduces: 3,
+                    workers: 2,
+                    faults: 2,
+                    app_crashes: false,
+                    walk: None,
+                };
                 reports = run(folder.path(), plan, reports);
             }
         });

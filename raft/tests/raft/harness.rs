@@ -105,7 +105,7 @@ pub(crate) enum Waited {
 
 /// A cluster of Rafts and the record of what each of them applied.
 pub(crate) struct Harness {
-    cluster: Cluster<RaftNode>,
+    cluster: Arc<Cluster<RaftNode>>,
     ledger: Arc<Ledger>,
     calls: Arc<CallCounter>,
     edition: Edition,
@@ -139,12 +139,17 @@ impl Harness {
             node::start(&make, &kept, counter.around(setup))
         });
         cluster.set_reliable(net == Net::Reliable);
-        Harness { cluster, ledger, calls, edition, context: context.clone() }
+        Harness { cluster: Arc::new(cluster), ledger, calls, edition, context: context.clone() }
     }
 
     /// The cluster, which starts, crashes, disconnects and connects servers.
-    pub(crate) fn cluster(&self) -> &Cluster<RaftNode> {
+    pub(crate) fn cluster(&self) -> &Arc<Cluster<RaftNode>> {
         &self.cluster
+    }
+
+    /// Says that the test offers empty commands. In other tests, they come from a mistake.
+    pub(crate) fn allow_empty_commands(&self) {
+        self.ledger.allow_empty_commands();
     }
 
     /// Takes server `i` away from the others, until [`bring_back`](Self::bring_back)
@@ -216,12 +221,7 @@ impl Harness {
     /// Returns the term of server `i` and whether it leads, if it is running.
     #[track_caller]
     pub(crate) fn state(&self, i: usize) -> Option<(u64, bool)> {
-        let node = self.cluster.node(i)?;
-        let (term, leads) = node.state();
-        if leads {
-            self.ledger.leads(node.life(), term);
-        }
-        Some((term, leads))
+        Some(self.cluster.node(i)?.claim())
     }
 
     /// Returns whether every running server is in this term.

@@ -4,13 +4,14 @@
 //! leader, all servers apply the same commands in the same order, and no
 //! applied command is ever lost. After the faults, all servers must agree
 //! again. The tests use the public API of a Raft, its client ends and its
-//! storage, but not its messages. `faults.rs` implements the faults, `walk.rs`
-//! contains the tests with random faults, and `scenes.rs` contains those with
-//! fixed sequences of faults. The bugs in `course/bugs/raft` show what the tests
-//! catch.
+//! storage, but not its messages. The faults are those of `tester::faults`.
+//! `walk.rs` contains the tests with random faults, `scenes.rs` those with fixed
+//! sequences of faults, and `sizes.rs` those with much data. The bugs in
+//! `course/bugs` show what the tests catch.
 
-mod faults;
 mod scenes;
+mod sizes;
+mod stage;
 mod walk;
 
 use crate::harness::{Snapshots, reference};
@@ -27,6 +28,9 @@ tester::lab_test!(
     |ctx, make| walk::walk(ctx, make, Snapshots::Eager),
     reference()
 );
+tester::lab_test!(stalls_X, "Test: threads stall between two locks", walk::stalls, reference());
+tester::lab_test!(backlog_X, "Test: a server is far behind", sizes::backlog, reference());
+tester::lab_test!(sizes_X, "Test: empty and large commands", sizes::sizes, reference());
 tester::lab_test!(
     stable_leader_X,
     "Test: a leader stays if nothing fails",

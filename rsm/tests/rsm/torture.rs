@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
-use tester::Context;
-use tester::kv::random_walk;
+use tester::faults::Faults;
+use tester::kv::{Harness, random_walk};
+use tester::{Cluster, Context, Net};
 
 use crate::referee::{Caller, Referee, WitnessNode};
 
 /// The number of rounds of faults. The walks are short, like the course's tests of this
 /// lab, so run them with many seeds. The key/value labs have longer walks.
-const ROUNDS: usize = 2;
+const ROUNDS: usize = 4;
 
 /// All kinds of faults, and a random limit for Raft's log.
 fn walk(ctx: &Context, limits: &[Option<usize>]) {
@@ -28,5 +29,17 @@ fn walk_X() {
 fn walk_with_snapshots_X() {
     tester::test("Test: random faults, snapshots", |ctx| {
         walk(ctx, &[Some(1), Some(150), Some(1000)]);
+    });
+}
+
+#[test]
+fn twins_X() {
+    tester::test("Test: new clients of two leaders", |ctx| {
+        let (faults, referee) = (Faults::new(ctx), Arc::<Referee>::default());
+        let cluster = Cluster::new(ctx, 3, Net::Reliable, move |setup| {
+            let machine = faults.booting().expect("the server has a machine");
+            WitnessNode::make(setup, None, machine, Arc::clone(&referee))
+        });
+        Harness::new(cluster, Caller::new).check_twins();
     });
 }

@@ -7,7 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardctrler::N_SHARDS;
-use tester::{Context, Helper, LateRequests, Net, SaveAlarm};
+use tester::faults::{Crashes, Faults, Walk, one_of, twins};
+use tester::{Context, Helper, LateRequests, Net};
 
 use crate::harness::{Clerk, Controllers, Gid, MakeServer, controllers, reference};
 use crate::history::{Client, History, check_history};
@@ -16,12 +17,15 @@ use crate::model::Call;
 /// How many clients there are.
 const CLIENTS: usize = 4;
 
+/// The largest number of calls of a client. The check reads every configuration.
+const CALLS: usize = 60;
+
 /// How many groups each client owns. Together the clients own more groups than
 /// there are shards.
 const GROUPS: usize = 4;
 
-/// How many faults happen.
-const FAULTS: usize = 8;
+/// How many rounds of faults there are.
+const ROUNDS: u64 = 3;
 
 /// A client that adds, removes and uses only its own groups. So the controller
 /// never has to refuse a call because of the changes of another client.
@@ -46,7 +50,8 @@ impl Walker {
             0 | 1 if !self.absent.is_empty() => {
                 let joining = take_some(&mut self.absent);
                 self.present.extend(&joining);
-                let mut names = |gid| (0..rng.below(3) + 1).map(|i| format!("{gid}-{i}")).collect();
+                let name = |gid, i| format!("{gid}{}{i}", one_of(&["-", "-", " ", ",", ":", "é"]));
+                let mut names = |gid| (0..rng.below(3) + 1).map(|i| name(gid, i)).collect();
                 Call::Join(joining.into_iter().map(|gid| (gid, names(gid))).collect())
             }
             2 if !self.present.is_empty() => {
@@ -83,46 +88,6 @@ fn balance(ctx: &Context, make: MakeServer) {
     check_history(ctx, &cluster, walker.client.into_history());
 }
 
-/// The faults of a walk.
-struct Faults<'a> {
-    cluster: &'a Controllers,
-    saves: SaveAlarm,
-}
-
-impl Faults<'_> {
-    /// Returns the leader, or any server if there is no leader.
-    fn leader(&self) -> usize {
-        let any = labrt::rng().below(self.cluster.n() as u64) as usize;
-        self.cluster.leader().unwrap_or(any)
-    }
-
-    /// Makes one random fault.
-    fn step(&self) {
-        let (cluster, mut rng) = (self.cluster, labrt::rng());
-        match rng.below(8) {
-            0 | 1 => {
-                let leader = self.leader();
-                self.saves.wait_for_save(rng.between(1, 12), Duration::from_millis(300));
-                cluster.restart(leader);
-            }
-            2 => {
-                self.saves.wait_for_save(rng.between(1, 12), Duration::from_millis(300));
-                (0..cluster.n()).for_each(|i| cluster.crash(i));
-                (0..cluster.n()).for_each(|i| cluster.restart(i));
-            }
-            // Cut the leader off from the other servers, but not from the clients.
-            3 | 4 => {
-                let leader = self.leader();
-                let others: Vec<usize> = (0..cluster.n()).filter(|&i| i != leader).collect();
-                cluster.partition(&[&[leader], &others]);
-            }
-            5 => cluster.connect_living(),
-            6 => cluster.set_reliable(rng.chance(1, 2)),
-            _ => cluster.disconnect(self.leader()),
-        }
-    }
-}
-
 /// Starts the clients. Some of their requests arrive a second time, much later.
 fn start_clients(
     ctx: &Context,
@@ -139,7 +104,7 @@ fn start_clients(
         let test = ctx.clone();
         ctx.spawn(format!("client {number}"), move || {
             let mut walker = Walker::new(&test, number, clerk);
-            while !stop.load(Ordering::Relaxed) {
+            for _ in (0..CALLS).take_while(|_| !stop.load(Ordering::Relaxed)) {
                 walker.step();
                 sleep(Duration::from_millis(labrt::rng().below(400)));
             }
@@ -149,24 +114,43 @@ fn start_clients(
     (0..CLIENTS).map(start).collect()
 }
 
-/// Servers crash, restart and lose their majority while clients make calls.
+/// All kinds of faults happen while clients make calls.
 pub(crate) fn random_walk(ctx: &Context, make: MakeServer) {
-    let saves = SaveAlarm::new();
-    let servers = labrt::rng().between(2, 5) as usize;
-    let cluster = controllers(ctx, saves.watch(make), Net::Reliable, servers);
+    Faults::new(ctx);
+    let cluster = controllers(ctx, make, Net::Reliable, labrt::rng().between(2, 5) as usize);
     let stop = Arc::new(AtomicBool::new(false));
     let clients = start_clients(ctx, &cluster, &stop);
-    let faults = Faults { cluster: &cluster, saves };
-    for _ in 0..FAULTS {
-        sleep(Duration::from_millis(labrt::rng().below(700)));
-        faults.step();
-    }
-    cluster.set_reliable(true);
-    cluster.connect_living();
+    let walk = Walk::new(ctx).over(&cluster, Crashes::Restart);
+    walk.rounds(ROUNDS).for_each(|_| walk.round(Duration::from_secs(3)));
     stop.store(true, Ordering::Relaxed);
     let history = clients.into_iter().flat_map(Helper::join).collect();
     check_history(ctx, &cluster, history);
 }
 
+/// New clients of two leaders make their first calls at the same time.
+fn two_leaders(ctx: &Context, make: MakeServer) {
+    let cluster = controllers(ctx, make, Net::Reliable, 3);
+    let (mut history, mut numbers) = (History::new(), 0..);
+    for _ in 0..ROUNDS {
+        let clients = twins(&cluster, |leader| {
+            let (ends, number) = (cluster.clerk_ends(), numbers.next().expect("there is no end"));
+            ends.connect(0..cluster.n());
+            let mut client = Client::new(ctx, number, Clerk::new(ends.ends()));
+            ends.disconnect((0..cluster.n()).filter(|&i| i != leader));
+            let call = move || {
+                client.call(Call::Join([(number as Gid + 1, vec!["x".to_owned()])].into()));
+                client.into_history()
+            };
+            (ends, ctx.spawn(format!("client {number}"), call))
+        });
+        for (ends, client) in clients {
+            ends.connect(0..cluster.n());
+            history.extend(client.join());
+        }
+    }
+    check_history(ctx, &cluster, history);
+}
+
+tester::lab_test!(twins_X, "Test: new clients of two leaders", two_leaders, reference());
 tester::lab_test!(balance_X, "Test: many groups, without faults", balance, reference());
 tester::lab_test!(random_walk_X, "Test: random changes and faults", random_walk, reference());

@@ -4,7 +4,9 @@ use labrpc::Latency;
 use labrt::thread::{describe_threads_of, sleep};
 use labrt::time::Duration;
 use shardctrler::N_SHARDS;
-use tester::{Context, Net, SaveAlarm, wait_for_ok};
+use tester::clients::Bulk;
+use tester::faults::{Crashes, Faults, Kind, Parties, Walk, one_of};
+use tester::{Context, Net, wait_for_ok};
 
 use crate::harness::{Harness, KEYS, MakeServer, Mix, SERVERS, Table, gid, ms, reference};
 use crate::walk::repetitive_call;
@@ -15,18 +17,13 @@ const IDLE: Duration = Duration::from_secs(10);
 
 /// Crashes all servers of group `g`, only its leader, or no server at all. Crashed
 /// servers start again at once, or some time later.
-fn disturb(h: &Harness, g: usize) {
-    let mut rng = labrt::rng();
-    let victims = match rng.below(3) {
-        0 => Vec::new(),
-        1 => h.group(g).leader().into_iter().collect(),
-        _ => Vec::from_iter(0..SERVERS),
-    };
-    victims.iter().for_each(|&i| h.shutdown_server(g, i));
-    if rng.chance(1, 4) {
-        sleep(ms(rng.below(500)));
+fn crash(h: &Harness, faults: &Faults, g: usize) {
+    let group = h.group(g);
+    let victims = one_of(&[&[][..], group.leader().as_slice(), &[0, 1, 2]]).to_vec();
+    let ids = Parties::from_iter(victims.into_iter().map(|i| group.server_id(i)));
+    if ids != Parties::NONE {
+        faults.inject(Kind::Crash.of(ids), ms(one_of(&[0, 0, 0, 300])));
     }
-    victims.iter().for_each(|&i| h.start_server(g, i));
 }
 
 /// Makes groups hand over many shards: either many shards in one configuration,
@@ -52,9 +49,9 @@ fn set_slow(h: &Harness, latency: bool, reordering: bool) {
 /// leaders or whole groups.
 pub(crate) fn crash_points(ctx: &Context, make: MakeServer) {
     const ROUNDS: usize = 12;
-    let (saves, mut rng) = (SaveAlarm::new(), labrt::rng());
-    let limit = [None, Some(1), Some(300)][rng.below(3) as usize];
-    let h = Harness::with(ctx, saves.watch(make), Net::Reliable, limit, 2);
+    let (faults, mut rng) = (Faults::new(ctx), labrt::rng());
+    let h = Harness::with(ctx, make, Net::Reliable, one_of(&[None, Some(1), Some(300)]), 2);
+    let walk = Walk::new(ctx).over(h.group(0), Crashes::Restart).over(h.group(1), Crashes::Restart);
     ctx.asks_more(tester::LateRequests::RULE);
     h.late().set(30);
     h.ctrler().join(&[0, 1]);
@@ -63,10 +60,12 @@ pub(crate) fn crash_points(ctx: &Context, make: MakeServer) {
         change(&h, round % 2);
         set_slow(&h, rng.chance(1, 2), rng.chance(1, 3));
         for _ in 0..3 {
-            saves.wait_for_save(rng.between(1, 20), ms(300));
-            (0..2).for_each(|g| disturb(&h, g));
+            faults.saves().wait_for_save(rng.between(1, 20), ms(300));
+            (0..2).for_each(|g| crash(&h, &faults, g));
+            walk.run(Duration::ZERO);
         }
-        sleep(ms(rng.below(800)));
+        walk.run(ms(rng.below(800)));
+        walk.heal();
         set_slow(&h, false, false);
     }
     mix.join();
@@ -221,6 +220,19 @@ fn new_names(ctx: &Context, make: MakeServer) {
     h.ctrler().make_clerk().check("2", "x");
 }
 
+/// A shard with thousands of keys and more than a megabyte moves, and its groups restart.
+fn sizes(ctx: &Context, make: MakeServer) {
+    let h = Harness::with(ctx, make, Net::Reliable, Some(20_000), 2);
+    h.ctrler().join(&[0]);
+    let bulk = Bulk::write(h.ctrler().clerks(), |_| true);
+    h.ctrler().join(&[1]);
+    h.ctrler().leave(&[0]);
+    sleep(ms(labrt::rng().below(1000)));
+    h.restart_all();
+    bulk.check(h.ctrler().clerks());
+}
+
+tester::lab_test!(sizes_X, "Test: a large shard moves", sizes, reference());
 tester::lab_test!(new_names_X, "Test: the only group leaves and returns", new_names, reference());
 tester::lab_test!(crash_points_X, "Test: crashes in each step", crash_points, reference());
 tester::lab_test!(exchange_X, "Test: groups exchange their shards", exchange, reference());

@@ -47,8 +47,8 @@ use labrt::time::Duration;
 use shardctrler::{Clerk as Ctrler, Config, N_SHARDS};
 use shardkv::Clerk;
 use tester::kv::Client;
+use tester::sharded::{Change, Groups, Member, names};
 pub(crate) use tester::sharded::{Gid, MakeServer, gid};
-use tester::sharded::{Groups, Member, names};
 use tester::{Cluster, Columns, Context, Factory, Net};
 
 pub(crate) use load::{Appenders, Mix, Table, call_at_random, until_quiet};
@@ -77,7 +77,7 @@ pub(crate) fn shard_of(key: &str) -> usize {
 pub(crate) struct CtrlerHarness {
     clerks: tester::kv::Harness<CtrlerNode, KvClerk>,
     /// The clerk for joins, leaves and moves.
-    admin: Ctrler,
+    admin: Arc<Ctrler>,
 }
 
 impl CtrlerHarness {
@@ -85,7 +85,7 @@ impl CtrlerHarness {
     fn new(groups: &Groups, name: &str) -> Self {
         let cluster = Cluster::on(groups.test_network(), name, SERVERS, CtrlerNode::make);
         let links = groups.links();
-        let admin = Ctrler::new(links.to_all(cluster.names()));
+        let admin = Arc::new(Ctrler::new(links.to_all(cluster.names())));
         let clerk = move |ends| KvClerk(Clerk::new(ends, links.make_end()));
         CtrlerHarness { admin, clerks: tester::kv::Harness::new(cluster, clerk) }
     }
@@ -132,6 +132,16 @@ impl CtrlerHarness {
     #[track_caller]
     pub(crate) fn move_shard(&self, shard: usize, g: usize) {
         let _ = self.admin.move_shard(shard, gid(g));
+    }
+
+    /// Returns a function that changes the configuration, for another thread.
+    pub(crate) fn changer(&self) -> impl Fn(Change) + Send + use<> {
+        let admin = Arc::clone(&self.admin);
+        move |change| match change {
+            Change::Join(groups) => _ = admin.join(&groups),
+            Change::Leave(gids) => _ = admin.leave(&gids),
+            Change::Move(shard, gid) => _ = admin.move_shard(shard, gid),
+        }
     }
 
     /// Returns the newest configuration.

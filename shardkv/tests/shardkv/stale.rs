@@ -2,6 +2,8 @@
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
+use shardkv::Clerk;
+use tester::faults::twins;
 use tester::{Context, Net, SaveAlarm, wait_for};
 
 use crate::harness::{Harness, KEYS, MakeServer, SERVERS, ms, reference, shard_of};
@@ -76,6 +78,31 @@ fn interrupted_handovers(ctx: &Context, make: MakeServer) {
     }
 }
 
+/// New clients of two leaders make their first calls at the same time. Each append must take
+/// effect, although the old leader sees a similar request at its index.
+fn two_leaders(ctx: &Context, make: MakeServer) {
+    let h = Harness::with(ctx, make, Net::Reliable, None, 1);
+    h.ctrler().join(&[0]);
+    let (checker, mut keys) = (h.ctrler().make_clerk(), 0..);
+    checker.put("k", "");
+    for _ in 0..5 {
+        let clients = twins(h.group(0), |leader| {
+            let (links, key) = (h.links(), format!("k{}", keys.next().expect("there is no end")));
+            let clerk = Clerk::new(links.to_all(h.ctrler().cluster().names()), links.make_end());
+            let others = h.group(0).names().iter().enumerate().filter(|(i, _)| *i != leader);
+            others.for_each(|(_, name)| links.open(name.as_str(), false));
+            let own = key.clone();
+            (links, key, ctx.spawn("client", move || clerk.append(&own, "x")))
+        });
+        for (links, key, client) in clients {
+            links.open_all(true);
+            client.join();
+            checker.check(&key, "x");
+        }
+    }
+}
+
+tester::lab_test!(twins_X, "Test: new clients of two leaders", two_leaders, reference());
 tester::lab_test!(
     interrupted_handovers_X,
     "Test: groups lose contact in each step",

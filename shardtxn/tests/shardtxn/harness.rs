@@ -43,12 +43,13 @@ mod calls;
 mod nodes;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardctrler::{Clerk as Ctrler, Config, N_SHARDS};
 use shardtxn::Clerk;
-use tester::sharded::{Gid, Groups, names};
+use tester::sharded::{Change, Gid, Groups, names};
 pub(crate) use tester::sharded::{MakeServer, gid};
 use tester::{Cluster, Columns, Context, Helper, Net};
 
@@ -90,7 +91,7 @@ pub(crate) struct Harness {
     groups: Groups,
     clerks: tester::clients::Harness<CtrlerNode, Clerk, TxnCalls>,
     /// The clerk for joins, leaves and moves.
-    admin: Ctrler,
+    admin: Arc<Ctrler>,
 }
 
 impl Harness {
@@ -101,7 +102,7 @@ impl Harness {
         let mut groups = Groups::new(ctx);
         let ctrler = Cluster::on(groups.test_network(), "ctlr-", shape.servers, CtrlerNode::make);
         let links = groups.links();
-        let admin = Ctrler::new(links.to_all(ctrler.names()));
+        let admin = Arc::new(Ctrler::new(links.to_all(ctrler.names())));
         for _ in 0..shape.groups {
             groups.add_group(&make, shape.servers, shape.max_raft_state, ctrler.names());
         }
@@ -121,6 +122,11 @@ impl Harness {
     /// The number of groups.
     pub(crate) fn count(&self) -> usize {
         self.groups().len()
+    }
+
+    /// The servers of the controller.
+    pub(crate) fn ctrler(&self) -> &Cluster<CtrlerNode> {
+        self.clerks.cluster()
     }
 
     /// Creates a client.
@@ -155,6 +161,16 @@ impl Harness {
     /// Gives a shard to a group.
     pub(crate) fn move_shard(&self, shard: usize, g: usize) {
         let _ = self.admin.move_shard(shard, gid(g));
+    }
+
+    /// Returns a function that changes the configuration, for another thread.
+    pub(crate) fn changer(&self) -> impl Fn(Change) + Send + use<> {
+        let admin = Arc::clone(&self.admin);
+        move |change| match change {
+            Change::Join(groups) => _ = admin.join(&groups),
+            Change::Leave(gids) => _ = admin.leave(&gids),
+            Change::Move(shard, gid) => _ = admin.move_shard(shard, gid),
+        }
     }
 
     /// Returns the newest configuration.

@@ -6,11 +6,11 @@ use labrpc::{ClientEnd, Name, Network};
 
 use super::client::Client;
 use super::history::{Calls, History};
-use super::late::LateEnd;
 use super::partitioner::{ELECTION_TIMEOUT, Partitioner};
 use crate::clerk::ClerkEnds;
 use crate::cluster::Cluster;
 use crate::context::{Context, Helper};
+use crate::faults::LateRequests;
 use crate::node::Node;
 
 /// A cluster of servers, with a factory for its clerks.
@@ -91,7 +91,11 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
     /// Makes a clerk that can reach all servers. Its messages can be late, and
     /// its requests can arrive again.
     pub(super) fn make_late_clerk(&self) -> Client<C, R> {
-        self.clerks.make_clerk_behind(self.all(), |end| LateEnd::around(end, !R::KNOWS_REPEATS))
+        let late =
+            if R::KNOWS_REPEATS { LateRequests::default() } else { LateRequests::in_order() };
+        late.set(250);
+        late.delay_replies(25);
+        self.clerks.make_clerk_behind(self.all(), |end| late.wrap(end))
     }
 
     /// Starts `n` threads, each with a clerk that can reach all servers. A

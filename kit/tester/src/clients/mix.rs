@@ -7,9 +7,11 @@ use labrt::channel::{self, Receiver};
 use labrt::thread::sleep;
 use labrt::time::{self, Duration, Instant};
 
+use super::bulk::ODD;
 use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
+use crate::faults::one_of;
 use crate::node::Node;
 
 /// The number of threads that make calls.
@@ -20,6 +22,9 @@ const CLERKS: usize = 2;
 
 /// The average pause between two calls in microseconds.
 const STEP: u64 = 10_000;
+
+/// The length in seconds of the periods in which clients may rest.
+const REST: u64 = 7;
 
 /// The texts that the clients write again and again.
 const TEXTS: [&str; 4] = ["a", "b", "\u{e9}", ""];
@@ -42,7 +47,7 @@ pub trait RandomCalls: Send + Sync + 'static {
 pub struct Mix<C, R: Calls> {
     clients: Vec<Arc<Client<C, R>>>,
     checker: Client<C, R>,
-    keys: u64,
+    load: Load,
     stop: Arc<AtomicBool>,
     finished: Receiver<()>,
 }
@@ -81,7 +86,7 @@ where
                 let _ = finished_tx.send(());
             });
         }
-        Mix { clients, checker: recorded(THREADS), keys: load.keys, stop, finished }
+        Mix { clients, checker: recorded(THREADS), load, stop, finished }
     }
 
     /// Lets each client reach only some servers, chosen at random. Some clients
@@ -115,9 +120,7 @@ where
             let is_done = self.finished.recv_timeout(left).is_ok();
             assert!(is_done, "a client still waits for a reply {TIMEOUT:?} after the last fault");
         }
-        for key in 0..self.keys {
-            self.checker.read(&key.to_string());
-        }
+        (0..self.load.keys).for_each(|key| self.checker.read(&self.load.key(key)));
     }
 }
 
@@ -130,31 +133,53 @@ struct Load {
     repeats: bool,
     /// Whether all clients make their calls at the same moments.
     in_step: bool,
+    /// Whether all clients rest in every second period of [`REST`]. Servers must then recover
+    /// without the help of requests.
+    rests: bool,
+    /// If keys and values have odd texts: the position in [`ODD`] of the first key.
+    odd: Option<usize>,
 }
 
 impl Load {
     fn random() -> Self {
         let mut rng = labrt::rng();
         let keys = rng.between(1, 3);
-        Load { keys, repeats: rng.chance(1, 2), in_step: rng.chance(1, 2) }
+        let odd = rng.chance(1, 3).then(|| rng.below(ODD.len() as u64) as usize);
+        Load {
+            keys,
+            repeats: rng.chance(1, 2),
+            in_step: rng.chance(1, 2),
+            rests: rng.chance(1, 4),
+            odd,
+        }
+    }
+
+    /// The key with this number.
+    fn key(self, number: u64) -> String {
+        let odd = self.odd.map(|first| ODD[(first + number as usize) % ODD.len()].to_owned());
+        odd.unwrap_or_else(|| number.to_string())
     }
 
     /// The text of a client's call number `count`.
     fn text(self, client: usize, count: usize) -> String {
         match self.repeats {
-            true => TEXTS[labrt::rng().below(TEXTS.len() as u64) as usize].to_owned(),
+            true => one_of(&TEXTS).to_owned(),
+            false if self.odd.is_some() => format!("x {client} {count} y{}", one_of(&ODD)),
             false => format!("x {client} {count} y"),
         }
     }
 
     /// Makes a random call with a random key.
     fn call(self, client: &impl RandomCalls, text: &str) {
-        client.read_or_write(&labrt::rng().below(self.keys).to_string(), text);
+        client.read_or_write(&self.key(labrt::rng().below(self.keys)), text);
     }
 
     fn pause(self) {
         let since_step = time::peek().as_micros() as u64 % STEP;
         let pause = if self.in_step { STEP - since_step } else { labrt::rng().below(2 * STEP) };
         sleep(Duration::from_micros(pause));
+        if self.rests && time::peek().as_secs() / REST % 2 == 1 {
+            sleep(Duration::from_secs(REST - time::peek().as_secs() % REST));
+        }
     }
 }

@@ -5,6 +5,7 @@ use labrt::trace;
 use super::Cluster;
 use crate::events;
 use crate::fault_log::IncidentKind;
+use crate::faults::Kind;
 use crate::node::Node;
 
 impl<N: Node> Cluster<N> {
@@ -34,6 +35,9 @@ impl<N: Node> Cluster<N> {
         trace::event(events::Disconnect { peer: self.server_id(i) });
         self.note(i, IncidentKind::Disconnect);
         log::info!(target: "TEST", "S{} is cut off", self.server_id(i));
+        if self.is_alive(i) {
+            self.context().coverage().fault(Kind::Partition, true);
+        }
         self.status.with(|status| status.connected[i] = false);
         for j in 0..self.n() {
             self.wiring.enable_both(i, j, false);
@@ -82,6 +86,9 @@ impl<N: Node> Cluster<N> {
     /// Makes the network reliable or unreliable from now on.
     pub fn set_reliable(&self, reliable: bool) {
         log::info!(target: "TEST", "the network is {}reliable", if reliable { "" } else { "un" });
+        if !reliable {
+            self.context().coverage().lossy();
+        }
         self.network().set_reliable(reliable);
     }
 
@@ -96,6 +103,9 @@ impl<N: Node> Cluster<N> {
     pub fn set_server_reliable(&self, i: usize, reliable: bool) {
         let un = if reliable { "" } else { "un" };
         log::info!(target: "TEST", "S{} is {un}reliable", self.server_id(i));
+        if !reliable {
+            self.context().coverage().lossy();
+        }
         self.network().set_server_reliable(self.names()[i].clone(), reliable);
     }
 

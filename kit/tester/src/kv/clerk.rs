@@ -4,8 +4,8 @@ use porcupine::Text;
 use porcupine::kv::{KvInput, KvOutput};
 
 use super::calls::Client;
-use crate::clients::RandomCalls;
 use crate::clients::values::{Brief, first_difference};
+use crate::clients::{RandomCalls, Store};
 
 /// The trait of a lab's clerk. A test makes one call at a time on a clerk.
 pub trait Clerk: Send + Sync + 'static {
@@ -106,6 +106,16 @@ impl<C: Clerk> Client<C> {
                 "get({key:?}): expected:\n{value}\nreceived:\n{found}\n{difference}"
             ));
         }
+    }
+}
+
+impl<C: Clerk> Store for Client<C> {
+    fn create(&self, key: &str, value: &str) {
+        self.put(key, value);
+    }
+
+    fn fetch(&self, key: &str) -> Option<String> {
+        Some(self.get(key))
     }
 }
 

@@ -16,6 +16,7 @@ use labrt::time::Duration;
 pub use self::changes::Changes;
 pub use self::master::{Admin, Master};
 use super::{Gid, gid};
+use crate::faults::{Crashes, Walk};
 use crate::kv::{Clerk, Client, Harness};
 use crate::{Cluster, Columns, Context, LateRequests, Links, Net, Node, Setup, TestNetwork};
 
@@ -73,12 +74,10 @@ impl<N: Node, C: Clerk> Service<N, C> {
         let clerks = Harness::new(masters, move |masters| make_clerk(masters, links.make_end()));
         let make_server = Arc::new(make_server);
         let start = |g| {
-            let net = network.network().clone();
-            let links: Vec<_> =
-                (0..servers).map(|_| Links::with_late_requests(&net, &late)).collect();
+            let (net, late, faults) = (network.network().clone(), late.clone(), ctx.faults());
             let (make_server, names) = (Arc::clone(&make_server), names.clone());
             Cluster::on(&network, &format!("{}-", gid(g)), servers, move |setup| {
-                let links = &links[setup.me];
+                let links = Links::of_server(&net, &late, faults.as_ref());
                 let masters = links.to_all(&names);
                 let (make_end, network) = (links.make_end(), net.clone());
                 make_server(setup, Member { gid: gid(g), masters, make_end, network })
@@ -112,6 +111,13 @@ impl<N: Node, C: Clerk> Service<N, C> {
     /// All groups.
     pub fn groups(&self) -> &[Cluster<N>] {
         &self.groups
+    }
+
+    /// Returns a walk over all groups. The shard master has no faults, because it need not
+    /// recognise repeated requests.
+    pub fn walk(&self, crashes: Crashes) -> Walk<'_> {
+        let walk = Walk::new(self.clerks.cluster().context());
+        self.groups.iter().fold(walk, |walk, group| walk.over(group, crashes))
     }
 
     /// Adds group `g`. The group receives its shards some time later.

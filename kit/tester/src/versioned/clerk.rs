@@ -6,8 +6,8 @@ use porcupine::Text;
 use porcupine::versioned::{VersionedInput, VersionedOutput};
 
 use super::calls::Client;
-use crate::clients::RandomCalls;
 use crate::clients::values::Brief;
+use crate::clients::{RandomCalls, Store};
 
 /// The reason why a call has no result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -166,6 +166,18 @@ fn output(error: KvError) -> VersionedOutput {
         KvError::NoKey => VersionedOutput::NoKey,
         KvError::WrongVersion => VersionedOutput::WrongVersion,
         KvError::Maybe => VersionedOutput::Maybe,
+    }
+}
+
+impl<C: Clerk> Store for Client<C> {
+    fn create(&self, key: &str, value: &str) {
+        // `Maybe` is as good as success, because no other client writes the key.
+        let result = self.put(key, value, 0);
+        assert!(matches!(result, Ok(()) | Err(KvError::Maybe)), "put({key:?}, .., 0): {result:?}");
+    }
+
+    fn fetch(&self, key: &str) -> Option<String> {
+        self.get(key).ok().map(|(value, _)| value)
     }
 }
 

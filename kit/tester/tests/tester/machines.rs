@@ -1,5 +1,7 @@
 //! Machines that fail at a chosen save.
 
+#![expect(deprecated, reason = "programs of earlier releases use `Machines`")]
+
 use std::sync::Arc;
 
 use labrt::time::Duration;

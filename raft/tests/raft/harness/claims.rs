@@ -92,6 +92,11 @@ impl Claims {
         Ok(())
     }
 
+    /// Returns whether several leaders have accepted a command at this index.
+    pub(super) fn has_rivals(&self, index: u64) -> bool {
+        self.accepted.get(index).is_some_and(|accepted| accepted.len() > 1)
+    }
+
     /// Returns the latest term that this server has led.
     pub(super) fn led_term(&self, server: usize) -> Option<u64> {
         self.led.get(&server).copied()

@@ -113,6 +113,8 @@ struct Logs {
     evidence: Evidence,
     /// Whether the report explains different commands. It explains only the first ones.
     is_explained: bool,
+    /// Whether the test offers empty commands.
+    has_empty_commands: bool,
 }
 
 impl Logs {
@@ -124,6 +126,7 @@ impl Logs {
             max_index: 0,
             evidence: Evidence::new(n),
             is_explained: false,
+            has_empty_commands: false,
         }
     }
 
@@ -160,8 +163,8 @@ impl Logs {
     /// Checks and records that server `i` applied a command.
     fn apply(&mut self, i: usize, index: u64, command: Bytes, strict: bool) -> Result<(), String> {
         let end = self.servers[i].snapshot_end;
-        if command.is_empty() {
-            // No test offers an empty command, so it comes from Raft itself.
+        if command.is_empty() && !self.has_empty_commands {
+            // The test offers no empty command, so it comes from Raft itself.
             let causes = causes::possible([
                 "Raft applies the placeholder at the start of its log: an index is off by one",
                 "Raft appends an entry of its own, such as a no-op: the tests count indexes",
@@ -219,6 +222,11 @@ impl Ledger {
         Ledger { logs, claims, snapshots, edition, context: context.clone() }
     }
 
+    /// Accepts empty commands from now on.
+    pub(super) fn allow_empty_commands(&self) {
+        self.logs.lock().has_empty_commands = true;
+    }
+
     /// Remembers that a server has reported that it leads a term.
     #[track_caller]
     pub(super) fn leads(&self, life: Life, term: u64) {
@@ -229,7 +237,10 @@ impl Ledger {
     /// Remembers that a leader has accepted a command.
     #[track_caller]
     pub(super) fn takes(&self, life: Life, index: u64, term: u64, command: Bytes) {
-        let result = self.claims.lock().takes(life, index, term, command);
+        let mut claims = self.claims.lock();
+        let result = claims.takes(life, index, term, command);
+        self.context.cover("a leader is lost with uncommitted entries", claims.has_rivals(index));
+        drop(claims);
         self.fatal_on_error(result);
     }
 
@@ -332,6 +343,7 @@ impl Ledger {
             Snapshots::Eager => labrt::rng().chance(1, 5),
         };
         if due {
+            self.context.cover("a follower installs a snapshot", false);
             logs.servers[life.server].snapshot_end = index;
             logs.evidence.has_snapshots = true;
         }
@@ -366,6 +378,7 @@ impl Ledger {
         if self.snapshots == Snapshots::Eager && index < applied {
             return Err(format!("server {i} went back from index {applied} to snapshot {index}"));
         }
+        self.context.cover("a follower installs a snapshot", index > applied);
         logs.ingest(life.server, snapshot, Some(index))
     }
 

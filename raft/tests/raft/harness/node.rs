@@ -151,6 +151,16 @@ impl RaftNode {
         (term, leads)
     }
 
+    /// Returns the [`state`](Self::state), and checks that the term has no other leader.
+    #[track_caller]
+    pub(super) fn claim(&self) -> (u64, bool) {
+        let (term, leads) = self.state();
+        if leads && !self.is_killed() {
+            self.ledger.leads(self.life, term);
+        }
+        (term, leads)
+    }
+
     /// Returns the current term, and whether this server leads, without a check.
     pub(super) fn ask(&self) -> (u64, bool) {
         self.raft.state()
@@ -174,7 +184,7 @@ impl Node for RaftNode {
     }
 
     fn is_leader(&self) -> bool {
-        self.raft.state().1
+        self.claim().1
     }
 
     fn describe(&self) -> Option<String> {

@@ -13,12 +13,14 @@ pub(crate) enum Proposal {
     Int(i64),
     /// The long commands of the tests that count bytes.
     Str(String),
+    /// A command without any bytes.
+    Empty,
 }
 
 impl Proposal {
     /// Returns the bytes that Raft sees.
     pub(crate) fn to_bytes(&self) -> Bytes {
-        codec::encode(self).into()
+        if *self == Proposal::Empty { Bytes::new() } else { codec::encode(self).into() }
     }
 
     /// Returns the integer in a command that Raft applied, if the command is an
@@ -26,7 +28,7 @@ impl Proposal {
     pub(crate) fn int(bytes: &Bytes) -> Option<i64> {
         match codec::decode(bytes) {
             Ok(Proposal::Int(value)) => Some(value),
-            Ok(Proposal::Str(_)) | Err(_) => None,
+            Ok(_) | Err(_) => None,
         }
     }
 }
@@ -47,6 +49,7 @@ impl fmt::Display for Proposal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Proposal::Int(value) => write!(f, "{value}"),
+            Proposal::Empty => f.write_str("an empty command"),
             Proposal::Str(value) if value.len() > 20 => write!(f, "{value:.20}..."),
             Proposal::Str(value) => write!(f, "{value}"),
         }

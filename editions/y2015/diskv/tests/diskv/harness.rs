@@ -29,12 +29,13 @@ use diskv::{Clerk, Directory, Disk, DiskKv};
 use labrt::collections::HashMap;
 use labrt::sync::Mutex;
 use tempfile::TempDir;
+use tester::faults::{CrashPoint, Faults, Machine};
 use tester::kv::Client;
 use tester::sharded::y2015::{Member, Service};
 use tester::sharded::{Gid, gid};
 use tester::{Cluster, Context, Factory, Node, Setup, Watch};
 
-use crate::machine::{Machine, Memory};
+use crate::disk::{Memory, Mounted};
 
 /// Makes the servers of the groups.
 pub(crate) type MakeServer = Factory<Box<dyn Node>, (Member, Arc<dyn Disk>)>;
@@ -60,10 +61,10 @@ tester::kv_clerk! {
     pub(crate) struct KvClerk(Clerk);
 }
 
-/// A server and its machine.
+/// A server and its disk.
 pub(crate) struct MachineNode {
     server: Box<dyn Node>,
-    machine: Arc<Machine>,
+    disk: Arc<Mounted>,
 }
 
 impl Node for MachineNode {
@@ -72,6 +73,7 @@ impl Node for MachineNode {
     }
 
     fn kill(&self) {
+        self.disk.unmount();
         self.server.kill();
     }
 
@@ -98,7 +100,7 @@ struct Disks {
     directory: Option<TempDir>,
     disks: Mutex<HashMap<(Gid, usize), Arc<dyn Disk>>>,
     /// The crash point of the next machine.
-    crash_point: Mutex<Option<u64>>,
+    crash_point: Mutex<Option<CrashPoint>>,
 }
 
 impl Disks {
@@ -137,21 +139,18 @@ impl Harness {
     /// group joins yet.
     pub(crate) fn new(ctx: &Context, make: MakeServer, size: [usize; 2], storage: Storage) -> Self {
         let disks = Arc::new(Disks::new(storage));
-        let all = Arc::clone(&disks);
+        let (all, faults) = (Arc::clone(&disks), Faults::new(ctx));
         let make_server = move |setup: Setup, member: Member| {
-            let name = format!("{}-{}", member.gid, setup.me).into();
-            let (network, disk) = (member.network.clone(), all.of(member.gid, setup.me));
-            let machine = Machine::new(name, network, disk, all.crash_point.lock().take());
-            let ends = setup.ends.iter().map(|end| machine.wrap(end)).collect();
-            let make_end = machine.wrap_all(Arc::clone(&member.make_end));
-            let (setup, member) = (Setup { ends, ..setup }, Member { make_end, ..member });
-            let disk: Arc<dyn Disk> = Arc::clone(&machine) as Arc<dyn Disk>;
-            MachineNode { server: make.make(setup, (member, disk)), machine }
+            let machine = faults.booting().expect("the server has a machine");
+            machine.crash_at(all.crash_point.lock().take());
+            let disk = Mounted::new(machine, all.of(member.gid, setup.me));
+            MachineNode { server: make.make(setup, (member, Arc::clone(&disk) as _)), disk }
         };
         let make_clerk = |masters, make_end| KvClerk(Clerk::new(masters, make_end));
         let master =
             tester::shard_master!(paxos_shardmaster::ShardMaster, paxos_shardmaster::Clerk);
-        Harness { service: Service::new(ctx, master, size, make_server, make_clerk, kill), disks }
+        let service = Service::new(ctx, master, size, make_server, make_clerk, Cluster::crash);
+        Harness { service, disks }
     }
 
     /// Starts one group, which owns all shards.
@@ -187,14 +186,6 @@ impl Harness {
     }
 }
 
-/// Kills the process of a server. Its disk remains.
-fn kill(cluster: &Cluster<MachineNode>, i: usize) {
-    if let Some(node) = cluster.node(i) {
-        node.machine.fail();
-    }
-    cluster.crash(i);
-}
-
 /// The servers of one group, with their disks.
 pub(crate) struct Servers<'a> {
     gid: Gid,
@@ -210,7 +201,7 @@ impl Servers<'_> {
 
     /// Kills server `i`.
     pub(crate) fn kill(&self, i: usize, loss: Loss) {
-        kill(self.cluster, i);
+        self.cluster.crash(i);
         if loss == Loss::Lost {
             let disk = self.disks.of(self.gid, i);
             for file in disk.list().expect("the disk works") {
@@ -236,17 +227,21 @@ impl Servers<'_> {
 
     /// Starts server `i` again, on a machine that fails after this many changes of its disk.
     pub(crate) fn restart_until(&self, i: usize, changes: u64) {
-        *self.disks.crash_point.lock() = Some(changes);
+        *self.disks.crash_point.lock() = Some(CrashPoint { after: changes, saved: false });
         self.restart(i);
     }
 
     /// Makes the machine of server `i` fail after this many more changes of its disk.
     pub(crate) fn fail_after(&self, i: usize, changes: u64) {
-        self.cluster.node(i).expect("the server is alive").machine.fail_after(changes);
+        self.machine(i).crash_at(Some(CrashPoint { after: changes, saved: false }));
     }
 
     /// Returns whether the machine of server `i` has failed.
     pub(crate) fn has_failed(&self, i: usize) -> bool {
-        self.cluster.node(i).is_some_and(|node| node.machine.has_failed())
+        self.machine(i).has_failed()
+    }
+
+    fn machine(&self, i: usize) -> Arc<Machine> {
+        self.cluster.machine(i).expect("the server has been started")
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Ported from `diskv/test_test.go` of MIT 6.824, 2015. What differs:
 //!
-//! 1. The servers run in the process of the test. `machine.rs` replaces the processes and
+//! 1. The servers run in the process of the test. `disk.rs` replaces the processes and
 //!    their disks.
 //! 2. The tests of part 4 are those of the package `paxos-shardkv`, with servers that have
 //!    disks.
@@ -17,9 +17,9 @@
 
 mod crashes;
 mod directories;
+mod disk;
 mod harness;
 mod lost_disks;
-mod machine;
 #[cfg(feature = "fixtures")]
 mod releases;
 mod restarts;

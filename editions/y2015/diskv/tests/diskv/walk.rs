@@ -3,6 +3,7 @@
 
 use labrt::thread::sleep;
 use tester::Context;
+use tester::faults::Crashes;
 use tester::kv::Mix;
 use tester::sharded::y2015::{Changes, SERVERS, ms};
 
@@ -11,38 +12,30 @@ use crate::harness::{Harness, Loss, MakeServer, Servers, Storage, reference};
 /// The number of groups.
 const GROUPS: usize = 3;
 
-/// The number of faults.
-const FAULTS: usize = 6;
+/// The number of rounds of faults.
+const ROUNDS: u64 = 3;
 
-/// Crashes one or all servers of a group. If one server crashes, it may lose its disk.
-fn crash(servers: &Servers<'_>) {
-    let (all, victim) = ([0, 1, 2], labrt::rng().below(SERVERS as u64) as usize);
-    match labrt::rng().below(4) {
-        0 => {
-            servers.kill_all(&all, Loss::Kept);
-            sleep(ms(labrt::rng().below(300)));
-            servers.restart_all(&all);
-        }
-        choice => {
-            servers.fail_after(victim, labrt::rng().below(40));
-            sleep(ms(labrt::rng().below(300)));
-            servers.kill(victim, if choice == 1 { Loss::Kept } else { Loss::Lost });
-            sleep(ms(labrt::rng().below(1000)));
-            servers.restart(victim);
-        }
-    }
+/// Crashes one server of a group during a change of its disk, and takes the disk away.
+fn lose_disk(servers: &Servers<'_>) {
+    let victim = labrt::rng().below(SERVERS as u64) as usize;
+    servers.fail_after(victim, labrt::rng().below(40));
+    sleep(ms(labrt::rng().below(300)));
+    servers.kill(victim, Loss::Lost);
+    sleep(ms(labrt::rng().below(1000)));
+    servers.restart(victim);
 }
 
 fn random_walk(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, [GROUPS, SERVERS], Storage::Memory);
     h.service.late().set(labrt::rng().below(300));
     let clients = Mix::start(h.service.clerks());
-    let mut changes = Changes::new(&h.service);
-    for _ in 0..FAULTS {
-        changes.make_one();
-        sleep(ms(labrt::rng().below(300)));
-        crash(&h.group(labrt::rng().below(GROUPS as u64) as usize));
-        // Another server of the group may crash only after this one has recovered.
+    let (mut changes, walk) = (Changes::new(&h.service), h.service.walk(Crashes::Restart));
+    for _ in walk.rounds(ROUNDS) {
+        walk.round_with(ms(2500), ms(2000), || changes.make_one());
+        // A disk may get lost only while the other servers of its group are healthy, and they
+        // may fail again only after its server has recovered.
+        sleep(ms(3000));
+        lose_disk(&h.group(labrt::rng().below(GROUPS as u64) as usize));
         sleep(ms(2000));
     }
     clients.stop();

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use porcupine::{Limits, Model, Operation, Page, Verdict, check_operations_verbose};
+use tester::faults::{Faults, Kind};
 use tester::{CheckResult, Context};
 
 use crate::harness::{Call, Client, Harness, MakeServer, reference};
@@ -66,6 +67,9 @@ fn up_to(most: Duration) -> Duration {
 }
 
 fn random_failure(ctx: &Context, make: MakeServer) {
+    // The lab allows no other failure than one crash, but threads may be slow.
+    let stalls = Kind::Stall.per_mille(300).up_to(Duration::from_millis(5));
+    Faults::new(ctx).set(labrt::rng().chance(1, 2).then_some(stalls));
     let h = Harness::new(ctx, make);
     let pause = Duration::from_micros([0, 500, 10_000][labrt::rng().below(3) as usize]);
     let clients = (0..CLIENTS).map(|i| {

@@ -6,15 +6,15 @@ use std::sync::Arc;
 use labrpc::Network;
 use labrt::thread;
 use labrt::time::Duration;
-use mapreduce_library::{JobSpec, KeyValue, Master, Parallelism, WorkerSpec};
+use mapreduce_library::{JobSpec, KeyValue, MapFunction, Master, Parallelism, WorkerSpec};
 use tempfile::TempDir;
 use tester::Context;
 
-/// The inputs contain all numbers from 0 to `NUMBERS - 1`.
+/// The inputs of the course's tests contain all numbers from 0 to `NUMBERS - 1`.
 const NUMBERS: usize = 100_000;
 
 /// Emits each word, without a value.
-fn map(_file: &str, contents: &str) -> Vec<KeyValue> {
+pub(crate) fn map(_file: &str, contents: &str) -> Vec<KeyValue> {
     let pair = |word: &str| KeyValue { key: word.into(), value: String::new() };
     contents.split_whitespace().map(pair).collect()
 }
@@ -29,17 +29,25 @@ pub(crate) struct Harness {
     pub(crate) folder: TempDir,
     pub(crate) job: JobSpec,
     network: Network,
+    numbers: usize,
+    /// The Map of new workers.
+    pub(crate) map: MapFunction,
 }
 
 impl Harness {
     /// Creates a job with `n_reduce` reduce tasks. Its inputs are the numbers,
     /// divided among `files` files.
     pub(crate) fn new(ctx: &Context, files: usize, n_reduce: usize) -> Self {
+        Self::of(ctx, NUMBERS, files, n_reduce)
+    }
+
+    /// Creates a job as [`new`](Self::new) does, with `count` numbers.
+    pub(crate) fn of(ctx: &Context, count: usize, files: usize, n_reduce: usize) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         let names: Vec<String> =
             (0..files).map(|number| format!("824-mrinput-{number}.txt")).collect();
         for (number, name) in names.iter().enumerate() {
-            let numbers = NUMBERS * number / files..NUMBERS * (number + 1) / files;
+            let numbers = count * number / files..count * (number + 1) / files;
             let text: String = numbers.map(|number| format!("{number}\n")).collect();
             fs::write(folder.path().join(name), text).expect("there is room");
         }
@@ -50,9 +58,10 @@ impl Harness {
             n_reduce,
         };
         let network = Network::new();
+        ctx.faults().inspect(|faults| faults.attach(&network));
         let end = network.clone();
         ctx.at_end(move || end.cleanup());
-        Harness { folder, job, network }
+        Harness { folder, job, network, numbers: count, map }
     }
 
     /// Starts a master that runs all tasks itself.
@@ -79,7 +88,7 @@ impl Harness {
         parallelism: Option<Arc<Parallelism>>,
     ) {
         let folder = self.folder.path().to_owned();
-        let worker = WorkerSpec { map, reduce, folder, budget, parallelism };
+        let worker = WorkerSpec { map: self.map, reduce, folder, budget, parallelism };
         worker.run(&self.network, "master", &format!("worker{number}"));
     }
 
@@ -111,14 +120,14 @@ impl Harness {
     pub(crate) fn check(&self) {
         let path = self.folder.path().join(format!("mrtmp.{}", self.job.name));
         let output = fs::read_to_string(path).expect("the output");
-        let mut numbers: Vec<String> = (0..NUMBERS).map(|number| number.to_string()).collect();
+        let mut numbers: Vec<String> = (0..self.numbers).map(|number| number.to_string()).collect();
         numbers.sort_unstable();
         let differ = output
             .lines()
             .zip(&numbers)
             .find(|(line, number)| line.strip_suffix(": ") != Some(number.as_str()));
         assert_eq!(differ, None, "the first line that is wrong");
-        assert_eq!(output.lines().count(), NUMBERS, "the number of lines");
+        assert_eq!(output.lines().count(), self.numbers, "the number of lines");
     }
 }
 

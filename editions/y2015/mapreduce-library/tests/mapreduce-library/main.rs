@@ -16,5 +16,6 @@ mod applications;
 mod harness;
 mod numbers;
 mod splitting;
+mod torture;
 
 tester::parts![("1A", 2), ("1B", 1), ("1C", 3), ("1D", 4), ("1E", 1)];

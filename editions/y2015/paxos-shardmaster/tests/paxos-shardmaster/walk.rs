@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos_shardmaster::{Clerk, Config, N_SHARDS};
+use tester::faults::{Crashes, Faults, Parties, Walk};
 use tester::{Context, Helper};
 
 use crate::harness::{MakeServer, Masters, SERVERS, check, clerk_of, join, masters, reference};
@@ -20,8 +21,8 @@ const GIDS: u64 = 12;
 /// The number of clients during the faults.
 const CLIENTS: u64 = 4;
 
-/// The number of faults.
-const FAULTS: usize = 12;
+/// The largest number of groups that a client adds during the faults.
+const JOINS: usize = 20;
 
 /// Returns how many shards must move to spread the shards evenly over the groups of the
 /// next configuration. A group that owns more than its share gives the rest away. If the
@@ -92,7 +93,7 @@ fn start_clients(ctx: &Context, masters: &Masters, stop: &Arc<AtomicBool>) -> Ve
         labrt::rng().shuffle(&mut order);
         let (clerk, stop) = (clerk_of(masters, order), Arc::clone(stop));
         ctx.spawn(format!("client {number}"), move || {
-            for gid in (number..).step_by(CLIENTS as usize).skip(1) {
+            for gid in (number..).step_by(CLIENTS as usize).skip(1).take(JOINS) {
                 if stop.load(Ordering::Relaxed) {
                     break;
                 }
@@ -110,28 +111,15 @@ fn start_clients(ctx: &Context, masters: &Masters, stop: &Arc<AtomicBool>) -> Ve
     (0..CLIENTS).map(start).collect()
 }
 
-/// Partitions the servers, or makes one of them deaf.
-fn disturb(masters: &Masters) {
-    let mut order: Vec<usize> = (0..SERVERS).collect();
-    labrt::rng().shuffle(&mut order);
-    match labrt::rng().below(4) {
-        0 => masters.partition(&[&order]),
-        1 | 2 => masters.partition(&[&order[..1], &order[1..]]),
-        _ => (0..SERVERS).for_each(|i| masters.set_deaf(i, i == order[0])),
-    }
-}
-
 /// Clients see their own changes, and all servers return the same configurations.
 fn faults(ctx: &Context, make: MakeServer) {
+    Faults::new(ctx);
     let masters = masters(ctx, make);
     let stop = Arc::new(AtomicBool::new(false));
     let clients = start_clients(ctx, &masters, &stop);
-    for _ in 0..FAULTS {
-        disturb(&masters);
-        sleep(Duration::from_millis(labrt::rng().below(500)));
-    }
-    masters.heal();
-    (0..SERVERS).for_each(|i| masters.set_deaf(i, false));
+    // The shard master need not recognise repeated requests, so the clients' calls must not fail.
+    let walk = Walk::new(ctx).over(&masters, Crashes::Never).sparing(Parties::CLIENTS);
+    walk.round(Duration::from_secs(4));
     stop.store(true, Ordering::Relaxed);
     clients.into_iter().for_each(Helper::join);
 

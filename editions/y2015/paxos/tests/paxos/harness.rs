@@ -25,9 +25,7 @@ use labrpc::Service;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos::{Fate, Paxos};
-use tester::{
-    Cluster, Context, Factory, LateRequests, Net, Node, Setup, TestNetwork, Watch, watch,
-};
+use tester::{Cluster, Context, Factory, Net, Node, Setup, TestNetwork, Watch, watch};
 
 /// Makes the peers of a test.
 pub(crate) type MakePeer = Factory<Box<dyn Peer>>;
@@ -109,8 +107,7 @@ impl Peer for PaxosPeer {
 
 /// The peers of a test.
 pub(crate) struct Group {
-    cluster: Cluster<Box<dyn Peer>>,
-    late: LateRequests,
+    cluster: Arc<Cluster<Box<dyn Peer>>>,
 }
 
 impl Group {
@@ -124,23 +121,11 @@ impl Group {
     /// Creates `n` peers, but starts none of them.
     pub(crate) fn stopped(ctx: &Context, make: MakePeer, n: usize) -> Self {
         let network = TestNetwork::new(ctx, Net::Sockets);
-        let late = LateRequests::default();
-        let repeating = late.clone();
-        let start = move |setup: Setup| {
-            let ends = setup.ends.iter().map(|end| repeating.wrap(end)).collect();
-            make.make(Setup { ends, ..setup }, ())
-        };
-        Group { cluster: Cluster::stopped(&network, "", n, start), late }
-    }
-
-    /// The requests between the peers that arrive again later. At first there are
-    /// none.
-    pub(crate) fn late(&self) -> &LateRequests {
-        &self.late
+        Group { cluster: Arc::new(Cluster::stopped(&network, "", n, move |s| make.make(s, ()))) }
     }
 
     /// The cluster, for its faults.
-    pub(crate) fn cluster(&self) -> &Cluster<Box<dyn Peer>> {
+    pub(crate) fn cluster(&self) -> &Arc<Cluster<Box<dyn Peer>>> {
         &self.cluster
     }
 

@@ -13,7 +13,6 @@
 #![allow(non_snake_case)]
 
 mod agreement;
-mod erratic;
 mod forgetting;
 mod harness;
 #[cfg(feature = "fixtures")]

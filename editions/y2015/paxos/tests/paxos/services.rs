@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use labrpc::Latency;
 use labrt::time::Duration;
 use paxos::Fate;
 use tester::wait_for;
@@ -112,15 +111,9 @@ impl Services {
         }
     }
 
-    /// Ends all faults. Then every living peer proposes a value for each instance
-    /// that it does not know, and must learn the decision.
-    pub(crate) fn heal(&mut self) {
-        let cluster = self.group.cluster();
-        cluster.set_servers_reliable(true);
-        cluster.network().set_latency(Latency::default());
-        self.group.late().set(0);
-        self.group.all().for_each(|i| cluster.set_deaf(i, false));
-        self.group.heal();
+    /// Every living peer proposes a value for each instance that it does not know, and must
+    /// learn the decision. No fault may be left.
+    pub(crate) fn finish(&mut self) {
         for (i, seq) in self.unknown() {
             self.start(i, seq);
         }

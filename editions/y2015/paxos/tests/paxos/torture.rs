@@ -1,84 +1,70 @@
 //! Torture tests: hard tests beyond the course's, for any implementation.
 
-use labrpc::Latency;
-use labrt::Clock;
-use labrt::thread::sleep;
-use labrt::time::{Duration, Instant};
-use tester::Context;
+use std::sync::Arc;
 
-use crate::erratic::erratic;
+use labrt::thread::sleep;
+use labrt::time::Duration;
+use tester::Context;
+use tester::faults::{Crashes, Fault, Faults, Kind, Walk, one_of};
+
 use crate::harness::{Group, MakePeer, reference};
 use crate::services::Services;
 
-/// The number of rounds in virtual time. At the end of a round, no fault is left.
-const ROUNDS: usize = 10;
-
-/// The number of rounds in real time.
-const REAL_ROUNDS: usize = 2;
-
-/// The highest number of random events in a round.
-const EVENTS: u64 = 30;
+/// The number of rounds. At the end of a round, no fault is left.
+const ROUNDS: u64 = 8;
 
 /// Random proposals and all kinds of faults. In some runs, peers also die.
 fn walk(ctx: &Context, make: MakePeer) {
+    Faults::new(ctx);
     let peers = labrt::rng().between(1, 7) as usize;
     let mut services = Services::new(Group::new(ctx, make, peers));
-    let deaths = labrt::rng().chance(1, 2);
-    let rounds = if labrt::clock() == Clock::Virtual { ROUNDS } else { REAL_ROUNDS };
-    for _ in 0..rounds {
-        for _ in 0..labrt::rng().between(1, EVENTS) {
+    let walk = Walk::new(ctx).over(Arc::clone(services.group.cluster()), Crashes::Minority);
+    for _ in walk.rounds(ROUNDS) {
+        walk.round_with(ms(2500), ms(one_of(&[100, 500])), || {
             let living = services.living();
-            let i = living[labrt::rng().below(living.len() as u64) as usize];
-            match labrt::rng().below(10) {
-                // The next service to start an instance may be ahead of the others.
-                0..=3 => services.start(i, labrt::rng().below(services.end() + 3)),
-                4 => services.done(i, false),
-                5 if deaths && living.len() > peers / 2 + 1 => services.group.cluster().kill(i),
-                _ => disturb(&services.group, i),
+            // The next service to start an instance may be ahead of the others.
+            let seq = (services.end() + 1).saturating_sub(labrt::rng().below(6));
+            (0..one_of(&[1, 1, 2, 3])).for_each(|_| services.start(one_of(&living), seq));
+            if labrt::rng().chance(1, 4) {
+                services.done(one_of(&living), false);
             }
-            let longest = [2, 50, 500][labrt::rng().below(3) as usize];
-            sleep(Duration::from_millis(labrt::rng().below(longest)));
             services.check();
-        }
-        services.heal();
+        });
+        services.finish();
     }
     if services.living().len() == peers {
         services.forget();
     }
 }
 
-/// Changes one property of the network at random.
-fn disturb(group: &Group, i: usize) {
-    let (cluster, mut rng) = (group.cluster(), labrt::rng());
-    match rng.below(6) {
-        0 => group.heal(),
-        1 | 2 => cluster.partition_at_random(rng.between(2, 3) as usize),
-        3 => cluster.set_deaf(i, rng.chance(1, 2)),
-        4 => cluster.set_servers_reliable(rng.chance(1, 2)),
-        _ => {
-            // Slow messages overtake each other, so old messages arrive after new ones.
-            let [min, max] = [[0, 1], [1, 50], [20, 20], [0, 500]][rng.below(4) as usize];
-            let [min, max] = [min, max].map(Duration::from_millis);
-            cluster.network().set_latency(Latency::round_trip(min, max));
-            group.late().set(rng.below(2) * 100);
-        }
-    }
+/// Returns a duration in milliseconds.
+fn ms(milliseconds: u64) -> Duration {
+    Duration::from_millis(milliseconds)
+}
+
+/// Loses messages as the course's unreliable network does, delays them by up to `delay`, and
+/// makes this many of 1000 requests arrive twice.
+fn bad_network(ctx: &Context, delay: Duration, doubled: u64) -> [Fault; 5] {
+    ctx.asks_more(tester::LateRequests::RULE);
+    let [requests, replies] = [Kind::SlowRequests, Kind::SlowReplies].map(|k| k.up_to(delay / 2));
+    let doubled = Kind::Doubled.per_mille(doubled).up_to(ms(3000));
+    [
+        Kind::LostRequests.per_mille(100),
+        Kind::LostReplies.per_mille(200),
+        requests,
+        replies,
+        doubled,
+    ]
 }
 
 /// Partitions change faster than messages travel, while all peers propose. So each
 /// message reaches only some peers, and old messages arrive after new ones.
 fn storm(ctx: &Context, make: MakePeer) {
-    let peers = labrt::rng().between(3, 5) as usize;
+    let (faults, peers) = (Faults::new(ctx), labrt::rng().between(3, 5) as usize);
     let mut services = Services::new(Group::new(ctx, make, peers));
-    services.group.cluster().set_servers_reliable(false);
-    ctx.asks_more(tester::LateRequests::RULE);
-    services.group.late().set(500);
     for seq in 0..100 {
-        let (left, right): (Vec<_>, Vec<_>) =
-            services.group.all().partition(|_| labrt::rng().chance(1, 2));
-        services.group.partition(&[&left, &right]);
-        let [min, max] = [0, 10 << labrt::rng().below(4)].map(Duration::from_millis);
-        services.group.cluster().network().set_latency(Latency::round_trip(min, max));
+        services.group.cluster().partition_at_random(2);
+        faults.set(bad_network(ctx, ms(10 << labrt::rng().below(4)), 500));
         for i in 0..peers {
             if labrt::rng().chance(2, 3) {
                 services.start(i, seq);
@@ -86,7 +72,9 @@ fn storm(ctx: &Context, make: MakePeer) {
         }
         sleep(Duration::from_millis(labrt::rng().below(10)));
     }
-    services.heal();
+    faults.calm();
+    services.group.heal();
+    services.finish();
 }
 
 /// Half of the peers are not a majority, so they must not decide.
@@ -108,12 +96,8 @@ fn halves(ctx: &Context, make: MakePeer) {
 /// All peers propose different values at the same moment, on a slow network that
 /// loses and repeats messages.
 fn contention(ctx: &Context, make: MakePeer) {
+    Faults::new(ctx).set(bad_network(ctx, ms(60), 100));
     let group = Group::new(ctx, make, 5);
-    let [min, max] = [1, 60].map(Duration::from_millis);
-    group.cluster().network().set_latency(Latency::round_trip(min, max));
-    group.cluster().set_servers_reliable(false);
-    ctx.asks_more(tester::LateRequests::RULE);
-    group.late().set(100);
     for seq in 0..20 {
         group.all().for_each(|i| group.start(i, seq, i));
         group.wait_for(seq, 5);
@@ -125,15 +109,38 @@ fn contention(ctx: &Context, make: MakePeer) {
 fn overtaking(ctx: &Context, make: MakePeer) {
     const INSTANCES: u32 = 1500;
     const INTERVAL: Duration = Duration::from_millis(5);
-    let group = Group::new(ctx, erratic(make, Instant::now() + INSTANCES * INTERVAL), 3);
+    let faults = Faults::new(ctx);
+    let group = Group::new(ctx, make, 3);
+    // A round often ends when only some peers have accepted.
+    faults.set([Kind::SlowRequests.up_to(ms(1)), Kind::LostRequests.per_mille(600)]);
     for seq in 0..INSTANCES.into() {
         group.all().for_each(|i| group.start(i, seq, i));
         sleep(INTERVAL);
     }
+    faults.calm();
     (0..INSTANCES.into()).for_each(|seq| group.wait_for(seq, 3));
 }
 
+/// All peers propose, and some messages arrive only in their proposer's next round.
+fn old_rounds(ctx: &Context, make: MakePeer) {
+    let faults = Faults::new(ctx);
+    let group = Group::new(ctx, make, 3);
+    let held = [Kind::HeldReplies, Kind::HeldRequests].map(|k| k.per_mille(400).up_to(ms(1500)));
+    for seq in 0..40 {
+        faults.set(held.into_iter().chain([Kind::LostRequests.per_mille(one_of(&[100, 400]))]));
+        group.all().for_each(|i| group.start(i, seq, i));
+        // One instance at a time, so that a proposer's next call is its next round.
+        for _ in (0..200).take_while(|_| group.decided(seq) < 3) {
+            sleep(ms(10));
+        }
+        faults.calm();
+        group.all().for_each(|i| group.start(i, seq, i));
+        group.wait_for(seq, 3);
+    }
+}
+
 tester::lab_test!(overtaking_X, "Test: requests overtake each other", overtaking, reference());
+tester::lab_test!(old_rounds_X, "Test: messages of earlier rounds", old_rounds, reference());
 tester::lab_test!(walk_X, "Test: random faults", walk, reference());
 tester::lab_test!(storm_X, "Test: every message is lost to some peers", storm, reference());
 tester::lab_test!(halves_X, "Test: half of the peers decide nothing", halves, reference());

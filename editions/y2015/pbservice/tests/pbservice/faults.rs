@@ -2,6 +2,8 @@
 //! reached.
 
 use labrt::thread::sleep;
+use tester::clients::Bulk;
+use tester::faults::{Crashes, Faults, Kind, Parties, Walk};
 use tester::kv::Mix;
 use tester::{Context, wait_for};
 use viewservice::{DEAD_PINGS, PING_INTERVAL};
@@ -65,48 +67,76 @@ fn random_delay() -> u64 {
     rng.below(limit)
 }
 
-/// Single servers crash, lose the view service, or become slow, and requests arrive again
-/// later. Before the next fault, there are a primary and a backup again, and the backup has
-/// had time to get the data.
+/// Waits until there are a primary and a backup again, and the backup has had time to get the data.
+fn recover(h: &Harness) {
+    // The view service notices a fault only after some pings.
+    sleep(2 * DEAD_PINGS as u32 * PING_INTERVAL);
+    h.wait(20, |view| !view.backup.is_empty());
+    sleep(SECOND);
+}
+
+/// Faults of all kinds hit one server, or all servers but the primary. Requests arrive again later.
+/// Often the backup must then take over, which shows whether it has the right data.
 fn random_faults(ctx: &Context, make: MakeServer) {
+    Faults::new(ctx);
     let h = Harness::started(ctx, make, SERVERS, labrt::rng().chance(1, 2));
     h.late().set(labrt::rng().below(200));
     let clients = Mix::start(h.clerks());
-    for _ in 0..8 {
-        disturb(&h);
-        h.wait(20, |view| !view.backup.is_empty());
-        sleep(SECOND);
+    let mut walk = Walk::new(ctx).over(h.servers(), Crashes::Restart);
+    for _ in walk.rounds(12) {
+        if labrt::rng().chance(1, 2) {
+            walk = walk.sparing(Parties::NONE);
+            walk.single_fault();
+        } else {
+            walk = walk.sparing(h.servers().server_id(h.roles().0).into());
+            walk.round(2 * SECOND);
+        }
+        recover(&h);
+        if labrt::rng().chance(1, 2) {
+            h.servers().restart(h.roles().0);
+            recover(&h);
+        }
     }
     h.servers().set_servers_reliable(true);
     clients.stop();
 }
 
-/// One random server has a fault for a random time.
-fn disturb(h: &Harness) {
-    let (server, lasts) = {
-        let mut rng = labrt::rng();
-        (rng.below(SERVERS as u64) as usize, ms(rng.below(2000)))
-    };
-    let slow = |delay| h.servers().network().set_ingress_delay(name(server), delay);
-    match labrt::rng().below(4) {
-        0 => {
-            h.link_to_views(server, false);
-            sleep(lasts);
-            h.link_to_views(server, true);
-        }
-        1 => {
-            slow(ms(labrt::rng().below(100)));
-            sleep(lasts);
-            slow(ms(0));
-        }
-        _ => {
-            h.servers().kill(server);
-            sleep(lasts);
-            h.servers().restart(server);
-        }
-    }
+/// A primary that is cut off and its successor each get one request. Then the old primary returns
+/// as the backup. It has executed as many requests as the new primary, but not the same ones.
+fn twins(ctx: &Context, make: MakeServer) {
+    let faults = Faults::new(ctx);
+    let h = Harness::started(ctx, make, 2, true);
+    let ((old, new), [first, second]) = (h.roles(), [h.client(), h.client()]);
+    first.put("k", "both");
+    let id = h.servers().server_id(old);
+    faults.set([Kind::Partition.of(id).against(!(Parties::from(id) | Parties::CLIENTS))]);
+    // The first client waits for its reply, so that its request does not reach the successor.
+    let slow = Kind::HeldReplies.of(id).against(Parties::CLIENTS).up_to(60 * SECOND);
+    faults.inject(slow, SECOND);
+    drop(h.call_with(first, |client| client.put("other", "old")));
+    h.wait_for_primary(30, new);
+    sleep(SECOND);
+    second.put("k", "new");
+    faults.set([]);
+    recover(&h);
+    faults.calm();
+    h.servers().kill(new);
+    second.check("k", "new");
 }
 
+/// A new backup gets thousands of keys and more than a megabyte, and then serves them.
+fn sizes(ctx: &Context, make: MakeServer) {
+    let h = Harness::with_primary(ctx, make, 2);
+    let bulk = Bulk::write(h.clerks(), |_| true);
+    h.servers().restart(1);
+    h.wait(20, |view| !view.backup.is_empty());
+    sleep(3 * SECOND);
+    h.servers().kill(0);
+    bulk.check(h.clerks());
+}
+
+tester::lab_test!(twins_X, "Test: two primaries with equal counters", twins, reference());
+tester::lab_test!(sizes_X, "Test: many keys, large values, odd texts", sizes, reference());
 tester::lab_test!(
     crash_in_transfer_X,
     "Test: the primary fails while the backup gets the data",

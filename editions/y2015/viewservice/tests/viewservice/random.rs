@@ -1,4 +1,4 @@
-//! A torture test: servers restart and stop their pings at random.
+//! Torture tests: servers restart and stop their pings at random.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
@@ -105,4 +105,24 @@ fn check_changes(h: &Harness) {
     assert_eq!(h.primary(), backup.name, "the backup must replace the restarted primary");
 }
 
+/// The link of the backup fails and returns, again and again. The view service must notice each
+/// change as quickly as the first one.
+fn flapping(ctx: &Context, make: MakeServer) {
+    let h = Harness::new(ctx, make);
+    let [primary, backup, _] = &h.servers;
+    let confirm = |server: &Pinger| drop(server.ping(h.view().viewnum));
+    confirm(primary);
+    for is_connected in [true, false].repeat(6) {
+        rounds(LONG, || {
+            confirm(primary);
+            if is_connected {
+                confirm(backup);
+            }
+            false
+        });
+        h.check(primary, is_connected.then_some(backup), h.view().viewnum);
+    }
+}
+
+tester::lab_test!(flapping_X, "Test: the backup's link comes and goes", flapping, reference());
 tester::lab_test!(random_servers_X, "Test: servers fail at random", random_servers, reference());

@@ -1,5 +1,6 @@
 //! Torture tests: hard tests beyond the course's, for any implementation.
 
+use tester::faults::Crashes;
 use tester::versioned::{check_unusual_arguments, random_walk};
 use tester::{Context, Net};
 
@@ -28,5 +29,17 @@ tester::lab_test!(
         let h = harness(ctx, make, 3, Net::Reliable, None);
         check_unusual_arguments(&h.make_clerk(h.all()));
     },
+    reference()
+);
+tester::lab_test!(
+    sizes_X,
+    "Test: many keys, large values, odd texts",
+    |ctx, make| harness(ctx, make, 3, Net::Reliable, Some(20_000)).check_sizes(Crashes::Restart),
+    reference()
+);
+tester::lab_test!(
+    twins_X,
+    "Test: new clients of two leaders",
+    |ctx, make| harness(ctx, make, 3, Net::Reliable, None).check_twins(),
     reference()
 );

@@ -7,8 +7,9 @@ use kvsrv1::lock::Lock;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::clients::Mix;
+use tester::faults::{Class, Crashes, Faults, Walk};
 use tester::versioned::check_unusual_arguments;
-use tester::{Context, Net};
+use tester::{Context, Helper, Net};
 
 use crate::harness::{MakeServer, harness, reference};
 use crate::lock::Recorded;
@@ -18,6 +19,9 @@ const LOCK_CLIENTS: usize = 5;
 
 /// How often each client acquires a lock.
 const ROUNDS: usize = 20;
+
+/// How long a slow client holds its locks.
+const SLOW: Duration = Duration::from_secs(35);
 
 /// Clients use the same few keys, and their requests can arrive again much later.
 fn shared_keys(ctx: &Context, make: MakeServer) {
@@ -29,15 +33,20 @@ fn shared_keys(ctx: &Context, make: MakeServer) {
 
 /// Clients acquire one of two locks or both, and hold them only for a short time. So the
 /// locks often get another holder while messages about them are lost. The test does not
-/// ask the key/value server who holds a lock, so it notices a second holder at once.
+/// ask the key/value server who holds a lock, so it notices a second holder at once. In half
+/// of the runs, one holder is very slow.
 fn locks(ctx: &Context, make: MakeServer) {
+    Faults::new(ctx);
+    ctx.set_limit(Duration::from_secs(120) + SLOW);
+    let slow_round = labrt::rng().below(2 * ROUNDS as u64) as usize;
+    ctx.cover("the holder of a lock is slow", slow_round < ROUNDS);
     let h = harness(ctx, make, Net::Unreliable);
     let holders: Arc<[AtomicU64; 2]> = Arc::default();
-    h.spawn_clients_and_wait(LOCK_CLIENTS, move |number, client| {
+    let clients = h.spawn_clients(LOCK_CLIENTS, move |number, client| {
         client.record_as(number);
         let clerk = Recorded(client);
         let locks = ["a", "b"].map(|name| Lock::new(&clerk, name));
-        for _ in 0..ROUNDS {
+        for round in 0..ROUNDS {
             // All clients that need both locks acquire them in the same order, so there is no
             // deadlock.
             let wanted = [0..=0, 1..=1, 0..=1][labrt::rng().below(3) as usize].clone();
@@ -45,15 +54,32 @@ fn locks(ctx: &Context, make: MakeServer) {
                 locks[at].acquire();
                 assert_eq!(holders[at].fetch_add(1, Relaxed), 0, "two clients acquired the lock");
             }
-            sleep(Duration::from_millis(labrt::rng().below(20)));
+            let is_slow = (number, round) == (0, slow_round);
+            sleep(if is_slow { SLOW } else { Duration::from_millis(labrt::rng().below(20)) });
             for at in wanted {
                 holders[at].fetch_sub(1, Relaxed);
                 locks[at].release();
             }
         }
     });
+    let walk = Walk::new(ctx).over(h.cluster(), Crashes::Never).without(Class::Doubles);
+    walk.round(Duration::from_secs(5));
+    clients.into_iter().for_each(Helper::join);
 }
 
+/// Clients use the same few keys, while messages and threads have all kinds of faults.
+fn walk(ctx: &Context, make: MakeServer) {
+    Faults::new(ctx);
+    harness(ctx, make, Net::Reliable).walk(4, Crashes::Never);
+}
+
+tester::lab_test!(walk_X, "Test: random faults", walk, reference());
+tester::lab_test!(
+    sizes_X,
+    "Test: many keys, large values, odd texts",
+    |ctx, make| harness(ctx, make, Net::Reliable).check_sizes(Crashes::Never),
+    reference()
+);
 tester::lab_test!(shared_keys_X, "Test: shared keys, late requests", shared_keys, reference());
 tester::lab_test!(locks_X, "Test: locks that often get another holder", locks, reference());
 tester::lab_test!(

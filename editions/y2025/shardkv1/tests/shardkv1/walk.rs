@@ -5,8 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use labrt::thread::sleep;
-use shardkv1::shardcfg::{GID_1, ShardConfig};
-use tester::{Context, Helper, Net, SaveAlarm};
+use shardkv1::shardcfg::{GID_1, ShardConfig, key2shard};
+use tester::clients::Bulk;
+use tester::faults::{Class, Crashes, Faults, Kind, Walk, one_of};
+use tester::{Context, Helper, Net};
 
 use crate::harness::{Gid, Harness, Load, MakeServer, World, join_or_leave, ms, reference};
 
@@ -19,8 +21,8 @@ const CLIENTS: usize = 8;
 /// How many administrators make changes, each with one controller after the other.
 const ADMINISTRATORS: usize = 2;
 
-/// How many faults happen.
-const STEPS: usize = 40;
+/// How many rounds of faults there are.
+const ROUNDS: u64 = 3;
 
 /// Derives a next configuration: a group joins or leaves, or all shards get new groups.
 fn change_at_random(config: &mut ShardConfig, gids: &[Gid]) {
@@ -53,29 +55,10 @@ fn administer(world: &Arc<World>, gids: &[Gid]) {
     sleep(ms(labrt::rng().below(300)));
 }
 
-/// Makes a random fault, or ends some faults.
-fn step(h: &Harness, gids: &[Gid], saves: &SaveAlarm) {
-    let mut rng = labrt::rng();
-    let (gid, server) = (gids[rng.below(GROUPS as u64) as usize], rng.below(3) as usize);
-    let group = h.group(gid);
-    match rng.below(12) {
-        0 => group.crash(server),
-        1 => h.shut_down(gid),
-        2..=4 => h.start(gid),
-        5 | 6 => group.disconnect(group.leader().unwrap_or(server)),
-        7 | 8 => group.connect_living(),
-        9 => h.clerks().cluster().set_reliable(rng.chance(1, 2)),
-        _ => {
-            saves.wait_for_save(rng.between(1, 30), ms(200));
-            group.restart(group.leader().unwrap_or(server));
-        }
-    }
-}
-
 fn random_walk(ctx: &Context, make: MakeServer) {
-    let saves = SaveAlarm::new();
-    let limit = [None, Some(1), Some(100), Some(1000)][labrt::rng().below(4) as usize];
-    let h = Harness::with_group_1(ctx, saves.watch(make), Net::Reliable, limit);
+    let faults = Faults::new(ctx);
+    let limit = one_of(&[None, Some(1), Some(100), Some(1000)]);
+    let h = Harness::with_group_1(ctx, make, Net::Reliable, limit);
     let gids = Vec::from_iter((1..GROUPS).map(|_| h.new_gid()));
     gids.iter().for_each(|&gid| h.start_group(gid));
     let gids = [vec![GID_1], gids].concat();
@@ -86,20 +69,21 @@ fn random_walk(ctx: &Context, make: MakeServer) {
     let stop = Arc::new(AtomicBool::new(false));
     let administrator = |i| {
         let (stopped, world, gids) = (Arc::clone(&stop), h.world(), gids.clone());
+        let faults = faults.clone();
         ctx.spawn(format!("administrator {i}"), move || {
             while !stopped.load(Relaxed) {
                 administer(&world, &gids);
+                faults.moved();
             }
         })
     };
     let administrators = Vec::from_iter((0..ADMINISTRATORS).map(administrator));
-    for _ in 0..STEPS {
-        step(&h, &gids, &saves);
-        sleep(ms(labrt::rng().below(400)));
+    let walk = Walk::new(ctx).without(Class::Doubles).over(h.clerks().cluster(), Crashes::Never);
+    let walk = gids.iter().fold(walk, |walk, &gid| walk.over(h.group(gid), Crashes::Restart));
+    for _ in walk.rounds(ROUNDS) {
+        walk.round(ms(4000));
+        walk.run(ms(labrt::rng().below(1000)));
     }
-
-    h.clerks().cluster().set_reliable(true);
-    gids.iter().for_each(|&gid| h.start(gid));
     stop.store(true, Relaxed);
     administrators.into_iter().for_each(Helper::join);
     // The last controller may have crashed in the middle of a change.
@@ -107,4 +91,43 @@ fn random_walk(ctx: &Context, make: MakeServer) {
     load.stop();
 }
 
+/// Two controllers make different changes with the same number at the same time, while the
+/// messages to the store get lost. One of the changes must happen.
+fn twins(ctx: &Context, make: MakeServer) {
+    let faults = Faults::new(ctx);
+    let h = Harness::with_group_1(ctx, make, Net::Reliable, Some(1000));
+    let gids = [GID_1, h.new_gid(), h.new_gid(), h.new_gid()];
+    gids[1..].iter().for_each(|&gid| h.start_group(gid));
+    let (load, store) = (Load::start(&h, 2), h.clerks().cluster().server_id(0));
+    for _ in 0..6 {
+        let current = h.controller().query();
+        faults.set([Kind::LostRequests, Kind::LostReplies].map(|k| k.of(store).per_mille(300)));
+        let changes = [(); 2].map(|()| {
+            let (controller, mut next) = (h.controller(), current.clone());
+            change_at_random(&mut next, &gids);
+            (next.clone(), ctx.spawn("controller", move || controller.change_to(&next)))
+        });
+        let proposed = changes.map(|(next, change)| (next, change.join()).0);
+        faults.calm();
+        h.controller().init();
+        let new = h.controller().query();
+        assert!(proposed.contains(&new), "{new:?} is neither of the changes {proposed:?}");
+    }
+    load.stop();
+}
+
+/// A shard with thousands of keys moves, with more than a megabyte. Then its group restarts.
+fn sizes(ctx: &Context, make: MakeServer) {
+    let h = Harness::with_group_1(ctx, make, Net::Reliable, Some(20_000));
+    let bulk = Bulk::write(h.clerks(), |key| key2shard(key) == 0);
+    let (controller, gid) = (h.controller(), h.new_gid());
+    assert!(controller.join_groups([gid]), "group {gid} joins");
+    assert!(controller.leave_groups([GID_1]), "group {GID_1} leaves");
+    h.shut_down(gid);
+    h.start(gid);
+    bulk.check(h.clerks());
+}
+
+tester::lab_test!(twins_X, "Test: two changes with the same number", twins, reference());
+tester::lab_test!(sizes_X, "Test: a large shard moves", sizes, reference());
 tester::lab_test!(random_walk_X, "Test: random changes and faults", random_walk, reference());

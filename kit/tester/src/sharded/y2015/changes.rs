@@ -40,5 +40,6 @@ impl<'a, N: Node, C: Clerk> Changes<'a, N, C> {
                 self.service.admin().move_shard(shard, gid(self.present[chosen]));
             }
         }
+        self.service.clerks().cluster().context().faults().inspect(|faults| faults.moved());
     }
 }

@@ -1,11 +1,9 @@
 //! Requests that arrive again, later.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use labrpc::ClientEnd;
+use labrt::time::Duration;
 
-use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
-use labrt::thread::{Process, go_after};
-use labrt::time::{Duration, Instant};
+use super::{Faults, Kind};
 
 /// The longest time between a request and its repetition.
 const LATEST: Duration = Duration::from_secs(3);
@@ -21,7 +19,8 @@ const LATEST: Duration = Duration::from_secs(3);
 /// Clones share the setting.
 #[derive(Clone, Debug, Default)]
 pub struct LateRequests {
-    per_mille: Arc<AtomicU64>,
+    /// The faults of only these ends.
+    faults: Faults,
     /// Whether the first copy always arrives first.
     in_order: bool,
 }
@@ -40,75 +39,26 @@ impl LateRequests {
 
     /// From now on, repeats this many of 1000 requests.
     pub fn set(&self, per_mille: u64) {
-        self.per_mille.store(per_mille, Ordering::Relaxed);
+        let kind = if self.in_order { Kind::Repeated } else { Kind::Doubled };
+        self.faults.0.active.with(|active| *active = [].into());
+        self.faults.add(kind.per_mille(per_mille).up_to(LATEST), Duration::MAX);
+    }
+
+    /// Also delays this many of 1000 replies, until the next call of [`set`](Self::set).
+    pub(crate) fn delay_replies(&self, per_mille: u64) {
+        self.faults.add(Kind::SlowReplies.per_mille(per_mille).up_to(LATEST), Duration::MAX);
     }
 
     /// Returns an end that makes the same calls, and repeats some requests.
     pub fn wrap(&self, end: &ClientEnd) -> ClientEnd {
-        ClientEnd::new(RepeatingEnd { end: end.transport(), late: self.clone() })
-    }
-
-    /// Decides whether to repeat a request.
-    fn draw(&self) -> bool {
-        let per_mille = self.per_mille.load(Ordering::Relaxed);
-        // If no request is to be repeated, do not draw a random number. The run is then the
-        // same as without `LateRequests`.
-        per_mille > 0 && labrt::rng().chance(per_mille, 1000)
-    }
-}
-
-/// Makes a call, and delivers its request a second time. `delay` returns the delay
-/// of the second copy. If `in_order`, this copy is sent only after the first call has
-/// returned.
-pub(crate) fn call_twice(
-    end: &Arc<dyn Transport>,
-    method: MethodName<'_>,
-    argument: Payload,
-    deadline: Option<Instant>,
-    in_order: bool,
-    delay: impl Fn() -> Duration,
-) -> Result<Option<Payload>, CallError> {
-    let repeat = |argument: Payload| {
-        let (end, method) = (Arc::clone(end), method.to_string());
-        let request = move || {
-            // Ignore the result: nobody waits for this reply, and the first call
-            // reports any error.
-            let _ = MethodName::parse(&method).and_then(|method| end.call(method, argument, None));
-        };
-        // The request is in the network, so it arrives even if its sender crashes.
-        Process::new().run(|| go_after(delay(), "late request", request));
-    };
-    if !in_order {
-        repeat(argument.clone());
-        return end.call(method, argument, deadline);
-    }
-    let reply = end.call(method, argument.clone(), deadline)?;
-    repeat(argument);
-    Ok(reply)
-}
-
-struct RepeatingEnd {
-    end: Arc<dyn Transport>,
-    late: LateRequests,
-}
-
-impl Transport for RepeatingEnd {
-    fn call(
-        &self,
-        method: MethodName<'_>,
-        argument: Payload,
-        deadline: Option<Instant>,
-    ) -> Result<Option<Payload>, CallError> {
-        if !self.late.draw() {
-            return self.end.call(method, argument, deadline);
-        }
-        let delay = || LATEST * labrt::rng().below(1000) as u32 / 1000;
-        call_twice(&self.end, method, argument, deadline, self.late.in_order, delay)
+        self.faults.wrap(end)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use labrpc::{Network, Server, Service};
     use labrt::sync::Mutex;
     use labrt::thread::sleep;

@@ -30,7 +30,7 @@ impl SaveAlarm {
     }
 
     /// Returns a factory that makes the same servers, and counts the saves of
-    /// these servers.
+    /// these servers. A test with [`Faults`](super::Faults) uses their alarm instead.
     pub fn watch<S: 'static, X: 'static>(&self, make: Factory<S, X>) -> Factory<S, X> {
         let alarm = Arc::clone(&self.0);
         Factory::new(move |setup: Setup, extra| {
@@ -49,6 +49,11 @@ impl SaveAlarm {
         let _ = self.0.rings.recv_timeout(timeout);
         self.0.left.store(0, Ordering::Relaxed);
     }
+
+    /// Counts a save.
+    pub(super) fn count(&self) {
+        self.0.count();
+    }
 }
 
 impl Default for SaveAlarm {
@@ -61,6 +66,12 @@ impl SaveObserver for Alarm {
     fn before(&self, _: &Change<'_>) {}
 
     fn after(&self, _: &Change<'_>) {
+        self.count();
+    }
+}
+
+impl Alarm {
+    fn count(&self) {
         let count = |left: u64| left.checked_sub(1);
         if self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count) == Ok(1) {
             // An error means that the channel is full. Then an earlier ring wakes the

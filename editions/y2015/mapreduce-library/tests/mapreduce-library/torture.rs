@@ -1,0 +1,87 @@
+//! Torture tests: hard tests beyond the course's, for any implementation.
+//!
+//! As in the course, a worker fails only between two tasks, and no request arrives after its
+//! call has failed. So a task never runs twice at the same time.
+
+use std::sync::Arc;
+
+use labrt::thread::sleep;
+use labrt::time::Duration;
+use mapreduce_library::{KeyValue, Master};
+use tester::faults::{Class, Faults, Walk, one_of};
+use tester::wait_for;
+
+use crate::harness::{Harness, map};
+
+/// Longer than a scheduler would wait, if it had a time limit or counted its retries.
+const LONG: Duration = Duration::from_secs(40);
+
+/// A Map that takes a random time.
+fn slow_map(file: &str, contents: &str) -> Vec<KeyValue> {
+    sleep(Duration::from_millis(labrt::rng().below(one_of(&[10, 1000]))));
+    map(file, contents)
+}
+
+/// Starts a healthy worker. Then the job must end with the right output.
+#[track_caller]
+fn finish(h: &Harness, master: &Master, worker: usize) {
+    h.worker(worker, None);
+    wait_for("the end of the job", LONG + LONG, || master.is_done().then_some(()));
+    h.check();
+}
+
+/// Workers come and fail, while messages and threads have faults of all kinds.
+#[test]
+fn random_faults_X() {
+    tester::test("Test: random faults", |ctx| {
+        let faults = Faults::new(ctx);
+        let mut h = Harness::of(ctx, 300, 30, 10);
+        h.map = slow_map;
+        let (h, mut workers) = (Arc::new(h), 0);
+        let master = h.distributed();
+        let walk = Walk::new(ctx).without(Class::Repeats).without(Class::Doubles);
+        walk.round_with(Duration::from_secs(10), Duration::from_secs(1), || {
+            let (h, number) = (Arc::clone(&h), workers);
+            let budget = one_of(&[None, Some(0), Some(1), Some(3), Some(10)]);
+            // The registration may be slow.
+            ctx.spawn("new worker", move || h.worker(number, budget));
+            workers += 1;
+            faults.moved();
+        });
+        finish(&h, &master, workers);
+    });
+}
+
+/// One task takes very long. Then many workers fail at their first task, and for a long time
+/// there is no worker at all.
+#[test]
+fn slow_and_missing_workers_X() {
+    tester::test("Test: slow and missing workers", |ctx| {
+        ctx.set_limit(5 * LONG);
+        let mut h = Harness::of(ctx, 100, one_of(&[1, 2, 5]), 3);
+        let master = h.distributed();
+        h.map = |file, contents| {
+            sleep(LONG);
+            map(file, contents)
+        };
+        h.worker(0, Some(one_of(&[1, 2])));
+        h.map = map;
+        for worker in 1..=120 {
+            sleep(Duration::from_millis(100));
+            h.worker(worker, Some(0));
+        }
+        sleep(LONG + LONG);
+        finish(&h, &master, 121);
+    });
+}
+
+/// There are more tasks than a channel of a usual size has places.
+#[test]
+fn many_tasks_X() {
+    tester::test("Test: a thousand tasks", |ctx| {
+        let h = Harness::of(ctx, 1100, 1100, 1);
+        let master = h.distributed();
+        (1..4).for_each(|worker| h.worker(worker, Some(200)));
+        finish(&h, &master, 0);
+    });
+}

@@ -1,0 +1,262 @@
+//! The faulty link: what the active faults do to a call.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+use labrpc::{CallError, ClientEnd, Destination, MethodName, Payload, Transport, Wire};
+use labrt::thread::{self, Process};
+use labrt::time::{self, Duration, Instant};
+use labrt::trace;
+
+use super::fault::{Fault, Hit, below};
+use super::held::Trigger;
+use super::{Active, Faults, Kind, Machine};
+
+/// A call that reaches no server fails within this time, as on the course's network.
+const UNREACHABLE: Duration = Duration::from_millis(100);
+
+/// The time between two arrivals of an echoed request. It is shorter than any election timeout.
+const ECHO_INTERVAL: Duration = Duration::from_millis(50);
+
+type Reply = Result<Option<Payload>, CallError>;
+
+/// The transport of a client end whose calls obey the faults.
+pub(super) struct Link {
+    faults: Faults,
+    number: u64,
+    end: Arc<dyn Transport>,
+    /// The same transport, if it belongs to a simulated network.
+    wire: Option<Wire>,
+}
+
+impl Link {
+    pub(super) fn on_wire(faults: &Faults, wire: Wire) -> ClientEnd {
+        Link::make(faults, Arc::new(wire.clone()), Some(wire))
+    }
+
+    pub(super) fn around(faults: &Faults, end: &ClientEnd) -> ClientEnd {
+        Link::make(faults, end.transport(), None)
+    }
+
+    fn make(faults: &Faults, end: Arc<dyn Transport>, wire: Option<Wire>) -> ClientEnd {
+        let number = faults.0.links.fetch_add(1, Relaxed);
+        ClientEnd::new(Link { faults: faults.clone(), number, end, wire })
+    }
+}
+
+impl Transport for Link {
+    fn call(&self, method: MethodName<'_>, argument: Payload, deadline: Option<Instant>) -> Reply {
+        let from = thread::server();
+        let Destination { server: to, bypass, .. } =
+            self.wire.as_ref().map(Wire::destination).unwrap_or_default();
+        let sender = from.and_then(|id| self.faults.machine(id));
+        let call = Call { link: self, method, deadline, from, to, bypass, sender };
+        if call.is_sender_down() {
+            call.wait(below(UNREACHABLE));
+            return Ok(None);
+        }
+        self.faults.0.held.signal(Trigger::Call(self.number, method.as_str()));
+        let Some(end) = call.request(&argument) else { return Ok(None) };
+        let receiver = to.and_then(|id| self.faults.machine(id));
+        let reply = end.call(method, argument.clone(), deadline)?;
+        call.repeat(&argument);
+        Ok(reply.filter(|_| call.reply(receiver.as_deref()).is_some()))
+    }
+}
+
+/// One call on a link. A step returns `None` if the caller gets no reply.
+struct Call<'a> {
+    link: &'a Link,
+    method: MethodName<'a>,
+    deadline: Option<Instant>,
+    from: Option<usize>,
+    to: Option<usize>,
+    bypass: Option<Wire>,
+    sender: Option<Arc<Machine>>,
+}
+
+impl Call<'_> {
+    /// Takes the request to its server. Returns the transport that delivers it.
+    fn request(&self, argument: &Payload) -> Option<&dyn Transport> {
+        self.pass_cuts(true)?;
+        let mut end = &*self.link.end;
+        for fault in self.faults() {
+            match fault.kind {
+                Kind::LostRequests if fault.hits() => self.lose(fault.kind, fault.delay())?,
+                Kind::SlowRequests if fault.hits() => self.delay(fault.kind, fault.delay())?,
+                Kind::Bursts if !fault.time.is_zero() => {
+                    let since = time::peek().as_nanos() % fault.time.as_nanos();
+                    self.delay(fault.kind, fault.time - Duration::from_nanos(since as u64))?;
+                }
+                Kind::HeldRequests if self.may_hold(&fault) => {
+                    self.hold(&fault)?;
+                    end = self.bypass.as_ref().map_or(end, |bypass| bypass);
+                }
+                Kind::Late | Kind::Doubled if fault.hits() => {
+                    self.send_after(fault.any_delay(), fault.kind, argument);
+                    if fault.kind == Kind::Late {
+                        self.wait(below(UNREACHABLE));
+                        return None;
+                    }
+                }
+                _ => {}
+            }
+        }
+        Some(end)
+    }
+
+    /// Sends copies of a request whose call has ended.
+    fn repeat(&self, argument: &Payload) {
+        let faults = &self.link.faults;
+        for fault in self.faults() {
+            match fault.kind {
+                Kind::Repeated if fault.hits() => {
+                    self.send_after(fault.any_delay(), fault.kind, argument);
+                }
+                Kind::HeldCopies if self.may_hold(&fault) => {
+                    let wait = faults.hold(&fault, (self.link.number, self.method.to_string()));
+                    self.send_copies(fault.kind, argument, move |send| {
+                        wait(fault.time);
+                        send();
+                    });
+                }
+                Kind::Echo if fault.hits() => {
+                    let faults = faults.clone();
+                    self.send_copies(fault.kind, argument, move |send| {
+                        thread::sleep(ECHO_INTERVAL);
+                        while faults.active().any(|active| active.fault == fault) {
+                            send();
+                            thread::sleep(ECHO_INTERVAL);
+                        }
+                    });
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Takes the reply back to the caller.
+    fn reply(&self, receiver: Option<&Machine>) -> Option<()> {
+        if receiver.is_some_and(Machine::has_failed) {
+            return None;
+        }
+        self.pass_cuts(false)?;
+        let crashes = |fault: Fault| fault.kind == Kind::CrashAfterReply && fault.hits();
+        if let Some(receiver) = receiver.filter(|_| self.faults().any(crashes)) {
+            self.link.faults.cover(Kind::CrashAfterReply);
+            receiver.fail();
+        }
+        for fault in self.faults() {
+            match fault.kind {
+                Kind::LostReplies if fault.hits() => self.lose(fault.kind, fault.delay())?,
+                Kind::SlowReplies if fault.hits() => self.delay(fault.kind, fault.delay())?,
+                Kind::HeldReplies if self.may_hold(&fault) => self.hold(&fault)?,
+                _ => {}
+            }
+        }
+        (!self.is_sender_down()).then_some(())
+    }
+
+    /// Returns the active faults of this caller and this server.
+    fn faults(&self) -> impl Iterator<Item = Fault> {
+        let faults = self.link.faults.active().map(|active| active.fault);
+        faults.filter(|fault| fault.servers.has(self.to) && fault.others.has(self.from))
+    }
+
+    /// Loses the request or the reply if a cut is in its way.
+    fn pass_cuts(&self, is_request: bool) -> Option<()> {
+        let (from, to) = if is_request { (self.from, self.to) } else { (self.to, self.from) };
+        let cuts = |active: &Active| {
+            let Fault { kind, servers, others, time, .. } = active.fault;
+            let inward = servers.has(to) && others.has(from);
+            let across = inward || servers.has(from) && others.has(to);
+            match kind {
+                Kind::Partition | Kind::Bridge | Kind::Outage => across,
+                Kind::OneWay => inward,
+                Kind::Deaf => inward && is_request,
+                Kind::Flap => across && time::peek().as_nanos() / time.as_nanos().max(1) % 2 == 1,
+                Kind::Scatter => across && active.chooses(self.link.number, 2),
+                _ => false,
+            }
+        };
+        match self.link.faults.active().find(cuts) {
+            Some(cut) if from != to => self.lose(cut.fault.kind, below(UNREACHABLE)),
+            _ => Some(()),
+        }
+    }
+
+    fn is_sender_down(&self) -> bool {
+        self.sender.as_ref().is_some_and(|machine| machine.has_failed())
+    }
+
+    /// Waits, but not beyond the deadline. Returns `None` if the deadline comes first.
+    fn wait(&self, time: Duration) -> Option<()> {
+        let left = self.left();
+        thread::sleep(time.min(left));
+        (time < left).then_some(())
+    }
+
+    fn left(&self) -> Duration {
+        self.deadline.map_or(Duration::MAX, |deadline| deadline - Instant::now())
+    }
+
+    fn delay(&self, kind: Kind, time: Duration) -> Option<()> {
+        self.link.faults.cover(kind);
+        self.wait(time)
+    }
+
+    fn lose(&self, kind: Kind, time: Duration) -> Option<()> {
+        self.note(kind);
+        self.wait(time);
+        None
+    }
+
+    fn may_hold(&self, fault: &Fault) -> bool {
+        let stream = (self.link.number, self.method.as_str());
+        fault.hits() && !self.link.faults.0.held.has(fault.kind, stream)
+    }
+
+    fn hold(&self, fault: &Fault) -> Option<()> {
+        self.note(fault.kind);
+        let wait = self.link.faults.hold(fault, (self.link.number, self.method.to_string()));
+        wait(fault.time.min(self.left()));
+        (!self.left().is_zero()).then_some(())
+    }
+
+    fn send_after(&self, delay: Duration, kind: Kind, argument: &Payload) {
+        self.send_copies(kind, argument, move |send| {
+            thread::sleep(delay);
+            send();
+        });
+    }
+
+    /// Runs `plan` on a new thread. Its argument delivers a copy of the request.
+    fn send_copies(
+        &self,
+        kind: Kind,
+        argument: &Payload,
+        plan: impl FnOnce(&dyn Fn()) + Send + 'static,
+    ) {
+        self.note(kind);
+        let bypass = self.bypass.clone().map(|wire| Arc::new(wire) as Arc<dyn Transport>);
+        let end = bypass.unwrap_or_else(|| Arc::clone(&self.link.end));
+        let (method, argument) = (self.method.to_string(), argument.clone());
+        let (sender, coverage) = (self.sender.clone(), self.link.faults.0.coverage.clone());
+        let send = move || {
+            if let Some(sender) = &sender {
+                coverage.situation("a request outlives its sender", sender.has_failed());
+            }
+            // Nobody waits for this reply, and other calls of the method report any error.
+            let _ = MethodName::parse(&method).and_then(|m| end.call(m, argument.clone(), None));
+        };
+        // The request is in the network, so it arrives even if its sender crashes.
+        Process::new().run(|| thread::go("late request", move || plan(&send)));
+    }
+
+    /// Records that a fault hits this call.
+    fn note(&self, kind: Kind) {
+        self.link.faults.cover(kind);
+        trace::event(Hit { fault: kind, to: self.to });
+        log::debug!(target: "DROP", "{}: {} hits {}", thread::label(), kind.name(), self.method);
+    }
+}

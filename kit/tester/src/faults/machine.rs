@@ -1,0 +1,178 @@
+//! The machine of a server, which can fail at a save.
+//!
+//! [`Cluster::crash`](crate::Cluster::crash) stops a server between two steps of the test. Many
+//! mistakes show only if a server crashes right before or right after it saves its state. For
+//! such a crash, the server's machine fails while a thread of the server saves. From that
+//! moment on, the machine saves nothing, and no message leaves or reaches it. The server's code
+//! still runs until the cluster stops it, but no other server and no client can notice this.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+
+use labrt::storage::{Change, Persister, SaveObserver};
+
+use super::held::Trigger;
+use super::{Faults, Kind};
+use crate::shared::Shared;
+
+/// A crash at one of the next saves of a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CrashPoint {
+    /// How many saves succeed before the save at which the server crashes.
+    pub after: u64,
+    /// Whether the server crashes right after this save, or right before it.
+    pub saved: bool,
+}
+
+/// What happens to a save; see [`Machine::save`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Save {
+    /// The change reaches the disk.
+    Whole,
+    /// The machine fails during this save. A disk without atomic saves gets a part of it.
+    Interrupted,
+}
+
+/// The machine of one incarnation of a server.
+pub struct Machine {
+    server: usize,
+    has_failed: AtomicBool,
+    crash_point: Shared<Option<CrashPoint>>,
+    /// The size of the latest snapshot.
+    snapshot: AtomicUsize,
+    /// `None` after the end of this incarnation, so that no cycle of references is left.
+    running: Shared<Option<Running>>,
+}
+
+struct Running {
+    faults: Faults,
+    at_failure: Vec<Box<dyn FnOnce() + Send>>,
+}
+
+impl Faults {
+    /// Puts a server on a new machine. Returns the storage that the server gets: the machine
+    /// passes each change on to `disk`, until it fails.
+    pub(crate) fn boot(&self, server: usize, disk: Arc<Persister>) -> (Arc<Machine>, Persister) {
+        let machine = Arc::new(Machine {
+            server,
+            has_failed: AtomicBool::new(false),
+            crash_point: Shared::default(),
+            snapshot: AtomicUsize::new(disk.snapshot_size()),
+            running: Shared::new(Some(Running { faults: self.clone(), at_failure: Vec::new() })),
+        });
+        if self.0.machines.with(|all| all.insert(server, Arc::clone(&machine))).is_some() {
+            self.0.held.signal(Trigger::Restart);
+        }
+        let storage = disk.copy();
+        storage.observe(Arc::new(Disk { machine: Arc::clone(&machine), disk }));
+        (machine, storage)
+    }
+}
+
+impl Machine {
+    /// Returns whether the machine has failed. A test that observes the server directly should
+    /// ignore what it does then, because that may contradict the other servers.
+    pub fn has_failed(&self) -> bool {
+        self.has_failed.load(Relaxed)
+    }
+
+    /// Makes the machine fail now. A [`Walk`](super::Walk) then restarts the server.
+    pub fn fail(&self) {
+        if !self.has_failed.swap(true, Relaxed) {
+            log::info!(target: "TEST", "the machine of S{} fails", self.server);
+            let running = self.running.with(Option::take);
+            running.into_iter().flat_map(|running| running.at_failure).for_each(|action| action());
+        }
+    }
+
+    /// Plans a crash at one of the next saves, or cancels it.
+    pub fn crash_at(&self, point: Option<CrashPoint>) {
+        self.crash_point.with(|planned| *planned = point);
+    }
+
+    /// Returns whether the machine has not reached its crash point yet.
+    pub fn will_crash(&self) -> bool {
+        self.crash_point.get().is_some()
+    }
+
+    /// Makes a save, with all faults of disks. `write` changes the disk. It is not called if
+    /// the machine has failed before. The [`Persister`] of a server uses this method itself.
+    pub fn save<R>(&self, write: impl FnOnce(Save) -> R) -> Option<R> {
+        let faults = self.faults()?;
+        let mut crash = self.crash_point.with(|point| match point {
+            Some(CrashPoint { after: 0, .. }) => point.take().map(|point| point.saved),
+            _ => {
+                point.iter_mut().for_each(|point| point.after -= 1);
+                None
+            }
+        });
+        for fault in faults.active().map(|active| active.fault) {
+            match fault.kind {
+                _ if !fault.servers.has(Some(self.server)) => {}
+                Kind::SlowDisk if fault.hits() => {
+                    faults.cover(fault.kind);
+                    labrt::thread::sleep(fault.delay());
+                }
+                Kind::CrashBeforeSave if fault.hits() => crash = Some(false),
+                Kind::CrashAfterSave if fault.hits() => crash = Some(true),
+                _ => {}
+            }
+        }
+        if self.has_failed() {
+            return None;
+        }
+        let result = write(if crash == Some(false) { Save::Interrupted } else { Save::Whole });
+        if let Some(saved) = crash {
+            faults.cover(if saved { Kind::CrashAfterSave } else { Kind::CrashBeforeSave });
+            self.fail();
+        }
+        faults.saves().count();
+        Some(result)
+    }
+
+    /// Adds an action for the moment of the failure, such as cutting the server's links.
+    pub(crate) fn at_failure(&self, action: impl FnOnce() + Send + 'static) {
+        let mut action = Some(Box::new(action) as Box<dyn FnOnce() + Send>);
+        self.running.with(|running| {
+            running.iter_mut().for_each(|running| running.at_failure.extend(action.take()));
+        });
+    }
+
+    /// Ends this incarnation without a failure: its calls in progress continue.
+    pub(crate) fn retire(&self) {
+        drop(self.running.with(Option::take));
+    }
+
+    /// Returns the size of the server's latest snapshot.
+    pub(super) fn snapshot_size(&self) -> usize {
+        self.snapshot.load(Relaxed)
+    }
+
+    fn faults(&self) -> Option<Faults> {
+        self.running.with(|running| Some(running.as_ref()?.faults.clone()))
+    }
+}
+
+/// Passes the saves of a server on to the cluster's storage.
+struct Disk {
+    machine: Arc<Machine>,
+    disk: Arc<Persister>,
+}
+
+impl SaveObserver for Disk {
+    fn before(&self, _: &Change<'_>) {}
+
+    fn after(&self, change: &Change<'_>) {
+        let Change { head, kept, appended, snapshot } = *change;
+        let is_whole = self.machine.save(|save| {
+            if save == Save::Whole {
+                let append = |log: &mut Vec<u8>| log.extend_from_slice(appended);
+                self.disk.save_delta(head, kept, snapshot.cloned(), append);
+            }
+            save == Save::Whole
+        });
+        if let Some(snapshot) = snapshot.filter(|_| is_whole == Some(true)) {
+            self.machine.snapshot.store(snapshot.len(), Relaxed);
+        }
+    }
+}

@@ -1,0 +1,77 @@
+//! Checks that a walk can inject every kind, and respects what a lab excludes.
+
+use labrpc::Service;
+use labrt::thread::{go, sleep};
+
+use super::*;
+use crate::{Cluster, Net, Node, Setup};
+
+/// A server that saves at each request, and calls its peers until it is killed.
+struct Chatty(Arc<Setup>);
+
+impl Node for Chatty {
+    fn services(&self) -> Vec<Service> {
+        let (disk, alive) = (Arc::clone(&self.0.persister), Arc::downgrade(&self.0));
+        go("caller", move || {
+            while let Some(ends) = alive.upgrade().map(|setup| setup.ends.clone()) {
+                chat(&ends);
+            }
+        });
+        vec![Service::new("Chat").method("Say", move |(): ()| disk.save(vec![1], vec![]))]
+    }
+
+    fn kill(&self) {}
+
+    fn is_leader(&self) -> bool {
+        false
+    }
+}
+
+fn chat(ends: &[ClientEnd]) {
+    let _: Option<()> = ends[labrt::rng().below(3) as usize].call("Chat.Say", &());
+    sleep(Duration::from_millis(20));
+}
+
+/// Returns the kinds that have taken effect in some rounds of a walk.
+fn kinds_of(seed: u64, crashes: Crashes, limit: fn(Walk<'_>) -> Walk<'_>) -> Vec<&'static str> {
+    let run = labrt::run(&labrt::Config { seed, ..labrt::Config::default() }, move || {
+        let context = Context::new(Arc::default());
+        context.begin();
+        Faults::new(&context);
+        let cluster = Cluster::new(&context, 3, Net::Reliable, |setup| Chatty(Arc::new(setup)));
+        let clerk = cluster.clerk_ends();
+        clerk.connect(0..3);
+        go("client", move || {
+            loop {
+                chat(&clerk.ends());
+            }
+        });
+        limit(Walk::new(&context).over(&cluster, crashes)).round(Duration::from_secs(20));
+        context.coverage().get().faults
+    });
+    run.result
+        .unwrap()
+        .into_iter()
+        .filter_map(|(name, happened)| happened.then_some(name))
+        .collect()
+}
+
+#[test]
+fn each_run_has_some_kinds_and_all_runs_together_have_all() {
+    let crashes = |seed| if seed % 2 == 0 { Crashes::Restart } else { Crashes::Minority };
+    let runs = Vec::from_iter((0..40).map(|seed| kinds_of(seed, crashes(seed), |walk| walk)));
+    for name in Kind::ALL.iter().map(|kind| kind.name()) {
+        let count = runs.iter().filter(|kinds| kinds.contains(&name)).count();
+        assert!((1..runs.len()).contains(&count), "{name} in {count} runs");
+    }
+}
+
+#[test]
+fn excluded_kinds_never_happen() {
+    for seed in 0..10 {
+        let kinds = kinds_of(seed, Crashes::Never, |walk| walk.without(Class::Losses));
+        for name in ["crash", "crash after a save", "death", "partition", "lost replies"] {
+            assert!(!kinds.contains(&name), "seed {seed}: {kinds:?}");
+        }
+    }
+}

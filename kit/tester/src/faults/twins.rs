@@ -1,0 +1,37 @@
+//! A symmetric start: two leaders and their clients, all with equal counters.
+
+use labrt::thread::sleep;
+use labrt::time::Duration;
+
+use crate::cluster::Cluster;
+use crate::node::Node;
+use crate::waiting::wait_for;
+
+/// How long servers without faults may take to elect a leader.
+const ELECTION: Duration = Duration::from_secs(10);
+
+/// Restarts all servers, so that their counters begin again. Then cuts the leader off, and waits
+/// for the next one. `start` gets a leader, and starts a new client that reaches only this
+/// server. Both leaders get equally many clients, so their requests have the same numbers and
+/// the same indexes in the logs. The partition ends while the old leader's clients still wait.
+///
+/// Returns the results of `start`. The caller connects these clients to all servers.
+#[track_caller]
+pub fn twins<N: Node, T>(cluster: &Cluster<N>, mut start: impl FnMut(usize) -> T) -> Vec<T> {
+    let all = 0..cluster.n();
+    all.clone().for_each(|i| cluster.start(i));
+    cluster.connect_living();
+    sleep(Duration::from_secs(1));
+    let old = wait_for("a leader", ELECTION, || cluster.leader());
+    cluster.disconnect(old);
+    let new = wait_for("a leader of the majority", ELECTION, || cluster.leader());
+    let has_two = cluster.node(old).is_some_and(|node| node.is_leader());
+    cluster.context().cover("two leaders have clients with equal counters", has_two);
+    let pairs = labrt::rng().between(1, 4);
+    let clients = (0..pairs).flat_map(|_| [old, new]).map(&mut start).collect();
+    sleep(Duration::from_millis(labrt::rng().between(50, 350)));
+    cluster.connect(old);
+    // The old leader's clients stay with it until it has the new leader's entries.
+    sleep(Duration::from_millis(300));
+    clients
+}

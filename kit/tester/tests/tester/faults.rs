@@ -1,0 +1,139 @@
+//! What each fault does to calls, machines and threads.
+
+use labrpc::ClientEnd;
+use labrt::thread::{on_behalf_of, sleep};
+use labrt::time::Duration;
+use tester::faults::{Crashes, Faults, Kind, Parties, Walk};
+use tester::{Cluster, Context, Net};
+
+use crate::counter::{Counter, get};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// Runs a test with three counters, and a client's end to server 0.
+fn with_counters(
+    body: impl Fn(&Context, &Faults, &Cluster<Counter>, ClientEnd) + Send + Sync + 'static,
+) {
+    tester::test_in_virtual_time("Test: faults", move |ctx| {
+        let faults = Faults::new(ctx);
+        let cluster = Cluster::new(ctx, 3, Net::Reliable, Counter::make);
+        let clerk = cluster.clerk_ends();
+        clerk.connect([0]);
+        body(ctx, &faults, &cluster, clerk.ends().remove(0));
+    });
+}
+
+/// Returns how many requests a server has executed.
+fn executed(cluster: &Cluster<Counter>, server: usize) -> u8 {
+    cluster.node(server).unwrap().persister().raft_state().first().copied().unwrap_or(0)
+}
+
+/// Lets one server call another. Returns whether the request arrived, and whether the reply did.
+fn call(cluster: &Cluster<Counter>, from: usize, to: usize) -> (bool, bool) {
+    let before = executed(cluster, to);
+    let has_reply = on_behalf_of(Some(from), || cluster.node(from).unwrap().reaches(to));
+    (executed(cluster, to) > before, has_reply)
+}
+
+#[test]
+fn a_cut_has_a_direction_and_an_end() {
+    with_counters(|_, faults, cluster, _| {
+        let (works, lost, unanswered) = ((true, true), (false, false), (true, false));
+        for (kind, expected) in [
+            (Kind::Partition, [lost, lost, works]),
+            (Kind::OneWay, [lost, unanswered, works]),
+            (Kind::Deaf, [lost, works, works]),
+            (Kind::LostReplies, [unanswered, works, works]),
+        ] {
+            let calls = || [(1, 0), (0, 1), (2, 0)].map(|(from, to)| call(cluster, from, to));
+            faults.inject(kind.of(0).against(1), SECOND);
+            assert_eq!(calls(), expected, "{kind:?}");
+            sleep(SECOND);
+            assert_eq!(calls(), [works; 3], "after {kind:?}");
+        }
+    });
+}
+
+#[test]
+fn a_flapping_link_works_in_every_second_phase() {
+    with_counters(|_, faults, cluster, _| {
+        faults.set([Kind::Flap.of(0).against(1).up_to(SECOND)]);
+        let works = [(); 4].map(|()| (call(cluster, 1, 0).1, sleep(SECOND)).0);
+        assert_eq!(works, [true, false, true, false]);
+    });
+}
+
+#[test]
+fn a_held_reply_arrives_after_a_later_call() {
+    with_counters(|ctx, faults, _, end| {
+        faults.set([Kind::HeldReplies.up_to(60 * SECOND)]);
+        let first = end.clone();
+        let held = ctx.spawn("first call", move || get(&first));
+        sleep(10 * SECOND);
+        assert!(!held.is_finished());
+        faults.set([]);
+        assert_eq!([get(&end), get(&end)], [Some(2), Some(3)]);
+        sleep(SECOND);
+        assert!(held.is_finished());
+        assert_eq!(held.join(), Some(1));
+    });
+}
+
+#[test]
+fn no_fault_keeps_a_caller_beyond_its_time_limit() {
+    with_counters(|ctx, faults, _, end| {
+        for kind in [Kind::SlowRequests, Kind::SlowReplies, Kind::HeldRequests, Kind::HeldReplies] {
+            faults.set([kind.up_to(1_000_000_000 * SECOND)]);
+            let begin = ctx.elapsed();
+            assert_eq!(get(&end.with_timeout(SECOND)), None, "{kind:?}");
+            assert_eq!((ctx.elapsed() - begin).as_secs(), 1, "{kind:?}");
+        }
+    });
+}
+
+#[test]
+fn a_held_copy_arrives_although_its_sender_has_crashed() {
+    with_counters(|_, faults, cluster, _| {
+        faults.set([Kind::HeldCopies.up_to(60 * SECOND)]);
+        assert_eq!(call(cluster, 1, 0), (true, true));
+        cluster.crash(1);
+        sleep(SECOND);
+        assert_eq!(executed(cluster, 0), 1);
+        faults.calm();
+        sleep(SECOND);
+        assert_eq!(executed(cluster, 0), 2);
+    });
+}
+
+#[test]
+fn a_paused_server_replies_when_the_pause_ends() {
+    with_counters(|ctx, faults, cluster, end| {
+        faults.inject(Kind::Pause.of(0), 3 * SECOND);
+        assert_eq!((call(cluster, 1, 2), ctx.elapsed().as_secs()), ((true, true), 0));
+        assert_eq!((get(&end), ctx.elapsed().as_secs()), (Some(1), 3));
+    });
+}
+
+#[test]
+fn a_walk_restarts_a_server_when_its_crash_ends() {
+    with_counters(|ctx, faults, cluster, end| {
+        let walk = Walk::new(ctx).over(cluster, Crashes::Restart);
+        assert_eq!(get(&end), Some(1));
+        faults.inject(Kind::Crash.of(Parties::from_iter([0, 2])), 2 * SECOND);
+        walk.run(SECOND);
+        assert_eq!((cluster.status().living_servers(), get(&end)), (vec![1], None));
+        walk.run(SECOND);
+        assert_eq!((cluster.status().living_servers(), get(&end)), (vec![0, 1, 2], Some(2)));
+    });
+}
+
+#[test]
+fn only_a_minority_dies() {
+    with_counters(|ctx, _, cluster, _| {
+        Walk::new(ctx)
+            .over(cluster, Crashes::Minority)
+            .favouring(&[Kind::Death])
+            .round(100 * SECOND);
+        assert_eq!(cluster.status().living_servers().len(), 2);
+    });
+}

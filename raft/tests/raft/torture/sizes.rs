@@ -1,0 +1,68 @@
+//! Empty and large commands, large snapshots, and long backlogs.
+
+use labrt::time::Duration;
+use tester::faults::{Kind, one_of};
+use tester::{Context, randstring, wait_for};
+
+use super::stage::Stage;
+use crate::harness::{MakeRaft, Proposal, Snapshots, ms, random};
+
+/// What these tests ask for, beyond the course.
+const RULE: &str = "a command is any sequence of bytes, even an empty one, and a server may be \
+                    thousands of entries or a megabyte behind";
+
+/// How long a server may take to catch up. A leader may send few entries per heartbeat.
+const CATCH_UP: Duration = Duration::from_secs(60);
+
+/// A server misses thousands of entries. In some runs it has entries that it must drop.
+pub(crate) fn backlog(ctx: &Context, make: MakeRaft) {
+    catch_up(ctx, make, Snapshots::Off, |stage| {
+        for _ in 0..50 {
+            let leader = wait_for("a leader", CATCH_UP, || stage.h.cluster().leader());
+            (0..44).for_each(|_| _ = stage.h.submit(leader, &random()));
+            stage.h.one(random(), 2, true);
+        }
+        ctx.cover("a server is thousands of entries behind", true);
+    });
+}
+
+/// A server misses empty and large commands. It gets them as entries, or in a snapshot of more
+/// than a megabyte.
+pub(crate) fn sizes(ctx: &Context, make: MakeRaft) {
+    let snapshots = one_of(&[Snapshots::Off, Snapshots::On]);
+    catch_up(ctx, make, snapshots, |stage| {
+        stage.h.allow_empty_commands();
+        for size in [0, 0, 300, 70_000, 0, 1_100_000, 0] {
+            let text = randstring(20).repeat(size / 20);
+            stage.h.one(if size == 0 { Proposal::Empty } else { text.into() }, 2, true);
+        }
+        (0..6).for_each(|_| _ = stage.h.one(random(), 2, true));
+        ctx.cover("a server needs a snapshot of a megabyte", snapshots == Snapshots::On);
+    });
+}
+
+/// One of three servers is away while `fill` submits commands. Then it returns, on a network that
+/// loses messages at first. At the end all servers restart, and must still have the same commands.
+fn catch_up(ctx: &Context, make: MakeRaft, snapshots: Snapshots, fill: impl FnOnce(&Stage)) {
+    ctx.asks_more(RULE);
+    let stage = Stage::new(ctx, make, 3, snapshots);
+    let (h, away) = (&stage.h, one_of(&[stage.h.check_one_leader(), 0]));
+    h.cluster().disconnect(away);
+    (0..labrt::rng().below(200)).for_each(|_| _ = h.submit(away, &random()));
+    h.one(random(), 2, true);
+    fill(&stage);
+    let last = h.one(random(), 2, true);
+    stage.faults.set([Kind::LostRequests.per_mille(one_of(&[0, 300]))]);
+    h.cluster().connect(away);
+    stage.run(ms(500));
+    stage.walk.heal();
+    wait_for("the server that was away to apply all commands", CATCH_UP, || {
+        // After an election, only a new command commits the older ones.
+        h.submit_to_all(random);
+        stage.run(ms(200));
+        (h.n_committed(last).0 == 3).then_some(())
+    });
+    h.restart_all();
+    let last = h.one(random(), 3, true);
+    (1..=last).for_each(|index| _ = h.n_committed(index));
+}

@@ -1,0 +1,77 @@
+//! A cluster of Rafts on machines that can fail: the stage of walks and scenes.
+
+use std::sync::Arc;
+
+use labrt::time::Duration;
+use tester::faults::{Crashes, Faults, Kind, Machine, Walk};
+use tester::{Context, Net};
+
+use crate::harness::{Edition, Harness, MakeRaft, Snapshots, ms, random};
+
+/// A cluster and its faults.
+pub(crate) struct Stage {
+    pub(crate) walk: Walk<'static>,
+    pub(crate) faults: Faults,
+    pub(crate) h: Harness,
+}
+
+impl Stage {
+    /// Starts `servers` Rafts, which agree on a first command.
+    pub(crate) fn new(ctx: &Context, make: MakeRaft, servers: usize, snapshots: Snapshots) -> Self {
+        let faults = Faults::new(ctx);
+        let h = Harness::with(ctx, make, servers, Net::Reliable, snapshots, Edition::Y2024);
+        // The calls of a killed server must end within a limited time, or the test
+        // fails. `Faults` already delays messages. With the network's long delays as
+        // well, a call could take too long.
+        h.cluster().network().set_long_delays(false);
+        h.one(random(), servers, true);
+        Stage { walk: Walk::new(ctx).over(Arc::clone(h.cluster()), Crashes::Restart), faults, h }
+    }
+
+    /// Makes these kinds of faults frequent in random rounds.
+    pub(crate) fn favouring(self, kinds: &[Kind]) -> Self {
+        Stage { walk: self.walk.favouring(kinds), ..self }
+    }
+
+    /// Lets the cluster run for a while. Servers that crash meanwhile start again at once.
+    pub(crate) fn run(&self, time: Duration) {
+        self.walk.run(time);
+    }
+
+    /// Returns the machine of server `i`.
+    pub(crate) fn machine(&self, i: usize) -> Arc<Machine> {
+        self.faults.machine(i).expect("every server has been started")
+    }
+
+    /// Returns whether server `i` believes that it leads.
+    pub(crate) fn leads(&self, i: usize) -> bool {
+        self.h.state(i).is_some_and(|(_, leads)| leads)
+    }
+
+    /// Cuts off one leader after another until server `i` leads. Returns false
+    /// if that takes too long.
+    pub(crate) fn elect(&self, i: usize) -> bool {
+        for _ in 0..6 {
+            match self.h.cluster().leader() {
+                Some(leader) if leader == i => return true,
+                Some(leader) => {
+                    self.h.cluster().disconnect(leader);
+                    self.run(ms(700));
+                    self.h.cluster().connect(leader);
+                }
+                None => self.run(ms(300)),
+            }
+        }
+        false
+    }
+
+    /// Starts and connects all servers, and ends all faults. Then all servers
+    /// must agree.
+    pub(crate) fn heal(&self) {
+        self.walk.heal();
+        let cluster = self.h.cluster();
+        (0..cluster.n()).filter(|&i| !cluster.is_alive(i)).for_each(|i| cluster.start(i));
+        cluster.connect_living();
+        self.h.one(random(), cluster.n(), true);
+    }
+}
