@@ -36,6 +36,7 @@ mod refresh;
 mod table;
 pub(crate) mod tree;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Mutex;
@@ -150,19 +151,19 @@ fn prepare(
 ) -> Result<Hunter, String> {
     clean.seed(&Workspace::at(root))?;
     let workspace = clean.workspace();
-    let mut labs = workspace.labs()?;
-    labs.retain(|lab| chosen.iter().any(|bug| bug.package == lab.package));
-    let has_lab = |bug: &&Bug| labs.iter().any(|lab| lab.package == bug.package);
-    if let Some(bug) = chosen.iter().find(|bug| !has_lab(bug)) {
-        return Err(format!("the package {} has no tests/{0}", bug.package));
-    }
+    let metadata = workspace.metadata()?;
+    let lab_of = |Bug { package, .. }: &Bug| match metadata.tested(package) {
+        Some(lab) => Ok((package.clone(), lab)),
+        None => Err(format!("the package {package} has no tests/{package}")),
+    };
+    let labs = chosen.iter().map(lab_of).collect::<Result<BTreeMap<_, _>, _>>()?;
     printing::error_line!("building the tests without a bug");
-    let mut tests = Vec::new();
-    for lab in &labs {
+    let mut tests = BTreeMap::new();
+    for (package, lab) in labs {
         // Build one package at a time, as the hunt will do. If Cargo builds several
         // packages together, it may choose other features for their dependencies. The
         // hunt would then build these dependencies again.
-        tests.extend(unless_interrupted(&stop, workspace.tests(std::slice::from_ref(lab)))?);
+        tests.insert(package, unless_interrupted(&stop, workspace.tests(&[lab]))?);
     }
     let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop)
         .map_err(|error| format!("cannot create a temporary folder: {error}"))?;

@@ -7,6 +7,7 @@ use handout::course::FOLDERS_OF_YEARS;
 use handout::failed;
 
 use super::cause;
+use crate::dstest::workspace::PLAIN;
 
 /// The folder of the catalogue in the workspace.
 pub(crate) const FOLDER: &str = "course/bugs";
@@ -104,6 +105,9 @@ fn check_files(package: &str, diff: &str) -> Result<(), String> {
     }
     let sources = format!("/{package}/src/");
     let is_source = |files: &str| {
+        if let Some(lab) = package.strip_prefix(PLAIN) {
+            return files.starts_with(&format!("a/course/plain/{lab}/src/"));
+        }
         files.split_once(&sources).is_some_and(|(folder, _)| {
             let of_year = folder.strip_prefix("a/");
             folder == "a" || of_year.is_some_and(|folder| FOLDERS_OF_YEARS.contains(&folder))

@@ -1,6 +1,8 @@
 //! The hunt for one bug: plant it, build the package's tests, and run both suites up to
 //! the first failure.
 
+use std::collections::BTreeMap;
+
 use super::catalogue::Bug;
 use super::cause;
 use super::tree::Tree;
@@ -9,7 +11,7 @@ use crate::dstest::logs;
 use crate::dstest::names;
 use crate::dstest::plan::Seeds;
 use crate::dstest::runner::{Measured, Purpose, Run, Runner};
-use crate::dstest::workspace::{Lab, Test};
+use crate::dstest::workspace::Test;
 
 /// A group of tests.
 struct Suite {
@@ -112,8 +114,8 @@ struct Ran {
 pub(crate) struct Hunter {
     /// Runs the tests.
     pub(crate) runner: Runner,
-    /// The tests, built without a bug. They show whether a failure is a false alarm.
-    pub(crate) clean: Vec<Test>,
+    /// The tests of each package, built without a bug. They show whether a failure is a false alarm.
+    pub(crate) clean: BTreeMap<String, Vec<Test>>,
     /// The number of seeds per test, if the user has set it.
     pub(crate) seeds: Option<u64>,
     /// The time limit for each suite, in seconds, if the user has set it.
@@ -125,11 +127,11 @@ impl Hunter {
     pub(crate) fn hunt(&self, tree: &Tree, bug: &Bug) -> Result<Finding, String> {
         tree.plant(bug)?;
         let workspace = tree.workspace();
-        let labs: Vec<Lab> =
-            workspace.labs()?.into_iter().filter(|lab| lab.package == bug.package).collect();
+        let labs = Vec::from_iter(workspace.metadata()?.tested(&bug.package));
         let finding = match unless_interrupted(&self.runner.stop, Ok(workspace.tests(&labs)))? {
             Ok(tests) => {
-                Finding::Tested([self.search(&tests, &COURSE)?, self.search(&tests, &TORTURE)?])
+                let search = |suite| self.search(&tests, &self.clean[&bug.package], suite);
+                Finding::Tested([search(&COURSE)?, search(&TORTURE)?])
             }
             Err(error) => Finding::DoesNotCompile(error),
         };
@@ -141,7 +143,7 @@ impl Hunter {
     /// test with new seeds: as many as all earlier rounds together. The first rounds
     /// are short, so a test that finds the bug quickly does not wait long for slow
     /// tests.
-    fn search(&self, tests: &[Test], suite: &Suite) -> Result<Verdict, String> {
+    fn search(&self, tests: &[Test], clean: &[Test], suite: &Suite) -> Result<Verdict, String> {
         let most = self.seeds.unwrap_or(suite.seeds);
         let tests: Vec<&Test> = tests.iter().filter(|test| (suite.contains)(test)).collect();
         let (mut cpu, mut used, mut done) = (0.0, 0.0, 0);
@@ -152,7 +154,7 @@ impl Hunter {
                 (cpu, used) = (cpu + ran.cpu, used + ran.used);
                 if let Some(run) = ran.failed {
                     let seeds = run.seed;
-                    let caught = Some(self.caught(test, run, ran.causes)?);
+                    let caught = Some(self.caught(test, clean, run, ran.causes)?);
                     return Ok(Verdict { caught, seeds, cpu });
                 }
                 if used > self.limit.unwrap_or(suite.limit) && done > 0 {
@@ -183,10 +185,14 @@ impl Hunter {
     }
 
     /// Describes a failure, and runs the same seed without the bug.
-    fn caught(&self, test: &Test, run: Run, causes: Vec<String>) -> Result<Caught, String> {
-        let mut clean = self.clean.iter();
-        let clean =
-            clean.find(|clean| (&clean.package, &clean.path) == (&test.package, &test.path));
+    fn caught(
+        &self,
+        test: &Test,
+        clean: &[Test],
+        run: Run,
+        causes: Vec<String>,
+    ) -> Result<Caught, String> {
+        let clean = clean.iter().find(|clean| clean.path == test.path);
         let again = clean.map(|clean| self.run(clean, Seeds { start: run.seed, count: 1 }));
         let is_false_alarm = again.transpose()?.is_some_and(|ran| ran.failed.is_some());
         let message = run.failure.map(|failure| failure.message).unwrap_or_default();

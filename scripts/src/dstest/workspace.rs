@@ -12,12 +12,17 @@ use serde::Deserialize;
 
 use crate::cargo::{self, output, parse};
 
+/// How the packages of the plain solutions begin.
+pub(crate) const PLAIN: &str = "plain-";
+
 /// A lab: a package with a test binary of the same name. The package may have more test
 /// binaries, for tests that need a special process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Lab {
     /// The package.
     pub(crate) package: String,
+    /// The package that has the test binaries: the same one, except for a plain solution.
+    owner: String,
     /// The package's id in Cargo's messages.
     id: String,
     /// The package's folder, in which the tests run.
@@ -130,6 +135,17 @@ impl Metadata {
             .collect()
     }
 
+    /// Returns a lab, or a plain solution such as `plain-raft`. The tests of a plain solution
+    /// are a test binary of the package `plain-tests`.
+    pub(crate) fn tested(&self, package: &str) -> Option<Lab> {
+        let Some(name) = package.strip_prefix(PLAIN) else {
+            return self.labs().into_iter().find(|lab| lab.package == package);
+        };
+        let mut lab = self.packages.iter().map(Lab::of).find(|lab| lab.package == "plain-tests")?;
+        lab.binaries.retain(|binary| binary == name);
+        (!lab.binaries.is_empty()).then(|| Lab { package: name.to_owned(), ..lab })
+    }
+
     /// Returns the year of the course, if the workspace comes from `scripts/handout`.
     pub(crate) fn year(&self) -> Option<u16> {
         self.metadata.as_ref()?.labs_of
@@ -145,6 +161,7 @@ impl Lab {
         Lab {
             folder: package.manifest_path.parent().unwrap_or(Path::new("/")).to_owned(),
             package: package.name.clone(),
+            owner: package.name.clone(),
             id: package.id.clone(),
             binaries: tests.map(|target| target.name.clone()).collect(),
         }
@@ -209,7 +226,7 @@ impl Workspace {
         let mut command = self.build("test");
         command.arg("--no-run").args(self.release.then_some("--release"));
         for lab in labs {
-            command.args(["-p", &lab.package]);
+            command.args(["-p", &lab.owner]);
             command.args(lab.binaries.iter().flat_map(|binary| ["--test", binary]));
         }
         command
