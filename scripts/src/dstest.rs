@@ -46,6 +46,7 @@
 //! | `stop` | Ctrl-C, and other reasons to end early |
 //! | `statistics` | mean, deviation, interval |
 //! | `results` | the results of a batch, and the JSON file |
+//! | `coverage` | which faults and situations the runs had |
 //! | `latest` | keeps the results of each test for `lab status` |
 //! | `screen`, `paint`, `table`, `junit` | the output |
 //!
@@ -57,6 +58,7 @@
 //! (`LAB_PREEMPT`).
 
 mod batch;
+mod coverage;
 pub(crate) mod junit;
 mod latest;
 mod libtest;
@@ -109,8 +111,8 @@ pub fn main() -> ExitCode {
     let cli = options::parse(std::env::args_os());
     let paint = Paint::for_stdout();
     let status = match cli.command {
-        Some(Subcommands::Merge { files, json, junit }) => {
-            merge(&files, &Files { json, junit }, paint)
+        Some(Subcommands::Merge { files, json, junit, coverage }) => {
+            merge(&files, &Files { json, junit }, coverage, paint)
         }
         None => run(&cli.options, paint),
     };
@@ -156,7 +158,7 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode, String> {
         let (root, target) = (&metadata.workspace_root, &metadata.target_directory);
         latest::save(root, target, began, &tests, &results);
     }
-    show(&results, options.timing, paint);
+    show(&results, options.timing, options.coverage, paint);
     let status = finish(&results, &files, stop.interrupted());
     match broken {
         Some(error) => Err(format!("cannot run a test: {error}")),
@@ -216,7 +218,12 @@ fn announce(options: &Options, tests: &[Test]) {
 }
 
 /// Runs `dstest merge FILES...`.
-fn merge(paths: &[PathBuf], files: &Files, paint: Paint) -> Result<ExitCode, String> {
+fn merge(
+    paths: &[PathBuf],
+    files: &Files,
+    coverage: bool,
+    paint: Paint,
+) -> Result<ExitCode, String> {
     let mut joined: Option<Results> = None;
     for path in paths {
         let named = |error: &dyn std::fmt::Display| format!("{}: {error}", escaped_name(path));
@@ -228,13 +235,16 @@ fn merge(paths: &[PathBuf], files: &Files, paint: Paint) -> Result<ExitCode, Str
         }
     }
     let results = joined.expect("clap requires at least one file");
-    show(&results, false, paint);
+    show(&results, false, coverage, paint);
     finish(&results, files, false)
 }
 
-fn show(results: &Results, timing: bool, paint: Paint) {
+fn show(results: &Results, timing: bool, coverage: bool, paint: Paint) {
     if results.runs() > 0 {
         screen::say(&table::table(results, timing, paint));
+    }
+    if coverage {
+        screen::say(&coverage::text(&results.tests));
     }
     screen::say(&table::summary(results));
     for group in table::groups(results, paint) {

@@ -45,6 +45,9 @@ pub(crate) enum Subcommands {
         /// Write the merged results as JUnit XML.
         #[arg(long, value_name = "FILE")]
         junit: Option<PathBuf>,
+        /// Print in what share of the runs each kind of fault and each situation happened.
+        #[arg(long)]
+        coverage: bool,
     },
 }
 
@@ -126,6 +129,10 @@ pub(crate) struct Options {
     /// Add columns for the real, user and system time per run.
     #[arg(short, long)]
     pub(crate) timing: bool,
+
+    /// Print in what share of the runs each kind of fault and each situation happened.
+    #[arg(long)]
+    pub(crate) coverage: bool,
 
     /// Kill a run that takes longer than this, with all its processes (0 = no timeout).
     #[arg(short = 'd', long, value_name = "SECONDS", default_value_t = 180.0)]

@@ -128,12 +128,7 @@ mod tests {
         let run = |message: Option<&str>, hash: &str| Run {
             seed: 1,
             seconds: None,
-            measured: Some(Measured {
-                lab_seconds: 0.0,
-                rpcs: 0,
-                unknown: 0,
-                hash: hash.to_owned(),
-            }),
+            measured: Some(Measured { hash: hash.to_owned(), ..Measured::default() }),
             failure: message.map(|message| Failure { message: message.to_owned(), place: None }),
         };
         let first = run(Some("a"), "1");

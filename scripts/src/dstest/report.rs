@@ -7,6 +7,8 @@ use std::path::Path;
 
 use serde::Deserialize;
 
+use super::coverage::Coverage;
+
 /// The first word of the line with a report's key.
 const KEY: &str = "key ";
 
@@ -34,6 +36,9 @@ pub(crate) struct Entry {
     pub(crate) place: Option<String>,
     /// The hash of the trace.
     pub(crate) hash: String,
+    /// Which faults and situations have happened.
+    #[serde(default)]
+    pub(crate) coverage: Coverage<bool>,
     /// The key that the runner has put into the report. It shows that the tester wrote
     /// this line.
     pub(crate) key: Option<String>,

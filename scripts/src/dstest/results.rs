@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+use super::coverage::Coverage;
 use super::options::Clock;
 use super::process::Ended;
 use super::runner::{Failure, Run};
@@ -58,6 +59,9 @@ pub(crate) struct Tally {
     /// Checks without a result.
     #[serde(default)]
     pub(crate) unknown: u64,
+    /// In how many runs each kind of fault and each situation happened.
+    #[serde(default, skip_serializing_if = "Coverage::is_empty")]
+    pub(crate) coverage: Coverage<u64>,
     /// The time that all processes of the test used.
     pub(crate) processes: Usage,
     /// The failed runs, in the order in which they ended.
@@ -243,6 +247,7 @@ impl Tally {
             self.virtual_s.add(measured.lab_seconds);
             self.rpcs.add(measured.rpcs as f64);
             self.unknown = self.unknown.saturating_add(measured.unknown);
+            self.coverage.add(&measured.coverage);
         }
     }
 
@@ -272,7 +277,8 @@ impl Tally {
         }
         let counts = [*runs, *unknown].into_iter().chain(moments.map(|one| one.count()));
         let amounts = moments.into_iter().flat_map(|one| [one.mean(), one.deviation()]).chain(used);
-        if counts.max() > Some(MAX_COUNT) || !amounts.into_iter().all(is_amount) {
+        let is_too_large = counts.max() > Some(MAX_COUNT) || self.coverage.most() > *runs;
+        if is_too_large || !amounts.into_iter().all(is_amount) {
             return Err(IMPOSSIBLE_FIGURE.to_owned());
         }
         Ok(())
@@ -285,6 +291,7 @@ impl Tally {
         self.virtual_s.merge(&other.virtual_s);
         self.rpcs.merge(&other.rpcs);
         self.unknown += other.unknown;
+        self.coverage.add(&other.coverage);
         self.processes.real_s += other.processes.real_s;
         self.processes.user_s += other.processes.user_s;
         self.processes.system_s += other.processes.system_s;
@@ -438,6 +445,7 @@ mod tests {
             ("\"runs\": 1", "\"runs\": 18446744073709551615", IMPOSSIBLE_FIGURE),
             ("\"unknown\": 0", "\"unknown\": 9007199254740993", IMPOSSIBLE_FIGURE),
             ("\"count\": 1", "\"count\": 18446744073709551615", IMPOSSIBLE_FIGURE),
+            ("\"unknown\": 0", r#""coverage": {"faults": {"crash": 2}}"#, IMPOSSIBLE_FIGURE),
             ("\"mean\": 1.0", "\"mean\": 1e300", IMPOSSIBLE_FIGURE),
             ("1.0,\n        \"std\": 0.0", "1.0, \"std\": 1e300", IMPOSSIBLE_FIGURE),
             ("\"real_s\": 0.0", "\"real_s\": -1.0", IMPOSSIBLE_FIGURE),

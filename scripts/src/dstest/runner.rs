@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
+use super::coverage::Coverage;
 use super::libtest;
 use super::logs;
 use super::options::Clock;
@@ -74,7 +75,7 @@ pub(crate) struct Run {
 }
 
 /// The tester's measurements of a run.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Measured {
     /// Lab time in seconds.
     pub(crate) lab_seconds: f64,
@@ -84,6 +85,8 @@ pub(crate) struct Measured {
     pub(crate) unknown: u64,
     /// The hash of the trace.
     pub(crate) hash: String,
+    /// Which faults and situations have happened.
+    pub(crate) coverage: Coverage<bool>,
 }
 
 impl Measured {
@@ -266,6 +269,7 @@ impl Runner {
                     rpcs: entry.rpcs,
                     unknown: entry.unknown,
                     hash: entry.hash,
+                    coverage: entry.coverage,
                 }),
             },
             Err(message) => Run {
@@ -348,7 +352,7 @@ mod tests {
     fn only_simulations_have_a_trace() {
         let measured = |hash: &str| {
             let hash = hash.to_owned();
-            Measured { lab_seconds: 0.0, rpcs: 0, unknown: 0, hash }
+            Measured { hash, ..Measured::default() }
         };
         assert!(measured("0x00000000000000f0").is_simulation());
         assert!(!measured("0x0000000000000000").is_simulation());

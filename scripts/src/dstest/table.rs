@@ -227,8 +227,7 @@ mod tests {
         let names = ["a::initial_election_2A", "a::not_run_2A", "a::many_elections_2A"];
         let tests = names.map(|path| Test::new("raft", path));
         let mut results = Results::new(Clock::Virtual, &tests);
-        let measured =
-            Some(Measured { lab_seconds: 3.0, rpcs: 40, unknown: 0, hash: String::new() });
+        let measured = Some(Measured { lab_seconds: 3.0, rpcs: 40, ..Measured::default() });
         let mut run = Run { seed: 1, seconds: Some(0.002), measured, failure: None };
         results.tests[0].run(&run);
         run.seconds = Some(0.004);

@@ -1,0 +1,130 @@
+//! `--coverage`: in what share of the runs each kind of fault and each situation happened.
+
+use std::collections::BTreeMap;
+
+use comfy_table::{CellAlignment, Table, presets};
+use printing::escaped;
+use serde::{Deserialize, Serialize};
+
+use super::results::Tally;
+
+/// Something for each kind of fault, and for each situation. The tester chooses the names.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Coverage<T> {
+    #[serde(default)]
+    faults: BTreeMap<String, T>,
+    #[serde(default)]
+    situations: BTreeMap<String, T>,
+}
+
+impl<T> Coverage<T> {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.faults.is_empty() && self.situations.is_empty()
+    }
+
+    fn parts(&self) -> [&BTreeMap<String, T>; 2] {
+        [&self.faults, &self.situations]
+    }
+}
+
+impl Coverage<u64> {
+    /// Adds what has happened in a run, or the counts of other runs.
+    pub(crate) fn add<T: Copy + Into<u64>>(&mut self, other: &Coverage<T>) {
+        for (ours, theirs) in
+            [&mut self.faults, &mut self.situations].into_iter().zip(other.parts())
+        {
+            for (name, &runs) in theirs {
+                let sum = ours.entry(name.clone()).or_default();
+                *sum = sum.saturating_add(runs.into());
+            }
+        }
+    }
+
+    /// Returns the largest count.
+    pub(crate) fn most(&self) -> u64 {
+        self.parts().into_iter().flat_map(BTreeMap::values).copied().max().unwrap_or(0)
+    }
+}
+
+/// Returns the two tables, and a line about what never happened.
+pub(crate) fn text(tests: &[Tally]) -> String {
+    let (mut parts, mut gaps) = (Vec::new(), Vec::new());
+    for (part, title) in ["Fault", "Situation"].into_iter().enumerate() {
+        let mut rows = BTreeMap::<&str, Vec<(&Tally, u64)>>::new();
+        for tally in tests.iter().filter(|tally| tally.runs > 0) {
+            for (name, &runs) in tally.coverage.parts()[part] {
+                rows.entry(name).or_default().push((tally, runs));
+            }
+        }
+        let mut table = Table::new();
+        table.load_preset(presets::UTF8_FULL_CONDENSED);
+        table.set_header([title, "Runs %", "Tests", "Most often in"]);
+        for (&name, tests) in &rows {
+            table.add_row(row(name, tests));
+            gaps.extend(tests.iter().all(|&(_, runs)| runs == 0).then(|| escaped(name)));
+        }
+        let numbers = table.column_iter_mut().skip(1).take(2);
+        numbers.for_each(|column| column.set_cell_alignment(CellAlignment::Right));
+        parts.extend((!rows.is_empty()).then(|| table.to_string()));
+    }
+    if parts.is_empty() {
+        return "no coverage: these tests inject no faults".to_owned();
+    }
+    parts.extend((!gaps.is_empty()).then(|| format!("never happened: {}", gaps.join("; "))));
+    parts.join("\n")
+}
+
+/// Returns the row of a name. The share is that among the runs of the tests that look for it.
+fn row(name: &str, tests: &[(&Tally, u64)]) -> [String; 4] {
+    let share = |tests: &[(&Tally, u64)]| {
+        let happened: f64 = tests.iter().map(|&(_, runs)| runs as f64).sum();
+        100.0 * happened / tests.iter().map(|(tally, _)| tally.runs as f64).sum::<f64>()
+    };
+    let best = tests.iter().filter(|(_, runs)| *runs > 0).map(|&test| (test.0, share(&[test])));
+    let best = best.max_by(|one, other| one.1.total_cmp(&other.1)).map(|(tally, share)| {
+        format!("{}:{} ({share:.0} %)", escaped(&tally.package), escaped(tally.name()))
+    });
+    let name = escaped(name).into_owned();
+    [name, format!("{:.1}", share(tests)), tests.len().to_string(), best.unwrap_or("-".into())]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the results of a test with a run for each line of JSON.
+    fn tally(test: &str, runs: &[&str]) -> Tally {
+        let (package, test) = ("raft".to_owned(), test.to_owned());
+        let mut tally = Tally { package, test, runs: runs.len() as u64, ..Tally::default() };
+        for run in runs {
+            tally.coverage.add(&serde_json::from_str::<Coverage<bool>>(run).unwrap());
+        }
+        tally
+    }
+
+    #[test]
+    fn a_share_counts_the_tests_that_look_for_it() {
+        let [crash, none] = [true, false].map(|b| format!(r#"{{"faults":{{"crash":{b}}}}}"#));
+        let missed = r#"{"situations":{"two \u001b leaders":false}}"#;
+        let text = text(&[
+            tally("a::often_X", &[&crash, &crash]),
+            tally("a::seldom_X", &[&crash, &none, &none, missed]),
+            tally("a::calm_2A", &["{}"]),
+        ]);
+        let cells = |name| {
+            let line = text.lines().find(|line| line.contains(name)).expect(&text);
+            Vec::from_iter(line.split(['│', '┆']).map(str::trim).filter(|cell| !cell.is_empty()))
+        };
+        assert_eq!(cells("crash"), ["crash", "50.0", "2", "raft:often_X (100 %)"]);
+        assert_eq!(cells("leaders")[1..], ["0.0", "1", "-"]);
+        assert!(text.ends_with("\nnever happened: two \\x1b leaders"), "{text}");
+    }
+
+    #[test]
+    fn tests_without_faults_get_one_line() {
+        assert_eq!(
+            text(&[tally("a::calm_2A", &["{}"])]),
+            "no coverage: these tests inject no faults"
+        );
+    }
+}
