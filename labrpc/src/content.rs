@@ -43,11 +43,12 @@ impl Formatter for Readable {
     }
 }
 
-/// Returns the number in 8 bytes, because the commands of Raft's tests are
-/// numbers. Otherwise returns the printable parts, with a dot for all bytes
-/// between two parts.
+/// Returns the number in 8 bytes, which may follow the tag of an enum's first
+/// variant, as in the commands of Raft's tests. Otherwise returns the printable
+/// parts, with a dot for all bytes between two parts.
 fn readable(bytes: &[u8]) -> String {
-    if let Ok(number) = bytes.try_into() {
+    let untagged = bytes.strip_prefix(&[0; 4]).filter(|rest| rest.len() == 8);
+    if let Ok(number) = untagged.unwrap_or(bytes).try_into() {
         return u64::from_le_bytes(number).to_string();
     }
     let is_text = |byte: &u8| byte.is_ascii_graphic() && !br#""\"#.contains(byte) || *byte == b' ';
@@ -70,6 +71,7 @@ mod tests {
 
     #[test]
     fn bytes_are_readable() {
+        assert_eq!(readable(&[0, 0, 0, 0, 1, 1, 0, 0, 0, 0, 0, 0]), "257");
         let text = |command: &'static [u8]| {
             describe(&Message { term: 3, command: Bytes::from_static(command) })
         };
