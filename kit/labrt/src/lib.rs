@@ -134,6 +134,7 @@
 
 pub mod channel;
 pub mod collections;
+pub mod fork;
 pub mod stall;
 pub mod storage;
 pub mod sync;

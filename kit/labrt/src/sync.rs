@@ -6,10 +6,12 @@
 
 mod condvar;
 mod mutex;
+mod peeking;
 mod rwlock;
 
 pub use condvar::{Condvar, WaitTimeoutResult};
 pub use mutex::{Mutex, MutexGuard};
+pub use peeking::if_unlocked;
 pub use rwlock::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use std::panic::Location;

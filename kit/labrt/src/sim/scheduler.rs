@@ -88,6 +88,8 @@ pub(crate) struct Scheduler {
     test_limit: u64,
     /// The time of the next [`check`](Self::check), at the latest one of the limits.
     next_check: u64,
+    /// The times and seeds of the forks that are still to come, the latest first.
+    forks: Vec<(u64, u64)>,
     /// The time of the latest check, for threads outside the simulation.
     checked_at: Arc<AtomicU64>,
     work: work::Account,
@@ -146,6 +148,7 @@ impl Scheduler {
             limit: nanos(config.limit),
             test_limit: u64::MAX,
             next_check: 0,
+            forks: Vec::new(),
             checked_at: Arc::default(),
             work: work::Account::default(),
             slow_locks: SlowLocks::default(),

@@ -116,7 +116,7 @@ impl<T: ?Sized> RwLock<T> {
     /// Reads the value like [`Mutex::peek`](super::Mutex::peek). Returns `None`
     /// if a writer holds the lock.
     pub fn peek<R>(&self, read: impl FnOnce(&T) -> R) -> Option<R> {
-        self.inner.try_read().map(|value| read(&value))
+        super::peeking::noted(self.inner.try_read()).map(|value| read(&value))
     }
 
     /// Returns the value without locking, because the caller has exclusive

@@ -1,0 +1,33 @@
+//! Forks: a run that is equal to another one up to some time, and then goes its own way.
+//!
+//! At a fork, the simulator replaces all its random numbers by those of another seed. What was
+//! drawn before stays, such as the length of a sleep in progress. `lab explain` uses forks to
+//! find shorter runs, and to find the moment at which a failure has become certain.
+//!
+//! ```
+//! use labrt::time::Duration;
+//!
+//! let draws = |forks: Vec<(Duration, u64)>| {
+//!     let run = labrt::run(&labrt::Config::default(), move || {
+//!         labrt::fork::set(&forks);
+//!         let before = labrt::rng().next_u64();
+//!         labrt::thread::sleep(Duration::from_secs(2));
+//!         (before, labrt::rng().next_u64())
+//!     });
+//!     run.result.unwrap()
+//! };
+//! let (plain, forked) = (draws(vec![]), draws(vec![(Duration::from_secs(1), 7)]));
+//! assert!(plain.0 == forked.0 && plain.1 != forked.1);
+//! ```
+
+use std::time::Duration;
+
+use crate::sim;
+
+/// Sets the forks of this run, each with its time and its seed. A fork takes effect at the first
+/// switch of threads after its time. In real mode this has no effect.
+pub fn set(forks: &[(Duration, u64)]) {
+    if let Some(sim) = sim::current() {
+        sim.set_forks(forks.iter().map(|&(at, seed)| (sim::nanos(at), seed)).collect());
+    }
+}
