@@ -2,16 +2,18 @@
 
 use std::sync::Arc;
 
+use labrt::time::Duration;
 use labrt::trace::Recorder;
 use labrt::{Clock, Config, Failure, Observer, Run};
 
 use crate::context::{Context, OnLeak};
+use crate::edits::{ENDED, Edits};
 use crate::name::TestName;
 use crate::options::RunOptions;
 use crate::outcome::Outcome;
 use crate::output::TestLines;
 use crate::progress::Progress;
-use crate::{check, logging, post_run, watchdog};
+use crate::{check, fault_log, logging, post_run, states, watchdog};
 
 /// A test: its name, its body and its progress.
 #[derive(Clone)]
@@ -46,7 +48,9 @@ pub(crate) fn attempt(
             outcome.run.result = Err(check::difference(&one, &other));
         }
     }
-    explain(test, &mut outcome);
+    if RunOptions::edits().stop.is_none() {
+        explain(test, &mut outcome);
+    }
     outcome
 }
 
@@ -97,7 +101,14 @@ pub(crate) fn run_once(
             let finish = finish.clone();
             Box::new(move |run| report(finish(run)))
         });
-        labrt::run_observed(&options.config, Observer { recorder, on_stuck, replay }, body)
+        let Edits { stop, states, .. } = *RunOptions::edits();
+        let recorder = recorder.map(|recorder| match states {
+            Some(from) => states::recorder(limits, from, recorder),
+            None => recorder,
+        });
+        let limit = options.config.limit.min(stop.unwrap_or(Duration::MAX));
+        let config = Config { limit, ..options.config.clone() };
+        labrt::run_observed(&config, Observer { recorder, on_stuck, replay }, body)
     };
     finish(run)
 }
@@ -107,6 +118,7 @@ pub(crate) fn run_once(
 fn simulation(test: &Test, seed: u64, context: &Context) -> impl FnOnce() + Send + use<> {
     let (context, Test { body, progress, .. }) = (context.clone(), test.clone());
     move || {
+        labrt::fork::set(&RunOptions::edits().forks);
         progress.follow(seed, &context);
         context.begin();
         body(&context);
@@ -129,6 +141,9 @@ fn outcome(
     mut run: Run<()>,
     keeps_files: bool,
 ) -> Outcome {
+    if run.result.as_ref().is_err_and(|failure| failure.message == ENDED) {
+        (run.result, run.notes, run.backtraces) = (Ok(()), Vec::new(), Vec::new());
+    }
     run.result = earlier(context.failure(), run.result.err()).map_or(Ok(()), Err);
     let mut unknown = 0;
     if run.result.is_ok() {
@@ -153,6 +168,7 @@ fn outcome(
         options,
         totals: context.totals(),
         ops: context.ops(),
+        faults: context.incidents().with(|all| fault_log::count_faults(all)),
         unknown,
         warnings: context.warnings(),
         covered: context.coverage().get(),
@@ -177,7 +193,6 @@ fn earlier(one: Option<Failure>, other: Option<Failure>) -> Option<Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use labrt::time::Duration;
 
     #[test]
     fn earlier_failure_counts() {

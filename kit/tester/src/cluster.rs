@@ -111,6 +111,10 @@ impl<N: Node> Cluster<N> {
         context.describe(move || {
             describe_servers(first_id, &names, &status.get(), &nodes, &saved.get())
         });
+        let nodes = Arc::clone(&self.nodes);
+        context.read_states_by(Box::new(move |id| {
+            nodes.with(|nodes| nodes.get(id.checked_sub(first_id)?)?.as_ref()?.describe())
+        }));
         let peers = self.n();
         context.count_by(move || Totals { peers, servers: peers, ..Totals::default() });
         let (watched, test) = (Arc::clone(&self.watched), context.clone());

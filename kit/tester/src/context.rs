@@ -22,6 +22,9 @@ use crate::watchdog::TEST_LIMIT;
 /// Describes a part of the test for the failure report.
 type Description = Box<dyn Fn() -> String + Send + Sync>;
 
+/// Describes a server, if it belongs to a certain cluster and is alive.
+type StateOf = Box<dyn Fn(usize) -> Option<String> + Send + Sync>;
+
 /// Reads the counts of a cluster.
 type Counter = Box<dyn Fn() -> Totals + Send + Sync>;
 
@@ -64,6 +67,7 @@ struct RunState {
     limit: Shared<Option<Duration>>,
     failure: Shared<Option<Failure>>,
     counters: Shared<Vec<Counter>>,
+    states: Shared<Vec<StateOf>>,
     ops: Arc<AtomicU64>,
     /// The latest result of [`Context::history_time`].
     history_time: Shared<i64>,
@@ -425,6 +429,16 @@ impl Context {
     /// run failed.
     pub(crate) fn count_by(&self, read: impl Fn() -> Totals + Send + Sync + 'static) {
         self.0.counters.with(|counters| counters.push(Box::new(read)));
+    }
+
+    /// Adds the servers of a cluster to [`state_of`](Self::state_of).
+    pub(crate) fn read_states_by(&self, read: StateOf) {
+        self.0.states.with(|states| states.push(read));
+    }
+
+    /// Returns the description of the server with this id.
+    pub(crate) fn state_of(&self, server: usize) -> Option<String> {
+        self.0.states.with(|states| states.iter().find_map(|read| read(server)))
     }
 
     /// Returns the sum of all counters, or `None` if the test has no clusters.

@@ -91,6 +91,10 @@ fn run<F: Fn(&Context) + Send + Sync + 'static>(
     alone: bool,
 ) {
     let name = TestName::of::<F>(title);
+    if options.config.clock == Clock::Real && !RunOptions::edits().text.is_empty() {
+        printing::to_stderr("error: the test runs in real time, so it cannot be repeated\n");
+        crate::early_exit::end_process(2);
+    }
     let test = Test { name, body: Arc::new(body), progress: Progress::default() };
     logging::install(options);
     report::open(options);
@@ -146,14 +150,22 @@ fn batch(test: &Test, options: &RunOptions) -> Option<Failure> {
 /// Reports a run: adds a line to `LAB_REPORT`. If the run failed, also prints
 /// the failure report and writes a bundle.
 fn report_outcome(test: &Test, lines: &TestLines, outcome: &Outcome) {
-    if let Some(failure) = outcome.failure() {
+    let edits = RunOptions::edits();
+    if edits.hash.is_some_and(|hash| hash != outcome.run.stats.hash as u32) {
+        between_lines::print(
+            "note: the code has changed, so this is not the run that `lab explain` has found\n",
+        );
+    }
+    if let Some(failure) = outcome.failure().filter(|_| edits.stop.is_none()) {
         let title = lines.take();
         let todo = failure_report::todo_line(outcome, failure);
         let text = || title + &failure_report::text(outcome, failure);
         between_lines::print(todo.unwrap_or_else(text));
     }
     report::append(outcome);
-    crate::past_runs::add(outcome);
+    if edits.text.is_empty() {
+        crate::past_runs::add(outcome);
+    }
     if outcome.failure().is_some() {
         recording::keep(test, outcome);
     }

@@ -13,4 +13,8 @@ labrt::trace_events! {
 
     /// The test disconnects a server.
     Disconnect = "disconnect" { peer: usize }
+
+    /// The test divides a cluster into `sides` groups, and this is number `side`. `servers` has
+    /// one bit for each server.
+    Partition = "partition" { side: usize, sides: usize, servers: u64 }
 }

@@ -46,6 +46,9 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Vec<String>) -> Strin
         Clock::Real => writeln!(text, "a real-time run cannot be repeated exactly; to try again:"),
     };
     let _ = writeln!(text, "    {}", outcome.replay_line());
+    if let Some(line) = test.explain_line(options) {
+        let _ = writeln!(text, "to find a shorter run and see its steps:\n    {line}");
+    }
     if !options.config.backtrace {
         text.push_str("LAB_BACKTRACE=1 adds the calls of all threads\n");
     }
@@ -123,6 +126,7 @@ mod tests {
             "seed 0x2a; to run it again:\n",
             "LAB_SEED=0x2a",
             " -p raft election::x_2A -- --exact --nocapture\n",
+            "cargo lab explain raft:x_2A --seed 0x2a\n",
         ] {
             assert!(text.contains(part), "{part:?} is missing in:\n{text}");
         }

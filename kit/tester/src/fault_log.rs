@@ -46,6 +46,22 @@ impl Incident {
     }
 }
 
+/// The lane of a walk's faults.
+pub(crate) const FAULTS: &str = "faults";
+
+/// Counts the faults in a log. The cut that belongs to a crash does not count.
+pub(crate) fn count_faults(log: &[Incident]) -> u64 {
+    let before = [None].into_iter().chain(log.iter().map(|incident| Some(&incident.kind)));
+    let is_fault = |(incident, before): &(&Incident, Option<&IncidentKind>)| match &incident.kind {
+        IncidentKind::Crash(_) => true,
+        IncidentKind::Disconnect(_) => !matches!(before, Some(IncidentKind::Crash(_))),
+        IncidentKind::Partition(groups) => groups.contains('|'),
+        IncidentKind::Begin(lane, _) => lane == FAULTS,
+        _ => false,
+    };
+    log.iter().zip(before).filter(is_fault).count() as u64
+}
+
 /// Converts a time to the nanoseconds that the checker of histories uses.
 pub(crate) fn nanos(moment: Duration) -> i64 {
     i64::try_from(moment.as_nanos()).expect("a run is shorter than 292 years")

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use labrt::Clock;
+
 use crate::options::RunOptions;
 
 /// Identifies a test: its package, its libtest path and its title.
@@ -63,6 +65,19 @@ impl TestName {
         let knows_package = std::env::var_os("CARGO_PKG_NAME").is_some();
         let command = self.command(&program, knows_package);
         printing::Shell::HERE.line(options.replay_vars().split(' '), &command)
+    }
+
+    /// Returns the command that explains a failure, if `lab explain` knows this test and run.
+    pub(crate) fn explain_line(&self, options: &RunOptions) -> Option<String> {
+        let is_of_lab =
+            (self.is_of_course() || self.path.ends_with("_X")) && !self.package.ends_with("-tests");
+        let is_plain =
+            options.config.clock == Clock::Virtual && RunOptions::edits().text.is_empty();
+        let (package, test, seed) = (&self.package, self.leaf(), options.config.seed);
+        let command = format!("cargo lab explain {package}:{test} --seed {seed:#x}");
+        let variables = options.config.replay_vars();
+        let others = variables.split(' ').filter(|variable| !variable.starts_with("LAB_SEED="));
+        (is_of_lab && is_plain).then(|| printing::Shell::HERE.line(others, &command))
     }
 
     /// Returns the command that runs this test of a test binary.

@@ -5,8 +5,13 @@ use std::path::PathBuf;
 use labrt::{Clock, Config, Variables};
 use lazy_static::lazy_static;
 
+use crate::edits::Edits;
+
 lazy_static! {
-    static ref OPTIONS: RunOptions = Variables::from_env(RunOptions::read);
+    static ref OPTIONS: (RunOptions, Edits) = Variables::from_env(|variables| Ok((
+        RunOptions::read(variables)?,
+        Edits::read(variables)?
+    )));
 }
 
 /// How a test runs, and which reports it writes.
@@ -44,7 +49,12 @@ impl RunOptions {
     /// malformed value or an unknown `LAB_` name ends the process, see
     /// [`Variables::from_env`].
     pub fn from_env() -> &'static RunOptions {
-        &OPTIONS
+        &OPTIONS.0
+    }
+
+    /// Returns the edits of all runs of this process.
+    pub(crate) fn edits() -> &'static Edits {
+        &OPTIONS.1
     }
 
     /// Reads the variables of labrt and those of the tester.
@@ -77,6 +87,9 @@ impl RunOptions {
     /// those of the tester that change the run or its output.
     pub fn replay_vars(&self) -> String {
         let mut vars = self.config.replay_vars();
+        if !Self::edits().text.is_empty() {
+            vars.push_str(&format!(" LAB_EDITS={}", Self::edits().text));
+        }
         if self.check {
             vars.push_str(" LAB_CHECK=1");
         }

@@ -32,6 +32,8 @@ pub(crate) struct Outcome {
     pub(crate) totals: Option<Totals>,
     /// The number of operations or agreements.
     pub(crate) ops: u64,
+    /// The number of crashes, cuts and other faults of servers.
+    pub(crate) faults: u64,
     /// The number of post-run checks that gave up without a result.
     pub(crate) unknown: u64,
     /// The number of warnings about the run.
@@ -88,6 +90,7 @@ impl Outcome {
             },
             totals: None,
             ops: 0,
+            faults: 0,
             unknown: 0,
             warnings: 0,
             covered: Covered::default(),

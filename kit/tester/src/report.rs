@@ -54,6 +54,8 @@ struct ReportLine<'a> {
     bytes: u64,
     /// The number of operations or agreements.
     ops: u64,
+    /// The number of crashes, cuts and other faults of servers.
+    faults: u64,
     /// The number of post-run checks that gave up without a result.
     unknown: u64,
     /// The largest number of simulated threads at one time; 0 in real time.
@@ -85,6 +87,7 @@ impl<'a> ReportLine<'a> {
             rpcs: totals.rpcs,
             bytes: totals.bytes,
             ops: outcome.ops,
+            faults: outcome.faults,
             unknown: outcome.unknown,
             peak_threads: stats.peak_threads,
             panic: failure.map(|failure| failure.message.as_str()),

@@ -7,8 +7,9 @@
 use labrpc::{ClientEnd, Name, Network};
 
 use crate::context::Context;
+use crate::events::Partition;
 use crate::fault_log::Incident;
-use crate::faults::Kind;
+use crate::faults::{Kind, Parties};
 use crate::random::randstring;
 use crate::shared::Shared;
 
@@ -104,6 +105,10 @@ impl Wiring {
         let names = |group: &&[usize]| group.iter().map(name).collect::<Vec<_>>().join(" ");
         let parts: Vec<String> = groups.iter().map(names).collect();
         log::info!(target: "TEST", "the partitions are {}", parts.join(" | "));
+        for (side, group) in groups.iter().enumerate() {
+            let servers = group.iter().map(|&i| self.server_id(i)).collect::<Parties>().bits();
+            labrt::trace::note(Partition { side, sides: groups.len(), servers }, String::new);
+        }
         let group_of = |server: usize| groups.iter().position(|group| group.contains(&server));
         let n = self.servers.len();
         for i in 0..n {

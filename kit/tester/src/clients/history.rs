@@ -1,11 +1,13 @@
 //! The history of a test: the calls of its recorded clients.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use porcupine::{Limits, Operation, Verdict};
 
 use super::page::{CheckedPage, Frame};
 use crate::context::Context;
+use crate::options::RunOptions;
 use crate::shared::Shared;
 
 /// The calls to one kind of service: what a history records about them, and how
@@ -40,7 +42,9 @@ pub trait Calls: Default + Send + 'static {
 }
 
 /// The recorded calls of a test, in the order of their returns.
-pub(crate) struct History<R: Calls>(Shared<Record<R>>);
+///
+/// The second field counts the calls in progress.
+pub(crate) struct History<R: Calls>(Shared<Record<R>>, AtomicU64);
 
 struct Record<R: Calls> {
     operations: Vec<Operation<R::Input, R::Output>>,
@@ -69,6 +73,10 @@ pub struct RecordedCall<'a, R: Calls> {
 impl<'a, R: Calls> RecordedCall<'a, R> {
     /// Begins a call now.
     pub(super) fn begin(context: &'a Context, target: Option<(&'a History<R>, usize)>) -> Self {
+        if let Some((History(_, in_progress), client)) = target {
+            RunOptions::edits().admit(client, in_progress);
+            in_progress.fetch_add(1, Relaxed);
+        }
         RecordedCall { target, context, call: context.history_time() }
     }
 
@@ -76,6 +84,7 @@ impl<'a, R: Calls> RecordedCall<'a, R> {
     pub fn end(self, describe: impl FnOnce(&mut R) -> (R::Input, R::Output)) {
         let Some((history, client)) = self.target else { return };
         let (call, ret) = (self.call, self.context.history_time());
+        history.1.fetch_sub(1, Relaxed);
         history.0.with(|record| {
             let (input, output) = describe(&mut record.calls);
             record.operations.push(Operation { client, input, call, output, ret });
@@ -86,7 +95,7 @@ impl<'a, R: Calls> RecordedCall<'a, R> {
 impl<R: Calls> History<R> {
     /// Creates an empty history.
     pub(crate) fn new() -> Arc<Self> {
-        Arc::new(History(Shared::new(Record::default())))
+        Arc::new(History(Shared::new(Record::default()), 0.into()))
     }
 
     /// Returns `true` only at the first call. Register a check of the history

@@ -13,8 +13,12 @@ use super::history::{Calls, History};
 use super::page::{CheckedPage, Frame};
 use super::shown;
 use crate::context::Context;
+use crate::options::RunOptions;
 use crate::post_run::CheckResult;
 use crate::shared::Shared;
+
+/// The first line of the failure.
+const ILLEGAL: &str = "history is not linearizable";
 
 /// Registers a check of the history. The check runs after the run, unless the
 /// run has failed. If this function is called again for the same history, it
@@ -73,6 +77,10 @@ impl<R: Calls> View<R> {
             Verdict::Unknown => CheckResult::Unknown(
                 "info: linearizability check timed out, assuming history is ok".to_owned(),
             ),
+            // A try of a search needs no page.
+            Verdict::Illegal if RunOptions::edits().stop.is_some() => {
+                CheckResult::Failed(ILLEGAL.to_owned())
+            }
             Verdict::Illegal => {
                 let CheckedPage { html, reason, .. } = self.page();
                 let line = match context.keeps_bundle() {
@@ -81,7 +89,7 @@ impl<R: Calls> View<R> {
                 };
                 context.describe(move || line.clone());
                 let reason = reason.map(|reason| format!("\n{reason}")).unwrap_or_default();
-                CheckResult::Failed(format!("history is not linearizable{reason}"))
+                CheckResult::Failed(format!("{ILLEGAL}{reason}"))
             }
         }
     }

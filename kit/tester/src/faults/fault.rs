@@ -40,6 +40,11 @@ impl Parties {
         self & Parties::from(server.unwrap_or(CLIENTS)) != Parties::NONE
     }
 
+    /// Returns the set as trace events have it.
+    pub(crate) fn bits(self) -> u64 {
+        self.0
+    }
+
     /// Returns the ids of the servers.
     pub fn ids(self) -> impl Iterator<Item = usize> {
         (0..CLIENTS).filter(move |&id| self.has(Some(id)))

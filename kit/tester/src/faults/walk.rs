@@ -13,8 +13,9 @@ use super::situations::{Seen, View};
 use super::{Active, Class, Fault, Faults, Kind, Parties};
 use crate::cluster::Cluster;
 use crate::context::Context;
-use crate::fault_log::{Incident, IncidentKind};
+use crate::fault_log::{FAULTS, Incident, IncidentKind};
 use crate::node::Node;
+use crate::options::RunOptions;
 
 /// The interval at which a walk looks at the servers.
 const LOOK: Duration = Duration::from_millis(10);
@@ -28,9 +29,6 @@ const REAL_ROUNDS: u64 = 2;
 
 /// The longest round in real time.
 const REAL_ROUND: Duration = Duration::from_secs(4);
-
-/// The lane of the faults on the page of a history.
-const LANE: &str = "faults";
 
 /// What a test with a walk [asks for](Context::asks_more).
 const RULE: &str = "a thread can stall at any lock or send, and a link can fail in one direction, \
@@ -106,6 +104,8 @@ pub struct Walk<'a> {
     swarm: OnceCell<Swarm>,
     /// The end of the run's only outage, once it has begun.
     outage: Cell<Option<Duration>>,
+    /// The number of faults so far.
+    count: Cell<u64>,
 }
 
 impl<'a> Walk<'a> {
@@ -126,6 +126,7 @@ impl<'a> Walk<'a> {
             spared: Parties::NONE,
             swarm: OnceCell::new(),
             outage: Cell::new(None),
+            count: Cell::new(0),
         }
     }
 
@@ -233,7 +234,7 @@ impl<'a> Walk<'a> {
     /// forever. After this, a test may demand progress.
     pub fn heal(&self) {
         self.faults.calm();
-        self.context.note(Incident::now(IncidentKind::End(LANE.into())));
+        self.context.note(Incident::now(IncidentKind::End(FAULTS.into())));
         // A save or a reply that is in progress can still crash a server.
         self.run(4 * LOOK);
     }
@@ -276,8 +277,10 @@ impl<'a> Walk<'a> {
 
     /// Injects a fault, unless it concerns nobody, and shows it on the page of the history.
     fn begin(&self, fault: Fault, lasts: Duration) {
-        if fault.servers != Parties::NONE && fault.others != Parties::NONE {
-            self.context.note(Incident::now(IncidentKind::Begin(LANE.into(), fault.to_string())));
+        let number = self.count.replace(self.count.get() + 1);
+        let is_skipped = RunOptions::edits().skipped.contains(&number);
+        if fault.servers != Parties::NONE && fault.others != Parties::NONE && !is_skipped {
+            self.context.note(Incident::now(IncidentKind::Begin(FAULTS.into(), fault.to_string())));
             self.faults.inject(fault, lasts);
         }
     }

@@ -114,6 +114,24 @@ fn correct_clerks_pass() {
         .assert_contains(&["Test: restarts, partitions, many clients (3A) ...\n  ... Passed --  "]);
 }
 
+/// The test itself would last for ever, and would never check its history.
+#[test]
+fn a_history_is_checked_when_the_clients_end_early() {
+    let body = |ctx: &Context| {
+        let is_wrong = std::env::var_os("IS_WRONG").is_some_and(|value| value == "1");
+        let h = harness(ctx, if is_wrong { Fault::StaleRead } else { Fault::None });
+        let _clients = Mix::start(&h);
+        sleep(Duration::from_secs(1000));
+    };
+    let run = |is_wrong| {
+        let child = ChildTest::new().env("LAB_EDITS", "end:3000000,mute:0");
+        child.env("IS_WRONG", is_wrong).run(|| test("Test: early end", body))
+    };
+    let Some(right) = run("0") else { return };
+    right.assert_contains(&["... Passed --   3."]);
+    run("1").unwrap().assert_contains(&[" at 3.", "history is not linearizable"]);
+}
+
 #[test]
 fn crowd_without_replies_fails_after_ten_seconds() {
     let body = |ctx: &Context| kv::crowd(&harness(ctx, Fault::IgnoresCrowd));

@@ -7,6 +7,7 @@
 mod bundles;
 mod cluster;
 mod counter;
+mod edits;
 mod faults;
 mod kv;
 mod machines;

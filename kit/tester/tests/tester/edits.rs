@@ -1,0 +1,72 @@
+//! `LAB_EDITS`, with which `lab explain` changes a run.
+
+use std::sync::Arc;
+
+use labrpc::Service;
+use labrt::sync::Mutex;
+use labrt::thread::sleep;
+use labrt::time::Duration;
+use tester::{ChildTest, Cluster, Context, Net, Node, test};
+
+#[test]
+fn a_try_stops_without_a_report_and_a_replay_notices_other_code() {
+    let body = |ctx: &Context| {
+        sleep(Duration::from_secs(5));
+        ctx.fatal("too late")
+    };
+    let run = |edits| ChildTest::new().env("LAB_EDITS", edits).run(|| test("Test: late", body));
+    let Some(stopped) = run("stop:1000000") else { return };
+    assert!(!stopped.passed() && !stopped.stderr.contains("--- FAIL"), "{}", stopped.stderr);
+    let replayed = run("fork:7:8,hash:1").unwrap();
+    replayed.assert_contains(&["the code has changed", "too late", " LAB_EDITS=fork:7:8,hash:1 "]);
+    run("fork:7").unwrap().assert_contains(&["LAB_EDITS=\"fork:7\" is not valid"]);
+}
+
+/// A server whose calls change its state twice, under one lock.
+struct Doubler(Arc<Mutex<u64>>);
+
+impl Node for Doubler {
+    fn services(&self) -> Vec<Service> {
+        let state = Arc::clone(&self.0);
+        vec![Service::new("Doubler").method("Add", move |(): ()| {
+            let mut state = state.lock();
+            *state += 1;
+            sleep(Duration::from_millis(1));
+            *state += 1;
+        })]
+    }
+
+    fn kill(&self) {}
+
+    fn is_leader(&self) -> bool {
+        false
+    }
+
+    fn describe(&self) -> Option<String> {
+        Some(self.0.peek(|count| format!("count={count}")).unwrap_or_else(|| "locked".into()))
+    }
+}
+
+#[test]
+fn the_trace_has_partitions_and_each_unlocked_state() {
+    let body = |ctx: &Context| {
+        let cluster = Cluster::new(ctx, 3, Net::Reliable, |_| Doubler(Arc::default()));
+        cluster.partition(&[&[0, 2], &[1]]);
+        let clerk = cluster.clerk_ends();
+        clerk.connect([1]);
+        (0..2).for_each(|_| clerk.ends()[1].call::<_, ()>("Doubler.Add", &()).unwrap());
+        ctx.fatal("the end")
+    };
+    let folder = tempfile::tempdir().unwrap();
+    let child = ChildTest::new().env("LAB_EDITS", "states:0").env("LAB_BUNDLE", folder.path());
+    let Some(output) = child.run(|| test("Test: states", body)) else { return };
+    assert!(!output.stderr.contains("warning"), "{}", output.stderr);
+    let bundle = folder.path().join("the_trace_has_partitions_and_each_unlocked_state-0x2a");
+    let trace = std::fs::read(bundle.join("trace.jsonl")).unwrap();
+    let of = |kind| timeline::events(&trace[..], move |other| other == kind).map(Result::unwrap);
+    let states = of("state").filter(|event| event.server == Some(1));
+    let states = Vec::from_iter(states.map(|event| event.fields["text"].clone()));
+    assert_eq!(states, ["count=0", "count=2", "count=4"]);
+    let sides = Vec::from_iter(of("partition").map(|event| event.number("servers").unwrap()));
+    assert_eq!(sides, [0b101, 0b010]);
+}
