@@ -240,6 +240,26 @@ def check_replies(browser, dslogs, folder):
     assert browser.errors() == []
 
 
+def check_cuts(browser, dslogs, folder):
+    """The page draws partitions and cuts from their events."""
+    make_bundle(folder, 0)
+    cut = {"fault": "one-way cut", "servers": 2, "others": 2**48 - 3}
+    steps = [
+        {"kind": "partition", "side": 0, "sides": 2, "servers": 5},
+        {"kind": "partition", "side": 1, "sides": 2, "servers": 2},
+        {"kind": "partition", "side": 0, "sides": 1, "servers": 7},
+        {"kind": "fault_begin", **cut},
+        {"kind": "fault_end", **cut},
+    ]
+    with open(folder / "trace.jsonl", "w") as trace:
+        for t, step in enumerate(steps, 1):
+            trace.write(json.dumps({"t": t, "thread": 0, "server": None, **step}) + "\n")
+    browser.open(write_page(dslogs, folder))
+    spans = browser.run("return tests.partitions.map((one) => [one.from, one.to, one.text])")
+    assert spans == [[2, 3, "partition: S0 S2 | S1"], [4, 5, "one-way cut: S1 against all but S1"]], spans
+    assert browser.errors() == []
+
+
 def check_damaged(browser, dslogs, folder):
     """A page of a damaged bundle says what is missing."""
     trace = folder / "trace.jsonl"
@@ -277,6 +297,7 @@ def main():
             make_bundle(folder / "hostile", 1000, HOSTILE)
             check_hostile(browser, write_page(dslogs, folder / "hostile"))
             check_replies(browser, dslogs, folder / "replies")
+            check_cuts(browser, dslogs, folder / "cuts")
             check_damaged(browser, dslogs, folder / "1000")
         for bundle in map(pathlib.Path, bundles):
             browser.open(write_page(dslogs, bundle.resolve()))

@@ -9,13 +9,14 @@ const MARKS = {
   apply: ["entries", "●", (f) => `applies #${f.index}`],
   snapshot: ["entries", "◆", (f) => `snapshot up to #${f.index}`],
   install: ["entries", "◇", (f) => `installs the snapshot up to #${f.index}`],
+  state: ["other", "▸", (f) => f.text],
   phase: ["other", "▸", (f) => f.text],
   persist: ["storage", "·", (f) => `saves ${f.state} + ${f.snapshot} bytes`],
 };
 
 /** Events that other parts of the page already show. */
 const SHOWN_ELSEWHERE = new Set([
-  "append", "send_snapshot", "fault_add_server", "fault_delete_server", "cleanup",
+  "append", "send_snapshot", "fault_add_server", "fault_delete_server", "cleanup", "resume",
 ]);
 
 const workers = new Map();
@@ -35,6 +36,39 @@ function showJob(event) {
 
 /** The attempt to execute a transaction to which a lock belongs. */
 const keyOf = ({ fields }) => `${fields.coordinator} ${fields.number}`;
+
+/** Names the parties in a set of bits. Bit 47 stands for the clients. */
+function partiesOf(bits) {
+  const all = Array.from({ length: 48 }, (_, id) => id);
+  const has = (id) => Math.floor(bits / 2 ** id) % 2 === 1;
+  const names = (ids) => ids.map((id) => (id === 47 ? "clients" : `S${id}`)).join(" ");
+  const missing = all.filter((id) => !has(id));
+  if (missing.length > 24) return names(all.filter(has));
+  return missing.length ? `all but ${names(missing)}` : "all";
+}
+
+/** The faults that cut links. */
+const CUTS = new Set(["partition", "bridge", "one-way cut", "deaf server", "flapping link", "long outage"]);
+
+/** The sides of the test's own partition, and the texts of the cuts that have begun. */
+const cuts = { sides: [], faults: [] };
+
+function showCuts(t) {
+  const texts = [...(cuts.sides.length > 1 ? [`partition: ${cuts.sides.join(" | ")}`] : []), ...cuts.faults];
+  turn(tests.partitions, t, texts.length > 0 && { text: texts.join("; ") });
+}
+
+/** Shows the beginning or the end of a torture test's fault. */
+function showFault(event) {
+  const { fault, servers, others } = event.fields;
+  const against = partiesOf(others) === "all" ? "" : ` against ${partiesOf(others)}`;
+  const text = `${fault}: ${partiesOf(servers)}${against}`;
+  const begins = event.kind === "fault_begin";
+  if (!CUTS.has(fault)) return addMark(tests, event, "faults", "▾", begins ? text : `end of ${text}`);
+  if (begins) cuts.faults.push(text);
+  else if (cuts.faults.includes(text)) cuts.faults.splice(cuts.faults.indexOf(text), 1);
+  showCuts(event.t);
+}
 
 /** What the test does to servers, and what servers do to themselves. */
 const ACTIONS = {
@@ -62,7 +96,16 @@ const ACTIONS = {
     finishAll(lane, event.t, "crashed");
     addMark(lane, event, "faults", "✖", "crashes");
   },
+  partition: (event) => {
+    const { side, sides, servers } = event.fields;
+    if (side === 0) cuts.sides = [];
+    if (servers) cuts.sides.push(partiesOf(servers));
+    if (side === sides - 1) showCuts(event.t);
+  },
+  fault_begin: showFault,
+  fault_end: showFault,
   connect: (event) => {
+    if (cuts.sides.splice(0).length) showCuts(event.t);
     const outages = serverLane(event.fields.peer).outages;
     if (outages.at(-1)?.what === "cut off") turn(outages, event.t);
   },
@@ -93,15 +136,17 @@ function tell(event) {
   }
 }
 
-/** Adds what the test says about the whole network, such as a partition. */
+/** Adds what the test says about the whole network. Older bundles have their partitions only here. */
 function addSteps() {
+  const hasEvents = tests.partitions.length > 0;
   for (const line of lines) {
     if (line.topic !== "TEST") continue;
-    if (line.text.startsWith("partition ") || line.text.endsWith(" is connected")) {
+    const sides = /^(?:partition|the partitions are) (.*)/.exec(line.text)?.[1];
+    if (sides !== undefined || line.text.endsWith(" is connected")) {
       // One group of all servers is the end of a partition.
-      const isPartition = /\], \[/.test(line.text);
-      turn(tests.partitions, line.t, isPartition && { text: `partition: ${line.text.slice(10)}` });
-    } else if (line.server === null) {
+      const isPartition = /\], \[| \| /.test(sides ?? "");
+      if (!hasEvents) turn(tests.partitions, line.t, isPartition && { text: `partition: ${sides}` });
+    } else if (line.server === null && !line.text.startsWith("fault: ")) {
       addMark(tests, { t: line.t, kind: "TEST", fields: {}, site: "" }, "faults", "▾", line.text);
     }
   }
