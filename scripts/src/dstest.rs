@@ -114,6 +114,9 @@ pub fn main() -> ExitCode {
         Some(Subcommands::Merge { files, json, junit, coverage }) => {
             merge(&files, &Files { json, junit }, coverage, paint)
         }
+        Some(Subcommands::Explain(options)) => {
+            crate::explain::run(&options).map(|()| ExitCode::SUCCESS)
+        }
         None => run(&cli.options, paint),
     };
     status.unwrap_or_else(|error| {
@@ -142,7 +145,10 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode, String> {
     // Ask Cargo now: the user may edit `Cargo.toml` while the batch runs.
     let metadata = workspace.metadata()?;
     let began = SystemTime::now();
-    let tests = tests(options, &mut workspace, &metadata)?;
+    let years = Years::new(metadata.year(), options.year);
+    let is_release = |count| options.is_release(count);
+    let tests = build(&options.tests, years, &mut workspace, &metadata, is_release)?;
+    let tests = names::select(&options.tests, years, &tests)?;
     files.check()?;
     let stop =
         Stop::on_signals().map_err(|error| format!("cannot install a signal handler: {error}"))?;
@@ -166,17 +172,19 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode, String> {
     }
 }
 
-/// Chooses the profile, builds the labs of the tests that the user names, and returns these tests.
-fn tests(
-    options: &Options,
+/// Builds the labs of the tests that the user names, and returns all tests of these labs.
+/// `is_release` chooses the profile for a number of tests.
+pub(crate) fn build(
+    names: &[String],
+    years: Years,
     workspace: &mut Workspace,
     metadata: &Metadata,
+    is_release: impl Fn(u64) -> bool,
 ) -> Result<Vec<Test>, String> {
     let mut labs = metadata.labs();
     if labs.is_empty() {
         return Err(format!("{} has no labs", escaped_name(&metadata.workspace_root)));
     }
-    let years = Years::new(metadata.year(), options.year);
     // The sources show which labs to build, and whether a name is wrong.
     let mut written = Vec::new();
     for lab in &labs {
@@ -186,15 +194,15 @@ fn tests(
     let is_in = |tests: &[Test], lab: &Lab| tests.iter().any(|test| test.package == lab.package);
     let mut count = 1;
     if labs.iter().all(|lab| is_in(&written, lab)) {
-        let named = names::select(&options.tests, years, &written)?;
+        let named = names::select(names, years, &written)?;
         labs.retain(|lab| is_in(&named, lab));
         count = named.len() as u64;
     }
-    workspace.release = options.is_release(count);
+    workspace.release = is_release(count);
     if !std::io::stderr().is_terminal() {
         printing::error_line!("building the tests; the first time takes a few minutes");
     }
-    names::select(&options.tests, years, &workspace.tests(&labs)?)
+    workspace.tests(&labs)
 }
 
 /// Returns the first seed of each test.
@@ -266,14 +274,14 @@ fn finish(results: &Results, files: &Files, interrupted: bool) -> Result<ExitCod
 }
 
 /// The result files that the user requests.
-struct Files {
-    json: Option<PathBuf>,
-    junit: Option<PathBuf>,
+pub(crate) struct Files {
+    pub(crate) json: Option<PathBuf>,
+    pub(crate) junit: Option<PathBuf>,
 }
 
 impl Files {
     /// Checks before the batch that the files can be written.
-    fn check(&self) -> Result<(), String> {
+    pub(crate) fn check(&self) -> Result<(), String> {
         for path in [&self.json, &self.junit].into_iter().flatten() {
             let opened = std::fs::OpenOptions::new().create(true).append(true).open(path);
             opened.map_err(|error| unwritable(path, &error))?;
@@ -290,7 +298,8 @@ impl Files {
     }
 }
 
-fn write(path: Option<&Path>, text: impl FnOnce() -> String) -> Result<(), String> {
+/// Writes a file, if there is a path.
+pub(crate) fn write(path: Option<&Path>, text: impl FnOnce() -> String) -> Result<(), String> {
     let Some(path) = path else { return Ok(()) };
     std::fs::write(path, text()).map_err(|error| unwritable(path, &error))
 }

@@ -1,4 +1,4 @@
-//! `lab` shows a student the next step, and grades the code of students.
+//! `lab` shows a student the next step, explains failures, and grades the code of students.
 //!
 //! ```console
 //! $ scripts/lab grade ../alice raft
@@ -21,7 +21,7 @@
 mod bench;
 #[cfg(feature = "dstest")]
 mod grade;
-mod options;
+pub(crate) mod options;
 pub(crate) mod past_runs;
 #[cfg(feature = "dstest")]
 mod points;
@@ -46,6 +46,10 @@ pub fn main() -> ExitCode {
         Subcommands::Status => progress::status(),
         Subcommands::Next => progress::next(),
         #[cfg(feature = "dstest")]
+        Subcommands::Explain(options) => crate::explain::run(&options),
+        #[cfg(not(feature = "dstest"))]
+        Subcommands::Explain(_) => explain_with_dstest(),
+        #[cfg(feature = "dstest")]
         Subcommands::Grade(options) => grade::run(&options),
         #[cfg(not(feature = "dstest"))]
         Subcommands::Grade(_) => Err(crate::root::FOR_STUDENTS.to_owned()),
@@ -57,4 +61,22 @@ pub fn main() -> ExitCode {
         },
         |()| ExitCode::SUCCESS,
     )
+}
+
+/// Lets dstest do the work. A student's `lab` has none of dstest's code, so that `lab status` is
+/// built quickly.
+#[cfg(not(feature = "dstest"))]
+fn explain_with_dstest() -> Result<(), String> {
+    let mut command = crate::cargo::command("run");
+    command.arg("--manifest-path").arg(crate::root::find()?.folder.join("Cargo.toml"));
+    command.args("--quiet -p scripts --no-default-features --features dstest".split(' '));
+    command.args(["--bin", "dstest", "--"]).args(std::env::args_os().skip(1));
+    // Leave no parent behind, which Ctrl-C would end before the story is printed.
+    #[cfg(unix)]
+    let status: std::io::Result<std::process::ExitStatus> =
+        Err(std::os::unix::process::CommandExt::exec(&mut command));
+    #[cfg(not(unix))]
+    let status = command.status();
+    let status = status.map_err(|error| format!("cannot start Cargo: {error}"))?;
+    std::process::exit(status.code().unwrap_or(FAILED.into()))
 }

@@ -11,6 +11,8 @@ mod copies;
 pub mod dslogs;
 #[cfg(feature = "dstest")]
 pub mod dstest;
+#[cfg(feature = "dstest")]
+mod explain;
 mod go_times;
 #[cfg(feature = "dstest")]
 pub mod handbook;

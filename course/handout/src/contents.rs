@@ -46,8 +46,15 @@ const TOP_PACKAGES: [&str; 2] = ["labrpc", "scripts"];
 const APPLICATIONS: &str = "mrapps";
 
 /// The pages that help a student.
-const DOCS: [&str; 6] =
-    ["bundle.md", "dslogs.md", "dstest.md", "faults.md", "platforms.md", "timeline.md"];
+const DOCS: [&str; 7] = [
+    "bundle.md",
+    "dslogs.md",
+    "dstest.md",
+    "explain.md",
+    "faults.md",
+    "platforms.md",
+    "timeline.md",
+];
 
 /// The folder with the handbook.
 const BOOK: &str = "book";

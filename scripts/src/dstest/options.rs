@@ -8,6 +8,7 @@ use clap::{ArgAction, Parser, Subcommand};
 use serde::{Deserialize, Serialize};
 
 use super::logs;
+use crate::lab::options::{Explain, parse_seed};
 
 /// Returns the first year that `--year` accepts.
 fn first_year() -> i64 {
@@ -49,6 +50,9 @@ pub(crate) enum Subcommands {
         #[arg(long)]
         coverage: bool,
     },
+    /// The same as `lab explain`.
+    #[command(hide = true)]
+    Explain(Explain),
 }
 
 /// The help text below the list of options.
@@ -257,15 +261,6 @@ impl Options {
 
 fn positive() -> clap::builder::RangedU64ValueParser {
     clap::value_parser!(u64).range(1..)
-}
-
-/// Parses a seed: in hexadecimal with 0x, as the tests print it, or in decimal.
-fn parse_seed(text: &str) -> Result<u64, String> {
-    let seed = match text.strip_prefix("0x") {
-        Some(digits) => u64::from_str_radix(digits, 16),
-        None => text.parse(),
-    };
-    seed.map_err(|error| format!("{error}; a seed is a 64-bit number (decimal or 0x...)"))
 }
 
 fn parse_shard(text: &str) -> Result<Shard, String> {

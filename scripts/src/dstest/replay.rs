@@ -53,10 +53,15 @@ impl Command {
 
     /// Returns the command for one run.
     pub(crate) fn line(&self, test: &Test, seed: u64) -> String {
+        self.line_with(test, seed, &[])
+    }
+
+    /// Returns the command for one run that needs more variables.
+    pub(crate) fn line_with(&self, test: &Test, seed: u64, more: &[String]) -> String {
         let Command { variables, cargo } = self;
         let Test { package, path, .. } = test;
         let seed = format!("LAB_SEED={seed:#x}");
-        let variables = std::iter::once(&seed).chain(variables).map(String::as_str);
+        let variables = std::iter::once(&seed).chain(variables).chain(more).map(String::as_str);
         Shell::HERE.line(variables, &format!("{cargo} -p {package} {path} -- --exact --nocapture"))
     }
 }

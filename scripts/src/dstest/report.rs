@@ -27,6 +27,9 @@ pub(crate) struct Entry {
     pub(crate) cpu_s: f64,
     /// Requests sent.
     pub(crate) rpcs: u64,
+    /// Faults of servers.
+    #[serde(default)]
+    pub(crate) faults: u64,
     /// Checks without a result.
     #[serde(default)]
     pub(crate) unknown: u64,

@@ -58,6 +58,8 @@ pub(crate) enum Purpose<'a> {
     /// Repeat a failed run, with debug lines at this level and a bundle in this folder.
     /// If the batch ends, the replay continues; only the user can stop it.
     Replay(u8, &'a Path),
+    /// Make a run with this value of `LAB_EDITS`, and perhaps a bundle in this folder.
+    Edited(&'a str, Option<&'a Path>),
 }
 
 /// One run.
@@ -81,6 +83,8 @@ pub(crate) struct Measured {
     pub(crate) lab_seconds: f64,
     /// Requests sent.
     pub(crate) rpcs: u64,
+    /// Faults of servers.
+    pub(crate) faults: u64,
     /// Checks without a result.
     pub(crate) unknown: u64,
     /// The hash of the trace.
@@ -195,12 +199,15 @@ impl Runner {
         command.envs(self.virtual_limit.map(|limit| ("LAB_LIMIT", limit.to_string())));
         match purpose {
             Purpose::Batch => command.env_remove("VERBOSE"),
+            Purpose::Edited(edits, _) => command.env_remove("VERBOSE").env("LAB_EDITS", edits),
             Purpose::Verbose(level) | Purpose::Replay(level, _) => {
                 command.arg("--nocapture").env("VERBOSE", level.to_string())
             }
         };
         match (purpose, self.clock) {
-            (Purpose::Replay(_, folder), _) => command.env("LAB_BUNDLE", folder),
+            (Purpose::Replay(_, folder) | Purpose::Edited(_, Some(folder)), _) => {
+                command.env("LAB_BUNDLE", folder)
+            }
             // In virtual time the replay of a failed run makes the bundle. In real time there
             // is no replay, so keep the user's LAB_BUNDLE.
             (_, Clock::Virtual) => command.env_remove("LAB_BUNDLE"),
@@ -231,7 +238,7 @@ impl Runner {
                 return Cause::Ended;
             }
             let stop = match purpose {
-                Purpose::Batch | Purpose::Verbose(_) => self.stop.requested(),
+                Purpose::Batch | Purpose::Verbose(_) | Purpose::Edited(..) => self.stop.requested(),
                 Purpose::Replay(..) => self.stop.interrupted(),
             };
             if stop {
@@ -267,6 +274,7 @@ impl Runner {
                 measured: Some(Measured {
                     lab_seconds: entry.virtual_s,
                     rpcs: entry.rpcs,
+                    faults: entry.faults,
                     unknown: entry.unknown,
                     hash: entry.hash,
                     coverage: entry.coverage,

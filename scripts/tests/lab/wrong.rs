@@ -22,6 +22,8 @@ fn wrong_input_is_one_line() {
         (vec!["grade", &alice, "--points", &table], "there is no lab `rafft`"),
         (vec!["grade", &alice, "--json", "/no/such/file"], "cannot write /no/such/file"),
         (vec!["grade", &alice, "--with-solution", "x"], "2023 has no lab `x`"),
+        (vec!["explain", "figure_9_2C"], "the nearest names: figure_8_2C"),
+        (vec!["explain", "2A", "--seed", "0xg"], "a seed is a 64-bit number"),
         (vec!["grades"], "unrecognized subcommand 'grades'"),
     ] {
         let output = lab(&arguments);

@@ -1,0 +1,133 @@
+//! `lab explain` searches for a short run with the same failure, and tells it step by step.
+//!
+//! ```console
+//! $ scripts/lab explain figure_8_2C --seed 0x2a
+//! ```
+//!
+//! `docs/explain.md` is the guide. Each try is a process of its own, so a try that hangs or
+//! aborts does not end the search.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `recipe` | a seed with edits, and random changes of it |
+//! | `tries` | runs recipes on all cores |
+//! | `search` | finds a failure, a shorter one, and the deciding moment |
+//! | `steps` | turns a trace into steps |
+//! | `changes` | compares two descriptions of a server |
+//! | `words` | makes messages readable |
+//! | `story` | the printed text |
+
+mod changes;
+mod recipe;
+mod search;
+mod steps;
+mod story;
+mod tries;
+mod words;
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use serde_json::json;
+
+use crate::dstest::names::Years;
+use crate::dstest::options::Clock;
+use crate::dstest::workspace::Workspace;
+use crate::dstest::{self, Files, replay};
+use crate::lab::options::Explain;
+use search::Decision;
+use tries::{Found, Tries};
+
+/// The share of the time for the search of a shorter run. The rest is for the deciding moment.
+const SHRINKING: f64 = 0.8;
+
+/// In a run with more calls, the states begin only shortly before the deciding moment, because
+/// long logs make their descriptions slow.
+const MANY_CALLS: u64 = 300;
+
+/// Runs the command.
+pub(crate) fn run(options: &Explain) -> Result<(), String> {
+    if std::env::var("LAB_CLOCK").is_ok_and(|clock| clock == "real") {
+        return Err("a run in real time cannot be repeated: unset LAB_CLOCK".to_owned());
+    }
+    let root = crate::root::find()?;
+    let mut workspace = Workspace::at(&root.folder);
+    let metadata = workspace.metadata()?;
+    let years = Years::new(metadata.year(), None);
+    let names = std::slice::from_ref(&options.test);
+    let all = dstest::build(names, years, &mut workspace, &metadata, |_| options.release)?;
+    let named = dstest::names::select(names, years, &all)?;
+    let files = Files { json: options.json.clone(), junit: None };
+    files.check()?;
+    let manifest = (!root.is_here).then_some(&workspace.manifest);
+    let replay =
+        replay::Command::new(Clock::Virtual, &workspace, manifest, |name| std::env::var(name).ok());
+
+    let (mut tries, time) = (Tries::new()?, Duration::from_secs(options.seconds));
+    let original = search::failure(&tries, &named, options.seed, time)?;
+    tries.check_repeats(&original)?;
+    tries.expect(&original);
+    let begin = Instant::now();
+    let package = &original.recipe.test.package;
+    let others = dstest::names::select(&[format!("{package}:everything")], years, &all);
+    let others = others.unwrap_or_default();
+    let best = search::shrink(&tries, &original, &others, begin + time.mul_f64(SHRINKING));
+    let decision = search::decision(&tries, &best, begin + time);
+    let count = tries.finish();
+
+    // Ctrl-C has ended only the search.
+    let tries = Tries::new()?;
+    let shortest = record(&tries, &best, &decision, &options.output)?;
+    let line = |found: &Found, edits: &[String]| {
+        replay.line_with(found.recipe.test, found.recipe.seed, edits)
+    };
+    let edits = [shortest.recipe.variable(&shortest.hash)];
+    let replays = [line(&original, &[]), line(&shortest, &edits)];
+    let bundle =
+        options.output.join(format!("{}-{:#x}", best.recipe.test.name(), best.recipe.seed));
+    let story = story::Story::read(&bundle, &decision)?;
+    dstest::write(Some(&bundle.join("story.txt")), || story.steps(true))?;
+    let figures = |found: &Found, replay: &str| {
+        let Found { rpcs, faults, time, .. } = found;
+        let (test, virtual_s) = (&found.recipe.test.path, time.as_secs_f64());
+        json!({"test": test, "rpcs": rpcs, "faults": faults, "virtual_s": virtual_s, "replay": replay})
+    };
+    dstest::write(files.json.as_deref(), || {
+        let Decision { open, certain, .. } = decision;
+        let all = json!({
+            "format": 1,
+            "original": figures(&original, &replays[0]),
+            "shortest": figures(&shortest, &replays[1]),
+            "tries": count,
+            "deciding_s": [open.as_secs_f64(), certain.as_secs_f64()],
+            "bundle": bundle.to_string_lossy(),
+        });
+        format!("{all:#}\n")
+    })?;
+    let text = story.text([&original, &shortest], &replays, count);
+    printing::to_stdout(printing::escaped_lines(&text).as_bytes())
+}
+
+/// Runs the best recipe to its end, and leaves its bundle in a folder.
+fn record<'a>(
+    tries: &Tries,
+    best: &Found<'a>,
+    decision: &Decision,
+    folder: &Path,
+) -> Result<Found<'a>, String> {
+    let recipe = &best.recipe;
+    let folder = std::path::absolute(folder).map_err(|error| error.to_string())?;
+    let early = decision.open.saturating_sub(Duration::from_secs(2));
+    let from = if best.rpcs > MANY_CALLS { early } else { Duration::ZERO };
+    let states = format!("states:{}", from.as_micros());
+    let found = tries.record(recipe, &[states], &folder)?;
+    let bundle = folder.join(format!("{}-{:#x}", recipe.test.name(), recipe.seed));
+    if story::facts(&bundle).is_ok_and(|facts| facts.warning.is_none()) {
+        return Ok(found);
+    }
+    printing::error_line!(
+        "warning: the story has no states, because `describe` disturbs the run: it must only \
+         read, with `peek` and not with `lock`"
+    );
+    tries.record(recipe, &[], &folder)
+}

@@ -1,0 +1,93 @@
+//! A seed with edits, and random changes of it. The tester's `edits.rs` reads the edits.
+
+use std::hash::{BuildHasher, Hasher, RandomState};
+use std::time::Duration;
+
+use crate::dstest::workspace::Test;
+
+/// Tests have fewer clients than this, or too many to remove them one by one.
+const CLIENTS: u64 = 20;
+
+/// Everything that determines a run.
+#[derive(Clone, Debug)]
+pub(super) struct Recipe<'a> {
+    pub(super) test: &'a Test,
+    pub(super) seed: u64,
+    /// The times from which the run takes its random numbers from other seeds.
+    forks: Vec<(Duration, u64)>,
+    /// The numbers of the faults that a walk leaves out.
+    skipped: Vec<u64>,
+    /// The time at which the clients stop, so that the history is checked early.
+    end: Option<Duration>,
+    /// The clients that make no calls.
+    muted: Vec<u64>,
+}
+
+/// Returns a random number below `n`, or 0.
+pub(super) fn below(n: u64) -> u64 {
+    // Std's hash maps use random keys, so the hash of an empty input is a random number.
+    RandomState::new().build_hasher().finish() % n.max(1)
+}
+
+/// Returns a random seed that is short enough to type.
+pub(super) fn any_seed() -> u64 {
+    below(1 << 24)
+}
+
+impl<'a> Recipe<'a> {
+    pub(super) fn new(test: &'a Test, seed: u64) -> Self {
+        Recipe { test, seed, forks: vec![], skipped: vec![], end: None, muted: vec![] }
+    }
+
+    /// Returns a recipe whose run is the same until this time.
+    pub(super) fn forked(&self, at: Duration) -> Self {
+        let mut recipe = self.clone();
+        recipe.forks.retain(|&(earlier, _)| earlier < at);
+        recipe.forks.push((at, any_seed()));
+        recipe
+    }
+
+    /// Returns a random neighbour of a recipe whose run has this length and this many faults.
+    pub(super) fn changed(&self, length: Duration, faults: u64, has_history: bool) -> Self {
+        let before = |time: Duration| Duration::from_micros(below(time.as_micros() as u64));
+        let (mut recipe, end) = (self.clone(), self.end.unwrap_or(length));
+        match below(if has_history { 10 } else { 6 }) {
+            _ if has_history && self.end.is_none() => {}
+            0 | 1 => (recipe.seed, recipe.forks, recipe.skipped) = (any_seed(), vec![], vec![]),
+            2 if faults > 0 => recipe.skipped.push(below(faults + self.skipped.len() as u64)),
+            2..=5 => recipe = self.forked(before(length)),
+            6 => recipe.end = Some(end - before(before(end))),
+            7 => recipe = Recipe { end: None, ..self.forked(before(end)) },
+            _ => {
+                let clients = 1 + below(CLIENTS);
+                recipe.muted.extend((0..clients).filter(|_| below(3) == 0));
+                recipe.muted.sort_unstable();
+                recipe.muted.dedup();
+            }
+        }
+        // A history that is checked only at the end of its test is never short.
+        recipe.end = recipe.end.or(has_history.then(|| before(end)));
+        recipe
+    }
+
+    /// Returns this recipe for another test, with a new seed.
+    pub(super) fn moved_to(&self, test: &'a Test) -> Self {
+        Recipe { end: self.end, ..Recipe::new(test, any_seed()) }
+    }
+
+    /// Returns the value of `LAB_EDITS`, with further edits.
+    pub(super) fn edits(&self, more: &[String]) -> String {
+        let forks = self.forks.iter().map(|(at, seed)| format!("fork:{}:{seed}", at.as_micros()));
+        let skipped = self.skipped.iter().map(|fault| format!("skip:{fault}"));
+        let end = self.end.map(|at| format!("end:{}", at.as_micros()));
+        let muted = self.muted.iter().map(|client| format!("mute:{client}"));
+        let all = forks.chain(skipped).chain(end).chain(muted).chain(more.iter().cloned());
+        Vec::from_iter(all).join(",")
+    }
+
+    /// Returns the variable for the command that repeats a run with this hash.
+    pub(super) fn variable(&self, hash: &str) -> String {
+        let end = hash.get(hash.len().saturating_sub(8)..).unwrap_or_default();
+        format!("LAB_EDITS={}", self.edits(&[format!("hash:{end}")]))
+    }
+}

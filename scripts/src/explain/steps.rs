@@ -1,0 +1,267 @@
+//! Turns a trace into steps. This uses only events that the framework records, so it works with
+//! any code.
+
+use std::collections::{BTreeSet, HashMap};
+use std::time::Duration;
+
+use serde_json::Value;
+use timeline::Event;
+
+use super::changes;
+use super::words::{self, Names};
+
+/// The bit of the clients in the sets of the events `fault_begin` and `fault_end`.
+const CLIENTS: u32 = 47;
+
+/// A change within this time after a step of the same thread belongs to that step.
+const MOMENT: u64 = 200_000;
+
+/// A shorter stall is no step.
+const LONG_STALL: u64 = 10_000_000;
+
+/// What a caller does when its call returns.
+const GETS: &str = "gets the reply of";
+
+/// Something that happened.
+#[derive(Debug, Default)]
+pub(super) struct Step {
+    /// The time in nanoseconds.
+    pub(super) t: u64,
+    pub(super) text: String,
+    /// The reply of a call, and what became of it.
+    pub(super) reply: Option<String>,
+    /// The changes of the server's state.
+    pub(super) changes: Vec<String>,
+    /// The earlier step whose number completes the text.
+    pub(super) about: Option<usize>,
+    /// Whether this is a call that repeats the one before on its link, and has no effect.
+    pub(super) is_idle: bool,
+    /// Whether only servers take part, and nothing fails.
+    pub(super) is_inner: bool,
+    /// For a call: its caller, its server and its method.
+    pub(super) link: Option<String>,
+}
+
+/// What is known about a thread.
+#[derive(Default)]
+struct Thread {
+    /// Its latest step.
+    step: Option<usize>,
+    /// The call that it handles, or whose reply it has just got.
+    call: Option<(&'static str, usize)>,
+    /// The line at which it has continued last.
+    site: String,
+}
+
+/// Collects the steps.
+#[derive(Default)]
+pub(super) struct Steps {
+    all: Vec<Step>,
+    pub(super) names: Names,
+    /// The caller of each call, whether it is a client, and the request.
+    requests: HashMap<u64, (String, bool, String)>,
+    /// The step of each call that has arrived.
+    calls: HashMap<u64, usize>,
+    threads: HashMap<u64, Thread>,
+    states: HashMap<u64, String>,
+    /// The steps of the restarts after which no state is known yet.
+    restarts: HashMap<u64, usize>,
+    down: BTreeSet<u64>,
+    cut: BTreeSet<u64>,
+}
+
+/// Returns who runs the thread of an event.
+pub(super) fn party(event: &Event) -> String {
+    let name = if event.name.is_empty() { "a client" } else { &event.name };
+    event.server.map_or(name.to_owned(), |server| format!("S{server}"))
+}
+
+/// Returns the names of the parties in a set of bits.
+fn parties(bits: u64) -> String {
+    let is_most = bits.count_ones() > CLIENTS / 2;
+    let named = (0..=CLIENTS).filter(|bit| (bits >> bit & 1 == 1) != is_most);
+    let name = |bit| if bit == CLIENTS { "clients".to_owned() } else { format!("S{bit}") };
+    match (is_most, Vec::from_iter(named.map(name)).join(" ")) {
+        (true, names) if names.is_empty() => "all".to_owned(),
+        (true, names) => format!("all but {names}"),
+        (false, names) => names,
+    }
+}
+
+impl Steps {
+    /// Adds a step, and returns its place.
+    pub(super) fn push(&mut self, t: u64, text: String) -> usize {
+        self.all.push(Step { t, text, ..Step::default() });
+        self.all.len() - 1
+    }
+
+    /// Adds the next event of the trace.
+    pub(super) fn add(&mut self, event: &Event) {
+        let text = |name| event.fields.get(name).and_then(Value::as_str).unwrap_or_default();
+        let number = |name| event.number(name).unwrap_or_default();
+        let (call, peer) = (number("call"), number("peer"));
+        let step = self.calls.get(&call).copied();
+        match (event.kind.as_str(), step) {
+            ("request", _) => {
+                _ = self
+                    .requests
+                    .insert(call, (party(event), event.server.is_none(), text("text").into()))
+            }
+            ("deliver", _) => self.deliver(event, call),
+            ("response", Some(step)) => {
+                let reply = self.names.shorten(&words::message(text("text")));
+                self.all[step].reply = Some(reply);
+            }
+            ("reply", Some(step)) => self.thread(event).call = Some((GETS, step)),
+            ("drop_reply" | "dead" | "give_up", Some(step)) => {
+                let reply = self.all[step].reply.get_or_insert_default();
+                *reply = format!("{reply} (never arrives)").trim_start().to_owned();
+            }
+            ("timer", _) => _ = self.thread(event).call.take_if(|(what, _)| *what == GETS),
+            ("resume", _) => self.thread(event).site.clone_from(&event.site),
+            ("state", _) => self.change(event, peer, text("text")),
+            ("boot", _) if self.down.remove(&peer) => {
+                let step = self.push(event.t, format!("S{peer} restarts"));
+                self.restarts.insert(peer, step);
+            }
+            _ => _ = self.fault(event).map(|text| self.push(event.t, text)),
+        }
+    }
+
+    /// Returns the steps, and marks the idle ones.
+    pub(super) fn finish(mut self) -> Vec<Step> {
+        let mut latest = HashMap::new();
+        for step in &mut self.all {
+            if let Some(link) = step.link.clone() {
+                let exchange = (step.text.clone(), step.reply.clone());
+                let is_repeated = latest.insert(link, exchange.clone()) == Some(exchange);
+                step.is_idle = is_repeated && step.changes.is_empty();
+            }
+        }
+        for about in Vec::from_iter(self.all.iter().filter_map(|step| step.about)) {
+            self.all[about].is_idle = false;
+        }
+        self.all
+    }
+
+    fn thread(&mut self, event: &Event) -> &mut Thread {
+        self.threads.entry(event.thread).or_default()
+    }
+
+    fn deliver(&mut self, event: &Event, call: u64) {
+        let Some((caller, is_of_client, request)) = self.requests.remove(&call) else { return };
+        let (method, arguments) = request.split_once(' ').unwrap_or((&request, ""));
+        let method = method.rsplit('.').next().unwrap_or(method);
+        let server = event.server.map_or("a server".to_owned(), |server| format!("S{server}"));
+        let link = format!("{caller} → {server} {method}");
+        let arguments = self.names.shorten(&words::message(arguments));
+        let step = self.push(event.t, format!("{link} {arguments}"));
+        self.all[step].is_inner = !is_of_client;
+        self.all[step].link = Some(link);
+        self.calls.insert(call, step);
+        let thread = self.thread(event);
+        (thread.step, thread.call) = (Some(step), Some(("still handles", step)));
+    }
+
+    /// Adds the change of a state to the step that has caused it.
+    fn change(&mut self, event: &Event, peer: u64, state: &str) {
+        let state = self.names.shorten(state);
+        let old = self.states.insert(peer, state.clone());
+        let changes = old.map_or_else(Vec::new, |old| changes::between(&old, &state));
+        let restart = self.restarts.remove(&peer);
+        if changes.is_empty() {
+            return;
+        }
+        let Thread { step, call, site } = self.threads.entry(event.thread).or_default();
+        let recent = step.filter(|&step| event.t < self.all[step].t + MOMENT);
+        let chosen = restart.or(recent).unwrap_or_else(|| {
+            let name = event.name.strip_prefix(&format!("S{peer} ")).unwrap_or(&event.name);
+            let text = match call {
+                Some((what, _)) => format!("S{peer} {what} step"),
+                None if site.is_empty() => format!("S{peer}, in the thread '{name}'"),
+                None => format!("S{peer}, in the thread '{name}' after {site}"),
+            };
+            let about = call.map(|(_, step)| step);
+            self.all.push(Step { t: event.t, text, about, is_inner: true, ..Step::default() });
+            self.all.len() - 1
+        });
+        *step = Some(chosen);
+        self.all[chosen].changes.extend(changes);
+    }
+
+    /// Returns the text of an event, if it is a fault or its end.
+    fn fault(&mut self, event: &Event) -> Option<String> {
+        let number = |name| event.number(name).unwrap_or_default();
+        let (peer, servers) = (number("peer"), parties(number("servers")));
+        let fault = || {
+            let name = event.fields.get("fault").and_then(Value::as_str).unwrap_or_default();
+            let others = Some(parties(number("others"))).filter(|others| others != "all");
+            format!(
+                "{name}, {servers}{}",
+                others.map_or(String::new(), |o| format!(" against {o}"))
+            )
+        };
+        // The crash and the restart have steps of their own.
+        let is_crash = event.fields.get("fault").is_some_and(|name| name == "crash");
+        let is_of_kit = ["kit/", "labrpc/"].iter().any(|kit| event.site.starts_with(kit));
+        Some(match event.kind.as_str() {
+            "crash" if self.down.insert(peer) => {
+                self.cut.remove(&peer);
+                format!("S{peer} crashes")
+            }
+            "disconnect" if !self.down.contains(&peer) && self.cut.insert(peer) => {
+                format!("S{peer} is cut off")
+            }
+            "connect" if self.cut.remove(&peer) => format!("S{peer} is connected again"),
+            "partition" if number("sides") == 1 => format!("{servers} reach each other"),
+            "partition" if !servers.is_empty() => format!("partition: one side is {servers}"),
+            "fault_begin" if !is_crash => format!("fault begins: {}", fault()),
+            "fault_end" if !is_crash => format!("fault ends: {}", fault()),
+            "fault_stall" if number("nanos") >= LONG_STALL && !is_of_kit => {
+                let time = Duration::from_nanos(number("nanos"));
+                format!("a thread of {} stalls for {time:.0?} before {}", party(event), event.site)
+            }
+            _ => return None,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_belongs_to_its_cause_and_repeated_calls_are_idle() {
+        let call = |call: u64| {
+            [
+                format!(
+                    r#"5,"server":1,"kind":"request","call":{call},"text":"A.Ask {{\"n\":1}}""#
+                ),
+                format!(r#"{call}0,"server":0,"kind":"deliver","call":{call}"#),
+                format!(r#"{call}0,"server":0,"kind":"response","call":{call},"text":"true""#),
+            ]
+        };
+        let state = |thread, text| format!(r#"{thread},"kind":"state","peer":0,"text":"{text}""#);
+        let mut lines = vec![state(1, "vote=none")];
+        lines.extend(call(1));
+        lines.push(state(10, "vote=S1"));
+        lines.extend(call(2));
+        lines.extend(
+            ["crash", "disconnect", "boot", "connect"].map(|k| format!(r#"0,"kind":"{k}""#)),
+        );
+        lines.push(state(30, "vote=none"));
+        let mut steps = Steps::default();
+        for line in lines {
+            steps.add(&serde_json::from_str(&format!(r#"{{"t":0,"thread":{line}}}"#)).unwrap());
+        }
+        let steps = steps.finish();
+        let told = steps.iter().map(|s| (s.text.as_str(), s.changes.join(""), s.is_idle));
+        let expected = [
+            ("S1 → S0 Ask n=1", "vote none → S1", false),
+            ("S1 → S0 Ask n=1", "", true),
+            ("S0 crashes", "", false),
+            ("S0 restarts", "vote S1 → none", false),
+        ];
+        assert_eq!(Vec::from_iter(told), expected.map(|(a, b, c)| (a, b.to_owned(), c)));
+    }
+}

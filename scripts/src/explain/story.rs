@@ -1,0 +1,218 @@
+//! The printed text: the steps of a bundle's run, its deciding moment and its failure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write;
+use std::fs::{self, File};
+use std::io::BufReader;
+use std::path::{Path, PathBuf};
+
+use handout::failed;
+use serde::Deserialize;
+use timeline::bundle::{FACTS, Facts, OPERATIONS, TRACE};
+
+use super::search::Decision;
+use super::steps::{self, Step, Steps};
+use super::tries::Found;
+use super::words::cut;
+use crate::dstest::table::counted;
+
+/// The largest number of steps in the terminal.
+const SHOWN: usize = 40;
+
+/// The largest number of characters of a request or a reply.
+const WIDTH: usize = 200;
+
+/// The largest number of places in the line about the deciding moment.
+const PLACES: usize = 6;
+
+/// An entry of `operations.json`.
+#[derive(Deserialize)]
+struct Operation {
+    client: u64,
+    partition: u64,
+    call: u64,
+    ret: u64,
+    text: String,
+    verdict: String,
+}
+
+/// A run, ready to be told.
+pub(super) struct Story {
+    bundle: PathBuf,
+    steps: Vec<Step>,
+    /// The message of the failure, and its time in nanoseconds.
+    failure: (String, u64),
+    /// The deciding moment in nanoseconds.
+    moment: (u64, u64),
+    /// The handlers and lines that have run in the deciding moment.
+    ran: BTreeSet<String>,
+    /// If the history is wrong: the key in quotes, and the time of the wrong result.
+    misfit: Option<(String, u64)>,
+}
+
+/// Reads the facts of a bundle.
+pub(super) fn facts(bundle: &Path) -> Result<Facts, String> {
+    let path = bundle.join(FACTS);
+    let text = fs::read(&path).map_err(|error| failed("read", &path, &error))?;
+    serde_json::from_slice(&text).map_err(|error| failed("read", &path, &error.into()))
+}
+
+fn seconds(nanos: u64) -> f64 {
+    nanos as f64 / 1e9
+}
+
+/// Returns the operations on the key whose history is wrong, the latest first.
+fn operations(bundle: &Path) -> Vec<Operation> {
+    let text = fs::read(bundle.join(OPERATIONS)).unwrap_or_default();
+    let mut all: Vec<Operation> = serde_json::from_slice(&text).unwrap_or_default();
+    let wrong = all.iter().find(|one| one.verdict == "misfit").map(|one| one.partition);
+    all.retain(|one| Some(one.partition) == wrong && one.verdict != "later");
+    all.sort_by_key(|one| std::cmp::Reverse(one.ret));
+    all
+}
+
+impl Story {
+    pub(super) fn read(bundle: &Path, decision: &Decision) -> Result<Self, String> {
+        let (facts, path) = (facts(bundle)?, bundle.join(TRACE));
+        let end = (facts.time_s.unwrap_or_default() * 1e9) as u64;
+        let moment = (decision.open.as_nanos() as u64, decision.certain.as_nanos() as u64);
+        let trace = File::open(&path).map_err(|error| failed("read", &path, &error))?;
+        let (mut steps, mut ran) = (Steps::default(), BTreeSet::new());
+        let mut operations = operations(bundle);
+        let misfit = operations.iter().rfind(|one| one.verdict == "misfit").map(|one| {
+            let key = one.text.split('\'').nth(1);
+            (key.map_or(String::new(), |key| format!("\"{key}\"")), one.ret)
+        });
+        let mut add_operations = |steps: &mut Steps, until: u64| {
+            while let Some(one) = operations.pop_if(|one| one.ret <= until) {
+                let (call, text) = (seconds(one.call), steps.names.shorten(&one.text));
+                let note = if one.verdict == "misfit" { "NO ORDER ALLOWS " } else { "" };
+                steps.push(
+                    one.ret,
+                    format!("{note}client {} (since {call:.4}): {text}", one.client),
+                );
+            }
+        };
+        for event in timeline::events(BufReader::new(trace), |_| true) {
+            let event = event.map_err(|error| failed("read", &path, &error))?;
+            if event.t > end + 1000 {
+                break;
+            }
+            add_operations(&mut steps, event.t);
+            steps.add(&event);
+            if (moment.0..=moment.1).contains(&event.t) {
+                match event.kind.as_str() {
+                    "resume" => {
+                        _ = ran.insert(format!("{} at {}", steps::party(&event), event.site));
+                    }
+                    "deliver" => _ = ran.insert(event.name),
+                    _ => {}
+                }
+            }
+        }
+        add_operations(&mut steps, u64::MAX);
+        let failure = (steps.names.shorten(&facts.message.unwrap_or_default()), end);
+        Ok(Story { bundle: bundle.to_owned(), steps: steps.finish(), failure, moment, ran, misfit })
+    }
+
+    /// Returns the whole text for the terminal. The runs are the original and the shortest.
+    pub(super) fn text(&self, runs: [&Found<'_>; 2], replays: &[String; 2], tries: u64) -> String {
+        let mut text = String::new();
+        for (title, run) in ["original", "shortest"].into_iter().zip(runs) {
+            let (rpcs, faults) = (counted(run.rpcs, "RPC"), counted(run.faults, "fault"));
+            let (test, time) = (run.recipe.test.name(), run.time.as_secs_f64());
+            let _ = writeln!(text, "{title}: {rpcs}, {faults} and {time:.3} s in {test}");
+        }
+        let _ = writeln!(text, "\n{}", self.steps(false));
+        let (open, certain) = (seconds(self.moment.0), seconds(self.moment.1));
+        let _ = if self.is_narrow() {
+            writeln!(text, "The deciding moment (>) is between {open:.4} and {certain:.4} s.")
+        } else {
+            writeln!(text, "The time was too short to find the deciding moment: raise --seconds.")
+        };
+        if self.is_narrow() && (1..=PLACES).contains(&self.ran.len()) {
+            let ran = Vec::from_iter(self.ran.iter().map(String::as_str));
+            let _ = writeln!(text, "In it run: {}", ran.join("; "));
+        }
+        let [original, shortest] = replays;
+        let _ = writeln!(text, "\nthe shortest of {tries} runs:\n    {shortest}");
+        let _ = writeln!(text, "the original:\n    {original}");
+        let _ =
+            writeln!(text, "bundle, with all steps in story.txt:\n    {}", self.bundle.display());
+        text
+    }
+
+    /// Returns the numbered steps and the failure: all steps, or only the important ones.
+    pub(super) fn steps(&self, are_all: bool) -> String {
+        let told = Vec::from_iter((0..self.steps.len()).filter(|&i| !self.steps[i].is_idle));
+        let first = told.partition_point(|&i| self.steps[i].t < self.moment.0);
+        let last = told.partition_point(|&i| self.steps[i].t <= self.moment.1).max(first + 1);
+        let shown = if are_all { (0..told.len()).collect() } else { self.important(&told, last) };
+        let is_whole = are_all || self.misfit.is_none();
+        let (mut text, mut next) = (String::new(), 0);
+        for n in shown {
+            let Step { t, text: what, reply, changes, about, .. } = &self.steps[told[n]];
+            match n - std::mem::replace(&mut next, n + 1) {
+                _ if !is_whole => {}
+                0 if n > 0 => text += &fold(&self.steps[told[n - 1] + 1..told[n]], false),
+                0 => {}
+                count => text += &format!("{:13} ... {}\n", "", counted(count as u64, "step")),
+            }
+            let mark = if self.is_narrow() && (first..last).contains(&n) { '>' } else { ' ' };
+            let about = about.map(|about| format!(" {}", told.partition_point(|&i| i <= about)));
+            let reply = reply.as_ref().map(|reply| format!(" ⇒ {}", cut(reply, WIDTH)));
+            let rest = about.or(reply).unwrap_or_default();
+            let _ =
+                writeln!(text, "{mark}{:3} {:8.4} {}{rest}", n + 1, seconds(*t), cut(what, WIDTH));
+            if !changes.is_empty() && is_whole {
+                let _ = writeln!(text, "{:15} {}", "", changes.join(", "));
+            }
+        }
+        if is_whole {
+            text += &fold(&self.steps[told.last().map_or(0, |last| last + 1)..], true);
+        }
+        let message = self.failure.0.replace('\n', &format!("\n{:14}", ""));
+        text + &format!("FAIL {:8.4} {message}\n", seconds(self.failure.1))
+    }
+
+    /// Returns whether the deciding moment is less than a tenth of the run.
+    fn is_narrow(&self) -> bool {
+        self.moment.1 - self.moment.0 <= self.failure.1 / 10
+    }
+
+    /// Chooses among the steps `told`. For a wrong history, these are the faults and the clients'
+    /// steps with the wrong key. Otherwise they are the last steps, and those around step `last`,
+    /// which ends the deciding moment.
+    fn important(&self, told: &[usize], last: usize) -> Vec<usize> {
+        let Some((key, end)) = &self.misfit else {
+            let tail = told.len().saturating_sub(SHOWN / 4);
+            let until = if self.is_narrow() { tail.min(last + SHOWN / 4) } else { tail };
+            return (until.saturating_sub(SHOWN - SHOWN / 4)..until)
+                .chain(tail..told.len())
+                .collect();
+        };
+        // Of a client's retries, show only those that get another reply.
+        let mut replies = BTreeMap::new();
+        let matters = |&n: &usize| {
+            let Step { t, text, reply, is_inner, link, .. } = &self.steps[told[n]];
+            let mut is_new = || text.contains(key) && replies.insert(link, reply) != Some(reply);
+            t <= end && !is_inner && (link.is_none() || is_new())
+        };
+        let mut all = Vec::from_iter((0..told.len()).filter(matters));
+        all.split_off(all.len().saturating_sub(SHOWN))
+    }
+}
+
+/// Returns the line about idle calls. At the end of a run, it has the most frequent one, because
+/// this is what happens instead of progress.
+fn fold(idle: &[Step], is_last: bool) -> String {
+    let mut counts = BTreeMap::<_, u64>::new();
+    idle.iter().for_each(|step| *counts.entry((&step.text, &step.reply)).or_default() += 1);
+    let Some(((text, reply), count)) = counts.into_iter().max_by_key(|&(_, count)| count) else {
+        return String::new();
+    };
+    let calls = counted(idle.len() as u64, "repeated call");
+    let reply = reply.as_deref().unwrap_or_default();
+    let most = format!("; {count} times {} ⇒ {}", cut(text, WIDTH), cut(reply, WIDTH));
+    format!("{:13} ... {calls}{}\n", "", if is_last && count > 1 { &most } else { "" })
+}

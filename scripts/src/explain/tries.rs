@@ -1,0 +1,178 @@
+//! Runs recipes on all cores, each in a process of its own.
+
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use indicatif::{ProgressBar, ProgressStyle};
+
+use super::recipe::Recipe;
+use crate::dstest::logs;
+use crate::dstest::options::Clock;
+use crate::dstest::plan::Seeds;
+use crate::dstest::results::Failed;
+use crate::dstest::runner::{Failure, Purpose, Run, Runner};
+use crate::dstest::stop::Stop;
+
+/// The time limit of a process whose usual time is unknown.
+const PATIENCE: Duration = Duration::from_secs(180);
+
+/// A stop that no test reaches.
+pub(super) const NEVER: Duration = Duration::from_secs(1_000_000);
+
+/// A run that has failed.
+#[derive(Clone, Debug)]
+pub(super) struct Found<'a> {
+    pub(super) recipe: Recipe<'a>,
+    pub(super) failure: Failure,
+    pub(super) rpcs: u64,
+    pub(super) faults: u64,
+    /// The length of the run in virtual time.
+    pub(super) time: Duration,
+    pub(super) hash: String,
+    /// The time of its process.
+    pub(super) wall: Duration,
+    /// The message without its numbers.
+    shape: String,
+}
+
+impl Found<'_> {
+    /// Returns what the search makes small.
+    pub(super) fn cost(&self) -> (u64, u64, Duration) {
+        (self.rpcs, self.faults, self.time)
+    }
+
+    /// Returns whether two runs fail in the same way. A message may contain random keys and
+    /// values, and a check may have another place in each test.
+    pub(super) fn is_like(&self, other: &Found<'_>) -> bool {
+        let same_start = self.shape.split(' ').take(2).eq(other.shape.split(' ').take(2));
+        self.shape == other.shape || same_start && self.failure.place == other.failure.place
+    }
+}
+
+/// How a try has ended.
+pub(super) enum Tried<'a> {
+    Failed(Box<Found<'a>>),
+    /// The run has passed, or has reached its stop.
+    Passed,
+    /// The test is no simulation, or its process has hung or aborted. The text says which.
+    Useless(String),
+}
+
+/// Makes tries, counts them and shows the progress.
+pub(super) struct Tries {
+    runner: Runner,
+    count: AtomicU64,
+    pub(super) progress: ProgressBar,
+}
+
+impl Tries {
+    pub(super) fn new() -> Result<Self, String> {
+        let runner = Stop::on_signals()
+            .and_then(|stop| Runner::new(Clock::Virtual, Some(PATIENCE), stop))
+            .map_err(|error| format!("cannot prepare the runs: {error}"))?;
+        let style = ProgressStyle::with_template("{elapsed} {pos} tries, {msg}");
+        let progress = ProgressBar::no_length().with_style(style.expect("the template is valid"));
+        Ok(Tries { runner, count: 0.into(), progress })
+    }
+
+    /// From now on, ends a try that takes far longer than this run.
+    pub(super) fn expect(&mut self, usual: &Found<'_>) {
+        self.runner.timeout = Some(Duration::from_secs(2) + 4 * usual.wall);
+    }
+
+    /// Returns whether another try may begin.
+    pub(super) fn has_time(&self, deadline: Instant) -> bool {
+        Instant::now() < deadline && !self.runner.stop.interrupted()
+    }
+
+    /// Calls `work` on all cores, again and again, until it returns false or the time is over.
+    pub(super) fn repeat(&self, deadline: Instant, work: impl Fn() -> bool + Sync) {
+        std::thread::scope(|scope| {
+            for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
+                scope.spawn(|| while self.has_time(deadline) && work() {});
+            }
+        });
+    }
+
+    /// Runs a recipe, until this virtual time at the latest.
+    pub(super) fn run<'a>(&self, recipe: &Recipe<'a>, stop: Duration) -> Tried<'a> {
+        self.progress.set_position(self.count.fetch_add(1, Relaxed) + 1);
+        match self.start(recipe, &[format!("stop:{}", stop.as_micros())], None) {
+            Tried::Failed(found) if found.time >= stop => Tried::Passed,
+            tried => tried,
+        }
+    }
+
+    /// Checks that a failure depends only on its seed.
+    pub(super) fn check_repeats(&self, found: &Found<'_>) -> Result<(), String> {
+        match self.run(&found.recipe, NEVER) {
+            Tried::Failed(again) if again.hash == found.hash => Ok(()),
+            Tried::Useless(why) => Err(why),
+            _ => Err(format!(
+                "seed {:#x} gives another run each time, so no search is possible: run the test \
+                 with LAB_CHECK=1 to find out why",
+                found.recipe.seed
+            )),
+        }
+    }
+
+    /// Runs a recipe that has failed before, and writes its bundle into a folder.
+    pub(super) fn record<'a>(
+        &self,
+        recipe: &Recipe<'a>,
+        more: &[String],
+        folder: &Path,
+    ) -> Result<Found<'a>, String> {
+        match self.start(recipe, more, Some(folder)) {
+            Tried::Failed(found) => Ok(*found),
+            Tried::Passed => Err("a run has failed once and passed once: run the test with \
+                                  LAB_CHECK=1 to find out why"
+                .to_owned()),
+            Tried::Useless(why) => Err(why),
+        }
+    }
+
+    /// Removes the line of progress, and returns the number of tries.
+    pub(super) fn finish(&self) -> u64 {
+        self.progress.finish_and_clear();
+        self.count.load(Relaxed)
+    }
+
+    fn start<'a>(&self, recipe: &Recipe<'a>, more: &[String], folder: Option<&Path>) -> Tried<'a> {
+        let (test, seeds) = (recipe.test, Seeds { start: recipe.seed, count: 1 });
+        let outcome =
+            match self.runner.run(test, seeds, Purpose::Edited(&recipe.edits(more), folder)) {
+                Ok(outcome) => outcome,
+                Err(error) => {
+                    return Tried::Useless(format!("cannot run {}: {error}", test.name()));
+                }
+            };
+        let output = logs::end_of(&outcome.output, 1000).unwrap_or_default();
+        outcome.discard();
+        let Some(run) = outcome.runs.into_iter().next() else {
+            return Tried::Useless("interrupted".to_owned());
+        };
+        let Run { measured, failure, .. } = run.clone();
+        match (measured.filter(|measured| measured.is_simulation()), failure) {
+            (Some(_), None) => Tried::Passed,
+            (Some(measured), Some(failure)) => Tried::Failed(Box::new(Found {
+                recipe: recipe.clone(),
+                failure,
+                rpcs: measured.rpcs,
+                faults: measured.faults,
+                time: Duration::try_from_secs_f64(measured.lab_seconds).unwrap_or(NEVER),
+                hash: measured.hash,
+                wall: outcome.ended.wall,
+                shape: Failed::new(run, String::new()).signature().0,
+            })),
+            (None, Some(failure)) => {
+                let output = String::from_utf8_lossy(&output);
+                let error = output.lines().find_map(|line| line.strip_prefix("error: "));
+                let why = error.or(failure.message.lines().next()).unwrap_or_default();
+                Tried::Useless(format!("{} with seed {:#x}: {why}", test.name(), recipe.seed))
+            }
+            (None, None) => Tried::Useless(format!("{} is no simulated test", test.name())),
+        }
+    }
+}
