@@ -83,8 +83,7 @@ pub(crate) fn run(options: &Explain) -> Result<(), String> {
     };
     let edits = [shortest.recipe.variable(&shortest.hash)];
     let replays = [line(&original, &[]), line(&shortest, &edits)];
-    let bundle =
-        options.output.join(format!("{}-{:#x}", best.recipe.test.name(), best.recipe.seed));
+    let bundle = best.recipe.bundle_in(&options.output);
     let story = story::Story::read(&bundle, &decision)?;
     dstest::write(Some(&bundle.join("story.txt")), || story.steps(true))?;
     let figures = |found: &Found, replay: &str| {
@@ -120,8 +119,10 @@ fn record<'a>(
     let early = decision.open.saturating_sub(Duration::from_secs(2));
     let from = if best.rpcs > MANY_CALLS { early } else { Duration::ZERO };
     let states = format!("states:{}", from.as_micros());
+    let bundle = recipe.bundle_in(&folder);
+    // An older bundle of this name must not be taken for the new one, which replaces it anyway.
+    let _ = std::fs::remove_dir_all(&bundle);
     let found = tries.record(recipe, &[states], &folder)?;
-    let bundle = folder.join(format!("{}-{:#x}", recipe.test.name(), recipe.seed));
     if story::facts(&bundle).is_ok_and(|facts| facts.warning.is_none()) {
         return Ok(found);
     }

@@ -1,6 +1,7 @@
 //! A seed with edits, and random changes of it. The tester's `edits.rs` reads the edits.
 
 use std::hash::{BuildHasher, Hasher, RandomState};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::dstest::workspace::Test;
@@ -83,6 +84,11 @@ impl<'a> Recipe<'a> {
         let muted = self.muted.iter().map(|client| format!("mute:{client}"));
         let all = forks.chain(skipped).chain(end).chain(muted).chain(more.iter().cloned());
         Vec::from_iter(all).join(",")
+    }
+
+    /// Returns the path that the tester gives the run's bundle in a folder.
+    pub(super) fn bundle_in(&self, folder: &Path) -> PathBuf {
+        folder.join(format!("{}-{:#x}", self.test.name(), self.seed))
     }
 
     /// Returns the variable for the command that repeats a run with this hash.

@@ -15,7 +15,7 @@ const ELSEWHERE: u64 = 6;
 const FORKS: u64 = 20;
 
 /// The deciding moment is not narrowed down further than this.
-const RESOLUTION: Duration = Duration::from_micros(500);
+pub(super) const RESOLUTION: Duration = Duration::from_micros(500);
 
 const UNPOISONED: &str = "no thread panics with this lock";
 

@@ -103,9 +103,8 @@ impl Steps {
         let step = self.calls.get(&call).copied();
         match (event.kind.as_str(), step) {
             ("request", _) => {
-                _ = self
-                    .requests
-                    .insert(call, (party(event), event.server.is_none(), text("text").into()))
+                let request = (party(event), event.server.is_none(), text("text").into());
+                self.requests.insert(call, request);
             }
             ("deliver", _) => self.deliver(event, call),
             ("response", Some(step)) => {

@@ -10,7 +10,7 @@ use handout::failed;
 use serde::Deserialize;
 use timeline::bundle::{FACTS, Facts, OPERATIONS, TRACE};
 
-use super::search::Decision;
+use super::search::{Decision, RESOLUTION};
 use super::steps::{self, Step, Steps};
 use super::tries::Found;
 use super::words::cut;
@@ -127,6 +127,8 @@ impl Story {
         let (open, certain) = (seconds(self.moment.0), seconds(self.moment.1));
         let _ = if self.is_narrow() {
             writeln!(text, "The deciding moment (>) is between {open:.4} and {certain:.4} s.")
+        } else if self.moment.1 <= RESOLUTION.as_nanos() as u64 {
+            writeln!(text, "This failure needs no luck: other random numbers do not avoid it.")
         } else {
             writeln!(text, "The time was too short to find the deciding moment: raise --seconds.")
         };
@@ -175,9 +177,10 @@ impl Story {
         text + &format!("FAIL {:8.4} {message}\n", seconds(self.failure.1))
     }
 
-    /// Returns whether the deciding moment is less than a tenth of the run.
+    /// Returns whether there is a deciding moment, and it is less than a tenth of the run.
     fn is_narrow(&self) -> bool {
-        self.moment.1 - self.moment.0 <= self.failure.1 / 10
+        let (open, certain) = self.moment;
+        open > 0 && certain - open <= (self.failure.1 / 10).max(RESOLUTION.as_nanos() as u64)
     }
 
     /// Chooses among the steps `told`. For a wrong history, these are the faults and the clients'

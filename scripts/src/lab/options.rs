@@ -49,7 +49,7 @@ pub(crate) struct Explain {
     pub(crate) json: Option<PathBuf>,
 
     /// Folder for the bundle of the shortest run.
-    #[arg(short, long, value_name = "DIR", default_value = "bundles")]
+    #[arg(short, long, value_name = "DIR", default_value = "bundles/short")]
     pub(crate) output: PathBuf,
 
     /// Use the optimised build, which makes more tries but takes minutes to compile.
