@@ -60,6 +60,22 @@ fn unreachable_backup(ctx: &Context, make: MakeServer) {
     assert!(put.is_empty(), "a put returned, but the backup has not executed it");
 }
 
+/// The primary cannot reach its backup, but both reach the view service. So the view stays, and
+/// no write may complete until the link works again.
+fn cut_from_backup(ctx: &Context, make: MakeServer) {
+    let faults = Faults::new(ctx);
+    let h = Harness::started(ctx, make, 2, true);
+    let (client, (primary, backup)) = (h.client(), h.roles());
+    client.put("k", "first");
+    let [one, other] = [primary, backup].map(|server| h.servers().server_id(server));
+    faults.set([Kind::Partition.of(one).against(other)]);
+    let put = h.call_with(client, |client| client.put("k", "second"));
+    sleep(10 * SECOND);
+    assert!(put.is_empty(), "a put returned, but the backup has not executed it");
+    faults.calm();
+    put.recv_timeout(30 * SECOND).expect("the put returns when the link works again");
+}
+
 /// Returns a random number of milliseconds: few, or up to a second.
 fn random_delay() -> u64 {
     let mut rng = labrt::rng();
@@ -135,6 +151,12 @@ fn sizes(ctx: &Context, make: MakeServer) {
     bulk.check(h.clerks());
 }
 
+tester::lab_test!(
+    cut_from_backup_X,
+    "Test: a cut between the two servers",
+    cut_from_backup,
+    reference()
+);
 tester::lab_test!(twins_X, "Test: two primaries with equal counters", twins, reference());
 tester::lab_test!(sizes_X, "Test: many keys, large values, odd texts", sizes, reference());
 tester::lab_test!(

@@ -7,8 +7,8 @@ use kvsrv1::lock::Lock;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::clients::Mix;
-use tester::faults::{Class, Crashes, Faults, Walk};
-use tester::versioned::check_unusual_arguments;
+use tester::faults::{Class, Crashes, Faults, Kind, Parties, Walk};
+use tester::versioned::{KvError, check_unusual_arguments};
 use tester::{Context, Helper, Net};
 
 use crate::harness::{MakeServer, harness, reference};
@@ -20,7 +20,7 @@ const LOCK_CLIENTS: usize = 5;
 /// How often each client acquires a lock.
 const ROUNDS: usize = 20;
 
-/// How long a slow client holds its locks.
+/// How long a slow client holds its locks, and how long a cut lasts.
 const SLOW: Duration = Duration::from_secs(35);
 
 /// Clients use the same few keys, and their requests can arrive again much later.
@@ -73,6 +73,17 @@ fn walk(ctx: &Context, make: MakeServer) {
     harness(ctx, make, Net::Reliable).walk(4, Crashes::Never);
 }
 
+/// For a long time the server gets all requests, but the client gets no reply.
+fn one_way(ctx: &Context, make: MakeServer) {
+    let faults = Faults::new(ctx);
+    let h = harness(ctx, make, Net::Reliable);
+    let client = h.make_clerk([0]);
+    faults.inject(Kind::OneWay.of(Parties::CLIENTS).against(!Parties::CLIENTS), SLOW);
+    let result = client.put("k", "v", 0);
+    assert!(matches!(result, Ok(()) | Err(KvError::Maybe)), "the only put returned {result:?}");
+}
+
+tester::lab_test!(one_way_X, "Test: no reply reaches the client", one_way, reference());
 tester::lab_test!(walk_X, "Test: random faults", walk, reference());
 tester::lab_test!(
     sizes_X,
