@@ -57,6 +57,12 @@ tester::lab_test!(
     scenes::every_crash_point,
     reference()
 );
+tester::lab_test!(
+    old_replies_X,
+    "Test: replies from an earlier term",
+    scenes::old_replies,
+    reference()
+);
 tester::lab_test!(figure_8_X, "Test: Figure 8, step by step", scenes::figure_8, reference());
 tester::lab_test!(
     catching_up_X,

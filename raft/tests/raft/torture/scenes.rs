@@ -179,6 +179,36 @@ pub(crate) fn deposed_leaders(ctx: &Context, make: MakeRaft, snapshots: Snapshot
     stage.heal();
 }
 
+/// A follower accepts entries that a later leader removes. Its replies arrive when the old leader
+/// leads again, with only one other server on its side. So this leader must commit nothing.
+pub(crate) fn old_replies(ctx: &Context, make: MakeRaft) {
+    let stage = Stage::new(ctx, make, 5, Snapshots::Off);
+    let cluster = stage.h.cluster();
+    for _ in stage.walk.rounds(4) {
+        let leader = stage.h.check_one_leader();
+        let [follower, b, c, d] = [1, 2, 3, 4].map(|k| (leader + k) % 5);
+        cluster.partition(&[&[leader, follower], &[b, c, d]]);
+        let slow = one_of(&[Kind::SlowReplies.of(follower), Kind::Freeze.of(leader)]);
+        (0..6).for_each(|_| _ = stage.h.submit(leader, &random()));
+        stage.faults.inject(slow.up_to(ms(7000)), ms(150));
+        (0..6).for_each(|_| _ = stage.h.submit(leader, &random()));
+        stage.run(ms(1000));
+        stage.h.submit_to_all(random);
+        cluster.connect_living();
+        stage.run(ms(300));
+        // Only the old leader can ask for votes.
+        stage.faults.set([Kind::Deaf.of(Parties::ALL).against(!Parties::from(leader))]);
+        (0..40).take_while(|_| !stage.leads(leader)).for_each(|_| stage.run(ms(100)));
+        stage.faults.set([]);
+        cluster.partition(&[&[leader, b], &[follower, c, d]]);
+        for _ in 0..4 {
+            stage.run(ms(1500));
+            stage.h.submit_to_all(random);
+        }
+        stage.heal();
+    }
+}
+
 /// Figure 8 of the paper, step by step. The entry of term 2 reaches a majority
 /// only in a later term, and the leader of that term gets no command. So that
 /// leader has no entry of its own term, and must not commit the older entry. The
