@@ -38,4 +38,4 @@ mod throughput;
 mod unreliable;
 mod walk;
 
-tester::parts![("4B", 14), ("X", 12)];
+tester::parts![("4B", 14), ("X", 14)];

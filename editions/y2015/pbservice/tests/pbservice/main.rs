@@ -21,4 +21,4 @@ mod faults;
 mod harness;
 mod partitions;
 
-tester::parts![("2B", 10), ("2013", 1), ("2014", 3), ("X", 3)];
+tester::parts![("2B", 10), ("2013", 1), ("2014", 3), ("X", 6)];

@@ -31,4 +31,4 @@ mod refusals;
 mod stops;
 mod walk;
 
-tester::parts![("5A", 15), ("5B", 2), ("5C", 7), ("X", 6)];
+tester::parts![("5A", 15), ("5B", 2), ("5C", 7), ("X", 8)];
