@@ -12,7 +12,8 @@ use crate::harness::{MakeRaft, Proposal, Snapshots, ms, random};
 pub(crate) fn walk(ctx: &Context, make: MakeRaft, snapshots: Snapshots) {
     let stage = Stage::new(ctx, make, one_of(&[2, 3, 3, 3, 4, 5, 5, 6, 7]), snapshots);
     // If commands are equal, only their terms tell the entries of two leaders apart.
-    let command = one_of(&[random, random, random, random, || Proposal::Int(one_of(&[1, 2]))]);
+    let small: fn() -> Proposal = || Proposal::Int(one_of(&[1, 2]));
+    let command = one_of::<fn() -> Proposal>(&[random, random, random, random, small]);
     rounds(&stage, 8, one_of(&[100, 300, 1000]), command);
 }
 
