@@ -67,7 +67,7 @@ pub fn kept_log_bytes() -> usize {
     crate::logging::kept_log_bytes()
 }
 
-#[doc(hidden)]
+/// The machines of a cluster's servers.
 #[deprecated = "use `faults::Faults` and `Cluster::machine`"]
 pub struct Machines {
     faults: Faults,
@@ -75,7 +75,7 @@ pub struct Machines {
     watched: Shared<std::collections::BTreeMap<usize, Arc<Machine>>>,
 }
 
-#[expect(deprecated)]
+#[expect(deprecated, missing_docs)]
 impl Machines {
     pub fn new(network: &TestNetwork) -> Self {
         let faults = network.context().faults().unwrap_or_else(|| {
@@ -117,3 +117,7 @@ impl Machines {
         }
     }
 }
+
+// A release has promised these traits. The locks of the faults are not poisoned by a panic.
+impl std::panic::UnwindSafe for crate::LateRequests {}
+impl std::panic::RefUnwindSafe for crate::LateRequests {}

@@ -6,8 +6,8 @@
 //! moment on, the machine saves nothing, and no message leaves or reaches it. The server's code
 //! still runs until the cluster stops it, but no other server and no client can notice this.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, Weak};
 
 use labrt::storage::{Change, Persister, SaveObserver};
 
@@ -36,6 +36,8 @@ pub enum Save {
 /// The machine of one incarnation of a server.
 pub struct Machine {
     server: usize,
+    /// The cluster's storage for this server. A machine outlives it, and must not keep it.
+    disk: Weak<Persister>,
     has_failed: AtomicBool,
     crash_point: Shared<Option<CrashPoint>>,
     /// The size of the latest snapshot.
@@ -55,6 +57,7 @@ impl Faults {
     pub(crate) fn boot(&self, server: usize, disk: Arc<Persister>) -> (Arc<Machine>, Persister) {
         let machine = Arc::new(Machine {
             server,
+            disk: Arc::downgrade(&disk),
             has_failed: AtomicBool::new(false),
             crash_point: Shared::default(),
             snapshot: AtomicUsize::new(disk.snapshot_size()),
@@ -64,7 +67,7 @@ impl Faults {
             self.0.held.signal(Trigger::Restart);
         }
         let storage = disk.copy();
-        storage.observe(Arc::new(Disk { machine: Arc::clone(&machine), disk }));
+        storage.observe(Arc::clone(&machine) as _);
         (machine, storage)
     }
 }
@@ -154,25 +157,20 @@ impl Machine {
 }
 
 /// Passes the saves of a server on to the cluster's storage.
-struct Disk {
-    machine: Arc<Machine>,
-    disk: Arc<Persister>,
-}
-
-impl SaveObserver for Disk {
+impl SaveObserver for Machine {
     fn before(&self, _: &Change<'_>) {}
 
     fn after(&self, change: &Change<'_>) {
         let Change { head, kept, appended, snapshot } = *change;
-        let is_whole = self.machine.save(|save| {
-            if save == Save::Whole {
+        let is_whole = self.save(|save| {
+            if let Some(disk) = self.disk.upgrade().filter(|_| save == Save::Whole) {
                 let append = |log: &mut Vec<u8>| log.extend_from_slice(appended);
-                self.disk.save_delta(head, kept, snapshot.cloned(), append);
+                disk.save_delta(head, kept, snapshot.cloned(), append);
             }
             save == Save::Whole
         });
         if let Some(snapshot) = snapshot.filter(|_| is_whole == Some(true)) {
-            self.machine.snapshot.store(snapshot.len(), Relaxed);
+            self.snapshot.store(snapshot.len(), Relaxed);
         }
     }
 }
