@@ -192,6 +192,8 @@ impl Steps {
     fn fault(&mut self, event: &Event) -> Option<String> {
         let number = |name| event.number(name).unwrap_or_default();
         let (peer, servers) = (number("peer"), parties(number("servers")));
+        let is_member = |&id: &u64| (number("servers") >> id) & 1 == 1;
+        let members = BTreeSet::from_iter((0..u64::from(CLIENTS)).filter(is_member));
         let fault = || {
             let name = event.fields.get("fault").and_then(Value::as_str).unwrap_or_default();
             let others = Some(parties(number("others"))).filter(|others| others != "all");
@@ -212,8 +214,15 @@ impl Steps {
                 format!("S{peer} is cut off")
             }
             "connect" if self.cut.remove(&peer) => format!("S{peer} is connected again"),
-            "partition" if number("sides") == 1 => format!("{servers} reach each other"),
-            "partition" if !servers.is_empty() => format!("partition: one side is {servers}"),
+            "partition" if number("sides") == 1 => {
+                self.cut.retain(|id| !members.contains(id));
+                format!("{servers} reach each other")
+            }
+            // A test may also end a partition by connecting one server after the other.
+            "partition" if !servers.is_empty() => {
+                self.cut.extend(members.difference(&self.down));
+                format!("partition: one side is {servers}")
+            }
             "fault_begin" if !is_crash => format!("fault begins: {}", fault()),
             "fault_end" if !is_crash => format!("fault ends: {}", fault()),
             "fault_stall" if number("nanos") >= LONG_STALL && !is_of_kit => {
@@ -228,6 +237,17 @@ impl Steps {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_connection_ends_a_partition() {
+        let mut steps = Steps::default();
+        for line in [r#""partition","sides":2,"servers":2"#, r#""connect","peer":1"#] {
+            let line = format!(r#"{{"t":0,"thread":0,"kind":{line}}}"#);
+            steps.add(&serde_json::from_str(&line).unwrap());
+        }
+        let told = Vec::from_iter(steps.finish().into_iter().map(|step| step.text));
+        assert_eq!(told, ["partition: one side is S1", "S1 is connected again"]);
+    }
 
     #[test]
     fn a_change_belongs_to_its_cause_and_repeated_calls_are_idle() {
