@@ -107,10 +107,8 @@ impl<N: Node> Cluster<N> {
         let context = self.context();
         let (status, nodes, saved) =
             (Arc::clone(&self.status), Arc::clone(&self.nodes), Arc::clone(&self.saved));
-        let (names, first_id) = (self.names().to_vec(), self.server_id(0));
-        context.describe(move || {
-            describe_servers(first_id, &names, &status.get(), &nodes, &saved.get())
-        });
+        let (wiring, first_id) = (Arc::clone(&self.wiring), self.server_id(0));
+        context.describe(move || describe_servers(&wiring, &status.get(), &nodes, &saved.get()));
         let nodes = Arc::clone(&self.nodes);
         context.read_states_by(Box::new(move |id| {
             nodes.with(|nodes| nodes.get(id.checked_sub(first_id)?)?.as_ref()?.describe())
@@ -410,24 +408,28 @@ fn alias(name: &Name) -> Option<&str> {
 /// servers have no names, the test has only one cluster, and the first line is
 /// the status of this cluster.
 fn describe_servers<N: Node>(
-    first_id: usize,
-    names: &[Name],
+    wiring: &Wiring,
     status: &Status,
     nodes: &Nodes<N>,
     saved: &[Arc<Persister>],
 ) -> String {
-    let mut lines = Vec::new();
+    let (names, mut lines) = (wiring.servers(), Vec::new());
     if names.iter().all(|name| alias(name).is_none()) {
         lines.push(status.to_string());
     }
     for (i, persister) in saved.iter().enumerate() {
-        let mut text = format!("S{}", first_id + i);
+        let mut text = format!("S{}", wiring.server_id(i));
         if let Some(name) = alias(&names[i]) {
             text.push_str(&format!(" name={name}"));
         }
         let Status { alive, connected, incarnations } = status;
         let (alive, connected, incarnation) = (alive[i], connected[i], incarnations[i]);
         text.push_str(&format!(" alive={alive} connected={connected} incarnation={incarnation}"));
+        let cut = status.connected_servers().into_iter().filter(|&j| !wiring.reaches(i, j));
+        let cut = Vec::from_iter(cut.map(|j| format!("S{}", wiring.server_id(j))));
+        if connected && !cut.is_empty() {
+            text.push_str(&format!(" partitioned_from={}", cut.join(",")));
+        }
         match persister.peek_sizes() {
             Some((state, snapshot)) => {
                 text.push_str(&format!(" raft_state={state} snapshot={snapshot}"));

@@ -19,6 +19,8 @@ pub(crate) struct Edits {
     pub(crate) forks: Vec<(Duration, u64)>,
     /// The numbers of the faults that a walk leaves out.
     pub(crate) skipped: Vec<u64>,
+    /// Whether an unreliable network only delays messages.
+    pub(crate) is_lossless: bool,
     /// From this time on, no recorded call begins.
     end: Option<Duration>,
     /// The clients that make no calls, if there is an `end`.
@@ -45,6 +47,7 @@ impl Edits {
             match Vec::from_iter(edit.split(':'))[..] {
                 ["fork", at, seed] => edits.forks.push((time(at)?, seed.parse().ok()?)),
                 ["skip", fault] => edits.skipped.push(fault.parse().ok()?),
+                ["lossless"] => edits.is_lossless = true,
                 ["end", at] => edits.end = Some(time(at)?),
                 ["mute", client] => edits.muted.push(client.parse().ok()?),
                 ["stop", at] => edits.stop = Some(time(at)?),

@@ -131,7 +131,7 @@ fn write(
         let text = if backtrace.panicked { &mut report } else { &mut threads };
         text.push_str(&failure_report::calls(backtrace));
     }
-    draft.write("failure.txt", report)?;
+    draft.write(timeline::bundle::FAILURE, report)?;
     if failed.options.config.clock == Clock::Virtual {
         draft.write("threads.txt", threads)?;
     }

@@ -8,6 +8,7 @@ use labrpc::{ClientEnd, Name, Network, Profile};
 use labrt::Clock;
 
 use crate::context::Context;
+use crate::options::RunOptions;
 use crate::outcome::Totals;
 use crate::wiring::{Net, fresh_end};
 
@@ -32,6 +33,9 @@ impl TestNetwork {
         network.set_reliable(net != Net::Unreliable);
         if net == Net::Unreliable {
             context.coverage().lossy();
+        }
+        if RunOptions::edits().is_lossless {
+            network.set_loss(0);
         }
         if net == Net::Sockets {
             network.set_profile(Profile::Sockets);

@@ -49,9 +49,9 @@ pub(crate) struct Wiring {
     /// The id of server 0 in log, trace and reports. Ids are unique within the
     /// test network.
     first_id: usize,
-    /// `names[i][j]` is the name of the end from server `i` to server `j`.
-    /// `names[i]` is empty before server `i` first starts.
-    names: Shared<Vec<Vec<Name>>>,
+    /// `names[i][j]` is the name of the end from server `i` to server `j`, and whether this
+    /// end is enabled. `names[i]` is empty before server `i` first starts.
+    names: Shared<Vec<Vec<(Name, bool)>>>,
 }
 
 impl Wiring {
@@ -75,7 +75,8 @@ impl Wiring {
     /// Replaces the ends of server `i` with new, disabled ends.
     pub(crate) fn renew(&self, i: usize) -> Vec<ClientEnd> {
         let (fresh, ends) = fresh_ends(&self.network, &self.servers);
-        for old in self.names.with(|names| std::mem::replace(&mut names[i], fresh)) {
+        let fresh = fresh.into_iter().map(|name| (name, false)).collect();
+        for (old, _) in self.names.with(|names| std::mem::replace(&mut names[i], fresh)) {
             self.network.delete_end(old);
         }
         ends
@@ -83,9 +84,19 @@ impl Wiring {
 
     /// Enables or disables calls from server `i` to server `j`.
     pub(crate) fn enable(&self, i: usize, j: usize, enabled: bool) {
-        if let Some(name) = self.names.with(|names| names[i].get(j).cloned()) {
+        let name = self.names.with(|names| {
+            let (name, is_enabled) = names[i].get_mut(j)?;
+            *is_enabled = enabled;
+            Some(name.clone())
+        });
+        if let Some(name) = name {
             self.network.enable(name, enabled);
         }
+    }
+
+    /// Returns whether the calls from server `i` to server `j` are enabled.
+    pub(crate) fn reaches(&self, i: usize, j: usize) -> bool {
+        self.names.with(|names| names[i].get(j).is_some_and(|&(_, is_enabled)| is_enabled))
     }
 
     /// Enables or disables calls between two servers in both directions.

@@ -10,6 +10,8 @@ pub const FORMAT: u32 = 1;
 
 /// The file with the [`Facts`].
 pub const FACTS: &str = "bundle.json";
+/// The file with the failure report.
+pub const FAILURE: &str = "failure.txt";
 /// The file with the debug lines.
 pub const LOG: &str = "log.txt";
 /// The file with the operations of the clients.
@@ -18,6 +20,8 @@ pub const OPERATIONS: &str = "operations.json";
 pub const PAGE: &str = "timeline.html";
 /// The file with the last state of each server.
 pub const SERVERS: &str = "servers.txt";
+/// The file with what `lab explain` has found.
+pub const STORY: &str = "story.json";
 /// The file with the events.
 pub const TRACE: &str = "trace.jsonl";
 /// The link to the newest bundle in a folder of bundles.

@@ -21,6 +21,28 @@ pub struct CheckedPage {
     pub(super) operations: Vec<Shown>,
 }
 
+impl CheckedPage {
+    /// Returns the operations that fit no order.
+    pub(crate) fn misfits<'a, I, O>(
+        &self,
+        history: &'a [Operation<I, O>],
+    ) -> Vec<&'a Operation<I, O>> {
+        let misfits = self.operations.iter().filter(|shown| shown.verdict == "misfit");
+        let find = |shown: &Shown| {
+            history.iter().find(|one| (one.client, one.call) == (shown.client, shown.call))
+        };
+        misfits.filter_map(find).collect()
+    }
+
+    /// Marks a write whose value a result has too often, and adds a line to the reason.
+    pub(crate) fn mark_doubled<I, O>(&mut self, write: &Operation<I, O>, line: &str) {
+        for shown in &mut self.operations {
+            shown.doubled |= (shown.client, shown.call) == (write.client, write.call);
+        }
+        self.reason = self.reason.take().map(|reason| format!("{reason}\n{line}"));
+    }
+}
+
 /// What the page of a history shows in addition to the history: the name of the
 /// test, and the fault log.
 pub struct Frame {

@@ -9,13 +9,16 @@ const LONGEST: usize = 200;
 /// An operation with its verdict; `docs/bundle.md` describes the fields.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Shown {
-    client: usize,
+    pub(super) client: usize,
     /// Operations in different partitions, such as keys, do not affect each other.
     partition: usize,
-    call: i64,
+    pub(super) call: i64,
     ret: i64,
     text: String,
-    verdict: &'static str,
+    pub(super) verdict: &'static str,
+    /// Whether a wrong result has the value of this write too often.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) doubled: bool,
 }
 
 /// Returns the operations of a checked history, in the order of their calls.
@@ -40,7 +43,8 @@ pub(super) fn operations<M: Model>(
                 Verdict::Illegal => "later",
             };
             let text = model.describe_operation(input, output).chars().take(LONGEST).collect();
-            Shown { client: *client, partition, call: *call, ret: *ret, text, verdict }
+            let (client, call, ret) = (*client, *call, *ret);
+            Shown { client, partition, call, ret, text, verdict, doubled: false }
         }));
     }
     all.sort_by_key(|operation| operation.call);

@@ -65,6 +65,73 @@ impl Calls for KvCalls {
         limits: Limits,
         frame: &Frame,
     ) -> CheckedPage {
-        frame.checked_page(&KvModel, || ReadAwareKvModel::of(history), history, limits)
+        let faster = || ReadAwareKvModel::of(history);
+        let mut page = frame.checked_page(&KvModel, faster, history, limits);
+        let misfits = page.misfits(history);
+        if let Some((append, line)) = misfits.into_iter().find_map(|read| doubled(history, read)) {
+            page.mark_doubled(append, &line);
+        }
+        page
+    }
+}
+
+type KvOperation = Operation<KvInput, KvOutput>;
+
+/// Returns an append whose value is in the result of `read` more often than clients have written
+/// it, and a line that says so.
+fn doubled<'a>(
+    history: &'a [KvOperation],
+    read: &KvOperation,
+) -> Option<(&'a KvOperation, String)> {
+    let KvOutput::Value(result) = &read.output else { return None };
+    let result = result.to_string();
+    let earlier = history.iter().filter(|one| one.call < read.ret);
+    let writes = earlier.filter_map(|one| match &one.input {
+        KvInput::Put { key, value } | KvInput::Append { key, value } => {
+            (key == read.input.key() && !value.is_empty()).then(|| (one, value.to_string()))
+        }
+        KvInput::Get { .. } => None,
+    });
+    let writes = Vec::from_iter(writes);
+    let appends = writes.iter().filter(|(one, _)| matches!(one.input, KvInput::Append { .. }));
+    appends.rev().find_map(|(append, value)| {
+        let seen = Some(result.matches(value.as_str()).count()).filter(|&seen| seen > 1)?;
+        let written: usize =
+            writes.iter().map(|(_, all)| all.matches(value.as_str()).count()).sum();
+        let (client, start) = (append.client, value.chars().take(40).collect::<String>());
+        let line = format!("the result has client {client}'s append of '{start}' {seen} times");
+        (seen > written).then_some((*append, line))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_append_is_doubled_if_a_result_has_it_more_often_than_the_writes() {
+        let operation = |client: usize, input, output| {
+            let call = 2 * client as i64;
+            Operation { client, input, call, output, ret: call + 1 }
+        };
+        let append = |client, key: &str, value: &str| {
+            operation(
+                client,
+                KvInput::Append { key: key.into(), value: value.into() },
+                KvOutput::Nothing,
+            )
+        };
+        let history =
+            [append(0, "k", "a"), append(1, "k", "b"), append(2, "k", "b"), append(3, "j", "a")];
+        let line = |result: &str| {
+            let read =
+                operation(4, KvInput::Get { key: "k".into() }, KvOutput::Value(result.into()));
+            doubled(&history, &read).map(|(_, line)| line)
+        };
+        assert_eq!(
+            line("abab").as_deref(),
+            Some("the result has client 0's append of 'a' 2 times")
+        );
+        assert_eq!(line("bba"), None);
     }
 }
