@@ -18,9 +18,12 @@ pub const FOLDERS_OF_YEARS: [&str; 2] = ["editions/y2015", "editions/y2025"];
 /// The end of an item in a list, if the course gave no credit for the test.
 const NO_CREDIT: &str = " (no credit)";
 
+/// The text of the table. Its place differs in a package: see `Cargo.toml`.
+const TABLE: &str = include_str!(concat!("../", env!("CARGO_PKG_README")));
+
 /// The course of all years.
 pub static COURSE: LazyLock<Course> = LazyLock::new(|| {
-    let course = Course::parse(include_str!("../../course.toml"));
+    let course = Course::parse(TABLE);
     course.unwrap_or_else(|error| panic!("course.toml: {error}"))
 });
 
@@ -325,7 +328,7 @@ mod tests {
     use super::*;
 
     fn with(entry: &str) -> Result<Course, String> {
-        Course::parse(&format!("{}\n[years.2040]\n{entry}", include_str!("../../course.toml")))
+        Course::parse(&format!("{TABLE}\n[years.2040]\n{entry}"))
     }
 
     #[test]

@@ -61,14 +61,22 @@ use record::Record;
 /// The exit status after an error.
 const FAILED: u8 = 2;
 
-/// Returns the top folder of the kit to which these tools belong.
+/// Returns the top folder of the kit: the folder that `HANDOUT_KIT` names, the one from which
+/// these tools were built, or the one around the current folder.
 ///
 /// # Errors
 ///
-/// If somebody has moved or removed the folder since the tools were built.
+/// If there is no kit, for example because the tools were installed from a package.
 pub fn kit() -> Result<PathBuf, String> {
-    let package = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let kit = package.ancestors().nth(2).expect("handout is two folders below the top");
+    let built = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2);
+    let here = std::env::current_dir().unwrap_or_default();
+    let named = std::env::var_os("HANDOUT_KIT").map(PathBuf::from);
+    let places = match &named {
+        Some(named) => vec![named.as_path()],
+        None => built.into_iter().chain(here.ancestors()).collect(),
+    };
+    let kit = places.into_iter().find(|folder| folder.join("course/starter").is_dir());
+    let kit = kit.ok_or("the skeletons are missing: set HANDOUT_KIT to a clone of the kit")?;
     dunce::canonicalize(kit).map_err(|error| failed("read", kit, &error))
 }
 

@@ -45,6 +45,15 @@ pub(crate) fn for_students(workspace: &mut DocumentMut) {
     for (package, settings) in PACKAGES.into_iter().chain(not_optimised) {
         packages.insert(package, settings.parse().expect("the text is TOML"));
     }
+    // A student's solution must not reach a registry by mistake.
+    if let Some(package) =
+        workspace["workspace"].as_table_mut().and_then(|top| top.get_mut("package"))
+    {
+        package["publish"] = value(false);
+        if let Some(mut key) = package.as_table_mut().and_then(|keys| keys.key_mut("publish")) {
+            key.leaf_decor_mut().clear();
+        }
+    }
     let profiles = &mut workspace["profile"];
     profiles["dev"]["package"] = packages.into();
     manifest::remove(&mut profiles["dev"], "incremental");

@@ -91,16 +91,26 @@ fn lines_under_test(frames: &str) -> Vec<String> {
 /// to the packages that run the test.
 fn is_under_test(place: &str) -> bool {
     let is_source = place.contains("/src/") || place.starts_with("src/");
-    let is_absolute = place.starts_with('/') || place.contains(":/");
-    is_source && !is_absolute && !is_framework(place)
+    is_source && !is_absolute(place) && !is_framework(place)
 }
 
-/// Whether a source file belongs to the packages that run a test. The path
-/// begins at the top of the repository or of a student's workspace.
+/// Whether a source file belongs to the packages that run a test. The path begins at the top of
+/// the repository or of a student's workspace. In another project, these packages are outside
+/// the workspace and have absolute paths; the name of their folder may end in a version.
 pub fn is_framework(place: &str) -> bool {
     let place = with_slashes(place);
-    let folder = place.split_once("/src/").map_or("", |(folder, _)| folder);
-    FRAMEWORK.contains(&folder.strip_prefix("kit/").unwrap_or(folder))
+    let folder = place.rsplit_once("/src/").map_or("", |(folder, _)| folder);
+    let package = if is_absolute(folder) {
+        let name = folder.rsplit('/').next().unwrap_or(folder);
+        name.trim_end_matches(|letter| matches!(letter, '0'..='9' | '.' | '-'))
+    } else {
+        folder.strip_prefix("kit/").unwrap_or(folder)
+    };
+    FRAMEWORK.contains(&package)
+}
+
+fn is_absolute(place: &str) -> bool {
+    place.starts_with('/') || place.contains(":/")
 }
 
 /// Returns the line at which a thread with these `frames` uses the framework: the
@@ -236,6 +246,9 @@ mod tests {
         let frames = program_frames(&text.replace(r"TOP\", &top), &format!("{top}raft"));
         assert_eq!(lines_under_test(&frames), ["raft/src/state.rs:7", "rsm/src/lib.rs:31"]);
         assert!(is_framework(r"kit\tester\src\lib.rs") && !is_framework(r"raft\src\lib.rs"));
+        assert!(is_framework(r"C:\git\3a47ca3\kit\tester\src\lib.rs"));
+        assert!(is_framework("/src/vendor/labrpc-0.1.0/src/call.rs"));
+        assert!(!is_framework("/labrt/raft/src/lib.rs"));
     }
 
     #[test]

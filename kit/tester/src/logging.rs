@@ -60,7 +60,7 @@ pub fn lab_logs(topic: &str) -> bool {
 /// Remembers the topic if the line comes from the code under test.
 fn remember_topic(record: &Record<'_>) {
     let file = printing::with_slashes(record.file().unwrap_or_default());
-    if file.contains("/src/") && !labrt::is_framework(&file) {
+    if (file.contains("/src/") || file.starts_with("src/")) && !labrt::is_framework(&file) {
         LAB_TOPICS.with(|topics| {
             if !topics.contains(record.target()) {
                 topics.insert(record.target().to_owned());
@@ -72,13 +72,14 @@ fn remember_topic(record: &Record<'_>) {
 /// The number of bytes of debug lines that a real-time run keeps.
 const TAIL_BYTES: usize = 8 << 20;
 
-/// Returns the topic of a record: its target. If the target is the path of a
-/// module, the level decides. Then `TRCE` has only lines of the level `trace`,
+/// Returns the topic of a record: its target, if that is a word in capitals. For the path
+/// of a module, the level decides. Then `TRCE` has only lines of the level `trace`,
 /// which dslogs hides at a terminal.
 fn topic<'a>(record: &Record<'a>) -> &'a str {
     let target = record.target();
-    if target.len() == 4
-        && target.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit())
+    let is_capital = |byte: u8| byte.is_ascii_uppercase() || byte.is_ascii_digit();
+    if target.bytes().next().is_some_and(is_capital)
+        && target.bytes().all(|byte| is_capital(byte) || byte == b'_' || byte == b'-')
     {
         return target;
     }
@@ -311,6 +312,7 @@ mod tests {
             topic(&Record::builder().target(target).level(level).build()).to_owned()
         };
         assert_eq!(of("LOG2", Level::Debug), "LOG2");
+        assert_eq!(of("PRE_VOTE", Level::Debug), "PRE_VOTE");
         assert_eq!(of("raft::log", Level::Debug), "INFO");
         assert_eq!(of("raft::log", Level::Trace), "TRCE");
         assert_eq!(of("raft::log", Level::Warn), "WARN");

@@ -22,7 +22,7 @@ function readEvents() {
 function readLines() {
   const lines = [];
   for (const text of data.log) {
-    const parts = /^(\d{6,}) ([A-Z0-9]{4}) (.*)$/.exec(text);
+    const parts = /^(\d{6,}) ([A-Z0-9][A-Z0-9_-]*) (.*)$/.exec(text);
     if (parts) {
       const server = /^S(\d+)\b/.exec(parts[3]);
       lines.push({
