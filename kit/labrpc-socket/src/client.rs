@@ -6,7 +6,7 @@ use std::io;
 use std::sync::Arc;
 
 use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
-use labrt::channel::{self, RecvTimeoutError};
+use labrt::channel::{self, OneshotSender, RecvTimeoutError};
 use labrt::sync::Mutex;
 use labrt::thread;
 use labrt::time::{Duration, Instant};
@@ -19,6 +19,9 @@ use crate::frame::{Answer, Frame};
 use crate::handshake::{self, GreetingError};
 use crate::options::Options;
 use crate::wire::{self, FrameReceiver, FrameSender, SendError};
+
+/// The wait of a call without a limit: a hundred years.
+const FOREVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
 /// The reason why [`dial`] could not connect.
 #[derive(Debug)]
@@ -131,7 +134,7 @@ struct Calls {
     /// The number of the last call.
     last: u64,
     /// The channel to each waiting call, by the number of the call.
-    waiting: BTreeMap<u64, channel::Sender<Answer>>,
+    waiting: BTreeMap<u64, OneshotSender<Answer>>,
 }
 
 impl Link {
@@ -165,7 +168,8 @@ impl Link {
         argument: Payload,
         limit: Option<Duration>,
     ) -> Result<Option<Answer>, CallError> {
-        let (sender, answer) = channel::bounded(1);
+        // Other channels spin before they sleep, which is in vain for a reply from a socket.
+        let (sender, answer) = channel::oneshot();
         let Some(call) = self.register(sender) else { return Ok(None) };
         let frame =
             Frame::Request { call, method: method.to_owned(), argument: argument.into_bytes() };
@@ -175,10 +179,7 @@ impl Link {
             self.calls.lock().waiting.remove(&call);
             return Err(CallError::TooLong { bytes: length, limit });
         }
-        let received = match limit {
-            None => answer.recv().map_err(|_| RecvTimeoutError::Disconnected),
-            Some(limit) => answer.recv_timeout(limit),
-        };
+        let received = answer.recv_timeout(limit.map_or(FOREVER, |limit| limit.min(FOREVER)));
         if received == Err(RecvTimeoutError::Timeout) {
             self.calls.lock().waiting.remove(&call);
         }
@@ -187,7 +188,7 @@ impl Link {
 
     /// Registers a call, and returns its number. Returns `None` if the connection is
     /// broken.
-    fn register(&self, answer: channel::Sender<Answer>) -> Option<u64> {
+    fn register(&self, answer: OneshotSender<Answer>) -> Option<u64> {
         let mut calls = self.calls.lock();
         if calls.broken {
             return None;
@@ -226,7 +227,7 @@ impl Link {
                 // If the time limit of the call has passed, the call does not wait
                 // any more.
                 if let Some(waiting) = self.calls.lock().waiting.remove(&call) {
-                    let _ = waiting.send(answer);
+                    waiting.send_after(Duration::ZERO, answer);
                 }
                 Ok(())
             }
