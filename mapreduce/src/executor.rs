@@ -2,6 +2,7 @@
 
 use std::any::Any;
 use std::fmt;
+use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 
@@ -202,7 +203,7 @@ impl Executor<'_> {
                 writeln!(out, "{key} {result}").map_err(WriteError::Io)?;
             }
             filter.finish()?;
-            Ok(())
+            files::sync(out).map_err(WriteError::Io)
         })
     }
 

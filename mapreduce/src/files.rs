@@ -15,12 +15,16 @@
 //! read its files. If it was at a reduce task, the coordinator renames its file to
 //! the output. So a worker that crashes, is late, or belongs to another job cannot
 //! change an output.
+//!
+//! The worker syncs the file of a reduce task before its report, and the coordinator syncs the
+//! folder after the rename. So the outputs of a job that has succeeded survive a power cut.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
+use labrt::Clock;
 use mrapps::Env;
 
 use crate::error::TaskError;
@@ -105,7 +109,7 @@ pub(crate) fn write_new(
     env: &dyn Env,
     folder: &Path,
     name: &str,
-    write: impl FnOnce(&mut dyn Write) -> Result<(), WriteError>,
+    write: impl FnOnce(&mut BufWriter<File>) -> Result<(), WriteError>,
 ) -> Result<(), TaskError> {
     let io_error =
         |error: io::Error| TaskError::Output { file: name.to_owned(), reason: error.to_string() };
@@ -120,7 +124,24 @@ pub(crate) fn write_new(
     Ok(())
 }
 
-/// Renames the file of an attempt to the output of its reduce task.
+/// Waits until a file is on the disk. A simulation has no power cuts, and must not wait.
+pub(crate) fn sync(out: &mut BufWriter<File>) -> io::Result<()> {
+    out.flush()?;
+    if labrt::clock() == Clock::Real { out.get_ref().sync_all() } else { Ok(()) }
+}
+
+/// Waits until the names in a folder are on the disk. Windows and some shared folders cannot.
+fn sync_folder(folder: &Path) -> io::Result<()> {
+    if cfg!(windows) || labrt::clock() != Clock::Real {
+        return Ok(());
+    }
+    match File::open(folder)?.sync_all() {
+        Err(error) if error.kind() == io::ErrorKind::InvalidInput => Ok(()),
+        synced => synced,
+    }
+}
+
+/// Renames the file of an attempt to the output of its reduce task, and syncs the new name.
 pub(crate) fn publish(
     folder: &Path,
     job: JobId,
@@ -131,11 +152,13 @@ pub(crate) fn publish(
     fs::rename(folder.join(&written), folder.join(&output)).map_err(|error| {
         let reason = error.to_string();
         if folder.join(&written).exists() {
-            TaskError::Output { file: output, reason }
+            TaskError::Output { file: output.clone(), reason }
         } else {
             TaskError::Intermediate { file: written, reason }
         }
-    })
+    })?;
+    sync_folder(folder)
+        .map_err(|error| TaskError::Output { file: output, reason: error.to_string() })
 }
 
 /// The files of an attempt. When this value is dropped, it removes the files,
