@@ -9,6 +9,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `options` | the command line |
+//! | `cluster` | builds and starts the store of a lab |
 //! | `progress` | the state of each part, and the next step |
 //! | `past_runs` | the results that `cargo test` and dstest have kept |
 //! | `grade` | grades submissions, one after the other |
@@ -19,6 +20,7 @@
 
 #[cfg(feature = "dstest")]
 mod bench;
+mod cluster;
 #[cfg(feature = "dstest")]
 mod grade;
 pub(crate) mod options;
@@ -43,6 +45,7 @@ const FAILED: u8 = 2;
 pub fn main() -> ExitCode {
     let cli: Cli = arguments::parse(std::env::args_os(), FAILED.into());
     let done = match cli.command {
+        Subcommands::Cluster(options) => cluster::run(options),
         Subcommands::Status => progress::status(),
         Subcommands::Next => progress::next(),
         #[cfg(feature = "dstest")]

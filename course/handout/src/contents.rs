@@ -27,9 +27,11 @@ const TOP: [&str; 7] = [
 const KIT: &str = "kit";
 
 /// The packages that a handout has in this folder. Their own tests are left out.
-const KIT_PACKAGES: [&str; 9] = [
+const KIT_PACKAGES: [&str; 11] = [
     "arguments",
+    "cluster",
     "handout",
+    "labdisk",
     "labrpc-socket",
     "labrt",
     "porcupine",
@@ -204,7 +206,9 @@ impl Handout {
         let labs = self.labs.iter().map(|lab| self.edition.package(lab));
         let applications = self.has_applications().then_some(APPLICATIONS);
         let top = applications.into_iter().chain(TOP_PACKAGES).map(str::to_owned);
-        labs.chain(top).chain(KIT_PACKAGES.map(|package| format!("{KIT}/{package}"))).collect()
+        let kit = KIT_PACKAGES.map(|package| format!("{KIT}/{package}"));
+        let stores = crate::stores::is_in(self).then(|| crate::stores::FOLDER.to_owned());
+        labs.chain(top).chain(kit).chain(stores).collect()
     }
 
     fn has_applications(&self) -> bool {
@@ -253,6 +257,7 @@ impl Handout {
             [BOOK, ..] => given(true),
             ["scripts", "test-mr" | "test-mr-many"] => given(self.has("mapreduce")),
             ["scripts", name] => given(!KIT_TOOLS.contains(&name)),
+            ["stores", ref path @ ..] => in_kit(crate::stores::has_file(self, path)),
             [package, folder, ..] if KIT_PACKAGES.contains(&package) => in_kit(folder != "tests"),
             [package, folder, ..] if TOP_PACKAGES.contains(&package) => given(folder != "tests"),
             [APPLICATIONS, "Cargo.toml"] | [APPLICATIONS, "src", "hash.rs" | "words.rs"] => {
@@ -310,6 +315,9 @@ impl Handout {
         for_tests: &Table,
         modules: &Modules,
     ) -> Result<String, String> {
+        if path.starts_with(crate::stores::FOLDER) {
+            return crate::stores::adapt(self, path, text);
+        }
         let is_manifest = path.ends_with("Cargo.toml");
         let Some(lab) = self.lab_of(path).filter(|_| !links::is_page(path)) else {
             return Ok(if path == Path::new("README.md") || path.starts_with(".github") {

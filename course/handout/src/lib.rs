@@ -28,6 +28,7 @@
 //! | `links` | the links in the Markdown files |
 //! | `manifest` | the `Cargo.toml` files |
 //! | `settings` | the profile, the aliases and the other settings of the daily work |
+//! | `stores` | the programs behind `lab cluster` |
 //! | `record` | `.handout.json` |
 //! | `sync` | brings a folder up to date, for `lab grade` and `handbook` |
 //! | `git` | calls Git |
@@ -46,6 +47,7 @@ mod pages;
 pub mod record;
 mod settings;
 pub mod sources;
+mod stores;
 pub mod sync;
 
 use std::fs;

@@ -22,7 +22,7 @@ const PRINTING_LINTS: [&str; 3] = ["dbg_macro", "print_stderr", "print_stdout"];
 /// none of them: a crate takes its instances of generic functions from its dependencies, even
 /// if these are not optimised. Cargo warns about a package that a workspace lacks.
 const NOT_OPTIMISED: &str = "anstream anstyle-parse arguments chrono clap_builder clap_lex \
-    comfy-table console crossterm env_filter env_logger handout indexmap indicatif linux-raw-sys \
+    cluster comfy-table console crossterm env_filter env_logger handout indexmap indicatif linux-raw-sys \
     proc-macro2 procfs procfs-core pulldown-cmark quick-junit quick-xml rustix scripts \
     signal-hook strsim tempfile timeline toml toml_datetime toml_edit toml_parser toml_writer \
     unicode-segmentation uuid winnow";

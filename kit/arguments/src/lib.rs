@@ -65,7 +65,7 @@ fn message(error: &clap::Error, arguments: &[OsString]) -> String {
 
 /// Shortens clap's error message to one line. The line also contains clap's tip
 /// if there is a tip, or the usage if an argument is missing.
-fn one_line(error: &clap::Error) -> String {
+pub fn one_line(error: &clap::Error) -> String {
     let text = error.render().to_string();
     let paragraphs = text.split("\n\n").map(|paragraph| {
         let words = paragraph.split([' ', '\n']).filter(|word| !word.is_empty());

@@ -23,6 +23,8 @@ pub(super) enum Subcommands {
     Status,
     /// Show the next step: what to read, and which command to run.
     Next,
+    /// Run the servers of a key/value lab as processes, with their data on the disk.
+    Cluster(super::cluster::Options),
     /// Search for a short run with the same failure, and tell it step by step.
     Explain(Explain),
     /// Grade the code of students with the tests of this repository.

@@ -45,6 +45,15 @@ fn the_kit_is_complete_and_its_inner_parts_are_absent() {
 }
 
 #[test]
+fn a_workspace_has_the_stores_of_its_labs() {
+    let old = Workspace::new("--year 2020");
+    assert!(old.read("kit/stores/src/shardkv.rs").contains("use shardmaster::ShardMaster;"));
+    assert!(old.has("kit/stores/src/kvraft.rs") && old.has("book/src/run-your-store.md"));
+    assert!(!old.read("kit/stores/Cargo.toml").contains("kvraft1"));
+    assert!(!Workspace::new("--lab raft").has("kit/stores"));
+}
+
+#[test]
 fn a_later_lab_can_begin_with_solutions() {
     let workspace = Workspace::new("--lab kvraft --with-solution raft");
     assert!(!workspace.read("raft/src/raft.rs").contains("todo!"));

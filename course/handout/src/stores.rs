@@ -1,0 +1,54 @@
+//! The package `stores`, which has a program for each lab that `lab cluster` can run. A
+//! workspace gets the programs of its own labs.
+
+use std::path::Path;
+
+use toml_edit::value;
+
+use crate::contents::Handout;
+use crate::course::Lab;
+use crate::manifest;
+
+/// The folder of the package in a workspace.
+pub(crate) const FOLDER: &str = "kit/stores";
+
+const LABS: [&str; 3] = ["kvraft", "kvraft1", "shardkv"];
+
+/// Returns whether a workspace has the package.
+pub(crate) fn is_in(handout: &Handout) -> bool {
+    LABS.iter().any(|lab| handout.has(lab))
+}
+
+/// Returns whether a workspace has the file with this path in the package.
+pub(crate) fn has_file(handout: &Handout, path: &[&str]) -> bool {
+    match path {
+        ["Cargo.toml"] => is_in(handout),
+        ["src", name] => name.strip_suffix(".rs").is_some_and(|lab| handout.has(lab)),
+        _ => false,
+    }
+}
+
+/// Returns the text that a file of the package has in a workspace.
+pub(crate) fn adapt(handout: &Handout, path: &Path, mut text: String) -> Result<String, String> {
+    if path.ends_with("Cargo.toml") {
+        let mut kit = manifest::parse(path, &text)?;
+        kit.retain(|table, _| !["dev-dependencies", "test", "bench"].contains(&table));
+        let stays = |name: &str| Lab::of(name).is_none() || handout.has(name);
+        for table in ["features", "dependencies"] {
+            kit[table].as_table_mut().into_iter().for_each(|it| it.retain(|name, _| stays(name)));
+        }
+        if let Some(programs) = kit["bin"].as_array_of_tables_mut() {
+            programs.retain(|it| it["required-features"][0].as_str().is_some_and(stays));
+        }
+        for lab in &handout.labs {
+            let source = kit["dependencies"].as_table_mut().and_then(|it| it.get_mut(lab.package));
+            if let Some(source) = source {
+                *source = manifest::from_workspace();
+                source["optional"] = value(true);
+            }
+        }
+        text = kit.to_string();
+    }
+    let controller = Lab::of("shardctrler").expect("the course has this lab");
+    Ok(handout.edition.with_words(controller, &text))
+}

@@ -1,0 +1,110 @@
+//! The commands, at the command line and in scripts.
+
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
+
+use crate::support::{KVRAFT, KVRAFT1, SHARDKV, Store, eventually};
+
+#[test]
+fn a_script_runs_until_its_first_error_and_the_data_stays() {
+    let mut store = Store::new(KVRAFT);
+    let script =
+        "\u{feff}put k 'a b' # two words\r\n\nkill s1\nappend k -1\nrestart\nget k\nget no";
+    assert_eq!(store.script("", script).unwrap(), "ok\nkilled s1\nok\nrestarted s1\na b-1\n\n");
+    let error = "error: line 2: there is no node s7: the nodes are s0 s1 s2\n";
+    assert_eq!(store.script("", "heal\nkill s7\nput k lost").unwrap_err(), error);
+    assert_eq!(store.ok("get k"), "a b-1\n");
+    assert!(store.error("kill leader").starts_with("error: no cluster runs in "));
+    store.program = KVRAFT1;
+    assert!(store.error("get k").contains(" has the data of kvraft: "));
+}
+
+#[test]
+fn a_majority_serves_and_a_minority_does_not() {
+    let store = Store::new(KVRAFT);
+    store.ok("start");
+    store.ok("put k 1");
+    let cut = store.ok("partition leader").replace("cut off ", "");
+    store.ok("append k 2");
+    store.ok(&format!("restart {cut}"));
+    assert_ne!(store.ok("kill leader").replace("killed ", ""), cut);
+    assert!(store.error("get k --timeout 2").starts_with("error: no reply within 2s"));
+    assert!(store.ok("status").ends_with(&format!("cut off: {cut}")));
+    store.ok("heal");
+    assert_eq!(store.ok("get k"), "12\n");
+    assert_eq!(store.ok("stop"), "stopped\n");
+    assert_eq!(store.ok("stop"), "no cluster runs\n");
+}
+
+#[test]
+fn no_node_outlives_a_killed_supervisor() {
+    let store = Store::new(KVRAFT);
+    let mut shell = store.command("").spawn().unwrap();
+    shell.stdin.as_mut().unwrap().write_all(b"heal\n").unwrap();
+    BufReader::new(shell.stdout.as_mut().unwrap()).read_line(&mut String::new()).unwrap();
+    let is_free =
+        |node: &str| File::open(store.path(node).join("lock")).unwrap().try_lock().is_ok();
+    assert!(!is_free("s0"));
+    shell.kill().unwrap();
+    shell.wait().unwrap();
+    eventually("all nodes end", || ["s0", "s1", "s2"].into_iter().all(is_free));
+}
+
+#[test]
+fn a_damaged_node_stops_and_the_others_serve() {
+    let store = Store::new(KVRAFT);
+    store.ok("put k v");
+    let mut journal = fs::read(store.path("s1/journal")).unwrap();
+    journal[520] ^= 1;
+    fs::write(store.path("s1/journal"), &journal).unwrap();
+    store.ok("start");
+    assert_eq!(store.ok("get k"), "v\n");
+    let error = store.error("restart s1");
+    assert!(error.starts_with("error: s1 has stopped: s1"), "{error}");
+    assert!(error.ends_with("journal is damaged at byte 512: the checksum is wrong\n"), "{error}");
+    assert_eq!(fs::read(store.path("s1/journal")).unwrap(), journal);
+}
+
+#[test]
+fn nodes_that_start_alone_find_each_other() {
+    let store = Store::new(KVRAFT);
+    // Outgoing connections do not take these ports.
+    let ports = (10_000 + labrt::rng().below(9000)..).map(|port| format!("127.0.0.1:{port}"));
+    let free: Vec<String> = ports.filter(|it| TcpListener::bind(it).is_ok()).take(3).collect();
+    let peers = format!("--peers {}", free.join(","));
+    // Such a node ends with this test, even if the test fails.
+    let start = |name| store.command(&format!("{peers} node {name} --supervised")).spawn().unwrap();
+    let nodes = ["s0", "s2"].map(start);
+    assert_eq!(store.script(&peers, "put k v\nget k").unwrap(), "ok\nv\n");
+    let swapped = store.ok(&format!("--peers {},{},{} status", free[2], free[1], free[0]));
+    assert!(swapped.contains("is kvraft server s2 of 3, not kvraft server s0 of 3"), "{swapped}");
+    nodes.into_iter().for_each(|mut node| assert!(node.wait().unwrap().success()));
+}
+
+#[test]
+fn keys_have_versions_in_kvraft1() {
+    let store = Store::new(KVRAFT1);
+    store.ok("start --servers 1");
+    assert_eq!(store.error("get k"), "error: there is no key \"k\"\n");
+    let output = store.script("", "put k a\nput k b 1\nput k c\nget k").unwrap();
+    assert_eq!(output, "ok\nok\nok\nc (version 3)\n");
+    assert_eq!(store.error("put k d 1"), "error: the key \"k\" has another version\n");
+    // The second run finds keys that have versions already.
+    for _ in 0..2 {
+        assert!(store.ok("bench --seconds 0.1 --keys 5").contains("history: linearizable"));
+    }
+}
+
+#[test]
+fn keys_move_with_their_shards() {
+    let store = Store::new(SHARDKV);
+    store.ok("start --servers 1 --groups 2");
+    let output = store.script("", "put 0 a\nput 7 b\njoin g2\nleave g1").unwrap();
+    assert!(output.ends_with("configuration 3: g2 has 0 1 2 3 4 5 6 7 8 9\n"), "{output}");
+    assert_eq!(store.error("leave g2"), "error: one group must stay, to hold the shards\n");
+    store.ok("stop");
+    // A new clerk asks only g2, which replies when it has the shard.
+    let output = store.script("", "get 0\nget 7\nkill g1\nget 0\nget 7").unwrap();
+    assert_eq!(output, "a\nb\nkilled g1-0\na\nb\n");
+}

@@ -1,0 +1,123 @@
+//! Checks the history of a benchmark.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use labrt::time::Duration;
+use porcupine::kv::{KvInput, KvOutput, ReadAwareKvModel};
+use porcupine::versioned::{ReadAwareVersionedModel, VersionedInput, VersionedOutput};
+use porcupine::{Limits, Model, Operation, Page, Verdict};
+
+use crate::lab::{Reply, Request};
+
+const LIMITS: Limits =
+    Limits { steps: None, bytes: Some(1 << 30), time: Some(Duration::from_secs(60)) };
+
+/// An operation that has returned. Its times count from the start of the benchmark.
+#[derive(Debug)]
+pub(crate) struct Entry {
+    pub(crate) client: usize,
+    pub(crate) key: u32,
+    pub(crate) request: Request,
+    pub(crate) reply: Reply,
+    pub(crate) call: Duration,
+    pub(crate) ret: Duration,
+}
+
+/// Returns the name of a key. It begins with its last digit, because the first byte chooses the
+/// shard.
+pub(super) fn key_name(key: u32) -> String {
+    key.to_string().chars().rev().chain("-bench".chars()).collect()
+}
+
+impl Entry {
+    fn into_operation<I, O>(
+        self,
+        convert: impl FnOnce(Arc<str>, Request, Reply) -> (I, O),
+    ) -> Operation<I, O> {
+        let (input, output) = convert(key_name(self.key).into(), self.request, self.reply);
+        let [call, ret] = [self.call, self.ret].map(|time| time.as_nanos() as i64);
+        Operation { client: self.client, input, call, output, ret }
+    }
+}
+
+/// Checks a history in which the first operation on each key is a put that runs alone. Returns
+/// a line with the verdict. If the history is not linearizable, writes it to `page`.
+pub(crate) fn check(
+    mut entries: Vec<Entry>,
+    has_versions: bool,
+    page: &Path,
+) -> Result<String, String> {
+    entries.sort_by_key(|entry| entry.call);
+    if !has_versions {
+        let history: Vec<_> = entries.into_iter().map(|it| it.into_operation(plain)).collect();
+        return verdict(&ReadAwareKvModel::of(&history), &history, page);
+    }
+    // The model begins without keys, so count the versions from the first put of each key.
+    let mut first_versions = BTreeMap::new();
+    let convert = |entry: Entry| {
+        let version = if let Request::Put(_, version) = entry.request { version } else { 0 };
+        let first = *first_versions.entry(entry.key).or_insert(version);
+        entry.into_operation(|key, request, reply| versioned(key, request, reply, first))
+    };
+    let history: Vec<_> = entries.into_iter().map(convert).collect();
+    verdict(&ReadAwareVersionedModel::of(&history), &history, page)
+}
+
+fn plain(key: Arc<str>, request: Request, reply: Reply) -> (KvInput, KvOutput) {
+    let input = match request {
+        Request::Get => KvInput::Get { key },
+        Request::Put(value, _) => KvInput::Put { key, value: value.into() },
+        Request::Append(value) => KvInput::Append { key, value: value.into() },
+    };
+    match reply {
+        Reply::Value(value, _) => (input, KvOutput::Value(value.into())),
+        _ => (input, KvOutput::Nothing),
+    }
+}
+
+fn versioned(
+    key: Arc<str>,
+    request: Request,
+    reply: Reply,
+    first: u64,
+) -> (VersionedInput, VersionedOutput) {
+    let input = match request {
+        Request::Get => VersionedInput::Get { key },
+        Request::Put(value, version) => {
+            VersionedInput::Put { key, value: value.into(), version: version.wrapping_sub(first) }
+        }
+        Request::Append(_) => unreachable!("a lab with versions has no append"),
+    };
+    let output = match reply {
+        Reply::Value(value, version) => {
+            VersionedOutput::Value(value.into(), version.wrapping_sub(first))
+        }
+        Reply::Done => VersionedOutput::Written,
+        Reply::NoKey => VersionedOutput::NoKey,
+        Reply::WrongVersion => VersionedOutput::WrongVersion,
+        Reply::Maybe => VersionedOutput::Maybe,
+    };
+    (input, output)
+}
+
+fn verdict<M: Model>(
+    model: &M,
+    history: &[Operation<M::Input, M::Output>],
+    page: &Path,
+) -> Result<String, String> {
+    match porcupine::check_operations(model, history, LIMITS).verdict {
+        Verdict::Ok => Ok(format!("history: linearizable ({} operations)\n", history.len())),
+        Verdict::Unknown => Err("the history is too hard to check: use more --keys".to_owned()),
+        Verdict::Illegal => {
+            let report = porcupine::check_operations_verbose(model, history, LIMITS);
+            let why = porcupine::explain(model, history, &report).map(|why| format!(": {why}"));
+            let shown = match Page::new(model, history, &report).title("bench").save(page) {
+                Ok(()) => format!("see {}", page.display()),
+                Err(error) => crate::home::cannot("write", page)(error),
+            };
+            Err(format!("the history is not linearizable ({shown}){}", why.unwrap_or_default()))
+        }
+    }
+}

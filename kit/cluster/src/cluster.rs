@@ -1,0 +1,248 @@
+//! Runs the commands on a cluster.
+
+use std::collections::BTreeSet;
+
+use labrt::sync::{Mutex, MutexGuard};
+use labrt::thread;
+use labrt::time::{Duration, Instant};
+
+use crate::clerks::{Clerks, NoResult};
+use crate::home::Home;
+use crate::lab::{Reply, Request};
+use crate::layout::{Layout, Named};
+use crate::link::Link;
+use crate::options::Command;
+use crate::processes::Processes;
+use crate::protocol::{Status, separates};
+use crate::{bench, status};
+
+/// How long a node may take to answer a question about itself.
+const QUESTION: Duration = Duration::from_secs(2);
+
+/// The pause between two such questions.
+pub(crate) const POLL: Duration = Duration::from_millis(10);
+
+/// A running cluster. Several commands can run on it at the same time.
+pub(crate) struct Cluster {
+    pub(crate) layout: Layout,
+    pub(crate) home: Home,
+    pub(crate) clerks: Clerks,
+    /// Held by the benchmark that runs. Two would write the same keys.
+    pub(crate) bench: Mutex<()>,
+    links: Vec<Link>,
+    /// `None` if the user has started the nodes.
+    processes: Option<Mutex<Processes>>,
+}
+
+impl Cluster {
+    pub(crate) fn new(layout: Layout, home: Home, processes: Option<Processes>) -> Self {
+        let links = layout.nodes().map(|node| Link::to(&layout, node)).collect();
+        let (clerks, processes) = (Clerks::new(&layout), processes.map(Mutex::new));
+        Cluster { layout, home, clerks, bench: Mutex::new(()), links, processes }
+    }
+
+    /// Runs a command, and returns its output. `limit` is the longest wait for the servers.
+    pub(crate) fn run(&self, command: Command, limit: Duration) -> Result<String, String> {
+        let lab = self.layout.lab;
+        let lacks = |what: &str| Err(format!("{} has no {what}", lab.name));
+        let call = |key: &str, request| self.call(key, request, limit);
+        let said = |verb: &str, nodes: Vec<usize>| {
+            format!("{verb} {}\n", self.layout.names(nodes).join(" "))
+        };
+        match command {
+            Command::Append { .. } if lab.has_versions => lacks("append"),
+            Command::Put { version: Some(_), .. } if !lab.has_versions => {
+                lacks("versions: write a value with spaces in quotes")
+            }
+            Command::Join { .. } | Command::Leave { .. } if lab.sharding.is_none() => {
+                lacks("groups")
+            }
+            Command::Get { key } => self.shown(&key, call(&key, Request::Get)?),
+            Command::Append { key, value } => self.shown(&key, call(&key, Request::Append(value))?),
+            Command::Put { key, value, mut version } => {
+                if lab.has_versions && version.is_none() {
+                    version = Some(call(&key, Request::Get)?.version());
+                }
+                self.shown(&key, call(&key, Request::Put(value, version.unwrap_or(0)))?)
+            }
+            Command::Status => Ok(status::show(self, limit)),
+            Command::Kill { nodes } => {
+                let nodes = self.choose(&nodes, limit)?;
+                self.processes()?.kill(&nodes);
+                Ok(said("killed", nodes))
+            }
+            Command::Restart { nodes } => {
+                let nodes =
+                    if nodes.is_empty() { self.down()? } else { self.choose(&nodes, limit)? };
+                self.processes()?.restart(&nodes)?;
+                nodes.iter().try_for_each(|&node| self.await_start(node, limit))?;
+                Ok(if nodes.is_empty() {
+                    "no node is down\n".into()
+                } else {
+                    said("restarted", nodes)
+                })
+            }
+            Command::Partition { nodes } => {
+                let side = self.choose(&nodes, limit)?;
+                if side.len() == self.links.len() {
+                    return Err("a partition needs nodes on both sides".to_owned());
+                }
+                self.partition(&side).map(|()| said("cut off", side))
+            }
+            Command::Heal => self.partition(&[]).map(|()| "healed\n".to_owned()),
+            Command::Join { names } => self.change(&names, true, limit),
+            Command::Leave { names } => self.change(&names, false, limit),
+            Command::Bench(load) => bench::run(self, &load, limit),
+            Command::Stop => {
+                self.processes()?.kill(&Vec::from_iter(self.layout.nodes()));
+                Ok("stopped\n".to_owned())
+            }
+        }
+    }
+
+    pub(crate) fn processes(&self) -> Result<MutexGuard<'_, Processes>, String> {
+        let refusal =
+            "the nodes of --peers run on their own: stop and start them on their machines";
+        Ok(self.processes.as_ref().ok_or(refusal)?.lock())
+    }
+
+    /// Asks a node about itself, or says why it cannot answer.
+    pub(crate) fn status(&self, node: usize) -> Result<Status, String> {
+        if let Ok(mut processes) = self.processes() {
+            if processes.is_killed(node) {
+                return Err("killed".to_owned());
+            }
+            processes.failure(node).map_or(Ok(()), Err)?;
+        }
+        self.links[node].ask(QUESTION, |node| node.status(&()))?.ok_or("starting".to_owned())
+    }
+
+    /// Says why a node has ended by itself, if it has.
+    pub(crate) fn failure(&self, node: usize) -> Option<String> {
+        let reason = self.processes().ok()?.failure(node)?;
+        Some(format!("{} has stopped: {reason}", self.layout.name(node)))
+    }
+
+    /// Waits until a node that was just started serves.
+    pub(crate) fn await_start(&self, node: usize, limit: Duration) -> Result<(), String> {
+        let begin = Instant::now();
+        while let Err(reason) = self.status(node) {
+            self.failure(node).map_or(Ok(()), Err)?;
+            // A short limit is meant for operations. A start reads and writes the whole state.
+            if begin.elapsed() > limit.max(Duration::from_secs(10)) {
+                return Err(format!(
+                    "{} has not started in time: {reason}",
+                    self.layout.name(node)
+                ));
+            }
+            thread::sleep(POLL);
+        }
+        Ok(())
+    }
+
+    /// Returns the leader of a group. A leader in a minority may not know that it is deposed.
+    pub(crate) fn leader(&self, group: usize) -> Option<usize> {
+        let members = || self.layout.members(group);
+        let leads = |&node: &usize| {
+            let Ok(Status { is_leader: true, side, .. }) = self.status(node) else { return false };
+            2 * members().filter(|&peer| !separates(&side, node, peer)).count() > members().len()
+        };
+        let leaders: Vec<usize> = members().filter(leads).collect();
+        leaders.first().copied().filter(|_| leaders.len() == 1)
+    }
+
+    /// Says why a clerk has no result.
+    pub(crate) fn explain(&self, failure: NoResult, limit: Duration) -> String {
+        if let NoResult::Panicked(message) = failure {
+            return format!("the clerk has panicked: {message}");
+        }
+        let is_down =
+            |node| Some(format!("{}: {}", self.layout.name(node), self.status(node).err()?));
+        let down: String =
+            self.layout.nodes().filter_map(is_down).map(|it| format!("; {it}")).collect();
+        format!("no reply within {limit:?}, but a write may still take effect{down}")
+    }
+
+    fn call(&self, key: &str, request: Request, limit: Duration) -> Result<Reply, String> {
+        self.clerks.call(key, request, limit).map_err(|failure| self.explain(failure, limit))
+    }
+
+    fn shown(&self, key: &str, reply: Reply) -> Result<String, String> {
+        match reply {
+            Reply::Value(value, version) if self.layout.lab.has_versions => {
+                Ok(format!("{value} (version {version})\n"))
+            }
+            Reply::Value(value, _) => Ok(value + "\n"),
+            Reply::Done => Ok("ok\n".to_owned()),
+            Reply::NoKey => Err(format!("there is no key {key:?}")),
+            Reply::WrongVersion => Err(format!("the key {key:?} has another version")),
+            Reply::Maybe => Err(format!("the put may have taken effect: get {key:?} to find out")),
+        }
+    }
+
+    /// Returns the nodes that these words name.
+    fn choose(&self, words: &[String], limit: Duration) -> Result<Vec<usize>, String> {
+        let (mut nodes, begin) = (BTreeSet::new(), Instant::now());
+        for word in words {
+            match self.layout.named(word)? {
+                Named::Nodes(range) => nodes.extend(range),
+                Named::Leader(group) => loop {
+                    if let Some(leader) = self.leader(group) {
+                        nodes.insert(leader);
+                        break;
+                    } else if begin.elapsed() > limit {
+                        return Err(format!("{} has no leader", self.layout.group_name(group)));
+                    }
+                    thread::sleep(POLL);
+                },
+            }
+        }
+        Ok(Vec::from_iter(nodes))
+    }
+
+    /// Returns the nodes that have no process.
+    fn down(&self) -> Result<Vec<usize>, String> {
+        let mut processes = self.processes()?;
+        let is_down =
+            |&node: &usize| processes.is_killed(node) || processes.failure(node).is_some();
+        Ok(self.layout.nodes().filter(is_down).collect())
+    }
+
+    fn partition(&self, side: &[usize]) -> Result<(), String> {
+        if let Ok(mut processes) = self.processes() {
+            processes.side = side.to_vec();
+        }
+        let tell = |node: usize| self.links[node].ask(QUESTION, |it| it.partition(&side.to_vec()));
+        let missed: Vec<_> =
+            self.layout.nodes().filter_map(|it| Some((it, tell(it).err()?))).collect();
+        // A node that is down gets the partition from its supervisor.
+        let down = self.down().unwrap_or_default();
+        match missed.iter().find(|(node, _)| !down.contains(node)) {
+            Some((node, why)) => Err(format!("{} has missed this: {why}", self.layout.name(*node))),
+            None => Ok(()),
+        }
+    }
+
+    /// Lets groups join or leave, and returns the new configuration.
+    fn change(&self, words: &[String], joins: bool, limit: Duration) -> Result<String, String> {
+        let layout = self.layout.clone();
+        let groups = words.iter().map(|word| Ok(layout.group(word)? as u64));
+        let gids = Vec::from_iter(groups.collect::<Result<BTreeSet<u64>, String>>()?);
+        let changed = self.clerks.control(limit, move |controller| {
+            // A student's controller need not refuse these requests.
+            let joined = controller.config().groups;
+            if let Some(gid) = gids.iter().find(|gid| joined.contains(gid) == joins) {
+                return Err(format!("g{gid} has {} joined", if joins { "already" } else { "not" }));
+            } else if joins {
+                let names = |&gid: &u64| (gid, layout.names(layout.members(gid as usize)));
+                controller.join(&gids.iter().map(names).collect());
+            } else if gids.len() == joined.len() {
+                return Err("one group must stay, to hold the shards".to_owned());
+            } else {
+                controller.leave(&gids);
+            }
+            Ok(status::configuration(&controller.config()))
+        });
+        changed.map_err(|failure| self.explain(failure, limit))?
+    }
+}

@@ -1,0 +1,135 @@
+//! The folder of a cluster.
+//!
+//! | name | contents |
+//! |---|---|
+//! | `s0/`, ... | the disk of each node |
+//! | `s0.log`, ... | what each node has printed since the cluster has started |
+//! | `cluster` | `cluster 1: LAB, N servers, N groups`; the first number is the format's version |
+//! | `lock` | locked by the supervisor |
+//! | `running` | the address and the token of the supervisor, for other shells |
+
+use std::fs::{self, File, TryLockError};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+use labrpc_socket::Address;
+
+use crate::lab::Lab;
+use crate::options::Options;
+use crate::platform;
+
+/// The folder of a cluster.
+#[derive(Clone, Debug)]
+pub(crate) struct Home(pub(crate) PathBuf);
+
+/// The size of a cluster, which cannot change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Shape {
+    /// The number of servers in each group.
+    pub(crate) servers: u8,
+    /// The number of groups other than group 0.
+    pub(crate) groups: u8,
+}
+
+/// Returns a function that adds the action and the path to an error of the system.
+pub(crate) fn cannot(action: &str, path: &Path) -> impl Fn(io::Error) -> String {
+    move |error| format!("cannot {action} {}: {error}", path.display())
+}
+
+impl Home {
+    pub(crate) fn of(lab: &Lab, options: &Options) -> Self {
+        Home(options.data.clone().unwrap_or_else(|| Path::new("cluster-data").join(lab.name)))
+    }
+
+    pub(crate) fn log(&self, name: &str) -> PathBuf {
+        self.0.join(format!("{name}.log"))
+    }
+
+    /// Locks the folder. Returns `None` if a supervisor has it.
+    pub(crate) fn try_lock(&self) -> Result<Option<File>, String> {
+        fs::create_dir_all(&self.0).map_err(cannot("create", &self.0))?;
+        let path = self.0.join("lock");
+        let file = File::options().append(true).create(true).open(&path);
+        let file = file.map_err(cannot("open", &path))?;
+        match file.try_lock() {
+            Ok(()) => {
+                // A supervisor that was killed has left this file.
+                self.withdraw();
+                Ok(Some(file))
+            }
+            Err(TryLockError::WouldBlock) => Ok(None),
+            Err(TryLockError::Error(error)) => Err(cannot("lock", &path)(error)),
+        }
+    }
+
+    /// Returns the shape of the folder's cluster, if it has one that fits the lab and the options.
+    pub(crate) fn shape(&self, lab: &Lab, options: &Options) -> Result<Option<Shape>, String> {
+        let path = self.0.join("cluster");
+        let text = match fs::read_to_string(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            read => read.map_err(cannot("read", &path))?,
+        };
+        let (found, shape) = parse(&text)
+            .ok_or_else(|| format!("{} is damaged, or from a newer kit", path.display()))?;
+        let keeps = |wanted: Option<u8>, old| wanted.is_none_or(|wanted| wanted == old);
+        let other = if found != lab.name {
+            format!("the data of {found}")
+        } else if !keeps(options.servers, shape.servers) {
+            format!("a cluster with --servers {}", shape.servers)
+        } else if !keeps(options.groups, shape.groups) {
+            format!("a cluster with --groups {}", shape.groups)
+        } else {
+            return Ok(Some(shape));
+        };
+        Err(format!("{} has {other}: choose another folder with --data", self.0.display()))
+    }
+
+    /// Returns the shape of the folder's cluster. A new folder gets that of the options.
+    pub(crate) fn settle_shape(&self, lab: &Lab, options: &Options) -> Result<Shape, String> {
+        if let Some(shape) = self.shape(lab, options)? {
+            return Ok(shape);
+        }
+        let groups = lab.sharding.as_ref().map_or(0, |_| options.groups.unwrap_or(3));
+        let servers = options.servers.unwrap_or(3);
+        let text = format!("cluster 1: {}, {servers} servers, {groups} groups\n", lab.name);
+        self.write("cluster", &text)?;
+        Ok(Shape { servers, groups })
+    }
+
+    /// Tells other shells where the supervisor is.
+    pub(crate) fn announce(&self, address: &Address, token: &str) -> Result<(), String> {
+        self.write("running", &format!("{address} {token}"))
+    }
+
+    /// Returns the address and the token that a supervisor has announced.
+    pub(crate) fn announced(&self) -> Option<(Address, String)> {
+        let text = fs::read_to_string(self.0.join("running")).ok()?;
+        let (address, token) = text.split_once(' ')?;
+        Some((address.parse().ok().filter(Address::is_local)?, token.to_owned()))
+    }
+
+    pub(crate) fn withdraw(&self) {
+        // A file that stays is harmless: nobody has its token any more.
+        let _ = fs::remove_file(self.0.join("running"));
+    }
+
+    /// Writes a file, so that no reader and no power cut finds a part of it.
+    fn write(&self, name: &str, text: &str) -> Result<(), String> {
+        let (new, path) = (self.0.join(format!("{name}.new")), self.0.join(name));
+        let write = || {
+            let mut options = platform::private_file();
+            let mut file = options.write(true).create(true).truncate(true).open(&new)?;
+            file.write_all(text.as_bytes())?;
+            file.sync_all()?;
+            fs::rename(&new, &path)
+        };
+        write().map_err(cannot("write", &path))
+    }
+}
+
+fn parse(text: &str) -> Option<(&str, Shape)> {
+    let (lab, rest) = text.trim().strip_prefix("cluster 1: ")?.split_once(", ")?;
+    let (servers, groups) = rest.strip_suffix(" groups")?.split_once(" servers, ")?;
+    let servers = servers.parse().ok().filter(|&servers| servers > 0)?;
+    Some((lab, Shape { servers, groups: groups.parse().ok()? }))
+}

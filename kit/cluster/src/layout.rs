@@ -1,0 +1,131 @@
+//! The nodes of a cluster: their names, their groups and their addresses.
+
+use std::ops::Range;
+
+use labrpc_socket::Address;
+
+use crate::lab::Lab;
+use crate::options::{Options, TOKEN};
+
+/// The nodes of a cluster. They count from 0, group by group. In a lab with shards, group 0 is
+/// the controller; another lab has only group 0.
+#[derive(Clone)]
+pub(crate) struct Layout {
+    pub(crate) lab: &'static Lab,
+    /// The number of servers in each group.
+    pub(crate) servers: usize,
+    pub(crate) addresses: Vec<Address>,
+    pub(crate) token: Option<String>,
+}
+
+/// What a word in a command names.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Named {
+    Nodes(Range<usize>),
+    /// The leader of this group.
+    Leader(usize),
+}
+
+impl Layout {
+    /// Returns the layout that `--peers` describes.
+    pub(crate) fn of_peers(lab: &'static Lab, options: &Options) -> Result<Self, String> {
+        let (addresses, count) = (options.peers.clone(), options.peers.len());
+        let usual = if lab.sharding.is_some() { 3 } else { count };
+        let servers = options.servers.map_or(usual, usize::from);
+        if count == 0 {
+            return Err("a node needs --peers, with the addresses of all nodes".to_owned());
+        } else if lab.sharding.is_none() && servers != count {
+            return Err(format!("--peers has {count} addresses, but --servers is {servers}"));
+        } else if lab.sharding.is_some() && (count % servers != 0 || count == servers) {
+            return Err(format!(
+                "--peers has {count} addresses: give {servers} for the controller, and then \
+                 {servers} for each group"
+            ));
+        }
+        let token = std::env::var(TOKEN).ok().filter(|token| !token.is_empty());
+        for (node, address) in addresses.iter().enumerate() {
+            if addresses[..node].contains(address) {
+                return Err(format!("--peers has {address} twice"));
+            } else if !address.is_local() && token.is_none() {
+                return Err(format!("{address} is not loopback: set {TOKEN} to a shared secret"));
+            }
+        }
+        Ok(Layout { lab, servers, addresses, token })
+    }
+
+    pub(crate) fn nodes(&self) -> Range<usize> {
+        0..self.addresses.len()
+    }
+
+    pub(crate) fn groups(&self) -> Range<usize> {
+        0..self.addresses.len() / self.servers
+    }
+
+    pub(crate) fn group_of(&self, node: usize) -> usize {
+        node / self.servers
+    }
+
+    pub(crate) fn members(&self, group: usize) -> Range<usize> {
+        group * self.servers..(group + 1) * self.servers
+    }
+
+    pub(crate) fn group_name(&self, group: usize) -> String {
+        match (&self.lab.sharding, group) {
+            (None, _) => "the cluster".to_owned(),
+            (Some(_), 0) => "ctrl".to_owned(),
+            (Some(_), _) => format!("g{group}"),
+        }
+    }
+
+    /// Returns the name of a node, which is also that of its folder. The controller stores
+    /// these names, so the addresses may change between two starts.
+    pub(crate) fn name(&self, node: usize) -> String {
+        match self.lab.sharding {
+            None => format!("s{node}"),
+            Some(_) => format!("{}-{}", self.group_name(self.group_of(node)), node % self.servers),
+        }
+    }
+
+    pub(crate) fn names(&self, nodes: impl IntoIterator<Item = usize>) -> Vec<String> {
+        nodes.into_iter().map(|node| self.name(node)).collect()
+    }
+
+    pub(crate) fn identity(&self, node: usize) -> String {
+        identity(self.lab.name, &self.name(node), self.servers)
+    }
+
+    /// Returns the node with this name or, in a lab without shards, with this number.
+    pub(crate) fn node(&self, word: &str) -> Result<usize, String> {
+        let is_it = |name: String| name == word.to_lowercase() || name == format!("s{word}");
+        self.nodes().find(|&node| is_it(self.name(node))).ok_or_else(|| {
+            format!("there is no node {word}: the nodes are {}", self.names(self.nodes()).join(" "))
+        })
+    }
+
+    /// Returns the group that stores keys and has this name or number.
+    pub(crate) fn group(&self, word: &str) -> Result<usize, String> {
+        let number = word.strip_prefix('g').unwrap_or(word).parse().ok();
+        number.filter(|group| (1..self.groups().end).contains(group)).ok_or_else(|| {
+            format!("there is no group {word}: the groups are g1 to g{}", self.groups().end - 1)
+        })
+    }
+
+    pub(crate) fn named(&self, word: &str) -> Result<Named, String> {
+        let group = |name: &str| self.groups().find(|&group| self.group_name(group) == name);
+        match word {
+            "all" => Ok(Named::Nodes(self.nodes())),
+            "leader" if self.lab.sharding.is_none() => Ok(Named::Leader(0)),
+            "leader" => Err("each group has a leader: say which, as in g1-leader".to_owned()),
+            _ => match (group(word), word.strip_suffix("-leader").and_then(group)) {
+                (Some(group), _) => Ok(Named::Nodes(self.members(group))),
+                (_, Some(group)) => Ok(Named::Leader(group)),
+                _ => self.node(word).map(|node| Named::Nodes(node..node + 1)),
+            },
+        }
+    }
+}
+
+/// Returns what a node says that it is. Its journal has the same text, so the text must stay.
+pub(crate) fn identity(lab: &str, node: &str, servers: usize) -> String {
+    format!("{lab} server {node} of {servers}")
+}

@@ -1,0 +1,65 @@
+//! Runs the servers of a key/value lab as processes, with TCP between them and a disk behind
+//! each persister. This is the program behind `scripts/lab cluster`. The chapter "Run your
+//! store" of the handbook says how to use it.
+//!
+//! The crate knows no lab. A program describes one as a [`Lab`], and calls [`main`]. The same
+//! program then plays three roles:
+//!
+//! ```text
+//! shell ──commands──> supervisor ──starts and kills──> nodes <──> nodes
+//!                     with the clerks ──────calls────────^
+//! ```
+//!
+//! A *node* is a process with one server. Nothing leaves a node, neither a request nor a reply,
+//! before the saves that came before it are synced. The shell that starts a cluster is its
+//! supervisor, and the nodes end with it.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `lab` | what a lab supplies |
+//! | `options` | the command line, and the commands |
+//! | `layout` | the nodes, their names and their groups |
+//! | `protocol`, `link`, `node` | the calls to a node, their sender, and their receiver |
+//! | `shell` | reads commands, and finds the cluster that runs them |
+//! | `home` | the folder of a cluster |
+//! | `supervisor`, `processes` | starts a cluster, and serves other shells |
+//! | `cluster`, `clerks`, `status` | runs the commands |
+//! | `bench` | load, kills, and the check of the history |
+
+mod bench;
+mod clerks;
+mod cluster;
+mod home;
+mod lab;
+mod layout;
+mod link;
+mod node;
+mod options;
+mod platform;
+mod processes;
+mod protocol;
+mod shell;
+mod status;
+mod supervisor;
+#[cfg(test)]
+mod tests;
+
+use std::process::ExitCode;
+
+pub use lab::{
+    Clerk, Config, Controller, Ends, Lab, MakeEnd, Reply, Request, Server, Setup, Sharding,
+};
+pub use labrpc_socket::Address;
+pub use link::connect;
+
+/// Runs the program. Its exit status is 0 after success, 1 if a command has failed, and 2 if the
+/// command line is wrong.
+pub fn main(lab: &'static Lab) -> ExitCode {
+    match shell::run(lab, arguments::parse(std::env::args_os(), 2)) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            printing::error_line!("error: {error}");
+            ExitCode::FAILURE
+        }
+    }
+}

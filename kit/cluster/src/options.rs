@@ -1,0 +1,189 @@
+//! The command line, and the commands.
+
+use std::path::PathBuf;
+
+use clap::{Args, Parser, Subcommand, value_parser};
+use labrpc_socket::Address;
+use labrt::time::Duration;
+use serde::{Deserialize, Serialize};
+
+/// The variable with the secret that all nodes and clients of a cluster share.
+pub(crate) const TOKEN: &str = "CLUSTER_TOKEN";
+
+/// Runs the servers of a lab as processes, with their data on the disk. Without a command, reads
+/// commands at a prompt or from the standard input.
+#[derive(Debug, Parser)]
+#[command(name = "cluster", bin_name = "lab cluster LAB", args_override_self = true)]
+#[command(after_help = AFTER)]
+pub(crate) struct Options {
+    /// The folder with the data [default: cluster-data/LAB].
+    #[arg(long, value_name = "DIR", global = true)]
+    pub(crate) data: Option<PathBuf>,
+
+    /// The servers of each group. A folder keeps its number [default: 3].
+    #[arg(long, value_name = "N", global = true, value_parser = value_parser!(u8).range(1..=9))]
+    pub(crate) servers: Option<u8>,
+
+    /// The groups of a lab with shards. A folder keeps its number [default: 3].
+    #[arg(long, value_name = "N", global = true, value_parser = value_parser!(u8).range(1..=10))]
+    pub(crate) groups: Option<u8>,
+
+    /// Servers take a snapshot above this size of Raft's state; 0: never [default: 1000000].
+    #[arg(long, value_name = "BYTES", global = true)]
+    pub(crate) max_raft_state: Option<u32>,
+
+    /// Use nodes at these addresses, and start none. With shards, the controller's come first.
+    #[arg(long, value_name = "HOST:PORT,...", global = true, value_delimiter = ',')]
+    #[arg(value_parser = address, conflicts_with = "groups")]
+    pub(crate) peers: Vec<Address>,
+
+    /// How long a command waits for the servers.
+    #[arg(long, value_name = "SECONDS", global = true, default_value = "10", value_parser = seconds)]
+    pub(crate) timeout: Duration,
+
+    #[command(subcommand)]
+    pub(crate) task: Option<Task>,
+}
+
+const AFTER: &str = "\
+A command uses the cluster that runs in the folder. If none runs, it starts one for itself.
+NODES are names that `status` shows, `leader` or `all`; with shards also `g1` or `g1-leader`.
+Addresses other than loopback need the same secret in CLUSTER_TOKEN on all machines.
+
+Exit status: 0 after success, 1 if a command has failed, 2 if the command line is wrong.";
+
+/// What the program does.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Task {
+    #[command(flatten)]
+    Run(Command),
+    /// Start the cluster in the background, until `stop`.
+    Start,
+    /// Run one node of --peers, until it is killed.
+    Node {
+        /// Its name, such as s0 for the first address.
+        name: String,
+        /// End when the standard input does.
+        #[arg(long, hide = true)]
+        supervised: bool,
+        /// The nodes on one side of a partition.
+        #[arg(long, hide = true, value_delimiter = ',')]
+        side: Vec<usize>,
+    },
+    /// Be the supervisor that `start` leaves behind.
+    #[command(hide = true)]
+    Supervise,
+}
+
+/// A line at the prompt.
+#[derive(Debug, Parser)]
+#[command(multicall = true, about = None, help_template = "{all-args}")]
+pub(crate) enum Line {
+    #[command(flatten)]
+    Run(Command),
+    /// Wait.
+    Sleep {
+        #[arg(value_parser = seconds)]
+        seconds: Duration,
+    },
+    /// Leave the prompt. If it has started the cluster, the cluster stops.
+    #[command(alias = "exit")]
+    Quit,
+}
+
+/// A command for a running cluster.
+#[derive(Clone, Debug, Subcommand, Serialize, Deserialize)]
+pub(crate) enum Command {
+    /// Print the value of a key.
+    Get { key: String },
+    /// Replace the value of a key.
+    Put {
+        key: String,
+        #[arg(allow_negative_numbers = true)]
+        value: String,
+        /// In a lab with versions, the version that the key must have [default: its current one].
+        version: Option<u64>,
+    },
+    /// Append to the value of a key.
+    Append {
+        key: String,
+        #[arg(allow_negative_numbers = true)]
+        value: String,
+    },
+    /// Show the nodes.
+    Status,
+    /// Kill nodes, as `kill -9` does.
+    Kill {
+        #[arg(required = true)]
+        nodes: Vec<String>,
+    },
+    /// Kill nodes if they run, and start them again [default: the nodes that are down].
+    Restart { nodes: Vec<String> },
+    /// Cut nodes off from the others. Clerks still reach all nodes.
+    Partition {
+        #[arg(required = true)]
+        nodes: Vec<String>,
+    },
+    /// End the partition.
+    Heal,
+    /// Give shards to groups, such as g2.
+    Join {
+        #[arg(required = true, value_name = "GROUPS")]
+        names: Vec<String>,
+    },
+    /// Take all shards from groups.
+    Leave {
+        #[arg(required = true, value_name = "GROUPS")]
+        names: Vec<String>,
+    },
+    /// Measure the store, and check the history. Overwrites the keys 0-bench, 1-bench, ...
+    Bench(Load),
+    /// Stop the cluster. Its data stays.
+    Stop,
+}
+
+/// The load of a benchmark.
+#[derive(Clone, Debug, Args, Serialize, Deserialize)]
+pub(crate) struct Load {
+    /// The clerks that run at the same time.
+    #[arg(long, value_name = "N", default_value_t = 8, value_parser = value_parser!(u16).range(1..=256))]
+    pub(crate) clients: u16,
+
+    /// How long they run.
+    #[arg(long, value_name = "N", default_value = "3", value_parser = seconds)]
+    pub(crate) seconds: Duration,
+
+    /// Kill and restart a node, a leader or all nodes so many times. The run lasts until then.
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    pub(crate) kills: u32,
+
+    /// The number of keys.
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = value_parser!(u32).range(1..=1_000_000))]
+    pub(crate) keys: u32,
+
+    /// The size of a value.
+    #[arg(long, value_name = "BYTES", default_value_t = 256, value_parser = value_parser!(u32).range(16..=1 << 26))]
+    pub(crate) value_size: u32,
+
+    /// The share of gets among the operations.
+    #[arg(long, value_name = "PERCENT", default_value_t = 30, value_parser = value_parser!(u8).range(..=100))]
+    pub(crate) reads: u8,
+
+    /// Write with append, and not with put. Then no later write can hide a lost one.
+    #[arg(long)]
+    pub(crate) append: bool,
+}
+
+fn seconds(text: &str) -> Result<Duration, String> {
+    let seconds = text.strip_suffix('s').unwrap_or(text).parse::<f64>().ok();
+    let seconds = seconds.filter(|seconds| (0.0..=1e6).contains(seconds));
+    seconds.map(Duration::from_secs_f64).ok_or("expected seconds, such as 10 or 0.5".to_owned())
+}
+
+fn address(text: &str) -> Result<Address, String> {
+    let text = text.trim();
+    match format!("tcp:{}", text.strip_prefix("tcp:").unwrap_or(text)).parse() {
+        Ok(Address::Tcp(address)) if address.port() != 0 => Ok(Address::Tcp(address)),
+        _ => Err("expected a known host and a port, such as 127.0.0.1:7000".to_owned()),
+    }
+}

@@ -1,0 +1,137 @@
+//! Starts the nodes of a cluster on this machine, and runs the commands of other shells.
+
+use std::fs::File;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::sync::Arc;
+
+use labrpc_socket::{Address, Listener, Serving};
+use labrt::channel::Sender;
+use labrt::time::Duration;
+
+use crate::cluster::Cluster;
+use crate::home::Home;
+use crate::lab::Lab;
+use crate::layout::Layout;
+use crate::options::{Command, Options};
+use crate::processes::Processes;
+
+/// The ports of the nodes. Systems use higher ports for outgoing connections, which could take
+/// the port of a node while it is down.
+const PORTS: (u64, u64) = (20_000, 32_000);
+
+labrpc::service! {
+    pub(crate) service Control {
+        /// Runs a command with a time limit, and returns its output.
+        fn run((Command, Duration)) -> Result<String, String>;
+    }
+}
+
+/// The owner of a cluster's processes. Dropping it kills them.
+pub(crate) struct Supervisor {
+    pub(crate) cluster: Arc<Cluster>,
+    serving: Option<Serving>,
+    _lock: File,
+}
+
+impl Supervisor {
+    /// Starts the nodes of a locked folder. It is enough if a majority of each group starts.
+    pub(crate) fn start(lab: &'static Lab, options: &Options, lock: File) -> Result<Self, String> {
+        let home = Home::of(lab, options);
+        let shape = home.settle_shape(lab, options)?;
+        let servers = usize::from(shape.servers);
+        let addresses = free_addresses(servers * (1 + usize::from(shape.groups)))?;
+        let layout = Layout { lab, servers, addresses, token: Some(new_token()?) };
+        let processes = Processes::new(&layout, &home, options.max_raft_state)?;
+        let cluster = Arc::new(Cluster::new(layout.clone(), home, Some(processes)));
+        let supervisor = Supervisor { cluster: Arc::clone(&cluster), serving: None, _lock: lock };
+        cluster.processes()?.restart(&Vec::from_iter(layout.nodes()))?;
+        let limit = options.timeout;
+        for group in layout.groups() {
+            let failure = |node| cluster.await_start(node, limit).err();
+            let mut failures: Vec<String> = layout.members(group).filter_map(failure).collect();
+            if 2 * failures.len() >= servers {
+                return Err(failures.swap_remove(0));
+            }
+            failures.iter().for_each(|failure| printing::error_line!("warning: {failure}"));
+        }
+        if lab.sharding.is_some() {
+            let first = [(1, layout.names(layout.members(1)))].into();
+            let limit = limit.max(Duration::from_secs(10));
+            let joined = cluster.clerks.control(limit, move |controller| {
+                if controller.config().groups.is_empty() {
+                    controller.join(&first);
+                }
+            });
+            joined.map_err(|it| format!("g1 cannot join: {}", cluster.explain(it, limit)))?;
+        }
+        Ok(supervisor)
+    }
+
+    /// Lets other shells use the cluster. Sends to `stopped` when one of them has stopped it.
+    pub(crate) fn serve(&mut self, stopped: Sender<Result<(), String>>) -> Result<(), String> {
+        let (cluster, token) = (Arc::clone(&self.cluster), new_token()?);
+        let any_port = Address::Tcp((Ipv4Addr::LOCALHOST, 0).into());
+        let listener = Listener::bind(&any_port, socket_options(token.clone()));
+        let service = Arc::new(Commands { cluster, stopped });
+        let server =
+            move |_: &_| labrpc::Server::new().with_service(control_service(Arc::clone(&service)));
+        let serving = listener.map_err(|error| error.to_string())?.serve(server);
+        let serving = serving.map_err(|error| format!("cannot start a thread: {error}"))?;
+        self.cluster.home.announce(self.serving.insert(serving).address(), &token)
+    }
+}
+
+impl Drop for Supervisor {
+    fn drop(&mut self) {
+        self.cluster.home.withdraw();
+        let _ = self.cluster.run(Command::Stop, Duration::ZERO);
+        // The reply to `stop` may still be on its way.
+        self.serving.take().into_iter().for_each(|it| it.close(Duration::from_secs(1)));
+    }
+}
+
+struct Commands {
+    cluster: Arc<Cluster>,
+    stopped: Sender<Result<(), String>>,
+}
+
+impl ControlService for Commands {
+    fn run(&self, (command, limit): (Command, Duration)) -> Result<String, String> {
+        let stops = matches!(command, Command::Stop);
+        let output = self.cluster.run(command, limit);
+        if stops {
+            self.cluster.home.withdraw();
+            // The send fails if the supervisor is already ending.
+            let _ = self.stopped.send(Ok(()));
+        }
+        output
+    }
+}
+
+/// Connects to the supervisor of a folder, if it has one that serves.
+pub(crate) fn find(home: &Home) -> Option<ControlClient> {
+    let (address, token) = home.announced()?;
+    labrpc_socket::dial(&address, socket_options(token)).ok().map(ControlClient::new)
+}
+
+fn socket_options(token: String) -> labrpc_socket::Options {
+    // A command or its output has a whole value.
+    labrpc_socket::Options { token: Some(token), max_frame: 1 << 30, ..Default::default() }
+}
+
+/// Returns a secret. Without one, all users of this machine could call the nodes.
+fn new_token() -> Result<String, String> {
+    let half = || getrandom::u64().map_err(|error| format!("cannot draw a token: {error}"));
+    Ok(format!("{:016x}{:016x}", half()?, half()?))
+}
+
+fn free_addresses(count: usize) -> Result<Vec<Address>, String> {
+    let first = labrt::rng().between(PORTS.0, PORTS.1 - 1000) as u16;
+    let addresses = (first..first + 1000).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+    let free = addresses.filter(|address| TcpListener::bind(address).is_ok());
+    let free: Vec<Address> = free.take(count).map(Address::Tcp).collect();
+    if free.len() < count {
+        return Err(format!("cannot listen at {count} ports of 127.0.0.1 from {first} on"));
+    }
+    Ok(free)
+}

@@ -1,0 +1,162 @@
+//! Tests without processes. `course/stores` tests the programs.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use clap::{CommandFactory, Parser};
+use labrt::time::Duration;
+
+use crate::bench::{Entry, check, figures};
+use crate::home::{Home, Shape};
+use crate::layout::{Layout, Named};
+use crate::options::{Line, Options};
+use crate::{Lab, Reply, Request, Server, Setup, Sharding, node};
+
+labrpc::service! {
+    service Echo {
+        /// Returns the bytes and one more.
+        fn echo(Bytes) -> Bytes;
+    }
+}
+
+struct Echo;
+
+impl EchoService for Echo {
+    fn echo(&self, bytes: Bytes) -> Bytes {
+        [&bytes[..], b"!"].concat().into()
+    }
+}
+
+fn echo_server(_: Setup) -> Server {
+    Server {
+        services: vec![echo_service(Arc::new(Echo))],
+        look: Box::new(|| (true, String::new())),
+    }
+}
+
+const PLAIN: Lab = Lab {
+    name: "echo",
+    has_versions: false,
+    server: echo_server,
+    clerk: |_| panic!("the tests call the servers themselves"),
+    sharding: None,
+};
+
+const SHARDED: Lab = Lab {
+    sharding: Some(Sharding { server: echo_server, clerk: |_| panic!("no test needs one") }),
+    ..PLAIN
+};
+
+fn options(line: &str) -> Options {
+    Options::parse_from(format!("cluster {line}").split_whitespace())
+}
+
+fn loopback(count: u16) -> String {
+    (1..=count).map(|port| format!("127.0.0.1:{port}")).collect::<Vec<_>>().join(",")
+}
+
+#[test]
+fn clap_accepts_the_definitions() {
+    Options::command().debug_assert();
+    Line::command().debug_assert();
+}
+
+#[test]
+fn words_name_nodes_groups_and_leaders() {
+    let peers = options(&format!("--peers {}", loopback(9)));
+    let [plain, sharded] = [&PLAIN, &SHARDED].map(|lab| Layout::of_peers(lab, &peers).unwrap());
+    for (layout, word, named) in [
+        (&plain, "s2", Named::Nodes(2..3)),
+        (&plain, "S2", Named::Nodes(2..3)),
+        (&plain, "2", Named::Nodes(2..3)),
+        (&plain, "leader", Named::Leader(0)),
+        (&sharded, "all", Named::Nodes(0..9)),
+        (&sharded, "ctrl-1", Named::Nodes(1..2)),
+        (&sharded, "g2", Named::Nodes(6..9)),
+        (&sharded, "g1-leader", Named::Leader(1)),
+    ] {
+        assert_eq!(layout.named(word), Ok(named), "{word}");
+    }
+    assert!(["leader", "g3", "g1-3", "1"].iter().all(|word| sharded.named(word).is_err()));
+    assert_eq!(sharded.identity(4), "echo server g1-1 of 3");
+}
+
+#[test]
+fn wrong_lists_of_peers_are_refused() {
+    for (lab, peers, error) in [
+        (&PLAIN, "127.0.0.1:1,127.0.0.1:1".to_owned(), "--peers has tcp:127.0.0.1:1 twice"),
+        // Only the text is checked. Nothing connects to this address.
+        (&PLAIN, "192.0.2.1:1".to_owned(), "tcp:192.0.2.1:1 is not loopback: set CLUSTER_TOKEN"),
+        (&SHARDED, loopback(7), "--peers has 7 addresses: give 3 for the controller"),
+    ] {
+        let found = Layout::of_peers(lab, &options(&format!("--peers {peers}"))).err().unwrap();
+        assert!(found.starts_with(error), "{found}");
+    }
+}
+
+#[test]
+fn a_folder_of_version_1_keeps_its_lab_and_its_shape() {
+    let folder = tempfile::tempdir().unwrap();
+    let home = Home(folder.path().to_owned());
+    std::fs::write(home.0.join("cluster"), "cluster 1: echo, 5 servers, 2 groups\n").unwrap();
+    assert_eq!(home.settle_shape(&SHARDED, &options("")), Ok(Shape { servers: 5, groups: 2 }));
+    let refusal = |lab, line| home.settle_shape(lab, &options(line)).unwrap_err();
+    assert!(refusal(&SHARDED, "--servers 3").contains("has a cluster with --servers 5: "));
+    assert!(refusal(&Lab { name: "other", ..PLAIN }, "").contains("has the data of echo: "));
+}
+
+#[test]
+fn requests_and_replies_may_be_longer_than_a_frame() {
+    let folder = tempfile::tempdir().unwrap();
+    let addresses = vec!["tcp:127.0.0.1:0".parse().unwrap()];
+    let layout = Layout { lab: &PLAIN, servers: 1, addresses, token: Some("secret".to_owned()) };
+    let serving = node::start(&layout, 0, folder.path(), None, Vec::new()).unwrap();
+    let client = |lab, token| {
+        EchoClient::new(crate::connect(lab, &[serving.address().clone()], token).remove(0))
+    };
+    let pattern: Vec<u8> = (0..251).collect();
+    for size in [0, (1 << 20) - 8, (1 << 20) - 7, 17 << 20] {
+        let bytes = Bytes::from(pattern.repeat(size / 251 + 1)).slice(..size);
+        let reply = client("echo", Some("secret")).echo(&bytes).unwrap();
+        assert!(reply.strip_suffix(b"!") == Some(&bytes[..]), "{size} bytes");
+    }
+    assert_eq!(client("echo", None).echo(&Bytes::new()), None);
+    assert_eq!(client("other", Some("secret")).echo(&Bytes::new()), None);
+}
+
+/// Returns operations on one key. Each takes 1 ms, and begins 10 ms after the one before.
+fn in_turn(operations: Vec<(Request, Reply)>) -> Vec<Entry> {
+    let entry = |(start, (request, reply))| {
+        let [call, ret] = [start, start + 1].map(Duration::from_millis);
+        Entry { client: 0, key: 0, request, reply, call, ret }
+    };
+    (0..).step_by(10).zip(operations).map(entry).collect()
+}
+
+#[test]
+fn the_check_finds_a_lost_write() {
+    let folder = tempfile::tempdir().unwrap();
+    let page = folder.path().join("history.html");
+    let put = |value: &str, version| (Request::Put(value.into(), version), Reply::Done);
+    let append = || (Request::Append("b".into()), Reply::Done);
+    let get = |value: &str, version| (Request::Get, Reply::Value(value.into(), version));
+    for (has_versions, operations, is_right) in [
+        (false, vec![put("a", 0), append(), get("ab", 0)], true),
+        (true, vec![put("a", 7), put("b", 8), get("b", 9)], true),
+        (false, vec![put("a", 0), append(), get("a", 0)], false),
+        (true, vec![put("a", 7), put("b", 8), get("a", 8)], false),
+        (true, vec![put("a", 7), get("old", 7)], false),
+    ] {
+        let verdict = check(in_turn(operations), has_versions, &page);
+        assert_eq!((verdict.is_ok(), page.exists()), (is_right, !is_right), "{verdict:?}");
+    }
+}
+
+#[test]
+fn the_figures_count_only_the_measured_operations() {
+    let mut entries = in_turn(vec![(Request::Get, Reply::NoKey); 12]);
+    entries[10].ret = Duration::from_millis(510);
+    let expected = "10 operations in 0.5 s: 20 per second\n\
+                    latency: p50 1.0ms, p99 410.0ms; longest time without service: 419.0ms\n";
+    assert_eq!(figures(&entries, Duration::from_millis(10), Duration::from_millis(105)), expected);
+}

@@ -1,0 +1,148 @@
+//! Collects saves, and lets many of them share a sync.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use labrt::storage::{Change, Persister, SaveObserver};
+use labrt::sync::{Condvar, Mutex, MutexGuard};
+
+use crate::error::DiskError;
+use crate::folder::Folder;
+use crate::journal::{self, PAYLOAD};
+use crate::record::{Image, Written};
+
+/// The folder of one server. See the [crate's front page](crate).
+#[derive(Debug)]
+pub struct Disk {
+    state: Mutex<State>,
+    /// Threads wait here for the batches with even and with odd numbers. So the end of a sync
+    /// does not wake all the threads that wait for the next one.
+    synced: [Condvar; 2],
+}
+
+#[derive(Debug)]
+struct State {
+    /// The state after the last save.
+    image: Image,
+    /// The state after the last batch that a thread has begun to write.
+    written: Written,
+    /// The number of the batch with the last save. Batches count from 1.
+    saved: u64,
+    /// The number of the last batch that is on the disk.
+    synced: u64,
+    /// `None` while a thread writes the batch `synced + 1`.
+    folder: Option<Folder>,
+    /// After a failed sync, the system may have dropped the data. So no later sync succeeds.
+    failure: Option<DiskError>,
+}
+
+impl Disk {
+    /// Opens or creates a folder, and returns it with a persister that holds its state. `owner`
+    /// names the server and its lab, as in `kvraft server s0 of 3`.
+    ///
+    /// # Errors
+    ///
+    /// If another process uses the folder, if it has another owner or is damaged, or if the
+    /// system fails. The journal then stays as it is.
+    ///
+    /// # Panics
+    ///
+    /// If `owner` has several lines, or more than 493 bytes.
+    pub fn open(folder: &Path, owner: &str) -> Result<(Arc<Disk>, Persister), DiskError> {
+        let fits = journal::label(owner).len() <= PAYLOAD && !owner.contains('\n');
+        assert!(fits, "the owner of a disk is one short line, not {owner:?}");
+        let (folder, image) = Folder::open(folder, owner)?;
+        let persister = Persister::new();
+        let snapshot = Some(image.snapshot.clone());
+        persister.save_delta(&image.head, 0, snapshot, |log| log.extend_from_slice(&image.log));
+        let (written, folder) = (Written::default(), Some(folder));
+        let mut state = State { image, written, saved: 0, synced: 0, folder, failure: None };
+        state.note_written();
+        let disk = Arc::new(Disk { state: Mutex::new(state), synced: Default::default() });
+        persister.observe(Arc::clone(&disk) as _);
+        Ok((disk, persister))
+    }
+
+    /// Returns when all saves that have ended before this call are on the disk.
+    ///
+    /// # Errors
+    ///
+    /// If this or an earlier write or sync has failed. The server must stop then.
+    pub fn sync(&self) -> Result<(), DiskError> {
+        let mut state = self.state.lock();
+        let batch = state.saved;
+        while state.synced < batch && state.failure.is_none() {
+            match state.folder.take() {
+                Some(folder) => self.write_batch(&mut state, folder),
+                None => self.waiters_of(batch).wait(&mut state),
+            }
+        }
+        state.failure.clone().map_or(Ok(()), Err)
+    }
+
+    /// Returns how many batches of saves this disk has synced.
+    pub fn syncs(&self) -> u64 {
+        self.state.lock().synced
+    }
+
+    /// Writes all saves so far as one record. Other threads can save meanwhile.
+    fn write_batch(&self, state: &mut MutexGuard<'_, State>, mut folder: Folder) {
+        let mut record = state.image.record_since(&state.written);
+        let fits = folder.has_room(&record);
+        if !fits {
+            record = state.image.record_since(&Written::default());
+        }
+        // A log without snapshots grows. With as much room, it is copied only when it has doubled.
+        let least_room = state.image.head.len() + state.image.log.len();
+        state.note_written();
+        let write =
+            || if fits { folder.append(record) } else { folder.replace(record, least_room) };
+        state.failure = MutexGuard::unlocked(state, write).err();
+        state.folder = Some(folder);
+        if state.failure.is_some() {
+            return self.synced.iter().for_each(Condvar::notify_all);
+        }
+        state.synced += 1;
+        // One of the threads that wait for the next batch writes it.
+        self.waiters_of(state.synced + 1).notify_one();
+        self.waiters_of(state.synced).notify_all();
+    }
+
+    fn waiters_of(&self, batch: u64) -> &Condvar {
+        &self.synced[(batch % 2) as usize]
+    }
+}
+
+impl State {
+    fn note_written(&mut self) {
+        self.written.head.clone_from(&self.image.head);
+        (self.written.log, self.written.has_snapshot) = (self.image.log.len(), true);
+    }
+}
+
+impl SaveObserver for Disk {
+    fn before(&self, _: &Change<'_>) {}
+
+    fn after(&self, change: &Change<'_>) {
+        let state = &mut *self.state.lock();
+        let State { image, written, .. } = state;
+        // Most servers pass the same snapshot with every save, usually at the same address.
+        let is_new = |new: &&bytes::Bytes| {
+            !std::ptr::eq(&new[..], &image.snapshot[..]) && **new != image.snapshot
+        };
+        let snapshot = change.snapshot.filter(is_new);
+        let keeps_log = change.kept == image.log.len() && change.appended.is_empty();
+        if snapshot.is_none() && keeps_log && image.head == change.head {
+            // Some Rafts save after every heartbeat. That must not cost a sync.
+            return;
+        }
+        change.head.clone_into(&mut image.head);
+        image.log.truncate(change.kept);
+        image.log.extend_from_slice(change.appended);
+        written.log = written.log.min(change.kept);
+        if let Some(snapshot) = snapshot {
+            (image.snapshot, written.has_snapshot) = (snapshot.clone(), false);
+        }
+        state.saved = state.synced + if state.folder.is_some() { 1 } else { 2 };
+    }
+}

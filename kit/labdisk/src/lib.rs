@@ -1,0 +1,49 @@
+//! A real disk behind a [`Persister`](labrt::storage::Persister).
+//!
+//! A save only changes the memory, so it does not wait, and the server may hold its lock.
+//! [`Disk::sync`] returns when all earlier saves are on the disk. A host calls it before it lets
+//! a request or a reply leave the server. Then nobody can learn of a save that a power cut would
+//! undo, and all saves that arrive during one sync share the next one.
+//!
+//! # The folder
+//!
+//! | file | contents |
+//! |---|---|
+//! | `journal` | the state, and its changes since the file was written |
+//! | `journal.new` | the next journal, until it is complete and renamed |
+//! | `lock` | locked by the process that uses the folder; its id, once there is a journal |
+//!
+//! # The journal, version 1
+//!
+//! The file consists of sectors of 512 bytes. Numbers are little-endian.
+//!
+//! ```text
+//! journal = label  record...  zeros           at least one sector of zeros
+//! sector  = payload:504  record:u32  crc:u32  CRC-32 of the sector's index (u64) and 508 bytes
+//! label   = "labdisk 1\n" OWNER "\n"          one sector, as record 0
+//! record  = length:u64  head  log  snapshot   the payloads of whole sectors, filled with zeros
+//! head    = size:u64  count:u64  (offset:u64  bytes)...   the parts that have changed
+//! log     = kept:u64  bytes                   what follows the kept bytes
+//! snapshot = 0:u8 | 1:u8  bytes               the old snapshot stays, or this one replaces it
+//! bytes   = length:u64  and so many bytes
+//! ```
+//!
+//! Records count from 1, and record 1 has the whole state. Each sync writes one record over the
+//! zeros. So the size of the file never changes, and only the last record can be torn. A torn
+//! record has sectors that still end in zeros. Nobody has learned of it, so the reader drops it.
+//! Everything else is damage: a wrong checksum, a gap before a later record, a file that was cut.
+//! The reader cannot detect a disk that has replaced synced sectors at the end by zeros.
+//!
+//! A new journal replaces the old one at each start, and when a record does not fit.
+
+mod disk;
+mod error;
+mod folder;
+mod journal;
+mod platform;
+mod record;
+#[cfg(test)]
+mod tests;
+
+pub use disk::Disk;
+pub use error::DiskError;

@@ -1,0 +1,89 @@
+//! `lab cluster` builds the program of a lab in the package `stores`, and runs it.
+
+use std::ffi::OsString;
+use std::io::IsTerminal;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::{cargo, root};
+
+/// Which store to run.
+#[derive(Debug, clap::Args)]
+#[command(after_help = AFTER)]
+pub(super) struct Options {
+    /// The lab: kvraft, kvraft1 or shardkv.
+    lab: String,
+
+    /// Use the optimised build, which takes minutes to compile.
+    #[arg(long)]
+    release: bool,
+
+    /// Options and a command [default: read commands at a prompt, or from the standard input].
+    #[arg(value_name = "COMMAND", trailing_var_arg = true, allow_hyphen_values = true)]
+    rest: Vec<OsString>,
+}
+
+const AFTER: &str = "\
+Examples:
+  scripts/lab cluster kvraft                   start three servers, and show a prompt
+  scripts/lab cluster kvraft help              list the commands and their options
+  scripts/lab cluster kvraft bench --kills 20  check the store while its servers crash";
+
+/// Runs the program. Returns only after an error.
+pub(super) fn run(Options { lab, mut release, mut rest }: Options) -> Result<(), String> {
+    let root = root::find()?.folder;
+    let labs = labs(&root);
+    if !labs.contains(&lab) {
+        let known = if labs.is_empty() { "none".to_owned() } else { labs.join(", ") };
+        return Err(format!(
+            "{lab} is not a lab that runs as a cluster; this workspace has {known}"
+        ));
+    }
+    let mut options = rest.iter().take_while(|word| *word != "--");
+    if let Some(at) = options.position(|word| word == "--release") {
+        rest.remove(at);
+        release = true;
+    }
+    let mut program = Command::new(build(&root, &lab, release)?);
+    program.arg("--data").arg(root.join("cluster-data").join(&lab));
+    exec(program.args(rest))
+}
+
+/// Lets a program take the place of this one. A parent would end at Ctrl-C before its child.
+pub(super) fn exec(command: &mut Command) -> Result<(), String> {
+    #[cfg(unix)]
+    let status: std::io::Result<std::process::ExitStatus> =
+        Err(std::os::unix::process::CommandExt::exec(command));
+    #[cfg(not(unix))]
+    let status = command.status();
+    let program = Path::new(command.get_program()).display();
+    let status = status.map_err(|error| format!("cannot start {program}: {error}"))?;
+    std::process::exit(status.code().unwrap_or(super::FAILED.into()))
+}
+
+/// Returns the labs that have a program in this workspace.
+fn labs(root: &Path) -> Vec<String> {
+    let folder = root.join(if root::is_kit(root) { "course" } else { "kit" }).join("stores/src");
+    let files = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let lab = |name: OsString| Some(name.to_str()?.strip_suffix(".rs")?.to_owned());
+    let mut labs: Vec<String> = files.filter_map(|file| lab(file.file_name())).collect();
+    labs.sort_unstable();
+    labs
+}
+
+/// Builds the program of a lab, and returns its path.
+fn build(root: &Path, lab: &str, release: bool) -> Result<PathBuf, String> {
+    #[derive(serde::Deserialize)]
+    struct Message {
+        executable: Option<PathBuf>,
+    }
+
+    let mut command = cargo::command("build");
+    command.arg("--manifest-path").arg(root.join("Cargo.toml"));
+    command.args(["-p", "stores", "--features", lab, "--message-format=json-render-diagnostics"]);
+    command.args(release.then_some("--release"));
+    command.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
+    let messages = cargo::output(&mut command, false)?;
+    let program = messages.lines().find_map(|line| cargo::parse::<Message>(line).ok()?.executable);
+    program.ok_or_else(|| format!("Cargo has built no program for {lab}"))
+}
