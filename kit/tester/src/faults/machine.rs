@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Weak};
 
 use labrt::storage::{Change, Persister, SaveObserver};
+use labrt::time::Duration;
 
 use super::held::Trigger;
 use super::{Faults, Kind};
@@ -39,6 +40,8 @@ pub struct Machine {
     /// The cluster's storage for this server. A machine outlives it, and must not keep it.
     disk: Weak<Persister>,
     has_failed: AtomicBool,
+    /// Whether a thread is still running the actions of the failure.
+    is_failing: AtomicBool,
     crash_point: Shared<Option<CrashPoint>>,
     /// The size of the latest snapshot.
     snapshot: AtomicUsize,
@@ -59,6 +62,7 @@ impl Faults {
             server,
             disk: Arc::downgrade(&disk),
             has_failed: AtomicBool::new(false),
+            is_failing: AtomicBool::new(false),
             crash_point: Shared::default(),
             snapshot: AtomicUsize::new(disk.snapshot_size()),
             running: Shared::new(Some(Running { faults: self.clone(), at_failure: Vec::new() })),
@@ -84,7 +88,9 @@ impl Machine {
         if !self.has_failed.swap(true, Relaxed) {
             log::info!(target: "TEST", "the machine of S{} fails", self.server);
             let running = self.running.with(Option::take);
+            self.is_failing.store(true, Relaxed);
             running.into_iter().flat_map(|running| running.at_failure).for_each(|action| action());
+            self.is_failing.store(false, Relaxed);
         }
     }
 
@@ -144,6 +150,12 @@ impl Machine {
     /// Ends this incarnation without a failure: its calls in progress continue.
     pub(crate) fn retire(&self) {
         drop(self.running.with(Option::take));
+        // A stalled thread would otherwise cut the links of the next incarnation. The wait has a
+        // limit, because this thread may belong to a process that has crashed meanwhile.
+        for _ in (0..1000).take_while(|_| self.is_failing.load(Relaxed)) {
+            labrt::stall::release();
+            labrt::thread::sleep(Duration::from_micros(100));
+        }
     }
 
     /// Returns the size of the server's latest snapshot.

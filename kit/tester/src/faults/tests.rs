@@ -75,3 +75,28 @@ fn excluded_kinds_never_happen() {
         }
     }
 }
+
+#[test]
+fn a_slow_failure_does_not_reach_the_next_incarnation() {
+    let run = labrt::run(&labrt::Config::default(), || {
+        let context = Context::new(Arc::default());
+        context.begin();
+        Faults::new(&context);
+        let cluster = Cluster::new(&context, 3, Net::Reliable, |setup| Chatty(Arc::new(setup)));
+        let (clerk, machine) = (cluster.clerk_ends(), cluster.machine(0).unwrap());
+        let stall =
+            |stop: &labrt::stall::Stop| Duration::from_millis(50) * (stop.server == Some(0)).into();
+        labrt::stall::set(Some(Arc::new(stall)));
+        let failing = Arc::clone(&machine);
+        labrt::thread::on_behalf_of(Some(0), || go("saver", move || failing.fail()));
+        while !machine.has_failed() {
+            sleep(Duration::from_millis(1));
+        }
+        cluster.restart(0);
+        labrt::stall::set(None);
+        sleep(Duration::from_secs(1));
+        clerk.connect([0]);
+        clerk.ends()[0].call::<_, ()>("Chat.Say", &())
+    });
+    assert_eq!(run.result, Ok(Some(())));
+}
