@@ -59,6 +59,12 @@ impl Network {
         self.core.state.lock().conditions.lost_per_mille = per_mille;
     }
 
+    /// Makes every call after the first `most` panic. A search for short runs ends its tries
+    /// in this way.
+    pub fn limit_calls(&self, most: u64) {
+        self.core.most_calls.store(most, std::sync::atomic::Ordering::Relaxed);
+    }
+
     /// Switches long delays on or off. With long delays, a call that reaches no
     /// server fails after up to 7 s instead of 100 ms.
     pub fn set_long_delays(&self, long: bool) {

@@ -1,5 +1,7 @@
 //! Backtraces that contain only the program's own frames.
 
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
 use printing::with_slashes;
 
 /// The call stack of a thread at the moment its run failed.
@@ -24,6 +26,8 @@ pub const FRAMEWORK: [&str; 7] =
 
 /// How many callers a failure lists.
 const CALLERS: usize = 4;
+
+static SKIPS_CALLERS: AtomicBool = AtomicBool::new(false);
 
 /// Prefixes of functions that do not belong to the program. If a frame has no
 /// source line, only these prefixes tell whether the function belongs to the
@@ -64,10 +68,16 @@ fn workspace() -> String {
     with_slashes(THIS_FILE).strip_suffix(&*with_slashes(file!())).unwrap_or_default().to_owned()
 }
 
+/// From now on, no failure of this process has [callers](crate::Run::callers). To look them up
+/// takes a quarter of a second, which a search through thousands of failures cannot afford.
+pub fn skip_callers() {
+    SKIPS_CALLERS.store(true, Relaxed);
+}
+
 /// If the code under test has panicked at this location, returns the lines of the
 /// code under test that led to the panic, innermost first.
 pub(crate) fn callers(location: &str) -> Vec<String> {
-    if !is_under_test(location) {
+    if !is_under_test(location) || SKIPS_CALLERS.load(Relaxed) {
         return Vec::new(); // Do not spend time on a backtrace.
     }
     let mut lines = lines_under_test(&capture());

@@ -22,6 +22,7 @@
 
 use std::time::Duration;
 
+pub use crate::backtrace::skip_callers;
 use crate::sim;
 
 /// Sets the forks of this run, each with its time and its seed. A fork takes effect at the first

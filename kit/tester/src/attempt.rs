@@ -102,6 +102,9 @@ pub(crate) fn run_once(
             Box::new(move |run| report(finish(run)))
         });
         let Edits { stop, states, .. } = *RunOptions::edits();
+        if stop.is_some() {
+            labrt::fork::skip_callers();
+        }
         let recorder = recorder.map(|recorder| match states {
             Some(from) => states::recorder(limits, from, recorder),
             None => recorder,

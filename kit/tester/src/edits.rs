@@ -27,6 +27,8 @@ pub(crate) struct Edits {
     muted: Vec<u64>,
     /// The run is a try of a search. It stops at this time, and prints no report.
     pub(crate) stop: Option<Duration>,
+    /// The run is a try, and stops after this many calls.
+    pub(crate) calls: Option<u64>,
     /// From this time on, the trace has the states of the servers.
     pub(crate) states: Option<Duration>,
     /// The end of the hash that the run had when the search found it.
@@ -51,6 +53,7 @@ impl Edits {
                 ["end", at] => edits.end = Some(time(at)?),
                 ["mute", client] => edits.muted.push(client.parse().ok()?),
                 ["stop", at] => edits.stop = Some(time(at)?),
+                ["calls", most] => edits.calls = Some(most.parse().ok()?),
                 ["states", at] => edits.states = Some(time(at)?),
                 ["hash", hash] => edits.hash = Some(u32::from_str_radix(hash, 16).ok()?),
                 _ => return None,

@@ -34,7 +34,9 @@ impl TestNetwork {
         if net == Net::Unreliable {
             context.coverage().lossy();
         }
-        if RunOptions::edits().is_lossless {
+        let edits = RunOptions::edits();
+        network.limit_calls(edits.calls.unwrap_or(u64::MAX));
+        if edits.is_lossless {
             network.set_loss(0);
         }
         if net == Net::Sockets {

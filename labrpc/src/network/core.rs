@@ -17,6 +17,7 @@ use crate::wire::Interceptor;
 pub(crate) struct Core {
     pub(super) state: Mutex<NetworkState>,
     pub(super) interceptor: OnceLock<Interceptor>,
+    pub(super) most_calls: AtomicU64,
     calls: AtomicU64,
     bytes: AtomicU64,
 }
@@ -59,6 +60,7 @@ impl Core {
         Core {
             state: Mutex::new(state),
             interceptor: OnceLock::new(),
+            most_calls: u64::MAX.into(),
             calls: 0.into(),
             bytes: 0.into(),
         }
@@ -67,6 +69,10 @@ impl Core {
     /// Accepts a request: counts it, and reads the network's settings once for
     /// the whole call. Returns `None` if the network is closed.
     pub(crate) fn accept(&self, end: EndId, bytes: u64) -> Option<Accepted> {
+        assert!(
+            self.call_count() < self.most_calls.load(Relaxed),
+            "the network has too many calls"
+        );
         let mut state = self.state.lock();
         if state.closed {
             return None;

@@ -48,6 +48,19 @@ impl Node for Doubler {
 }
 
 #[test]
+fn a_lossless_try_gets_all_replies_up_to_its_limit() {
+    let body = |ctx: &Context| {
+        let cluster = Cluster::new(ctx, 1, Net::Unreliable, |_| Doubler(Arc::default()));
+        let clerk = cluster.clerk_ends();
+        clerk.connect([0]);
+        (0..100).for_each(|_| clerk.ends()[0].call::<_, ()>("Doubler.Add", &()).unwrap());
+    };
+    let child = ChildTest::new().env("LAB_EDITS", "lossless,calls:60");
+    let Some(output) = child.run(|| test("Test: few calls", body)) else { return };
+    output.assert_contains(&["too many calls", "count=120"]);
+}
+
+#[test]
 fn the_trace_has_partitions_and_each_unlocked_state() {
     let body = |ctx: &Context| {
         let cluster = Cluster::new(ctx, 3, Net::Reliable, |_| Doubler(Arc::default()));
@@ -67,6 +80,7 @@ fn the_trace_has_partitions_and_each_unlocked_state() {
     let states = of("state").filter(|event| event.server == Some(1));
     let states = Vec::from_iter(states.map(|event| event.fields["text"].clone()));
     assert_eq!(states, ["count=0", "count=2", "count=4"]);
+    output.assert_contains(&["S0 alive=true connected=true incarnation=1 partitioned_from=S1 "]);
     let sides = Vec::from_iter(of("partition").map(|event| event.number("servers").unwrap()));
     assert_eq!(sides, [0b101, 0b010]);
 }
