@@ -7,6 +7,9 @@ use labrt::Variables;
 use labrt::thread::sleep;
 use labrt::time::{self, Duration};
 
+use crate::context::Context;
+use crate::options::RunOptions;
+
 /// The message with which a run ends early. It is no failure: the history is checked now.
 pub(crate) const ENDED: &str = "the clients have ended early, as LAB_EDITS demands";
 
@@ -33,6 +36,15 @@ pub(crate) struct Edits {
     pub(crate) states: Option<Duration>,
     /// The end of the hash that the run had when the search found it.
     pub(crate) hash: Option<u32>,
+}
+
+impl Context {
+    /// Returns whether the clients should begin no more calls, because `lab explain` wants to
+    /// know if the history is already wrong. Ask this in a test that records its history
+    /// itself. Has no effect on the run.
+    pub fn ends_early(&self) -> bool {
+        RunOptions::edits().end.is_some_and(|end| time::peek() >= end)
+    }
 }
 
 impl Edits {

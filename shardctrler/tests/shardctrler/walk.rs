@@ -84,7 +84,7 @@ fn balance(ctx: &Context, make: MakeServer) {
     let mut walker = Walker::new(ctx, 0, crate::harness::make_clerk(&cluster));
     // More groups than shards.
     (0..N_SHARDS).for_each(|gid| walker.absent.push(gid as Gid + 1));
-    (0..60).for_each(|_| walker.step());
+    (0..60).take_while(|_| !ctx.ends_early()).for_each(|_| walker.step());
     check_history(ctx, &cluster, walker.client.into_history());
 }
 
@@ -104,7 +104,8 @@ fn start_clients(
         let test = ctx.clone();
         ctx.spawn(format!("client {number}"), move || {
             let mut walker = Walker::new(&test, number, clerk);
-            for _ in (0..CALLS).take_while(|_| !stop.load(Ordering::Relaxed)) {
+            for _ in (0..CALLS).take_while(|_| !stop.load(Ordering::Relaxed) && !test.ends_early())
+            {
                 walker.step();
                 sleep(Duration::from_millis(labrt::rng().below(400)));
             }
@@ -121,7 +122,9 @@ pub(crate) fn random_walk(ctx: &Context, make: MakeServer) {
     let stop = Arc::new(AtomicBool::new(false));
     let clients = start_clients(ctx, &cluster, &stop);
     let walk = Walk::new(ctx).over(&cluster, Crashes::Restart);
-    walk.rounds(ROUNDS).for_each(|_| walk.round(Duration::from_secs(3)));
+    walk.rounds(ROUNDS)
+        .take_while(|_| !ctx.ends_early())
+        .for_each(|_| walk.round(Duration::from_secs(3)));
     stop.store(true, Ordering::Relaxed);
     let history = clients.into_iter().flat_map(Helper::join).collect();
     check_history(ctx, &cluster, history);

@@ -20,6 +20,9 @@ labrt::trace_events! {
 
     /// A fault loses, holds or repeats the request or the reply of the thread's call.
     Hit = "fault_hit" { fault: Kind, to: Option<usize> }
+
+    /// The reply that the thread has got last does not reach its code, because of a fault.
+    Withheld = "fault_withhold" {}
 }
 
 /// A set of servers, by their [ids](crate::Cluster::server_id). It may also contain the

@@ -8,7 +8,7 @@ use labrt::thread::{self, Process};
 use labrt::time::{self, Duration, Instant};
 use labrt::trace;
 
-use super::fault::{Fault, Hit, below};
+use super::fault::{Fault, Hit, Withheld, below};
 use super::held::Trigger;
 use super::{Active, Faults, Kind, Machine};
 
@@ -60,7 +60,11 @@ impl Transport for Link {
         let receiver = to.and_then(|id| self.faults.machine(id));
         let reply = end.call(method, argument.clone(), deadline)?;
         call.repeat(&argument);
-        Ok(reply.filter(|_| call.reply(receiver.as_deref()).is_some()))
+        if reply.is_some() && call.reply(receiver.as_deref()).is_none() {
+            trace::note(Withheld {}, String::new);
+            return Ok(None);
+        }
+        Ok(reply)
     }
 }
 

@@ -59,7 +59,7 @@ fn random_calls(number: usize, client: &Client, pause: Duration) -> Vec<Operatio
         let ret = client.ctx.history_time();
         Operation { client: number, input: (call, lock), call: begin, output, ret }
     };
-    (0..CALLS).map(random_call).collect()
+    (0..CALLS).take_while(|_| !client.ctx.ends_early()).map(random_call).collect()
 }
 
 fn up_to(most: Duration) -> Duration {
