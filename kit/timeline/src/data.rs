@@ -8,7 +8,7 @@ use std::path::Path;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::bundle::{FACTS, FORMAT, LOG, OPERATIONS, SERVERS, TRACE};
+use crate::bundle::{FACTS, FAILURE, FORMAT, LOG, OPERATIONS, SERVERS, STORY, TRACE};
 use crate::trace::{Event, kind_of};
 
 /// The maximum number of events on a page. Browsers open such a page in less than
@@ -32,6 +32,10 @@ pub(crate) struct Data {
     servers: Vec<String>,
     /// `operations.json`.
     operations: Value,
+    /// The lines of `failure.txt`.
+    report: Vec<String>,
+    /// `story.json`.
+    story: Value,
     /// Each kind of event: its name, followed by the names of its fields.
     kinds: Vec<Vec<String>>,
     /// The names of the threads.
@@ -59,6 +63,13 @@ impl Data {
         // Only labs with a checked history have operations.
         if folder.join(OPERATIONS).exists() {
             data.operations = data.json(folder, OPERATIONS)?;
+        }
+        if folder.join(STORY).exists() {
+            data.story = data.json(folder, STORY)?;
+        }
+        // A MapReduce job has no report.
+        if folder.join(FAILURE).exists() {
+            data.report = data.lines(folder, FAILURE, MAX_LINES, |_| true, |_| true)?;
         }
         data.servers = data.lines(folder, SERVERS, usize::MAX, |_| true, |_| false)?;
         let end = data.end_of_interest();

@@ -15,6 +15,7 @@
 //! | `lanes.js` | lanes, and what they contain |
 //! | `messages.js` | calls between servers and clients |
 //! | `story.js` | turns events into the contents of the lanes |
+//! | `cause.js` | the story, the deciding moment and the risk of the failure |
 //! | `logs.js` | the log of each server at one moment |
 //! | `scale.js` | the part of the time axis in the window |
 //! | `search.js` | what a search finds, such as `#7`, `T3` or a text |
@@ -36,11 +37,12 @@ const TEMPLATE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/page.css");
 
 /// The script's files, in the order in which they run.
-const SCRIPTS: [&str; 11] = [
+const SCRIPTS: [&str; 12] = [
     include_str!("page/data.js"),
     include_str!("page/lanes.js"),
     include_str!("page/messages.js"),
     include_str!("page/story.js"),
+    include_str!("page/cause.js"),
     include_str!("page/logs.js"),
     include_str!("page/scale.js"),
     include_str!("page/search.js"),

@@ -227,7 +227,8 @@ def check_hostile(browser, page):
 def check_replies(browser, dslogs, folder):
     """The page shows when a server replies, and what becomes of the reply."""
     make_bundle(folder, 0)
-    kinds = [["send", "deliver", "response", "reply"], ["send", "deliver", "give_up", "response"]]
+    kinds = [["send", "deliver", "response", "reply"], ["send", "deliver", "give_up", "response"],
+             ["send", "deliver", "response", "reply", "fault_withhold"]]
     with open(folder / "trace.jsonl", "w") as trace:
         for call, steps in enumerate(kinds):
             for t, kind in enumerate(steps, 1):
@@ -235,7 +236,7 @@ def check_replies(browser, dslogs, folder):
                 trace.write(json.dumps(event) + "\n")
     browser.open(write_page(dslogs, folder))
     outcomes = browser.run("return messages.map((one) => one.outcome)")
-    assert outcomes == ["answered", "the caller gave up before the reply came; the server replied later"], outcomes
+    assert outcomes == ["answered", "the caller gave up before the reply came; the server replied later", "reply lost"], outcomes
     assert browser.run("return arrowsOf(messages[0]).reply[0] === x(3e6)")
     assert browser.errors() == []
 
@@ -257,6 +258,44 @@ def check_cuts(browser, dslogs, folder):
     browser.open(write_page(dslogs, folder))
     spans = browser.run("return tests.partitions.map((one) => [one.from, one.to, one.text])")
     assert spans == [[2, 3, "partition: S0 S2 | S1"], [4, 5, "one-way cut: S1 against all but S1"]], spans
+    assert browser.errors() == []
+
+
+def check_cause(browser, dslogs, folder):
+    """The page opens at the deciding moment, with the story, the report and the servers' states."""
+    make_bundle(folder, 8000)
+    steps = [
+        (1, {"kind": "state", "peer": 1, "text": "vote=none"}),
+        (2, {"kind": "partition", "side": 0, "sides": 2, "servers": 5}),
+        (2, {"kind": "partition", "side": 1, "sides": 2, "servers": 2}),
+        (3, {"kind": "state", "peer": 1, "text": HOSTILE}),
+        (4, {"kind": "save", "first": 1, "last": 300, "term": 1}),
+        (5, {"kind": "apply", "index": 16, "term": 1}),
+        (1500, {"kind": "state", "peer": 1, "text": "vote=later"}),
+        (1600, {"kind": "apply", "server": 2, "index": 16, "term": 2}),
+    ]
+    for call, (to, term) in enumerate([(0, 1), (2, 1), (0, 1), (0, 2), (0, 1)]):
+        steps += [(1700 + call, {"kind": "send", "call": call, "to": to}),
+                  (1700 + call, {"kind": "request", "call": call, "text": f"Raft.Ask {term}"})]
+    events = [{"t": t * 10**6, "thread": 0, "server": 1, **step} for t, step in steps]
+    (folder / "trace.jsonl").write_text("".join(json.dumps(event) + "\n" for event in events))
+    story = {"deciding": [3 * 10**6, 5 * 10**6], "risks": [{"t": 0, "failed": 1, "tries": 20}],
+             "steps": [{"t": 10**6, "text": "first"}, {"t": 4 * 10**6, "text": HOSTILE}]}
+    (folder / "story.json").write_text(json.dumps(story))
+    (folder / "failure.txt").write_text("possible causes: a vote is lost\n")
+    append = {"client": 1, "call": 0, "ret": 10**6, "text": "append", "verdict": "ok", "doubled": True}
+    (folder / "operations.json").write_text(json.dumps([append]))
+    browser.open(write_page(dslogs, folder))
+    text = lambda selector: browser.run(f"return document.querySelector('{selector}').textContent")
+    assert browser.run("return [state.cursor, lanes[0].kind]") == [5 * 10**6, "risk"]
+    assert text("#cause .deciding.now") == HOSTILE and "a vote is lost" in text("#cause")
+    assert "on the side S1" in text("#logs") and HOSTILE in text("#logs"), text("#logs")
+    assert text("#logs .faulty") == "#16"
+    browser.run("byId('cause').querySelector('div').click()")
+    assert "vote=none" in text("#logs") and "on the side" not in text("#logs")
+    assert browser.run("return messages.map(copiesOf)") == ["call 2", "", "call 0", "", ""]
+    assert browser.run("return clients.get('client 1').operations[0].text") == "doubled: append"
+    assert browser.run("return window.hacked") is None
     assert browser.errors() == []
 
 
@@ -298,6 +337,7 @@ def main():
             check_hostile(browser, write_page(dslogs, folder / "hostile"))
             check_replies(browser, dslogs, folder / "replies")
             check_cuts(browser, dslogs, folder / "cuts")
+            check_cause(browser, dslogs, folder / "cause")
             check_damaged(browser, dslogs, folder / "1000")
         for bundle in map(pathlib.Path, bundles):
             browser.open(write_page(dslogs, bundle.resolve()))

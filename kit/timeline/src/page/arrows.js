@@ -130,7 +130,10 @@ function answerInShort({ reply }) {
   return verdict ? (verdict[1] === "true" ? "yes" : "no") : "";
 }
 
-/** Writes what a message and its reply say. The two texts are on different sides of their lines. */
+/**
+ * Writes what a message and its reply say. The two texts are on different sides of their lines.
+ * Leaves out a text whose place is taken.
+ */
 function labelMessage(one) {
   const { request, reply } = arrowsOf(one);
   for (const [line, text, side] of [[request, inShort(one), "right"], [reply, answerInShort(one), "left"]]) {
@@ -143,6 +146,10 @@ function labelMessage(one) {
     pen.lineWidth = 4;
     pen.strokeStyle = ink.page;
     const at = left + (side === "left" ? 5 : -5);
+    const width = pen.measureText(text).width;
+    const box = side === "left" ? { top, from: at, to: at + width } : { top, from: at - width, to: at };
+    if (labels.some((other) => Math.abs(other.top - top) < 12 && other.from < box.to + 4 && box.from < other.to + 4)) continue;
+    labels.push(box);
     pen.strokeText(text, at, top + 4);
     pen.fillStyle = ink.ink;
     pen.fillText(text, at, top + 4);

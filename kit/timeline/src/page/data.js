@@ -2,7 +2,7 @@
 
 // Reads the data that the program has put into the page.
 
-const byId = (id) => document.getElementById(id);
+const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 const data = JSON.parse(byId("data").textContent);
 const bundle = data.bundle ?? {};
 

@@ -3,13 +3,13 @@
 // A lane shows the role of its server by the thickness of a band, and the term by the
 // band's colour and text. So the page is also readable without colours.
 
-const canvas = byId("lanes");
-const pen = canvas.getContext("2d");
+const canvas = /** @type {HTMLCanvasElement} */ (byId("lanes"));
+const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d"));
 const stage = byId("stage");
 
 const AXIS = 26;
 const GUTTER = 132;
-const HEIGHT = { test: 30, server: 70, client: 4 };
+const HEIGHT = { risk: 56, test: 30, server: 70, client: 4 };
 /** The height of an operation, and the greatest number of rows for those that overlap. */
 const ROW = 21;
 const ROWS = 4;
@@ -28,12 +28,16 @@ const TERMS = [
 
 const hiddenTopics = new Set(["storage"]);
 const state = { cursor: failedAt || end, selected: null, hovered: null, lane: null };
+/** @type {Record<string, string>} */
 let ink = {};
+
+/** The places of the texts above the bands, in the present picture. */
+const labels = [];
 
 /** Reads the colours of the style sheet; call this after a change of the theme. */
 function readColours() {
   const style = getComputedStyle(document.documentElement);
-  for (const name of ["page", "panel", "ink", "soft", "rule", "alarm", "alarm-soft", "chosen"]) {
+  for (const name of ["page", "panel", "ink", "soft", "rule", "alarm", "alarm-soft", "chosen", "moment"]) {
     ink[name] = style.getPropertyValue(`--${name}`).trim();
   }
 }
@@ -43,7 +47,7 @@ const shownLanes = () => lanes.filter((lane) => lane.kind !== "test" || lane.mar
 /** Places the lanes from top to bottom, and fits the canvas to the window. */
 function layOut() {
   const rows = (lane) => Math.min(ROWS, Math.max(lane.rows, lane.kind === "client" ? 1 : 0));
-  const height = (lane) => lane.hidden ? 22 : HEIGHT[lane.kind] + rows(lane) * ROW;
+  const height = (lane) => lane.hidden ? 22 : HEIGHT[lane.kind] + (lane.partitions.length ? 1 : rows(lane)) * ROW;
   const all = shownLanes();
   const open = all.filter((lane) => lane.kind === "server" && !lane.hidden).length;
   const room = stage.clientHeight - AXIS - all.reduce((sum, lane) => sum + height(lane), 0);
@@ -104,6 +108,7 @@ function drawLane(lane) {
   pen.fillStyle = ink.rule;
   pen.fillRect(0, top + height - 1, canvas.width, 1);
   if (lane.hidden) return;
+  if (lane.kind === "risk") drawRisks(lane);
   for (const outage of lane.outages) drawOutage(outage, lane);
   for (const partition of lane.partitions) drawPartition(partition, lane);
   for (const span of lane.spans) drawRole(span, middle);
@@ -132,7 +137,9 @@ function drawOutage({ from, to, what }, { top, height }) {
   if (right - left > 60) write(what, left + 6, top + height - 8, ink.soft);
 }
 
-function drawPartition({ from, to, text }, { top, height }) {
+/** Draws a partition below the marks of the test. */
+function drawPartition({ from, to, text }, lane) {
+  const [top, height] = [lane.top + ROW, lane.height - ROW];
   const [left, right] = [Math.max(x(from), GUTTER), Math.min(x(to), canvas.width)];
   if (right <= left) return;
   pen.fillStyle = ink.panel;
@@ -157,8 +164,9 @@ function drawRole({ from, to, role, term }, middle) {
   if (role === "leader") {
     write(`leader T${term}`, left + 6, middle + 4, text, "600 12px system-ui, sans-serif", right - left - 8);
   } else {
-    write(role === "candidate" ? `candidate T${term}` : `T${term}`, left + 4, middle - band / 2 - 4,
-      ink.soft, "11px system-ui, sans-serif", right - left - 6);
+    const label = role === "candidate" ? `candidate T${term}` : `T${term}`;
+    write(label, left + 4, middle - band / 2 - 4, ink.soft, "11px system-ui, sans-serif", right - left - 6);
+    labels.push({ top: middle - band / 2 - 8, from: left + 4, to: left + 4 + pen.measureText(label).width });
   }
 }
 
@@ -167,7 +175,7 @@ const ALARMS = new Set(["misfit", "lost", "crashed", "failed"]);
 
 function drawOperation(one, lane) {
   const top = lane.top + (lane.kind === "server" ? HEIGHT.server : 2) + Math.min(one.row, ROWS - 1) * ROW;
-  const isAlarm = ALARMS.has(one.verdict);
+  const isAlarm = ALARMS.has(one.verdict) || one.doubled;
   const [left, right] = [Math.max(x(one.t), GUTTER), Math.min(x(one.to), canvas.width)];
   // Operations on other keys say nothing about the one that fits no order.
   const faded = search.test ? !search.marked.has(one) : misfits.length && one.partition !== misfits[0].partition;
@@ -245,7 +253,10 @@ function drawMoment(t, colour, text) {
   if (at < GUTTER || at > canvas.width) return;
   pen.fillStyle = colour;
   pen.fillRect(at, stage.scrollTop + (text ? 0 : AXIS - 6), text ? 2 : 1, canvas.height);
-  if (text) write(text, at + 6, stage.scrollTop + 17, colour, "600 12px system-ui, sans-serif");
+  if (!text) return;
+  pen.fillStyle = ink.page;
+  pen.fillRect(at + 2, stage.scrollTop, 110, AXIS - 1);
+  write(text, at + 6, stage.scrollTop + 17, colour, "600 12px system-ui, sans-serif");
 }
 
 /** Draws everything. Returns the time that this took, in milliseconds. */
@@ -253,6 +264,8 @@ function draw() {
   const begin = performance.now();
   pen.fillStyle = ink.page;
   pen.fillRect(0, 0, canvas.width, canvas.height);
+  labels.length = 0;
+  drawDeciding();
   drawGrid();
   const all = shownLanes();
   all.forEach(drawLane);

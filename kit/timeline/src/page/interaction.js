@@ -3,7 +3,8 @@
 const TOPICS = ["messages", "heartbeats", "elections", "entries", "storage", "faults", "other"];
 const KEYS = [
   ["← →", "previous or next event of the server (click its lane first)"], ["+ −", "zoom"],
-  ["Shift ← →", "move"], ["f", "show the failure"], ["0", "show the whole run"], ["a", "change the axis: even distances, or real time"], ["/", "search"],
+  ["Shift ← →", "move"], ["f", "show the failure"], ["d", "show the deciding moment, after lab explain"],
+  ["s", "show or hide the story and the report"], ["0", "show the whole run"], ["a", "change the axis: even distances, or real time"], ["/", "search"],
   ["Enter, n", "next match"], ["Shift+Enter, N", "previous match"], ["Esc", "end the search"],
   ["click on a name", "choose a server; click again to fold its lane"],
 ];
@@ -20,6 +21,7 @@ function refreshPanels() {
   showDetails();
   showLogs();
   showLines();
+  markPassage();
   history.replaceState(null, "", `#t=${(state.cursor / 1e9).toFixed(6)}&q=${encodeURIComponent(search.text)}`);
   refresh();
 }
@@ -32,6 +34,12 @@ function moveTo(t) {
     showPlaces(placeOf(t) - half, placeOf(t) + half);
   }
   refreshPanels();
+}
+
+/** Moves the cursor to a moment, and selects the message that arrives then. */
+function goTo(t) {
+  state.selected = messages.find((one) => one.delivered === t) ?? null;
+  moveTo(t);
 }
 
 /** Selects a message, a mark or an operation, and moves the cursor to its start or to `t`. */
@@ -70,6 +78,15 @@ function showFailure() {
   pan(view.width / 12);
   if (misfit) select(misfit, at);
   else moveTo(at);
+}
+
+/** Shows the moment in which the failure has become certain. */
+function showDeciding() {
+  const [first, last] = deciding.map((at) => points.findLastIndex((t) => t <= at));
+  show(points[Math.max(0, first - 30)], points[Math.min(points.length - 1, last + 20)]);
+  pan(view.width / 12);
+  state.selected = null;
+  moveTo(deciding[1]);
 }
 
 /** Returns the distance between a point and a line. */
@@ -172,6 +189,7 @@ const middle = () => (view.from + view.to) / 2;
 const ACTIONS_OF_KEYS = {
   "+": () => zoom(0.6, middle()), "=": () => zoom(0.6, middle()), "-": () => zoom(1.6, middle()),
   "f": showFailure, "0": () => show(0, end), "n": () => goToMatch(1), "N": () => goToMatch(-1),
+  "d": () => deciding && showDeciding(), "s": () => { byId("cause").hidden = !byId("cause").hidden; layOut(); },
   "/": () => byId("search").focus(), "?": () => byId("keys").showModal(),
   "a": () => changeAxis(state.cursor), "Escape": () => { state.selected = null; follow(""); },
   "ArrowRight": (event) => event.shiftKey ? pan(view.width / 4) : stepInLane(1),
@@ -208,7 +226,7 @@ function addButtons() {
     byId("topics").append(button);
   }
   const press = (key) => () => { ACTIONS_OF_KEYS[key]({}); refresh(); };
-  for (const [id, key] of [["to-failure", "f"], ["whole", "0"], ["closer", "+"], ["farther", "-"], ["axis", "a"], ["help", "?"], ["next", "n"], ["previous", "N"]]) {
+  for (const [id, key] of [["to-failure", "f"], ["side", "s"], ["whole", "0"], ["closer", "+"], ["farther", "-"], ["axis", "a"], ["help", "?"], ["next", "n"], ["previous", "N"]]) {
     byId(id).onclick = press(key);
   }
   byId("theme").onclick = () => setTheme(!document.documentElement.classList.contains("dark"));
@@ -223,16 +241,18 @@ function addButtons() {
   byId("keys").onclick = () => byId("keys").close();
 }
 
-/** Opens the page at the moment of its link, or at the failure. */
+/** Opens the page at the moment of its link, at the deciding moment, or at the failure. */
 function openPage() {
   const link = new URLSearchParams(location.hash.slice(1));
-  showFailure();
+  if (deciding) showDeciding();
+  else showFailure();
   if (link.get("q")) follow(link.get("q"));
   const t = Number(link.get("t")) * 1e9;
   if (link.has("t") && t >= 0 && t <= end) moveTo(t);
 }
 
 describeRun();
+showCause();
 addButtons();
 setTheme(matchMedia("(prefers-color-scheme: dark)").matches);
 layOut();

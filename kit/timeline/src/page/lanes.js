@@ -4,6 +4,7 @@
 // network, only in the lane of the test), marks (events) and operations (what lasts,
 // such as a client's call, a lock or a task).
 
+/** @type {ReturnType<typeof addLane>[]} */
 const lanes = [];
 const marks = [];
 

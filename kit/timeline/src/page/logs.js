@@ -40,5 +40,24 @@ function logsAt(t) {
   return logs;
 }
 
+/**
+ * Returns the index that a failure is about: the first one that these servers commit with two
+ * terms, or the one that a server applies at the moment of the failure.
+ */
+function faultyIndex(ids) {
+  const terms = new Map();
+  for (const { t, kind, server, fields: { index, term } } of logEvents) {
+    if (kind !== "commit" && kind !== "apply" || !ids.includes(server)) continue;
+    const known = terms.get(index) ?? term;
+    if (known !== (term ?? known) || kind === "apply" && Math.abs(t - failedAt) < 1e4) return index;
+    terms.set(index, known);
+  }
+}
+
+const stateEvents = events.filter((event) => event.kind === "state");
+
+/** Returns the description of a server at a moment, if `lab explain` has recorded one. */
+const stateAt = (id, t) => stateEvents.findLast((event) => event.t <= t && event.fields.peer === id)?.fields.text;
+
 /** Returns the member of a list of spans that contains a moment. */
 const spanAt = (spans, t) => spans.findLast((span) => span.from <= t && t <= span.to);

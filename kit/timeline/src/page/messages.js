@@ -16,6 +16,8 @@ const ENDS = {
 };
 
 const calls = new Map();
+/** The message whose reply each thread has got last. */
+const lastAnswered = new Map();
 /** The entries in the latest AppendEntries of a leader to a peer. */
 const appends = new Map();
 
@@ -32,7 +34,12 @@ function addToMessage(event) {
     messages.push(message);
     return true;
   }
+  if (kind === "fault_withhold") {
+    Object.assign(lastAnswered.get(event.thread) ?? {}, { outcome: ENDS.drop_reply, lost: true });
+    return true;
+  }
   const message = calls.get(fields.call);
+  if (kind === "reply") lastAnswered.set(event.thread, message);
   if (!message) return kind in ENDS || ["request", "response", "deliver"].includes(kind);
   if (kind === "request") {
     const [method, ...rest] = fields.text.split(" ");

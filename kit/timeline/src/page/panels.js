@@ -39,9 +39,20 @@ function linked(text) {
   return String(text).split(/(#\d+|\bT\d+\b|\bS\d+\b|\bcall \d+\b)/).map((part, i) => i % 2 ? link(part) : part);
 }
 
-/** Lists the other calls with the same request, such as retries. */
-function copiesOf({ call, method, request }) {
-  const copies = request ? messages.filter((one) => one.request === request && one.method === method && one.call !== call) : [];
+/**
+ * Lists the retries of a call: the same request right before or after it. A server repeats a
+ * request to the same peer, and a client within one operation.
+ */
+function copiesOf(message) {
+  const { from, target, method, request, t } = message;
+  const isServer = from.kind === "server";
+  const operation = isServer ? undefined : from.operations.findLast((one) => one.t <= t && t <= one.to);
+  const calls = [...inView(messages, operation?.t ?? 0, operation?.to ?? end)].filter((one) =>
+    one.from === from && one.method === method && one.t >= (operation?.t ?? 0) && (!isServer || one.target === target));
+  const place = calls.indexOf(message);
+  const first = calls.findLastIndex((one, i) => i < place && one.request !== request) + 1;
+  const last = calls.findIndex((one, i) => i > place && one.request !== request);
+  const copies = request ? calls.slice(first, last < 0 ? undefined : last).filter((one) => one !== message) : [];
   return copies.slice(0, EARLIER).map((one) => `call ${one.call}`).join(", ");
 }
 
@@ -68,6 +79,7 @@ function rowsAbout(one) {
     const answer = answerOf(one);
     return [["operation", `${one.lane.name} ${one.text}`], ["from", seconds(one.t)], ["to", seconds(one.to)],
       ["verdict", verdicts[one.verdict] ?? one.verdict],
+      ["doubled", one.doubled && "a later result has this value more often than it was written"],
       ["answer", answer && `from ${answer.target?.name} to call ${answer.call}`],
       ["sent again", answer && copiesOf(answer)],
       ["before", earlier(one).join("\n")]];
@@ -129,35 +141,48 @@ function groupsOfServers() {
 function showLogs() {
   const logs = logsAt(state.cursor);
   const panel = byId("logs");
-  if ([...logs.values()].some((log) => log.last)) {
-    const tables = groupsOfServers().map((group) => tableOfGroup(group, logs));
-    panel.replaceChildren(make("h2", `Servers at ${seconds(state.cursor)}`), ...tables,
+  const groups = groupsOfServers();
+  const hasLogs = [...logs.values()].some((log) => log.last);
+  panel.replaceChildren(make("h2", `Servers at ${seconds(state.cursor)}`));
+  if (hasLogs) {
+    panel.append(...groups.map((group) => tableOfGroup(group, logs)),
       make("p", "Solid border: committed. Underlined: applied. The number is the term."));
-  } else {
-    panel.replaceChildren(make("h2", "Servers at the end"), ...data.servers.map((line) => make("code", line)));
+  }
+  for (const [id, lane] of groups.flat()) {
+    const described = stateAt(id, state.cursor);
+    if (described || !hasLogs) panel.append(make("code", [lane.name, statusOf(id, lane) || "running", described].filter(Boolean).join(" · ")));
+  }
+  if (!stateEvents.length && !hasLogs) {
+    panel.append(make("h2", "Servers at the end"), ...data.servers.map((line) => make("code", line)));
   }
 }
 
-/** Shows the last entries of each log, or those around the entry in the search field. */
+/** Returns the role of a server at the cursor, and what keeps it from the others. */
+function statusOf(id, lane) {
+  const [role, outage, cut] = [lane.spans, lane.outages, tests.partitions].map((spans) => spanAt(spans, state.cursor));
+  const faults = outage ? [outage.what] : (cut?.victims ?? []).filter((one) => hasBit(one.servers, id)).map((one) => one.fault);
+  return [role && `${role.role} T${role.term}`, ...faults].filter(Boolean).join(", ");
+}
+
+/** Shows the entries around the one in the search field, or around the faulty one, or the last. */
 function tableOfGroup(group, logs) {
   const last = Math.max(0, ...group.map(([id]) => logs.get(id)?.last ?? 0));
   const columns = Math.max(4, Math.floor((byId("logs").clientWidth - 210) / COLUMN));
-  const wanted = Number(/^#(\d+)$/.exec(search.text)?.[1] ?? last);
+  const faulty = faultyIndex(group.map(([id]) => id));
+  const wanted = Number(/^#(\d+)$/.exec(search.text)?.[1] ?? faulty ?? last);
   const from = Math.max(1, Math.min(last - columns + 1, wanted - Math.floor(columns / 2)));
   const indexes = Array.from({ length: Math.max(0, Math.min(columns, last - from + 1)) }, (_, i) => from + i);
   const table = make("table");
   const head = make("tr");
-  head.append(make("th", ""), make("th", "role"), ...indexes.map((at) => make("th", `#${at}`)));
-  table.append(head, ...group.map(([id, lane]) => rowOfServer(lane, logs.get(id) ?? emptyLog(), indexes)));
+  head.append(make("th", ""), make("th", "role"), ...indexes.map((at) =>
+    make("th", `#${at}`, { className: at === faulty ? "faulty" : "" })));
+  table.append(head, ...group.map(([id, lane]) => rowOfServer(id, lane, logs.get(id) ?? emptyLog(), indexes)));
   return table;
 }
 
-function rowOfServer(lane, log, indexes) {
+function rowOfServer(id, lane, log, indexes) {
   const row = make("tr");
-  const outage = spanAt(lane.outages, state.cursor);
-  const role = spanAt(lane.spans, state.cursor);
-  const words = [role ? `${role.role} T${role.term}` : "", outage?.what ?? ""].filter(Boolean);
-  row.append(make("th", lane.title ?? lane.name), make("th", words.join(", ")));
+  row.append(make("th", lane.title ?? lane.name), make("th", statusOf(id, lane)));
   for (const at of indexes) {
     const term = log.terms.get(at);
     const cell = make("td", term === undefined ? (at <= log.base ? "◆" : "") : `T${term}`);

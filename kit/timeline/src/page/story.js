@@ -9,14 +9,13 @@ const MARKS = {
   apply: ["entries", "●", (f) => `applies #${f.index}`],
   snapshot: ["entries", "◆", (f) => `snapshot up to #${f.index}`],
   install: ["entries", "◇", (f) => `installs the snapshot up to #${f.index}`],
-  state: ["other", "▸", (f) => f.text],
   phase: ["other", "▸", (f) => f.text],
   persist: ["storage", "·", (f) => `saves ${f.state} + ${f.snapshot} bytes`],
 };
 
 /** Events that other parts of the page already show. */
 const SHOWN_ELSEWHERE = new Set([
-  "append", "send_snapshot", "fault_add_server", "fault_delete_server", "cleanup", "resume",
+  "append", "send_snapshot", "fault_add_server", "fault_delete_server", "cleanup", "resume", "state",
 ]);
 
 const workers = new Map();
@@ -37,10 +36,12 @@ function showJob(event) {
 /** The attempt to execute a transaction to which a lock belongs. */
 const keyOf = ({ fields }) => `${fields.coordinator} ${fields.number}`;
 
+const hasBit = (bits, id) => Math.floor(bits / 2 ** id) % 2 === 1;
+
 /** Names the parties in a set of bits. Bit 47 stands for the clients. */
 function partiesOf(bits) {
   const all = Array.from({ length: 48 }, (_, id) => id);
-  const has = (id) => Math.floor(bits / 2 ** id) % 2 === 1;
+  const has = (id) => hasBit(bits, id);
   const names = (ids) => ids.map((id) => (id === 47 ? "clients" : `S${id}`)).join(" ");
   const missing = all.filter((id) => !has(id));
   if (missing.length > 24) return names(all.filter(has));
@@ -50,12 +51,14 @@ function partiesOf(bits) {
 /** The faults that cut links. */
 const CUTS = new Set(["partition", "bridge", "one-way cut", "deaf server", "flapping link", "long outage"]);
 
-/** The sides of the test's own partition, and the texts of the cuts that have begun. */
+/** The sides of the test's own partition as sets of bits, and the cuts that have begun. */
 const cuts = { sides: [], faults: [] };
 
 function showCuts(t) {
-  const texts = [...(cuts.sides.length > 1 ? [`partition: ${cuts.sides.join(" | ")}`] : []), ...cuts.faults];
-  turn(tests.partitions, t, texts.length > 0 && { text: texts.join("; ") });
+  const sides = cuts.sides.length > 1 ? cuts.sides : [];
+  const texts = [sides.length && `partition: ${sides.map(partiesOf).join(" | ")}`, ...cuts.faults.map((cut) => cut.text)];
+  const victims = [...sides.map((servers) => ({ servers, fault: `on the side ${partiesOf(servers)}` })), ...cuts.faults];
+  turn(tests.partitions, t, victims.length > 0 && { text: texts.filter(Boolean).join("; "), victims });
 }
 
 /** Shows the beginning or the end of a torture test's fault. */
@@ -65,8 +68,9 @@ function showFault(event) {
   const text = `${fault}: ${partiesOf(servers)}${against}`;
   const begins = event.kind === "fault_begin";
   if (!CUTS.has(fault)) return addMark(tests, event, "faults", "▾", begins ? text : `end of ${text}`);
-  if (begins) cuts.faults.push(text);
-  else if (cuts.faults.includes(text)) cuts.faults.splice(cuts.faults.indexOf(text), 1);
+  const place = cuts.faults.findIndex((cut) => cut.text === text);
+  if (begins) cuts.faults.push({ text, fault, servers });
+  else if (place >= 0) cuts.faults.splice(place, 1);
   showCuts(event.t);
 }
 
@@ -99,7 +103,7 @@ const ACTIONS = {
   partition: (event) => {
     const { side, sides, servers } = event.fields;
     if (side === 0) cuts.sides = [];
-    if (servers) cuts.sides.push(partiesOf(servers));
+    if (servers) cuts.sides.push(servers);
     if (side === sides - 1) showCuts(event.t);
   },
   fault_begin: showFault,
@@ -165,9 +169,10 @@ function addLines() {
 
 /** Adds the operations of the clients. */
 function addOperations() {
-  for (const { client, partition, call, ret, text, verdict } of data.operations ?? []) {
+  for (const { client, partition, call, ret, text, verdict, doubled } of data.operations ?? []) {
     const lane = clientLane(`client ${client}`);
-    lane.operations.push({ type: "operation", t: call, to: ret, lane, partition, text, verdict });
+    lane.operations.push({ type: "operation", t: call, to: ret, lane, partition, verdict, doubled,
+      text: doubled ? `doubled: ${text}` : text });
   }
 }
 
@@ -215,7 +220,7 @@ for (const lane of lanes) {
 const ORDER = { test: 0, server: 1, client: 2, thread: 3 };
 const number = (lane) => Number(/\d+$/.exec(lane.name)?.[0] ?? 0);
 const misfits = lanes.flatMap((lane) => lane.operations).filter((one) => one.verdict === "misfit");
-// Clients with an operation that fits no order come first.
-const rank = (lane) => misfits.some((one) => one.lane === lane) ? 1.5
+// Clients with an operation that fits no order come first, and so does that of a doubled append.
+const rank = (lane) => lane.operations.some((one) => one.verdict === "misfit" || one.doubled) ? 1.5
   : ORDER[lane.kind === "client" && !lane.operations.length ? "thread" : lane.kind];
 lanes.sort((a, b) => rank(a) - rank(b) || number(a) - number(b));
