@@ -23,6 +23,7 @@
 //! | `hunt` | the hunt for one bug |
 //! | `table` | the table, for a terminal and in Markdown |
 //! | `check`, `refresh` | `--check` and `--refresh`, which maintain the patches |
+//! | `stories` | `--explain`, which measures `lab explain` |
 //! | `play` | `--play` and `--reveal` |
 
 pub(crate) mod catalogue;
@@ -33,6 +34,7 @@ mod options;
 mod play;
 mod queue;
 mod refresh;
+mod stories;
 mod table;
 pub(crate) mod tree;
 
@@ -96,6 +98,8 @@ fn run(options: &Options) -> Result<ExitCode, String> {
     check::applies(&root, &chosen)?;
     if let Some(values) = &options.play {
         play::play(&root, chosen, values)?;
+    } else if let Some(count) = options.explain {
+        stories::run(&root, options, chosen, count, stop)?;
     } else if options.check {
         check::compile(&root, options, chosen, &stop)?;
     } else {
@@ -165,10 +169,14 @@ fn prepare(
         // hunt would then build these dependencies again.
         tests.insert(package, unless_interrupted(&stop, workspace.tests(&[lab]))?);
     }
+    Ok(Hunter { runner: runner(stop)?, clean: tests, seeds: options.seeds, limit: options.seconds })
+}
+
+fn runner(stop: Stop) -> Result<Runner, String> {
     let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop)
         .map_err(|error| format!("cannot create a temporary folder: {error}"))?;
     runner.virtual_limit = Some(VIRTUAL_LIMIT);
-    Ok(Hunter { runner, clean: tests, seeds: options.seeds, limit: options.seconds })
+    Ok(runner)
 }
 
 /// Hunts for the bugs, one at a time in each copy. Returns the findings in the order of

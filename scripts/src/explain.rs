@@ -15,7 +15,7 @@
 //! | `steps` | turns a trace into steps |
 //! | `changes` | compares two descriptions of a server |
 //! | `words` | makes messages readable |
-//! | `story` | the printed text |
+//! | `story` | the printed text, and its files in the bundle |
 
 mod changes;
 mod recipe;
@@ -28,18 +28,20 @@ mod words;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::dstest::names::Years;
 use crate::dstest::options::Clock;
-use crate::dstest::workspace::Workspace;
+use crate::dstest::workspace::{Test, Workspace};
 use crate::dstest::{self, Files, replay};
 use crate::lab::options::Explain;
 use search::Decision;
 use tries::{Found, Tries};
 
-/// The share of the time for the search of a shorter run. The rest is for the deciding moment.
-const SHRINKING: f64 = 0.8;
+/// The shares of the time after which the search for a shorter run ends, and that for the deciding
+/// moment. The rest is for the risk of the failure.
+const SHRINKING: f64 = 0.7;
+const DECIDING: f64 = 0.92;
 
 /// In a run with more calls, the states begin only shortly before the deciding moment, because
 /// long logs make their descriptions slow.
@@ -63,16 +65,39 @@ pub(crate) fn run(options: &Explain) -> Result<(), String> {
     let replay =
         replay::Command::new(Clock::Virtual, &workspace, manifest, |name| std::env::var(name).ok());
 
+    let Explanation { text, figures } = explain(options, &named, &all, years, &replay)?;
+    dstest::write(files.json.as_deref(), || format!("{figures:#}\n"))?;
+    printing::to_stdout(printing::escaped_lines(&text).as_bytes())
+}
+
+/// The result of a search.
+pub(crate) struct Explanation {
+    /// The text for the terminal.
+    pub(crate) text: String,
+    /// The contents of the `--json` file.
+    pub(crate) figures: Value,
+}
+
+/// Explains a failure of one of the tests `named`, and writes the bundle. The search also uses
+/// the tests in `all` that belong to the same lab.
+pub(crate) fn explain(
+    options: &Explain,
+    named: &[Test],
+    all: &[Test],
+    years: Years,
+    replay: &replay::Command,
+) -> Result<Explanation, String> {
     let (mut tries, time) = (Tries::new()?, Duration::from_secs(options.seconds));
-    let original = search::failure(&tries, &named, options.seed, time)?;
+    let original = search::failure(&tries, named, options.seed, time)?;
     tries.check_repeats(&original)?;
     tries.expect(&original);
     let begin = Instant::now();
     let package = &original.recipe.test.package;
-    let others = dstest::names::select(&[format!("{package}:everything")], years, &all);
+    let others = dstest::names::select(&[format!("{package}:everything")], years, all);
     let others = others.unwrap_or_default();
     let best = search::shrink(&tries, &original, &others, begin + time.mul_f64(SHRINKING));
-    let decision = search::decision(&tries, &best, begin + time);
+    let decision = search::decision(&tries, &best, begin + time.mul_f64(DECIDING));
+    let risks = search::risks(&tries, &best, &decision, begin + time);
     let count = tries.finish();
 
     // Ctrl-C has ended only the search.
@@ -85,26 +110,21 @@ pub(crate) fn run(options: &Explain) -> Result<(), String> {
     let replays = [line(&original, &[]), line(&shortest, &edits)];
     let bundle = best.recipe.bundle_in(&options.output);
     let story = story::Story::read(&bundle, &decision)?;
-    dstest::write(Some(&bundle.join("story.txt")), || story.steps(true))?;
+    story.add_to_bundle(&risks)?;
     let figures = |found: &Found, replay: &str| {
         let Found { rpcs, faults, time, .. } = found;
         let (test, virtual_s) = (&found.recipe.test.path, time.as_secs_f64());
         json!({"test": test, "rpcs": rpcs, "faults": faults, "virtual_s": virtual_s, "replay": replay})
     };
-    dstest::write(files.json.as_deref(), || {
-        let Decision { open, certain, .. } = decision;
-        let all = json!({
-            "format": 1,
-            "original": figures(&original, &replays[0]),
-            "shortest": figures(&shortest, &replays[1]),
-            "tries": count,
-            "deciding_s": [open.as_secs_f64(), certain.as_secs_f64()],
-            "bundle": bundle.to_string_lossy(),
-        });
-        format!("{all:#}\n")
-    })?;
-    let text = story.text([&original, &shortest], &replays, count);
-    printing::to_stdout(printing::escaped_lines(&text).as_bytes())
+    let figures = json!({
+        "format": 1,
+        "original": figures(&original, &replays[0]),
+        "shortest": figures(&shortest, &replays[1]),
+        "tries": count,
+        "deciding_s": [decision.open.as_secs_f64(), decision.certain.as_secs_f64()],
+        "bundle": bundle.to_string_lossy(),
+    });
+    Ok(Explanation { text: story.text([&original, &shortest], &replays, count), figures })
 }
 
 /// Runs the best recipe to its end, and leaves its bundle in a folder.

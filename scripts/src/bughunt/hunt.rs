@@ -139,6 +139,16 @@ impl Hunter {
         Ok(finding)
     }
 
+    /// Returns the name of a test that fails, and its seed.
+    pub(crate) fn failure(&self, tests: &[Test]) -> Result<Option<(String, u64)>, String> {
+        for suite in [&TORTURE, &COURSE] {
+            if let Verdict { caught: Some(caught), seeds, .. } = self.search(tests, &[], suite)? {
+                return Ok(Some((caught.test, seeds)));
+            }
+        }
+        Ok(None)
+    }
+
     /// Runs the tests of a suite in rounds, up to the first failure. A round runs every
     /// test with new seeds: as many as all earlier rounds together. The first rounds
     /// are short, so a test that finds the bug quickly does not wait long for slow

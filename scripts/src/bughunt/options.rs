@@ -54,6 +54,11 @@ pub(crate) struct Options {
     #[arg(long, value_name = "N", requires = "check")]
     pub(crate) compile: Option<usize>,
 
+    /// Run `lab explain` on N safety bugs, half of them in plain solutions, and print a table.
+    /// The stories go to bundles/stories. --seconds is the time of each search [default: 30].
+    #[arg(long, group = "mode", value_name = "N")]
+    pub(crate) explain: Option<usize>,
+
     /// Make a copy of the workspace with one bug for you to find: bug number N, or a
     /// random bug. DIR is the folder for the copy [default: a new folder next to this
     /// clone].
@@ -74,7 +79,8 @@ pub(crate) struct Options {
 const AFTER: &str = "\
 bughunt never changes the sources in the working tree. It copies the files as they are now, with \
 uncommitted changes and without ignored files. In the working tree, only \
-two options write files: --refresh rewrites patches, and --output writes the table. \
+three options write files: --refresh rewrites patches, --output writes the table, and --explain \
+the stories. \
 docs/bugs.md explains the catalogue and the table.
 
 Exit status: 0 if tests caught every bug; 1 if a bug escaped, or if a failure report \

@@ -199,7 +199,10 @@ impl Runner {
         command.envs(self.virtual_limit.map(|limit| ("LAB_LIMIT", limit.to_string())));
         match purpose {
             Purpose::Batch => command.env_remove("VERBOSE"),
-            Purpose::Edited(edits, _) => command.env_remove("VERBOSE").env("LAB_EDITS", edits),
+            // A backtrace takes ten times as long as a short run.
+            Purpose::Edited(edits, _) => {
+                command.env_remove("VERBOSE").env_remove("RUST_BACKTRACE").env("LAB_EDITS", edits)
+            }
             Purpose::Verbose(level) | Purpose::Replay(level, _) => {
                 command.arg("--nocapture").env("VERBOSE", level.to_string())
             }

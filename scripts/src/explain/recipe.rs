@@ -18,6 +18,8 @@ pub(super) struct Recipe<'a> {
     forks: Vec<(Duration, u64)>,
     /// The numbers of the faults that a walk leaves out.
     skipped: Vec<u64>,
+    /// Whether the network loses no messages.
+    is_lossless: bool,
     /// The time at which the clients stop, so that the history is checked early.
     end: Option<Duration>,
     /// The clients that make no calls.
@@ -37,7 +39,8 @@ pub(super) fn any_seed() -> u64 {
 
 impl<'a> Recipe<'a> {
     pub(super) fn new(test: &'a Test, seed: u64) -> Self {
-        Recipe { test, seed, forks: vec![], skipped: vec![], end: None, muted: vec![] }
+        let (forks, skipped, muted) = Default::default();
+        Recipe { test, seed, forks, skipped, is_lossless: false, end: None, muted }
     }
 
     /// Returns a recipe whose run is the same until this time.
@@ -48,17 +51,27 @@ impl<'a> Recipe<'a> {
         recipe
     }
 
-    /// Returns a random neighbour of a recipe whose run has this length and this many faults.
-    pub(super) fn changed(&self, length: Duration, faults: u64, has_history: bool) -> Self {
+    /// Returns a recipe whose clients stop at this time.
+    pub(super) fn ended(&self, at: Duration) -> Self {
+        Recipe { end: Some(at), ..self.clone() }
+    }
+
+    /// Returns the time at which the clients stop, or else `length`.
+    pub(super) fn end_or(&self, length: Duration) -> Duration {
+        self.end.unwrap_or(length)
+    }
+
+    /// Returns a random neighbour of a recipe whose run has this many faults. Its failure is meant
+    /// to happen before the time `goal`.
+    pub(super) fn changed(&self, goal: Duration, faults: u64) -> Self {
         let before = |time: Duration| Duration::from_micros(below(time.as_micros() as u64));
-        let (mut recipe, end) = (self.clone(), self.end.unwrap_or(length));
-        match below(if has_history { 10 } else { 6 }) {
-            _ if has_history && self.end.is_none() => {}
-            0 | 1 => (recipe.seed, recipe.forks, recipe.skipped) = (any_seed(), vec![], vec![]),
+        let mut recipe = self.clone();
+        recipe.end = self.end.map(|_| goal);
+        match below(if self.end.is_some() { 9 } else { 6 }) {
+            0 | 1 => return Recipe { muted: recipe.muted, ..self.moved_to(self.test, goal) },
             2 if faults > 0 => recipe.skipped.push(below(faults + self.skipped.len() as u64)),
-            2..=5 => recipe = self.forked(before(length)),
-            6 => recipe.end = Some(end - before(before(end))),
-            7 => recipe = Recipe { end: None, ..self.forked(before(end)) },
+            2..=5 => recipe = recipe.forked(before(goal)),
+            6 => recipe.end = Some(goal - before(before(goal))),
             _ => {
                 let clients = 1 + below(CLIENTS);
                 recipe.muted.extend((0..clients).filter(|_| below(3) == 0));
@@ -66,14 +79,13 @@ impl<'a> Recipe<'a> {
                 recipe.muted.dedup();
             }
         }
-        // A history that is checked only at the end of its test is never short.
-        recipe.end = recipe.end.or(has_history.then(|| before(end)));
         recipe
     }
 
-    /// Returns this recipe for another test, with a new seed.
-    pub(super) fn moved_to(&self, test: &'a Test) -> Self {
-        Recipe { end: self.end, ..Recipe::new(test, any_seed()) }
+    /// Returns a recipe with a new seed, whose clients stop at `goal` if those of this one stop.
+    pub(super) fn moved_to(&self, test: &'a Test, goal: Duration) -> Self {
+        let (end, is_lossless) = (self.end.map(|_| goal), below(3) == 0);
+        Recipe { end, is_lossless, ..Recipe::new(test, any_seed()) }
     }
 
     /// Returns the value of `LAB_EDITS`, with further edits.
@@ -82,7 +94,13 @@ impl<'a> Recipe<'a> {
         let skipped = self.skipped.iter().map(|fault| format!("skip:{fault}"));
         let end = self.end.map(|at| format!("end:{}", at.as_micros()));
         let muted = self.muted.iter().map(|client| format!("mute:{client}"));
-        let all = forks.chain(skipped).chain(end).chain(muted).chain(more.iter().cloned());
+        let lossless = self.is_lossless.then(|| "lossless".to_owned());
+        let all = forks
+            .chain(skipped)
+            .chain(lossless)
+            .chain(end)
+            .chain(muted)
+            .chain(more.iter().cloned());
         Vec::from_iter(all).join(",")
     }
 

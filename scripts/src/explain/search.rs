@@ -4,15 +4,23 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
+use serde::Serialize;
+
 use super::recipe::{Recipe, any_seed, below};
 use super::tries::{Found, NEVER, Tried, Tries};
 use crate::dstest::workspace::Test;
 
 /// One in this many tries uses another test of the lab.
-const ELSEWHERE: u64 = 6;
+const ELSEWHERE: u64 = 4;
+
+/// The start of a process costs about as much as this many calls.
+const START: u64 = 60;
 
 /// A failure counts as certain at a time if this many forks at that time all fail.
 const FORKS: u64 = 20;
+
+/// The number of times at which the risk of the failure is measured.
+const POINTS: u32 = 8;
 
 /// The deciding moment is not narrowed down further than this.
 pub(super) const RESOLUTION: Duration = Duration::from_micros(500);
@@ -26,6 +34,15 @@ pub(super) struct Decision {
     pub(super) open: Duration,
     /// With other random numbers from this time on, all runs fail in this way.
     pub(super) certain: Duration,
+}
+
+/// How many forks at a time have failed in the same way.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct Risk {
+    /// The time in nanoseconds.
+    t: u64,
+    failed: u64,
+    tries: u64,
 }
 
 /// Returns the failure of a seed, or the first failure that random seeds give in this time.
@@ -62,6 +79,41 @@ pub(super) fn failure<'a>(
     })
 }
 
+/// Returns the same run with the earliest end of the clients after which its history is wrong.
+/// A test may notice a wrong value only much later, or with a check of its own.
+fn earliest_end<'a>(tries: &Tries, original: &Found<'a>, deadline: Instant) -> Option<Found<'a>> {
+    let (mut right, mut wrong, mut best) = (Duration::ZERO, original.time, None);
+    while wrong - right > RESOLUTION.max(wrong / 50) && tries.has_time(deadline) {
+        // Short tries are cheap, so approach a late end from below.
+        let at = Duration::from_micros((right + wrong).as_micros() as u64 / 2);
+        let at = at.min(4 * right + Duration::from_millis(500));
+        match tries.run(&original.recipe.ended(at), NEVER) {
+            Tried::Failed(found) if found.has_wrong_history() => (wrong, best) = (at, Some(*found)),
+            // The test has no recorded calls, so nothing ends early.
+            Tried::Failed(found) if found.hash == original.hash && right.is_zero() => break,
+            _ => right = at,
+        }
+    }
+    let mut whole = original.clone();
+    whole.recipe = original.recipe.ended(original.time);
+    best.or(original.has_wrong_history().then_some(whole))
+}
+
+/// Draws the share of the best run's length that a try may have: 1, 1/2, 1/4 and so on. Each share
+/// gets about the same time, so there are many short tries and few long ones.
+fn share(rpcs: u64) -> u32 {
+    let parts =
+        (0..20).map(|k| 1 << k).take_while(|&parts| parts == 1 || rpcs / parts >= START / 2);
+    let weights = Vec::from_iter(parts.map(|parts| (parts, (1 << 40) / (rpcs / parts + START))));
+    let mut left = below(weights.iter().map(|(_, weight)| weight).sum());
+    let chosen = weights.iter().find(|(_, weight)| {
+        let is_chosen = left < *weight;
+        left = left.saturating_sub(*weight);
+        is_chosen
+    });
+    chosen.map_or(1, |&(parts, _)| parts as u32)
+}
+
 /// Tries random changes of the best run so far, and returns the best run.
 pub(super) fn shrink<'a>(
     tries: &Tries,
@@ -69,8 +121,8 @@ pub(super) fn shrink<'a>(
     others: &'a [Test],
     deadline: Instant,
 ) -> Found<'a> {
-    let has_history = original.failure.message.starts_with("history is not linearizable");
-    let (shared, others) = (Mutex::new(original.clone()), Mutex::new(Vec::from_iter(others)));
+    let first = earliest_end(tries, original, deadline).unwrap_or_else(|| original.clone());
+    let (shared, others) = (Mutex::new(first.clone()), Mutex::new(Vec::from_iter(others)));
     tries.repeat(deadline, || {
         let best = shared.lock().expect(UNPOISONED).clone();
         tries.progress.set_message(format!("{} RPCs instead of {}", best.rpcs, original.rpcs));
@@ -78,16 +130,16 @@ pub(super) fn shrink<'a>(
             let others = others.lock().expect(UNPOISONED);
             others.get(below(ELSEWHERE * others.len() as u64) as usize).copied()
         };
+        let parts = share(best.rpcs);
+        let goal = best.recipe.end_or(best.time) / parts;
         let recipe = match other {
-            Some(test) => best.recipe.moved_to(test),
-            None => best.recipe.changed(best.time, best.faults, has_history),
+            Some(test) => best.recipe.moved_to(test, goal),
+            None => best.recipe.changed(goal, best.faults),
         };
-        // A run with fewer calls may take a little longer. Many short tries with new seeds find
-        // an early failure sooner than a few long ones.
-        let is_new = recipe.seed != best.recipe.seed && !has_history;
-        let stop = best.time.mul_f64(1.2) / if is_new { 1 << below(4) } else { 1 };
-        match tries.run(&recipe, stop + Duration::from_millis(100)) {
-            Tried::Failed(found) if found.is_like(original) => {
+        // Calls are not spread evenly, and a run with fewer calls may take longer.
+        let calls = best.rpcs.min(2 * best.rpcs / u64::from(parts));
+        match tries.run_short(&recipe, 2 * best.time + Duration::from_secs(2), calls) {
+            Tried::Failed(found) if found.is_like(&first) => {
                 let mut best = shared.lock().expect(UNPOISONED);
                 if found.cost() < best.cost() {
                     *best = *found;
@@ -105,14 +157,15 @@ pub(super) fn shrink<'a>(
 pub(super) fn decision(tries: &Tries, best: &Found<'_>, deadline: Instant) -> Decision {
     tries.progress.set_message("looking for the deciding moment");
     let mut decision = Decision { open: Duration::ZERO, certain: best.time };
+    // Many failures need no luck at all, so ask about the beginning first.
+    let mut at = Duration::ZERO;
     while decision.certain - decision.open > RESOLUTION {
-        let at = Duration::from_micros((decision.open + decision.certain).as_micros() as u64 / 2);
         let (failed, escaped) = (AtomicU64::new(0), AtomicBool::new(false));
         tries.repeat(deadline, || {
-            match tries.run(&best.recipe.forked(at), 2 * best.time + Duration::from_secs(1)) {
-                Tried::Failed(found) if found.is_like(best) => _ = failed.fetch_add(1, Relaxed),
-                Tried::Useless(_) => {}
-                _ => escaped.store(true, Relaxed),
+            match fails_after_fork(tries, best, at) {
+                Some(true) => _ = failed.fetch_add(1, Relaxed),
+                Some(false) => escaped.store(true, Relaxed),
+                None => {}
             }
             !escaped.load(Relaxed) && failed.load(Relaxed) < FORKS
         });
@@ -121,6 +174,47 @@ pub(super) fn decision(tries: &Tries, best: &Found<'_>, deadline: Instant) -> De
             (false, FORKS..) => decision.certain = at,
             _ => break,
         }
+        at = Duration::from_micros((decision.open + decision.certain).as_micros() as u64 / 2);
     }
     decision
+}
+
+/// Measures how the risk of the failure rises. The times get closer towards the deciding moment.
+pub(super) fn risks(
+    tries: &Tries,
+    best: &Found<'_>,
+    decision: &Decision,
+    deadline: Instant,
+) -> Vec<Risk> {
+    tries.progress.set_message("measuring the risk of the failure");
+    let Decision { open, certain } = *decision;
+    // Without a narrow moment, the rise may be anywhere.
+    let last = if open > certain / 2 { open } else { certain };
+    let before = (0..POINTS - 1).map(|k| last - last / 3_u32.pow(k));
+    let times = before.chain([last, certain]).map(|t| t.as_micros() as u64);
+    let mut risks = Vec::from_iter(times.map(|t| Risk { t: t * 1000, failed: 0, tries: 0 }));
+    risks.dedup_by_key(|risk| risk.t);
+    let (count, next, risks) = (risks.len(), AtomicU64::new(0), Mutex::new(risks));
+    // The times take turns, so that all have about the same number of tries at the deadline.
+    tries.repeat(deadline, || {
+        let next = next.fetch_add(1, Relaxed) as usize;
+        let at = Duration::from_nanos(risks.lock().expect(UNPOISONED)[next % count].t);
+        let has_room = next < count * FORKS as usize;
+        if let Some(has_failed) = has_room.then(|| fails_after_fork(tries, best, at)).flatten() {
+            let risk = &mut risks.lock().expect(UNPOISONED)[next % count];
+            (risk.failed, risk.tries) = (risk.failed + u64::from(has_failed), risk.tries + 1);
+        }
+        has_room
+    });
+    risks.into_inner().expect(UNPOISONED).into_iter().filter(|risk| risk.tries > 0).collect()
+}
+
+/// Returns whether a run still fails with other random numbers from this time on. Returns `None`
+/// if the try hangs or aborts.
+fn fails_after_fork(tries: &Tries, best: &Found<'_>, at: Duration) -> Option<bool> {
+    match tries.run(&best.recipe.forked(at), 2 * best.time + Duration::from_secs(1)) {
+        Tried::Failed(found) => Some(found.is_like(best)),
+        Tried::Passed => Some(false),
+        Tried::Useless(_) => None,
+    }
 }

@@ -16,8 +16,14 @@ const CLIENTS: u32 = 47;
 /// A change within this time after a step of the same thread belongs to that step.
 const MOMENT: u64 = 200_000;
 
+/// After this time, the same call of a server is no heartbeat, but may be a late copy.
+const PAUSE: u64 = 500_000_000;
+
 /// A shorter stall is no step.
 const LONG_STALL: u64 = 10_000_000;
+
+const BEGINS: &str = "fault begins: ";
+const ENDS: &str = "fault ends: ";
 
 /// What a caller does when its call returns.
 const GETS: &str = "gets the reply of";
@@ -49,6 +55,8 @@ struct Thread {
     step: Option<usize>,
     /// The call that it handles, or whose reply it has just got.
     call: Option<(&'static str, usize)>,
+    /// The call whose reply it has got last.
+    answered: Option<usize>,
     /// The line at which it has continued last.
     site: String,
 }
@@ -66,6 +74,8 @@ pub(super) struct Steps {
     states: HashMap<u64, String>,
     /// The steps of the restarts after which no state is known yet.
     restarts: HashMap<u64, usize>,
+    /// The latest step with faults.
+    fault_step: Option<usize>,
     down: BTreeSet<u64>,
     cut: BTreeSet<u64>,
 }
@@ -100,7 +110,10 @@ impl Steps {
         let text = |name| event.fields.get(name).and_then(Value::as_str).unwrap_or_default();
         let number = |name| event.number(name).unwrap_or_default();
         let (call, peer) = (number("call"), number("peer"));
-        let step = self.calls.get(&call).copied();
+        let step = match event.kind.as_str() {
+            "fault_withhold" => self.thread(event).answered,
+            _ => self.calls.get(&call).copied(),
+        };
         match (event.kind.as_str(), step) {
             ("request", _) => {
                 let request = (party(event), event.server.is_none(), text("text").into());
@@ -111,8 +124,11 @@ impl Steps {
                 let reply = self.names.shorten(&words::message(text("text")));
                 self.all[step].reply = Some(reply);
             }
-            ("reply", Some(step)) => self.thread(event).call = Some((GETS, step)),
-            ("drop_reply" | "dead" | "give_up", Some(step)) => {
+            ("reply", Some(step)) => {
+                let thread = self.thread(event);
+                (thread.call, thread.answered) = (Some((GETS, step)), Some(step));
+            }
+            ("drop_reply" | "dead" | "give_up" | "fault_withhold", Some(step)) => {
                 let reply = self.all[step].reply.get_or_insert_default();
                 *reply = format!("{reply} (never arrives)").trim_start().to_owned();
             }
@@ -120,10 +136,10 @@ impl Steps {
             ("resume", _) => self.thread(event).site.clone_from(&event.site),
             ("state", _) => self.change(event, peer, text("text")),
             ("boot", _) if self.down.remove(&peer) => {
-                let step = self.push(event.t, format!("S{peer} restarts"));
+                let step = self.push_fault(event.t, format!("S{peer} restarts"));
                 self.restarts.insert(peer, step);
             }
-            _ => _ = self.fault(event).map(|text| self.push(event.t, text)),
+            _ => _ = self.fault(event).map(|text| self.push_fault(event.t, text)),
         }
     }
 
@@ -133,7 +149,10 @@ impl Steps {
         for step in &mut self.all {
             if let Some(link) = step.link.clone() {
                 let exchange = (step.text.clone(), step.reply.clone());
-                let is_repeated = latest.insert(link, exchange.clone()) == Some(exchange);
+                let earlier = latest.insert(link, (exchange.clone(), step.t));
+                let is_repeated = earlier.is_some_and(|(old, t)| {
+                    old == exchange && (step.t < t + PAUSE || !step.is_inner)
+                });
                 step.is_idle = is_repeated && step.changes.is_empty();
             }
         }
@@ -141,6 +160,30 @@ impl Steps {
             self.all[about].is_idle = false;
         }
         self.all
+    }
+
+    /// Adds a fault, and returns its place. The faults of one moment are one step, unless a state
+    /// changes in between.
+    fn push_fault(&mut self, t: u64, text: String) -> usize {
+        let last = self.fault_step.filter(|&last| last + 1 == self.all.len());
+        let last = last.filter(|&last| t < self.all[last].t + MOMENT);
+        let place = match last.filter(|&last| self.all[last].changes.is_empty()) {
+            Some(last) => {
+                let mut parts = Vec::from_iter(self.all[last].text.split("; "));
+                let end = text.strip_prefix(BEGINS).map(|fault| format!("{ENDS}{fault}"));
+                // A fault that ends and begins again has only continued.
+                match parts.iter().position(|&part| Some(part) == end.as_deref()) {
+                    Some(place) => _ = parts.remove(place),
+                    None => parts.push(&text),
+                }
+                parts.retain(|part| !part.is_empty());
+                self.all[last].text = parts.join("; ");
+                self.all[last].is_idle = self.all[last].text.is_empty();
+                last
+            }
+            None => self.push(t, text),
+        };
+        *self.fault_step.insert(place)
     }
 
     fn thread(&mut self, event: &Event) -> &mut Thread {
@@ -166,13 +209,16 @@ impl Steps {
     fn change(&mut self, event: &Event, peer: u64, state: &str) {
         let state = self.names.shorten(state);
         let old = self.states.insert(peer, state.clone());
-        let changes = old.map_or_else(Vec::new, |old| changes::between(&old, &state));
+        let mut changes = old.map_or_else(Vec::new, |old| changes::between(&old, &state));
         let restart = self.restarts.remove(&peer);
         if changes.is_empty() {
             return;
         }
-        let Thread { step, call, site } = self.threads.entry(event.thread).or_default();
+        let Thread { step, call, site, .. } = self.threads.entry(event.thread).or_default();
         let recent = step.filter(|&step| event.t < self.all[step].t + MOMENT);
+        // Several servers may restart in one step.
+        let owner = if restart.is_some() { format!("S{peer}: ") } else { String::new() };
+        changes[0].insert_str(0, &owner);
         let chosen = restart.or(recent).unwrap_or_else(|| {
             let name = event.name.strip_prefix(&format!("S{peer} ")).unwrap_or(&event.name);
             let text = match call {
@@ -223,8 +269,8 @@ impl Steps {
                 self.cut.extend(members.difference(&self.down));
                 format!("partition: one side is {servers}")
             }
-            "fault_begin" if !is_crash => format!("fault begins: {}", fault()),
-            "fault_end" if !is_crash => format!("fault ends: {}", fault()),
+            "fault_begin" if !is_crash => format!("{BEGINS}{}", fault()),
+            "fault_end" if !is_crash => format!("{ENDS}{}", fault()),
             "fault_stall" if number("nanos") >= LONG_STALL && !is_of_kit => {
                 let time = Duration::from_nanos(number("nanos"));
                 format!("a thread of {} stalls for {time:.0?} before {}", party(event), event.site)
@@ -246,7 +292,17 @@ mod tests {
             steps.add(&serde_json::from_str(&line).unwrap());
         }
         let told = Vec::from_iter(steps.finish().into_iter().map(|step| step.text));
-        assert_eq!(told, ["partition: one side is S1", "S1 is connected again"]);
+        assert_eq!(told, ["partition: one side is S1; S1 is connected again"]);
+    }
+
+    #[test]
+    fn a_withheld_reply_never_arrives() {
+        let mut steps = Steps::default();
+        for kind in ["request", "deliver", "response", "reply", "timer", "fault_withhold"] {
+            let line = format!(r#"{{"t":0,"thread":0,"kind":"{kind}","call":1,"text":"7"}}"#);
+            steps.add(&serde_json::from_str(&line).unwrap());
+        }
+        assert_eq!(steps.finish()[0].reply.as_deref(), Some("7 (never arrives)"));
     }
 
     #[test]
@@ -278,8 +334,7 @@ mod tests {
         let expected = [
             ("S1 → S0 Ask n=1", "vote none → S1", false),
             ("S1 → S0 Ask n=1", "", true),
-            ("S0 crashes", "", false),
-            ("S0 restarts", "vote S1 → none", false),
+            ("S0 crashes; S0 restarts", "S0: vote S1 → none", false),
         ];
         assert_eq!(Vec::from_iter(told), expected.map(|(a, b, c)| (a, b.to_owned(), c)));
     }

@@ -7,14 +7,16 @@ use std::io::BufReader;
 use std::path::{Path, PathBuf};
 
 use handout::failed;
-use serde::Deserialize;
-use timeline::bundle::{FACTS, Facts, OPERATIONS, TRACE};
+use printing::escaped;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use timeline::bundle::{FACTS, Facts, OPERATIONS, PAGE, STORY, TRACE};
 
-use super::search::{Decision, RESOLUTION};
+use super::search::{Decision, RESOLUTION, Risk};
 use super::steps::{self, Step, Steps};
 use super::tries::Found;
-use super::words::cut;
-use crate::dstest::table::counted;
+use super::words::{cut, string_at};
+use crate::dstest::{self, table::counted};
 
 /// The largest number of steps in the terminal.
 const SHOWN: usize = 40;
@@ -36,6 +38,14 @@ struct Operation {
     verdict: String,
 }
 
+/// A step as it is printed, with the lines below it.
+#[derive(Serialize)]
+struct Passage {
+    /// The time in nanoseconds.
+    t: u64,
+    text: String,
+}
+
 /// A run, ready to be told.
 pub(super) struct Story {
     bundle: PathBuf,
@@ -46,7 +56,7 @@ pub(super) struct Story {
     moment: (u64, u64),
     /// The handlers and lines that have run in the deciding moment.
     ran: BTreeSet<String>,
-    /// If the history is wrong: the key in quotes, and the time of the wrong result.
+    /// If the failure is about a key: this key in quotes, and the time of the wrong result.
     misfit: Option<(String, u64)>,
 }
 
@@ -62,13 +72,22 @@ fn seconds(nanos: u64) -> f64 {
 }
 
 /// Returns the operations on the key whose history is wrong, the latest first.
-fn operations(bundle: &Path) -> Vec<Operation> {
+fn operations(bundle: &Path, message: &str) -> Vec<Operation> {
     let text = fs::read(bundle.join(OPERATIONS)).unwrap_or_default();
     let mut all: Vec<Operation> = serde_json::from_slice(&text).unwrap_or_default();
-    let wrong = all.iter().find(|one| one.verdict == "misfit").map(|one| one.partition);
+    // Several keys may be wrong, but the message names only one.
+    let misfits = all.iter().filter(|one| one.verdict == "misfit");
+    let wrong = misfits.min_by_key(|one| !message.contains(&one.text)).map(|one| one.partition);
     all.retain(|one| Some(one.partition) == wrong && one.verdict != "later");
     all.sort_by_key(|one| std::cmp::Reverse(one.ret));
     all
+}
+
+/// Returns the first text in quotes of a failure's message, if clients have sent it.
+fn key_in(message: &str, steps: &[Step]) -> Option<String> {
+    let line = message.lines().next()?;
+    let key = string_at(&line[line.find('"')?..])?;
+    steps.iter().any(|step| !step.is_inner && step.text.contains(key)).then(|| key.to_owned())
 }
 
 impl Story {
@@ -78,14 +97,15 @@ impl Story {
         let moment = (decision.open.as_nanos() as u64, decision.certain.as_nanos() as u64);
         let trace = File::open(&path).map_err(|error| failed("read", &path, &error))?;
         let (mut steps, mut ran) = (Steps::default(), BTreeSet::new());
-        let mut operations = operations(bundle);
+        let message = facts.message.unwrap_or_default();
+        let mut operations = operations(bundle, &message);
         let misfit = operations.iter().rfind(|one| one.verdict == "misfit").map(|one| {
             let key = one.text.split('\'').nth(1);
-            (key.map_or(String::new(), |key| format!("\"{key}\"")), one.ret)
+            (key.map_or(String::new(), |key| json!(key).to_string()), one.ret)
         });
         let mut add_operations = |steps: &mut Steps, until: u64| {
             while let Some(one) = operations.pop_if(|one| one.ret <= until) {
-                let (call, text) = (seconds(one.call), steps.names.shorten(&one.text));
+                let (call, text) = (seconds(one.call), steps.names.shorten(&escaped(&one.text)));
                 let note = if one.verdict == "misfit" { "NO ORDER ALLOWS " } else { "" };
                 steps.push(
                     one.ret,
@@ -111,8 +131,10 @@ impl Story {
             }
         }
         add_operations(&mut steps, u64::MAX);
-        let failure = (steps.names.shorten(&facts.message.unwrap_or_default()), end);
-        Ok(Story { bundle: bundle.to_owned(), steps: steps.finish(), failure, moment, ran, misfit })
+        let failure = (steps.names.shorten(&message), end);
+        let steps = steps.finish();
+        let misfit = misfit.or_else(|| Some((key_in(&message, &steps)?, end)));
+        Ok(Story { bundle: bundle.to_owned(), steps, failure, moment, ran, misfit })
     }
 
     /// Returns the whole text for the terminal. The runs are the original and the shortest.
@@ -139,21 +161,40 @@ impl Story {
         let [original, shortest] = replays;
         let _ = writeln!(text, "\nthe shortest of {tries} runs:\n    {shortest}");
         let _ = writeln!(text, "the original:\n    {original}");
+        let page = self.bundle.join(PAGE);
         let _ =
-            writeln!(text, "bundle, with all steps in story.txt:\n    {}", self.bundle.display());
+            writeln!(text, "the page, next to story.txt with all steps:\n    {}", page.display());
         text
     }
 
+    /// Writes the story into the bundle, and makes its page again.
+    pub(super) fn add_to_bundle(&self, risks: &[Risk]) -> Result<(), String> {
+        let write = |name, text| dstest::write(Some(&self.bundle.join(name)), || text);
+        write("story.txt", self.steps(true))?;
+        let deciding = self.is_narrow().then_some(self.moment);
+        let story = json!({"deciding": deciding, "risks": risks, "steps": self.passages(false)});
+        write(STORY, format!("{story}\n"))?;
+        let mut page = Vec::new();
+        let made = timeline::Page::read(&self.bundle).and_then(|read| read.write(&mut page));
+        made.map_err(|error| error.to_string())?;
+        write(PAGE, String::from_utf8_lossy(&page).into_owned())
+    }
+
+    fn steps(&self, are_all: bool) -> String {
+        self.passages(are_all).into_iter().map(|passage| passage.text).collect()
+    }
+
     /// Returns the numbered steps and the failure: all steps, or only the important ones.
-    pub(super) fn steps(&self, are_all: bool) -> String {
+    fn passages(&self, are_all: bool) -> Vec<Passage> {
         let told = Vec::from_iter((0..self.steps.len()).filter(|&i| !self.steps[i].is_idle));
         let first = told.partition_point(|&i| self.steps[i].t < self.moment.0);
         let last = told.partition_point(|&i| self.steps[i].t <= self.moment.1).max(first + 1);
         let shown = if are_all { (0..told.len()).collect() } else { self.important(&told, last) };
         let is_whole = are_all || self.misfit.is_none();
-        let (mut text, mut next) = (String::new(), 0);
+        let (mut all, mut next) = (Vec::new(), 0);
         for n in shown {
-            let Step { t, text: what, reply, changes, about, .. } = &self.steps[told[n]];
+            let mut text = String::new();
+            let Step { t, text: what, reply, changes, about, link, .. } = &self.steps[told[n]];
             match n - std::mem::replace(&mut next, n + 1) {
                 _ if !is_whole => {}
                 0 if n > 0 => text += &fold(&self.steps[told[n - 1] + 1..told[n]], false),
@@ -164,17 +205,21 @@ impl Story {
             let about = about.map(|about| format!(" {}", told.partition_point(|&i| i <= about)));
             let reply = reply.as_ref().map(|reply| format!(" ⇒ {}", cut(reply, WIDTH)));
             let rest = about.or(reply).unwrap_or_default();
-            let _ =
-                writeln!(text, "{mark}{:3} {:8.4} {}{rest}", n + 1, seconds(*t), cut(what, WIDTH));
+            let what = cut(what, if link.is_some() { WIDTH } else { 2 * WIDTH });
+            let _ = writeln!(text, "{mark}{:3} {:8.4} {what}{rest}", n + 1, seconds(*t));
             if !changes.is_empty() && is_whole {
                 let _ = writeln!(text, "{:15} {}", "", changes.join(", "));
             }
+            all.push(Passage { t: *t, text });
         }
+        let mut text = String::new();
         if is_whole {
             text += &fold(&self.steps[told.last().map_or(0, |last| last + 1)..], true);
         }
         let message = self.failure.0.replace('\n', &format!("\n{:14}", ""));
-        text + &format!("FAIL {:8.4} {message}\n", seconds(self.failure.1))
+        text += &format!("FAIL {:8.4} {message}\n", seconds(self.failure.1));
+        all.push(Passage { t: self.failure.1, text });
+        all
     }
 
     /// Returns whether there is a deciding moment, and it is less than a tenth of the run.
@@ -183,7 +228,7 @@ impl Story {
         open > 0 && certain - open <= (self.failure.1 / 10).max(RESOLUTION.as_nanos() as u64)
     }
 
-    /// Chooses among the steps `told`. For a wrong history, these are the faults and the clients'
+    /// Chooses among the steps `told`. For a wrong key, these are the faults and the clients'
     /// steps with the wrong key. Otherwise they are the last steps, and those around step `last`,
     /// which ends the deciding moment.
     fn important(&self, told: &[usize], last: usize) -> Vec<usize> {
@@ -198,7 +243,8 @@ impl Story {
         let mut replies = BTreeMap::new();
         let matters = |&n: &usize| {
             let Step { t, text, reply, is_inner, link, .. } = &self.steps[told[n]];
-            let mut is_new = || text.contains(key) && replies.insert(link, reply) != Some(reply);
+            let mut is_new =
+                || text.contains(key) && replies.insert(link, (text, reply)) != Some((text, reply));
             t <= end && !is_inner && (link.is_none() || is_new())
         };
         let mut all = Vec::from_iter((0..told.len()).filter(matters));
@@ -210,6 +256,7 @@ impl Story {
 /// this is what happens instead of progress.
 fn fold(idle: &[Step], is_last: bool) -> String {
     let mut counts = BTreeMap::<_, u64>::new();
+    let idle = Vec::from_iter(idle.iter().filter(|step| step.link.is_some()));
     idle.iter().for_each(|step| *counts.entry((&step.text, &step.reply)).or_default() += 1);
     let Some(((text, reply), count)) = counts.into_iter().max_by_key(|&(_, count)| count) else {
         return String::new();

@@ -42,6 +42,11 @@ impl Found<'_> {
         (self.rpcs, self.faults, self.time)
     }
 
+    /// Returns whether the check of the history has failed.
+    pub(super) fn has_wrong_history(&self) -> bool {
+        self.shape.contains("history is not linearizable")
+    }
+
     /// Returns whether two runs fail in the same way. A message may contain random keys and
     /// values, and a check may have another place in each test.
     pub(super) fn is_like(&self, other: &Found<'_>) -> bool {
@@ -97,8 +102,18 @@ impl Tries {
 
     /// Runs a recipe, until this virtual time at the latest.
     pub(super) fn run<'a>(&self, recipe: &Recipe<'a>, stop: Duration) -> Tried<'a> {
+        self.run_short(recipe, stop, u64::MAX)
+    }
+
+    /// Runs a recipe, until this virtual time and this number of calls at the latest.
+    pub(super) fn run_short<'a>(
+        &self,
+        recipe: &Recipe<'a>,
+        stop: Duration,
+        calls: u64,
+    ) -> Tried<'a> {
         self.progress.set_position(self.count.fetch_add(1, Relaxed) + 1);
-        match self.start(recipe, &[format!("stop:{}", stop.as_micros())], None) {
+        match self.start(recipe, &[format!("stop:{},calls:{calls}", stop.as_micros())], None) {
             Tried::Failed(found) if found.time >= stop => Tried::Passed,
             tried => tried,
         }

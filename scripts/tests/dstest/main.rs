@@ -6,6 +6,7 @@
 
 #![cfg(unix)]
 
+mod explain;
 mod files;
 mod names;
 mod outcomes;

@@ -1,0 +1,83 @@
+//! `--explain`: how short `lab explain` makes the failures of planted bugs.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::catalogue::{self, Bug, Kind};
+use super::hunt::Hunter;
+use super::options::Options;
+use super::tree::Tree;
+use super::{runner, unless_interrupted};
+use crate::dstest::names::Years;
+use crate::dstest::options::Clock;
+use crate::dstest::stop::Stop;
+use crate::dstest::workspace::{PLAIN, Workspace};
+use crate::dstest::{self, replay};
+use crate::explain::{Explanation, explain};
+use crate::lab::options::Explain;
+
+const HEAD: &str = "| bug | RPCs | faults | virtual s | tries |\n|---|---|---|---|---|\n";
+
+/// Explains `count` bugs, one after the other, because each search uses all cores.
+pub(super) fn run(
+    root: &Path,
+    options: &Options,
+    bugs: Vec<Bug>,
+    count: usize,
+    stop: Stop,
+) -> Result<(), String> {
+    let tree = Tree::copy(root, options.folder.as_deref())?;
+    tree.seed(&Workspace::at(root))?;
+    let (clean, seeds) = (BTreeMap::new(), options.seeds);
+    let hunter = Hunter { runner: runner(stop)?, clean, seeds, limit: None };
+    let seconds = options.seconds.map_or(30, |seconds| seconds.ceil() as u64);
+    printing::to_stdout(HEAD)?;
+    for bug in draw(bugs, count) {
+        tree.plant(&bug)?;
+        let cells = cells(&hunter, &tree.workspace(), &bug, seconds);
+        let cells = unless_interrupted(&hunter.runner.stop, Ok(cells))?;
+        let cells = cells.unwrap_or_else(|error| format!("{error} | | |"));
+        printing::to_stdout(format!("| {} | {cells} |\n", bug.name))?;
+        tree.remove(&bug)?;
+    }
+    Ok(())
+}
+
+/// Chooses the safety bugs. The same catalogue always gives the same choice.
+fn draw(mut bugs: Vec<Bug>, count: usize) -> Vec<Bug> {
+    bugs.retain(|bug| bug.kind == Kind::Safety);
+    catalogue::shuffle(&mut bugs, "explain");
+    let (mut plain, mut others): (Vec<_>, Vec<_>) =
+        bugs.into_iter().partition(|bug| bug.package.starts_with(PLAIN));
+    plain.truncate(count.div_ceil(2).max(count.saturating_sub(others.len())));
+    others.truncate(count - plain.len());
+    plain.extend(others);
+    plain.sort_by(|one, other| one.name.cmp(&other.name));
+    plain
+}
+
+/// Explains a planted bug, and returns its cells of the table.
+fn cells(
+    hunter: &Hunter,
+    workspace: &Workspace,
+    bug: &Bug,
+    seconds: u64,
+) -> Result<String, String> {
+    let all = workspace.tests(&Vec::from_iter(workspace.metadata()?.tested(&bug.package)))?;
+    let (test, seed) = hunter.failure(&all)?.ok_or("no test fails")?;
+    let named = Vec::from_iter(all.iter().filter(|one| one.name() == test).cloned());
+    let output = Path::new("bundles/stories").join(&bug.name);
+    let options = Explain { test, seed: Some(seed), seconds, json: None, output, release: false };
+    let replay = replay::Command::new(Clock::Virtual, workspace, None, |_| None);
+    let Explanation { text, figures } =
+        explain(&options, &named, &all, Years::new(None, None), &replay)?;
+    dstest::write(Some(&options.output.join("output.txt")), || {
+        printing::escaped_lines(&text).into()
+    })?;
+    let cell = |field, digits| {
+        let [old, new] = ["original", "shortest"].map(|run| figures[run][field].as_f64());
+        format!("{:.digits$} → {:.digits$}", old.unwrap_or_default(), new.unwrap_or_default())
+    };
+    let cells = [cell("rpcs", 0), cell("faults", 0), cell("virtual_s", 1)].join(" | ");
+    Ok(format!("{cells} | {}", figures["tries"]))
+}

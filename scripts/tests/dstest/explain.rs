@@ -1,0 +1,23 @@
+//! `lab explain`, on a package that only pretends to be a lab.
+
+use crate::support::{ChildOutput, Sandbox};
+
+#[test]
+fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
+    let sandbox = Sandbox::new();
+    std::fs::create_dir(sandbox.path("tests")).unwrap();
+    std::fs::write(sandbox.path("tests/rare.rs"), include_str!("lab/rare.rs")).unwrap();
+    std::fs::write(sandbox.path("Cargo.toml"), "package.name = 'rare'\n[workspace]\n").unwrap();
+    let explain = |arguments: &str| {
+        let mut command = sandbox.plain(&format!("explain --seed 1 --seconds 5 {arguments}"));
+        ChildOutput::new(command.env_remove("CARGO_TARGET_DIR").output().unwrap())
+    };
+    let refused = explain("differs");
+    assert!(refused.stderr.contains("error: seed 0x1 gives another run each time"), "{refused:?}");
+    explain("shrinks --json out.json").assert(0, &["1.5000 S1 crashes", "LAB_SEED=0x1 cargo"]);
+    assert!(sandbox.path("aborted").exists() && sandbox.path("hung").exists());
+    let figures = sandbox.json("out.json");
+    assert_eq!([&figures["original"]["rpcs"], &figures["shortest"]["rpcs"]], [500, 7]);
+    let page = format!("{}/timeline.html", figures["bundle"].as_str().unwrap());
+    assert!(sandbox.read(&page).contains("1.5000 S1 crashes"));
+}

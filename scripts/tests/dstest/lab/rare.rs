@@ -1,0 +1,44 @@
+//! Tests for `lab explain`. They do not use the tester, so they build in a second.
+
+use std::env::var;
+
+/// Reports a failed run, and writes its bundle.
+fn fail(test: &str, rpcs: u64, hash: u32) {
+    let seed = var("LAB_SEED").unwrap();
+    let line = format!(
+        r#"{{"test":"{test}","seed":"{seed}","verdict":"failed","virtual_s":2,"cpu_s":0,"rpcs":{rpcs},
+        "panic":"{rpcs} servers lead","place":"a.rs:1:2","hash":"{hash:#018x}"}}"#
+    );
+    std::fs::write(var("LAB_REPORT").unwrap(), line.replace('\n', "") + "\n").unwrap();
+    if let Ok(folder) = var("LAB_BUNDLE") {
+        let folder = std::path::Path::new(&folder).join(format!("{test}-{seed}"));
+        let facts = r#"{"format":1,"test":"","clock":"virtual","message":"two lead","time_s":2}"#;
+        let crash = r#"{"t":1500000000,"thread":0,"kind":"crash","peer":1}"#;
+        std::fs::create_dir_all(&folder).unwrap();
+        std::fs::write(folder.join("bundle.json"), facts).unwrap();
+        std::fs::write(folder.join("trace.jsonl"), crash).unwrap();
+    }
+    panic!();
+}
+
+/// Fails with 500 calls. Of the tries after that, the first aborts, the second hangs, and the
+/// others fail with 7 calls.
+#[test]
+fn shrinks() {
+    let edits = var("LAB_EDITS").unwrap();
+    let is_original = var("LAB_SEED").unwrap() == "0x1" && !edits.contains("fork");
+    let is_first = |what| std::fs::File::create_new(what).is_ok();
+    if is_original {
+        fail("shrinks", 500, 1);
+    } else if is_first("aborted") {
+        std::process::abort();
+    } else if is_first("hung") {
+        std::thread::sleep(std::time::Duration::from_secs(1000));
+    }
+    fail("shrinks", 7, 2);
+}
+
+#[test]
+fn differs() {
+    fail("differs", 500, std::process::id());
+}
