@@ -10,8 +10,10 @@ mod kills;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
+use labrt::sync::Mutex;
 use labrt::time::{Duration, Instant};
 use labrt::{channel, thread};
+use porcupine::{Text, TextPool};
 
 use crate::clerks::NoResult;
 use crate::cluster::{Cluster, POLL};
@@ -30,6 +32,8 @@ struct Run {
     /// The number of values so far. It starts at random, so no two runs write the same value.
     values: AtomicU64,
     is_over: AtomicBool,
+    /// Each get of a key that grows would otherwise keep a copy of all its appends.
+    pool: Mutex<TextPool>,
 }
 
 /// One clerk and its operations.
@@ -44,16 +48,22 @@ impl Client {
     fn call(&mut self, key: u32, request: Request) -> &Reply {
         let name = history::key_name(key);
         let call = self.run.begin.elapsed();
-        let reply = (self.clerk)(&name, &request);
+        let mut reply = (self.clerk)(&name, &request);
         let ret = self.run.begin.elapsed();
+        let read = match &mut reply {
+            Reply::Value(value, _) => self.run.pool.lock().share(&name, &std::mem::take(value)),
+            _ => Text::EMPTY,
+        };
         self.run.returned.fetch_add(1, Relaxed);
-        self.entries.push(Entry { client: self.number, key, request, reply, call, ret });
+        self.entries.push(Entry { client: self.number, key, request, reply, read, call, ret });
         &self.entries[self.entries.len() - 1].reply
     }
 
     fn new_value(&self) -> String {
         let number = format!("{:x};", self.run.values.fetch_add(1, Relaxed));
-        let filling = ".".repeat(self.run.load.value_size as usize - number.len());
+        let Load { value_size, append, .. } = self.run.load;
+        let size = value_size.unwrap_or(if append { 16 } else { 256 });
+        let filling = ".".repeat(size as usize - number.len());
         number + &filling
     }
 
@@ -178,6 +188,7 @@ pub(crate) fn run(cluster: &Cluster, load: &Load, limit: Duration) -> Result<Str
         returned: AtomicU64::new(0),
         values: AtomicU64::new(labrt::rng().below(1 << 48)),
         is_over: AtomicBool::new(false),
+        pool: Mutex::default(),
     });
     let callers = (0..load.clients).map(|_| Caller::clerk(layout)).collect();
     let watch = Watch { cluster, run: Arc::clone(&run), callers, limit };

@@ -1,8 +1,10 @@
 //! A process with one server of the lab.
 
+use std::backtrace::{Backtrace, BacktraceStatus};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use bytes::Bytes;
 use labdisk::Disk;
@@ -11,6 +13,7 @@ use labrpc_socket::{Listener, Serving};
 use labrt::storage::Persister;
 use labrt::sync::{Mutex, RwLock};
 use labrt::thread;
+use labrt::time::Duration;
 
 use crate::lab::Setup;
 use crate::layout::Layout;
@@ -85,8 +88,8 @@ pub(crate) fn start(
 /// Makes a panic in any thread end the process. A server without one of its threads would hang.
 pub(crate) fn stop_at_panics() {
     std::panic::set_hook(Box::new(|panic| {
-        let backtrace = std::backtrace::Backtrace::capture();
-        if backtrace.status() == std::backtrace::BacktraceStatus::Captured {
+        let backtrace = Backtrace::capture();
+        if backtrace.status() == BacktraceStatus::Captured {
             printing::to_stderr(backtrace.to_string());
         }
         stop(&panic.to_string().replace('\n', " "))
@@ -95,8 +98,8 @@ pub(crate) fn stop_at_panics() {
 
 /// Ends the process with one line, even if several threads find the same failure.
 fn stop(reason: &str) -> ! {
-    static IS_STOPPING: std::sync::atomic::AtomicBool = std::sync::atomic::AtomicBool::new(false);
-    if !IS_STOPPING.swap(true, std::sync::atomic::Ordering::Relaxed) {
+    static IS_STOPPING: AtomicBool = AtomicBool::new(false);
+    if !IS_STOPPING.swap(true, Relaxed) {
         printing::error_line!("error: {reason}");
         std::process::exit(1);
     }
@@ -105,7 +108,7 @@ fn stop(reason: &str) -> ! {
 
 pub(crate) fn wait_forever() -> ! {
     loop {
-        thread::sleep(labrt::time::Duration::from_secs(3600));
+        thread::sleep(Duration::from_secs(3600));
     }
 }
 

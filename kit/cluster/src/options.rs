@@ -161,9 +161,9 @@ pub(crate) struct Load {
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = value_parser!(u32).range(1..=1_000_000))]
     pub(crate) keys: u32,
 
-    /// The size of a value.
-    #[arg(long, value_name = "BYTES", default_value_t = 256, value_parser = value_parser!(u32).range(16..=1 << 26))]
-    pub(crate) value_size: u32,
+    /// The size of a value [default: 256, with --append 16].
+    #[arg(long, value_name = "BYTES", value_parser = value_parser!(u32).range(16..=1 << 26))]
+    pub(crate) value_size: Option<u32>,
 
     /// The share of gets among the operations.
     #[arg(long, value_name = "PERCENT", default_value_t = 30, value_parser = value_parser!(u8).range(..=100))]

@@ -134,7 +134,10 @@ fn start_in_background(lab: &Lab, options: &Options, lock: File) -> Result<(), S
     let mut child = processes::spawn(&mut command, &home, "supervisor")?;
     // The supervisor has time limits of its own.
     while supervisor::find(&home).is_none() {
-        if let Ok(Some(status)) = child.try_wait() {
+        // It ends without an error if another `start` was quicker.
+        if let Ok(Some(status)) = child.try_wait()
+            && supervisor::find(&home).is_none()
+        {
             return Err(processes::reason(status, &log));
         }
         thread::sleep(POLL);

@@ -128,7 +128,8 @@ fn requests_and_replies_may_be_longer_than_a_frame() {
 fn in_turn(operations: Vec<(Request, Reply)>) -> Vec<Entry> {
     let entry = |(start, (request, reply))| {
         let [call, ret] = [start, start + 1].map(Duration::from_millis);
-        Entry { client: 0, key: 0, request, reply, call, ret }
+        let read = if let Reply::Value(value, _) = &reply { value.as_str() } else { "" }.into();
+        Entry { client: 0, key: 0, request, reply, read, call, ret }
     };
     (0..).step_by(10).zip(operations).map(entry).collect()
 }

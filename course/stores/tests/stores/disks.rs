@@ -63,8 +63,9 @@ fn no_request_leaves_before_the_sync() {
     let store = with_power_cuts();
     store.ok("start");
     let with_value = || {
-        let sizes = store.column(4).into_iter().map(|size| size.parse::<usize>().unwrap());
-        sizes.filter(|&size| size > 10_000).count()
+        let raft_state =
+            |row: &str| row.split_whitespace().nth(4).unwrap().parse::<usize>().unwrap();
+        store.ok("status").lines().skip(1).filter(|row| raft_state(row) > 10_000).count()
     };
     // On a busy machine, the cluster can be between two leaders when the disks stop.
     eventually("a leader takes the value", || {

@@ -58,12 +58,6 @@ impl Store {
     pub(crate) fn error(&self, line: &str) -> String {
         self.script(line, "").unwrap_err()
     }
-
-    /// Returns a column of `status`, with a cell for each node.
-    pub(crate) fn column(&self, column: usize) -> Vec<String> {
-        let cell = |line: &str| line.split_whitespace().nth(column).unwrap_or("").to_owned();
-        self.ok("status").lines().filter(|line| line.contains("tcp:")).map(cell).collect()
-    }
 }
 
 impl Drop for Store {

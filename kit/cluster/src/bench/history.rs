@@ -7,7 +7,7 @@ use std::sync::Arc;
 use labrt::time::Duration;
 use porcupine::kv::{KvInput, KvOutput, ReadAwareKvModel};
 use porcupine::versioned::{ReadAwareVersionedModel, VersionedInput, VersionedOutput};
-use porcupine::{Limits, Model, Operation, Page, Verdict};
+use porcupine::{Limits, Model, Operation, Page, Text, Verdict};
 
 use crate::lab::{Reply, Request};
 
@@ -20,7 +20,10 @@ pub(crate) struct Entry {
     pub(crate) client: usize,
     pub(crate) key: u32,
     pub(crate) request: Request,
+    /// The reply, without the value.
     pub(crate) reply: Reply,
+    /// The value that a get has read.
+    pub(crate) read: Text,
     pub(crate) call: Duration,
     pub(crate) ret: Duration,
 }
@@ -34,9 +37,10 @@ pub(super) fn key_name(key: u32) -> String {
 impl Entry {
     fn into_operation<I, O>(
         self,
-        convert: impl FnOnce(Arc<str>, Request, Reply) -> (I, O),
+        convert: impl FnOnce(Arc<str>, Request, Reply, Text) -> (I, O),
     ) -> Operation<I, O> {
-        let (input, output) = convert(key_name(self.key).into(), self.request, self.reply);
+        let (input, output) =
+            convert(key_name(self.key).into(), self.request, self.reply, self.read);
         let [call, ret] = [self.call, self.ret].map(|time| time.as_nanos() as i64);
         Operation { client: self.client, input, call, output, ret }
     }
@@ -59,20 +63,21 @@ pub(crate) fn check(
     let convert = |entry: Entry| {
         let version = if let Request::Put(_, version) = entry.request { version } else { 0 };
         let first = *first_versions.entry(entry.key).or_insert(version);
-        entry.into_operation(|key, request, reply| versioned(key, request, reply, first))
+        entry
+            .into_operation(|key, request, reply, read| versioned(key, request, reply, read, first))
     };
     let history: Vec<_> = entries.into_iter().map(convert).collect();
     verdict(&ReadAwareVersionedModel::of(&history), &history, page)
 }
 
-fn plain(key: Arc<str>, request: Request, reply: Reply) -> (KvInput, KvOutput) {
+fn plain(key: Arc<str>, request: Request, reply: Reply, read: Text) -> (KvInput, KvOutput) {
     let input = match request {
         Request::Get => KvInput::Get { key },
         Request::Put(value, _) => KvInput::Put { key, value: value.into() },
         Request::Append(value) => KvInput::Append { key, value: value.into() },
     };
     match reply {
-        Reply::Value(value, _) => (input, KvOutput::Value(value.into())),
+        Reply::Value(..) => (input, KvOutput::Value(read)),
         _ => (input, KvOutput::Nothing),
     }
 }
@@ -81,6 +86,7 @@ fn versioned(
     key: Arc<str>,
     request: Request,
     reply: Reply,
+    read: Text,
     first: u64,
 ) -> (VersionedInput, VersionedOutput) {
     let input = match request {
@@ -91,9 +97,7 @@ fn versioned(
         Request::Append(_) => unreachable!("a lab with versions has no append"),
     };
     let output = match reply {
-        Reply::Value(value, version) => {
-            VersionedOutput::Value(value.into(), version.wrapping_sub(first))
-        }
+        Reply::Value(_, version) => VersionedOutput::Value(read, version.wrapping_sub(first)),
         Reply::Done => VersionedOutput::Written,
         Reply::NoKey => VersionedOutput::NoKey,
         Reply::WrongVersion => VersionedOutput::WrongVersion,
@@ -113,7 +117,9 @@ fn verdict<M: Model>(
         Verdict::Illegal => {
             let report = porcupine::check_operations_verbose(model, history, LIMITS);
             let why = porcupine::explain(model, history, &report).map(|why| format!(": {why}"));
-            let shown = match Page::new(model, history, &report).title("bench").save(page) {
+            // With --peers, this machine may have no folder yet.
+            let saved = page.parent().map_or(Ok(()), std::fs::create_dir_all);
+            let shown = match saved.and_then(|()| Page::new(model, history, &report).save(page)) {
                 Ok(()) => format!("see {}", page.display()),
                 Err(error) => crate::home::cannot("write", page)(error),
             };
