@@ -102,6 +102,7 @@ pub(crate) enum Command {
         #[arg(allow_negative_numbers = true)]
         value: String,
         /// In a lab with versions, the version that the key must have [default: its current one].
+        #[arg(value_parser = version)]
         version: Option<u64>,
     },
     /// Append to the value of a key.
@@ -178,6 +179,10 @@ fn seconds(text: &str) -> Result<Duration, String> {
     let seconds = text.strip_suffix('s').unwrap_or(text).parse::<f64>().ok();
     let seconds = seconds.filter(|seconds| (0.0..=1e6).contains(seconds));
     seconds.map(Duration::from_secs_f64).ok_or("expected seconds, such as 10 or 0.5".to_owned())
+}
+
+fn version(text: &str) -> Result<u64, &'static str> {
+    text.parse().map_err(|_| "expected a number; write a value with spaces in quotes")
 }
 
 fn address(text: &str) -> Result<Address, String> {
