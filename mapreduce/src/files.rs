@@ -130,18 +130,7 @@ pub(crate) fn sync(out: &mut BufWriter<File>) -> io::Result<()> {
     if labrt::clock() == Clock::Real { out.get_ref().sync_all() } else { Ok(()) }
 }
 
-/// Waits until the names in a folder are on the disk. Windows and some shared folders cannot.
-fn sync_folder(folder: &Path) -> io::Result<()> {
-    if cfg!(windows) || labrt::clock() != Clock::Real {
-        return Ok(());
-    }
-    match File::open(folder)?.sync_all() {
-        Err(error) if error.kind() == io::ErrorKind::InvalidInput => Ok(()),
-        synced => synced,
-    }
-}
-
-/// Renames the file of an attempt to the output of its reduce task, and syncs the new name.
+/// Renames the file of an attempt to the output of its reduce task.
 pub(crate) fn publish(
     folder: &Path,
     job: JobId,
@@ -152,13 +141,11 @@ pub(crate) fn publish(
     fs::rename(folder.join(&written), folder.join(&output)).map_err(|error| {
         let reason = error.to_string();
         if folder.join(&written).exists() {
-            TaskError::Output { file: output.clone(), reason }
+            TaskError::Output { file: output, reason }
         } else {
             TaskError::Intermediate { file: written, reason }
         }
-    })?;
-    sync_folder(folder)
-        .map_err(|error| TaskError::Output { file: output, reason: error.to_string() })
+    })
 }
 
 /// The files of an attempt. When this value is dropped, it removes the files,

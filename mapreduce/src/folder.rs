@@ -133,8 +133,23 @@ impl JobFolder {
         Ok(())
     }
 
-    /// Renames the file of an accepted attempt to the output of its reduce task.
+    /// Renames the file of an accepted attempt to the output of its reduce task, and waits
+    /// until the new name is on the disk.
     pub(crate) fn publish(&self, reduce: u64, attempt: u64) -> Result<(), TaskError> {
+        self.rename(reduce, attempt)?;
+        match self.held.as_ref().and_then(|held| held.names.as_ref()).map(File::sync_all) {
+            // Some shared folders cannot sync their names.
+            Some(Err(error)) if error.kind() != io::ErrorKind::InvalidInput => {
+                Err(TaskError::Output {
+                    file: files::output_name(reduce),
+                    reason: error.to_string(),
+                })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn rename(&self, reduce: u64, attempt: u64) -> Result<(), TaskError> {
         let held = self.held.as_ref().filter(|_| self.settled);
         let held = held.expect("a worker registers before it reports");
         if !held.is_valid() {
@@ -179,6 +194,9 @@ fn lock_prefix(job: JobId) -> String {
 struct Lock {
     folder: PathBuf,
     file: File,
+    /// The folder, to sync it. It stays open, because idle clients may later take all
+    /// descriptors. `None` in a simulation, and if the system forbids it, as Windows does.
+    names: Option<File>,
 }
 
 impl Lock {
@@ -213,7 +231,12 @@ impl Lock {
                 }
                 Err(TryLockError::Error(error)) => return Err(io_error(error)),
             }
-            let lock = Lock { folder: folder.to_owned(), file };
+            let names = match File::open(folder) {
+                Err(error) if error.kind() == io::ErrorKind::PermissionDenied => None,
+                opened => Some(opened.map_err(io_error)?),
+            };
+            let names = names.filter(|_| labrt::clock() == labrt::Clock::Real);
+            let lock = Lock { folder: folder.to_owned(), file, names };
             // The previous job may have removed the file between `open` and
             // `try_lock`. Then another job may have created a new file: try again.
             if lock.is_valid() {
