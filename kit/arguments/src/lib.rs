@@ -5,6 +5,7 @@
 //! argument is wrong because it is not UTF-8, the message names this argument.
 
 use std::ffi::OsString;
+use std::time::Duration;
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Command, Parser};
@@ -39,6 +40,36 @@ pub fn matches(
     let arguments = Vec::from_iter(arguments);
     let parsed = command.try_get_matches_from_mut(&arguments);
     parsed.unwrap_or_else(|error| exit(&command, &error, &arguments, status))
+}
+
+/// Parses a number of seconds, or a duration as Go writes it: `45s`, `1m30s`, `500ms`.
+///
+/// # Errors
+///
+/// If the text is neither. The error is a message for the user.
+pub fn duration(text: &str) -> Result<Duration, String> {
+    let seconds = text.parse().ok().or_else(|| with_units(text));
+    let duration = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+    duration
+        .ok_or_else(|| "expected seconds or a time with units, such as 1.5, 45s or 1m30s".into())
+}
+
+/// Returns the seconds in a sequence of numbers with units.
+fn with_units(text: &str) -> Option<f64> {
+    let (number, rest) = text.split_at(text.find(char::is_alphabetic)?);
+    let (unit, rest) = rest.split_at(rest.find(|c: char| !c.is_alphabetic()).unwrap_or(rest.len()));
+    let seconds = match unit {
+        "ns" => 1e-9,
+        "us" | "µs" => 1e-6,
+        "ms" => 1e-3,
+        "s" | "sec" => 1.0,
+        "m" | "min" => 60.0,
+        "h" => 3600.0,
+        "d" => 86_400.0,
+        _ => return None,
+    };
+    let number = number.trim().parse().ok().filter(|number: &f64| *number >= 0.0)?;
+    Some(number * seconds + if rest.is_empty() { 0.0 } else { with_units(rest)? })
 }
 
 fn exit(command: &Command, error: &clap::Error, arguments: &[OsString], status: i32) -> ! {
@@ -105,6 +136,18 @@ mod tests {
         let arguments = ["program".into(), OsString::from_vec(argument.to_vec())];
         let error = Numbers::try_parse_from(&arguments).expect_err("the argument is wrong");
         message(&error, &arguments)
+    }
+
+    #[test]
+    fn durations_have_seconds_or_units() {
+        for (text, millis) in
+            [("1.5", 1500), ("45s", 45_000), ("500ms", 500), ("1m30s", 90_000), ("0.5h", 1_800_000)]
+        {
+            assert_eq!(duration(text), Ok(Duration::from_millis(millis)), "{text}");
+        }
+        for text in ["", "s", "-1", "-1s", "1m-5s", "1m30", "5 years", "inf", "1e30"] {
+            duration(text).expect_err(text);
+        }
     }
 
     #[test]
