@@ -34,19 +34,23 @@ impl fmt::Display for ModelName {
 #[derive(Debug, Parser)]
 #[command(name = "porcupine", version)]
 pub(crate) struct Args {
-    /// Files with histories: Jepsen's histories or logs of registers, or key/value
-    /// histories of the labs
+    /// Files with histories of registers or of a key/value service: EDN, JSON, or Jepsen's
+    /// history.txt or jepsen.log. - is the standard input
     #[arg(required = true)]
     pub(crate) files: Vec<PathBuf>,
 
-    /// Model of the histories: register or kv [default: detected from the first line
+    /// Model of the histories: register or kv [default: detected from the operations
     /// of each file]
     #[arg(long, value_parser = model)]
     pub(crate) model: Option<ModelName>,
 
-    /// The value of every register before the first write [default: nil]
-    #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
-    pub(crate) init: Option<i64>,
+    /// The value of every register before the first write, in EDN: 0, or '"text"'
+    #[arg(long, value_name = "VALUE", default_value = "nil", allow_negative_numbers = true)]
+    pub(crate) init: String,
+
+    /// Take all operations as those of one register, even if its values look like [key value]
+    #[arg(long)]
+    pub(crate) one_register: bool,
 
     /// Write an HTML page that shows the history to this file
     #[arg(long, value_name = "FILE")]
@@ -70,8 +74,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "MB", default_value_t = 1000)]
     memory: usize,
 
-    /// Stop the check after this number of seconds, such as 1.5
-    #[arg(long, value_name = "SECONDS", value_parser = seconds, allow_negative_numbers = true)]
+    /// Stop the check after this time, such as 1.5 (seconds), 45s or 2m
+    #[arg(long, value_name = "TIME", value_parser = arguments::duration, allow_negative_numbers = true)]
     timeout: Option<Duration>,
 
     /// Print how many steps the search took. For this the check uses only one core, so
@@ -141,9 +145,4 @@ fn model(text: &str) -> Result<ModelName, String> {
         "kv" => Ok(ModelName::Kv),
         _ => Err("expected register or kv".into()),
     }
-}
-
-fn seconds(text: &str) -> Result<Duration, String> {
-    let seconds = text.parse().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
-    seconds.ok_or_else(|| "expected a number of seconds, such as 1.5".into())
 }

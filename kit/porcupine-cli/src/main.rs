@@ -3,12 +3,9 @@
 //!
 //! The program reads all files before it checks or writes anything, so an
 //! invalid file stops it early. `args.rs` contains the command line,
-//! `subject.rs` contains a history with its model, `edn.rs` reads Jepsen's
-//! histories, and `show.rs` contains the output.
+//! `subject.rs` contains a history with its model, and `show.rs` contains the output.
 
 mod args;
-mod edn;
-mod registers;
 mod show;
 mod subject;
 

@@ -5,8 +5,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use porcupine::kv::{KvModel, WholeKvModel};
-use porcupine::log::{self, LogError};
-use porcupine::register::{RegisterInput, RegisterModel, RegisterOutput};
+use porcupine::log::{History, LogError, RegistersModel};
 use porcupine::{
     Model, Operation, Page, Report, check_operations, check_operations_on_all_cores,
     check_operations_verbose, explain,
@@ -14,8 +13,6 @@ use porcupine::{
 use printing::escaped_name;
 
 use crate::args::{Args, ModelName};
-use crate::edn;
-use crate::registers::{RegisterCall, RegistersModel};
 
 /// The size of the largest file that the program reads, in bytes. Such a file
 /// has about five million operations.
@@ -38,43 +35,33 @@ impl Subject {
     pub(crate) fn read(file: &Path, args: &Args) -> Result<Subject, String> {
         let name = escaped_name(file);
         let text = text_of(file)?;
-        let Some(start) = text.find(|character: char| !character.is_whitespace()) else {
-            return Err(format!(
-                "{name}:1: the file has no operations, so there is nothing to check"
-            ));
+        let message = |LogError { line, what }| match line {
+            0 => format!("--init: {what}"),
+            _ => format!("{name}:{line}: {what}"),
         };
-        let model = match args.model {
-            Some(model) => model,
-            None => detect(&text[start..]).ok_or_else(|| {
-                let line = line_at(text.as_bytes(), start);
-                format!(
-                    "{name}:{line}: the file is neither a Jepsen log nor a key/value history: \
-                     choose a model with --model"
-                )
-            })?,
-        };
-        let message = |LogError { line, what }| format!("{name}:{line}: {what}");
-        let subject = match model {
-            ModelName::Register => {
-                let read = if text[start..].starts_with("INFO") { read_log } else { edn::read };
-                let (history, skipped) = read(&text).map_err(message)?;
-                match skipped {
-                    0 => {}
-                    1 => printing::error_line!("{name}: 1 line is not an operation"),
-                    _ => printing::error_line!("{name}: {skipped} lines are not operations"),
-                }
-                let initial = RegistersModel(RegisterModel { initial: args.init });
-                Ok(Subject::Register(initial, history))
-            }
-            ModelName::Kv if args.no_partition => {
-                log::kv::read(&text).map(Subject::WholeKv).map_err(message)
-            }
-            ModelName::Kv => log::kv::read(&text).map(Subject::Kv).map_err(message),
-        }?;
-        match subject.operations() {
-            0 => Err(format!("{name}:1: the file has no operations, so there is nothing to check")),
-            _ => Ok(subject),
+        let mut history = History::parse(&text).map_err(message)?;
+        if history.is_empty() {
+            let what = match history.skipped() {
+                0 => "so there is nothing to check",
+                _ => "only other lines: expected a history in EDN or JSON, or a log of Jepsen",
+            };
+            return Err(format!("{name}:1: the file has no operations, {what}"));
         }
+        if args.one_register {
+            history = history.without_keys();
+        }
+        let subject = if !args.model.map_or_else(|| history.is_kv(), |it| it == ModelName::Kv) {
+            let registers = history.registers(&args.init);
+            registers.map(|(model, operations)| Subject::Register(model, operations))
+        } else {
+            history.kv().map(if args.no_partition { Subject::WholeKv } else { Subject::Kv })
+        };
+        let subject = subject.map_err(message)?;
+        if subject.operations() == 0 {
+            return Err(format!("{name}: all operations failed, so there is nothing to check"));
+        }
+        print_notes(&name, &history, args);
+        Ok(subject)
     }
 
     /// Returns the model.
@@ -127,15 +114,23 @@ impl Subject {
     }
 }
 
-/// Reads a log of Jepsen's etcd test, which has one register. Also returns the number of
-/// lines that are not operations.
-fn read_log(text: &str) -> Result<(Operations<RegistersModel>, usize), LogError> {
-    let (history, skipped) = log::jepsen::read(text)?;
-    let unnamed = |operation: Operation<RegisterInput, RegisterOutput>| {
-        let Operation { client, input, call, output, ret } = operation;
-        Operation { client, input: RegisterCall { key: None, input }, call, output, ret }
-    };
-    Ok((history.into_iter().map(unnamed).collect(), skipped))
+/// Prints what the user may not expect of the way in which a file was read.
+fn print_notes(name: &str, history: &History, args: &Args) {
+    match history.skipped() {
+        0 => {}
+        1 => printing::error_line!("{name}: 1 line is not an operation"),
+        skipped => printing::error_line!("{name}: {skipped} lines are not operations"),
+    }
+    if history.has_guessed_keys() {
+        printing::error_line!(
+            "{name}: each value counts as [key value]; if one register holds these pairs, pass \
+             --one-register"
+        );
+    }
+    // Only a full check names clients.
+    for (client, process) in history.named_clients().filter(|_| args.is_full()) {
+        printing::error_line!("{name}: client {client} is the process {process}");
+    }
 }
 
 fn check<M>(model: &M, history: &[Operation<M::Input, M::Output>], args: &Args) -> Report
@@ -164,15 +159,20 @@ fn text_of(file: &Path) -> Result<String, String> {
     Ok(text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text))
 }
 
-/// Reads the content of a file or of a device. The content of a device may
-/// never end, so there is a limit.
+/// Reads the content of a file, of a device, or of the standard input for `-`. The content of a
+/// device may never end, so there is a limit.
 fn bytes_of(file: &Path) -> io::Result<Vec<u8>> {
-    let file = File::open(file)?;
-    let mut bytes = Vec::new();
-    if file.metadata()?.len() <= MAX_FILE_SIZE {
+    let (size, source): (_, Box<dyn Read>) = if file.as_os_str() == "-" {
+        (0, Box::new(io::stdin().lock()))
+    } else {
+        let file = File::open(file)?;
+        (file.metadata()?.len(), Box::new(file))
+    };
+    if size <= MAX_FILE_SIZE {
         // Read one byte more than the limit, to see whether the input is
         // longer.
-        (&file).take(MAX_FILE_SIZE + 1).read_to_end(&mut bytes)?;
+        let mut bytes = Vec::with_capacity(size as usize + 1);
+        source.take(MAX_FILE_SIZE + 1).read_to_end(&mut bytes)?;
         if bytes.len() as u64 <= MAX_FILE_SIZE {
             return Ok(bytes);
         }
@@ -184,14 +184,4 @@ fn bytes_of(file: &Path) -> io::Result<Vec<u8>> {
 /// Returns the number of the line that contains the byte at `position`, from 1.
 fn line_at(text: &[u8], position: usize) -> usize {
     1 + text[..position].iter().filter(|&&byte| byte == b'\n').count()
-}
-
-/// Detects the model from the first line.
-fn detect(text: &str) -> Option<ModelName> {
-    let line = text.lines().next()?;
-    if line.starts_with('{') && line.contains(":key ") {
-        return Some(ModelName::Kv);
-    }
-    let is_jepsen = line.starts_with("INFO") || line.starts_with(['{', '[', '#']);
-    is_jepsen.then_some(ModelName::Register)
 }

@@ -169,7 +169,7 @@ fn invalid_line_of_a_kv_history_is_reported() {
         error
     };
     for (line, message) in [
-        ("nonsense", "expected `{`, found `n`"),
+        ("nonsense", "expected a map, found nonsense"),
         (r#"{:process 0, :type :ok, :f :append, :key "4"#, "a string has no closing quote"),
         (
             r#"{:process 0, :type :late, :f :append, :key "4"}"#,
@@ -177,7 +177,7 @@ fn invalid_line_of_a_kv_history_is_reported() {
         ),
         (
             r#"{:process 1, :type :invoke, :f :swap, :key "4"}"#,
-            "unknown function :swap: expected :get, :put or :append",
+            "unknown operation :swap: expected :read, :write, :cas, :get, :put or :append",
         ),
         (
             r#"{:process 1, :type :ok, :f :get, :key "4", :value "a"}"#,
@@ -214,15 +214,15 @@ fn return_before_the_call_is_reported() {
 #[test]
 fn invalid_line_of_a_jepsen_log_is_reported() {
     for (line, message) in [
-        ("INFO  jepsen.util - x :invoke :read nil", "`x` is not a process: expected a number"),
-        ("INFO  jepsen.util - 1 :invoke :write many", "`many` is not a number"),
+        ("INFO  jepsen.util - 1 :invoke :write", "a value is missing"),
+        ("INFO  jepsen.util - 1 :invoke :write 1 2", "unexpected `2` after the value 1"),
         (
             "INFO  jepsen.util - 1 :ok :read 1",
             "process 1 returns from an operation that it did not invoke",
         ),
         (
             "INFO  jepsen.util - 0 :invoke :write 5\nINFO  jepsen.util - 0 :ok :write 6",
-            "the line returns from :write 6, which process 0 did not invoke",
+            "the line returns 6, but process 0 invoked 5",
         ),
     ] {
         let dir = TestDir::new(&format!("{STALE_READ}{line}\n"));
@@ -289,7 +289,7 @@ fn histories_of_jepsen_are_checked() {
 #[test]
 fn invalid_history_of_jepsen_is_reported() {
     for (history, message) in [
-        ("{:type :invoke, :f :read, :process 0}\n{:type", "2: this is not EDN: "),
+        ("{:type :invoke, :f :read, :process 0}\n{:type", "2: a `{` has no closing `}`"),
         ("{:type :ok, :f :read, :process 3}", "1: process 3 returns from an operation that it did"),
         (
             "[{:type :invoke, :f :txn, :value [[:r 1 nil]], :process 0}]",
@@ -301,11 +301,42 @@ fn invalid_history_of_jepsen_is_reported() {
              {:type :ok, :f :read, :value 1, :process 0, :time 3}",
             "2: process 0 returns at 3, before its call at 5",
         ),
-        ("[17]", "1: expected a map, found 17"),
+        ("[{:type :invoke, :f :read, :process 0} 17]", "1: expected a map, found 17"),
+        (
+            "[{:type :invoke, :f :read, :process 0}\n{:type :ok, :f :read, :process 0}\n\
+             {:type :invoke, :f :read, :process 0}\n{:type :invoke, :f :read, :process 0}]",
+            "4: process 0 invokes again before its operation returns",
+        ),
+        ("0 :invoke :write 5\n0 :fail :write 5", " all operations failed, so there is nothing"),
     ] {
         let error = TestDir::new(history).error(&["history"]);
         assert!(error.starts_with(&format!("porcupine: history:{message}")), "{error}");
     }
+}
+
+#[test]
+fn dash_is_the_standard_input() {
+    let dir = TestDir::new(STALE_READ);
+    let mut command = Command::new(env!("CARGO_BIN_EXE_porcupine"));
+    command.arg("-").stdin(fs::File::open(dir.path("history")).expect("the history exists"));
+    let shown = text(command.output().expect("the program starts").stdout);
+    assert!(shown.starts_with("-: NOT linearizable: 4 operations, "), "{shown}");
+}
+
+#[test]
+fn pairs_that_may_be_values_get_a_note() {
+    let dir = TestDir::new(
+        "0 :invoke :write [1 2]\n0 :ok :write [1 2]\n0 :invoke :write [3 4]\n0 :ok :write [3 4]\n\
+         0 :invoke :read nil\n0 :ok :read [1 2]",
+    );
+    let output = dir.run(&["history"]);
+    assert_eq!(output.status.code(), Some(0));
+    assert!(text(output.stderr).ends_with("pass --one-register\n"));
+    dir.stdout(&["--one-register", "history"], 1);
+    assert_eq!(
+        dir.error(&["--init", "[", "history"]),
+        "porcupine: --init: `[` is not one value of EDN"
+    );
 }
 
 #[test]
@@ -383,11 +414,11 @@ fn invalid_command_line_prints_one_line() {
     let two = "porcupine: --page shows one history: name one file";
     assert_eq!(dir.error(&["--page", "p", "history", "history"]), two);
     let unknown = TestDir::new("\n\nnonsense");
-    let message = "porcupine: history:3: the file is neither a Jepsen log nor a key/value history: \
-                   choose a model with --model";
+    let message = "porcupine: history:1: the file has no operations, only other lines: \
+                   expected a history in EDN or JSON, or a log of Jepsen";
     assert_eq!(unknown.error(&["history"]), message);
     let negative = dir.error(&["--timeout", "-1", "history"]);
-    assert!(negative.ends_with(": expected a number of seconds, such as 1.5"), "{negative}");
+    assert!(negative.ends_with(", such as 1.5, 45s or 1m30s"), "{negative}");
     assert!(dir.error(&[]).contains("<FILES>"), "{}", dir.error(&[]));
 }
 

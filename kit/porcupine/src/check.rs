@@ -209,7 +209,7 @@ impl<'a, M: Model> Check<'a, M> {
     }
 
     /// Records the result of a search.
-    pub(crate) fn record(&mut self, at: usize, mut search: Search<'a, M>, verdict: Verdict) {
+    pub(crate) fn record(&mut self, at: usize, search: Search<'a, M>, verdict: Verdict) {
         self.budget.bytes.fetch_sub(search.bytes(), Relaxed);
         let partition = &mut self.partitions[at];
         partition.verdict = verdict;

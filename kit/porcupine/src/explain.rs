@@ -51,15 +51,17 @@ pub(crate) fn is_in_nanoseconds<I, O>(history: &[Operation<I, O>]) -> bool {
 
 /// Shortens a long text in the middle. Returns `None` if the text is short.
 pub(crate) fn shortened(text: &str) -> Option<String> {
-    // Look at the number of bytes first, because it is known without counting. A
-    // text never has more characters than bytes.
-    let length = if text.len() > LONG { text.chars().count() } else { text.len() };
+    shortened_of_length(text, text.chars().count())
+}
+
+/// Shortens a text with a known number of characters, in constant time.
+pub(crate) fn shortened_of_length(text: &str, length: usize) -> Option<String> {
     if length <= LONG {
         return None;
     }
     let (head, tail) = KEPT;
-    let start: String = text.chars().take(head).collect();
-    let end: String = text.chars().skip(length - tail).collect();
+    let start = &text[..text.char_indices().nth(head)?.0];
+    let end = &text[text.char_indices().nth_back(tail - 1)?.0..];
     Some(format!("{start}… {} characters …{end}", length - head - tail))
 }
 

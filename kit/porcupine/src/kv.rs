@@ -115,6 +115,10 @@ impl Model for KvModel {
         format!("'{state}'")
     }
 
+    fn describe_change(&self, before: &Text, after: &Text) -> Option<(usize, String)> {
+        after.appended_to(before).map(|piece| (1, format!("{piece}'")))
+    }
+
     fn state_bytes(&self, _: &Text) -> usize {
         size_of::<Text>() + Text::OWN_BYTES
     }

@@ -1,12 +1,23 @@
-//! Histories in files, with one event per line. [`jepsen`] reads Jepsen's logs
-//! of etcd, and [`kv`] reads and writes key/value histories. [`Pairing`] helps to
-//! read other formats.
+//! Histories in files. [`History`] reads them in two steps. It first parses the notation: EDN,
+//! JSON, or the lines of Jepsen's `history.txt` and `jepsen.log`. Then it interprets the events
+//! as operations of registers or of a key/value service. The README of `porcupine-cli` has the
+//! rules.
+//!
+//! [`kv`] also writes histories, and [`Pairing`] helps to read other formats.
 
+mod event;
+mod history;
 pub mod jepsen;
 pub mod kv;
+mod notation;
+mod registers;
+mod value;
 
 use std::collections::BTreeMap;
 use std::fmt;
+
+pub use history::History;
+pub use registers::{RegisterCall, RegistersModel};
 
 use crate::Operation;
 
@@ -27,25 +38,10 @@ impl fmt::Display for LogError {
 
 impl std::error::Error for LogError {}
 
-/// Calls `read` for every line of a log, except for blank lines.
-fn read_lines(
-    text: &str,
-    mut read: impl FnMut(usize, &str) -> Result<(), String>,
-) -> Result<(), LogError> {
-    for (line, content) in (1..).zip(text.lines()) {
-        if !content.trim().is_empty() {
-            read(line, content).map_err(|what| LogError { line, what: shortened(what) })?;
-        }
-    }
-    Ok(())
-}
-
-/// Shortens a message, which may quote a line of any length.
-fn shortened(what: String) -> String {
-    const CHARACTERS: usize = 200;
-    match what.char_indices().nth(CHARACTERS) {
-        Some((end, _)) => format!("{}…", &what[..end]),
-        None => what,
+impl LogError {
+    /// Shortens the message, which may quote a value of any length.
+    fn new(line: usize, what: String) -> LogError {
+        LogError { line, what: crate::explain::shortened(&what).unwrap_or(what) }
     }
 }
 

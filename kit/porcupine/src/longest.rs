@@ -1,69 +1,78 @@
 //! Records, for each operation, the longest partial linearization that contains
 //! it. A partial linearization is a legal order of some of the operations.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 /// Follows the stack of a search, which holds the operations that the search
-/// has linearized so far. When the search has to backtrack, the current stack
-/// is recorded. For each operation, only the longest recorded stack that
-/// contains the operation is kept.
+/// has linearized so far. For each operation, keeps the first of the longest
+/// stacks that contained it.
+///
+/// No step copies the stack. All stacks form a tree, in which a stack is a node. A level learns
+/// of the stacks above it when these are popped.
 pub(crate) struct Longest {
-    stack: Vec<Level>,
-    /// For each operation number, the longest recorded stack.
-    best: Vec<Option<Arc<[u32]>>>,
+    /// Each pushed operation, and the node below it. Node 0 is the empty stack.
+    nodes: Vec<(u32, u32)>,
+    /// For each level, its node and the longest stack that is known to begin with it.
+    stack: Vec<(u32, Stack)>,
+    /// For each operation number, the longest stack from which it has been popped.
+    best: Vec<Stack>,
 }
 
-/// An operation on the stack.
-struct Level {
-    number: u32,
-    /// The length of the longest stack that was recorded after this operation
-    /// was pushed. A lower level was pushed earlier, so its `recorded` is the
-    /// same or larger.
-    recorded: usize,
+#[derive(Clone, Copy, Default)]
+struct Stack {
+    node: u32,
+    length: u32,
+}
+
+impl Stack {
+    fn keep_longer(&mut self, later: Stack) {
+        if later.length > self.length {
+            *self = later;
+        }
+    }
 }
 
 impl Longest {
     /// Creates an empty record for operations 0 to `operations` - 1.
     pub(crate) fn new(operations: usize) -> Longest {
-        Longest { stack: Vec::new(), best: vec![None; operations] }
+        Longest { nodes: vec![(0, 0)], stack: Vec::new(), best: vec![Stack::default(); operations] }
     }
 
     /// Pushes an operation.
     pub(crate) fn push(&mut self, number: usize) {
-        self.stack.push(Level { number: number as u32, recorded: 0 });
+        let node = self.nodes.len() as u32;
+        self.nodes.push((number as u32, self.stack.last().map_or(0, |(below, _)| *below)));
+        self.stack.push((node, Stack { node, length: self.stack.len() as u32 + 1 }));
     }
 
     /// Pops the last operation.
     pub(crate) fn pop(&mut self) {
-        self.stack.pop();
-    }
-
-    /// Records the stack for each of its operations, unless the operation
-    /// already has a record of this length or longer.
-    ///
-    /// The operations at the bottom of the stack often have such a record.
-    /// `Level::recorded` shows how many of them to skip.
-    pub(crate) fn record(&mut self) {
-        let depth = self.stack.len();
-        let stale = self.stack.partition_point(|level| level.recorded >= depth);
-        let mut shared: Option<Arc<[u32]>> = None;
-        for at in stale..depth {
-            self.stack[at].recorded = depth;
-            let number = self.stack[at].number as usize;
-            if self.best[number].as_ref().is_none_or(|best| best.len() < depth) {
-                let sequence = shared
-                    .get_or_insert_with(|| self.stack.iter().map(|level| level.number).collect());
-                self.best[number] = Some(Arc::clone(sequence));
-            }
+        let Some((node, longest)) = self.stack.pop() else { return };
+        self.best[self.nodes[node as usize].0 as usize].keep_longer(longest);
+        if let Some((_, below)) = self.stack.last_mut() {
+            below.keep_longer(longest);
         }
     }
 
-    /// Returns the distinct recorded stacks, longest first, then by content.
-    pub(crate) fn distinct(&self) -> Vec<Arc<[u32]>> {
-        let distinct: BTreeSet<_> = self.best.iter().flatten().cloned().collect();
-        let mut sequences: Vec<_> = distinct.into_iter().collect();
-        sequences.sort_by_key(|sequence| std::cmp::Reverse(sequence.len()));
+    /// Returns the distinct stacks that were kept, longest first, then by content.
+    pub(crate) fn distinct(mut self) -> Vec<Vec<u32>> {
+        while !self.stack.is_empty() {
+            self.pop();
+        }
+        let tops: BTreeSet<u32> = self.best.iter().map(|stack| stack.node).collect();
+        let numbers = |mut node: u32| {
+            let mut numbers = Vec::new();
+            while node != 0 {
+                let (number, below) = self.nodes[node as usize];
+                numbers.push(number);
+                node = below;
+            }
+            numbers.reverse();
+            numbers
+        };
+        let mut sequences: Vec<_> = tops.into_iter().filter(|&top| top != 0).map(numbers).collect();
+        sequences.sort_by(|a, b| (Reverse(a.len()), a).cmp(&(Reverse(b.len()), b)));
         sequences
     }
 }

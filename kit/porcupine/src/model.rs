@@ -57,6 +57,17 @@ pub trait Model {
         format!("{state:?}")
     }
 
+    /// Returns how the description of a state changes from `before` to `after`, if only its end
+    /// changes: the number of bytes to remove there, and the text to add. The page of a state
+    /// that keeps growing then takes linear time. By default, the page describes each state anew.
+    fn describe_change(
+        &self,
+        _before: &Self::State,
+        _after: &Self::State,
+    ) -> Option<(usize, String)> {
+        None
+    }
+
     /// Estimates the number of bytes that a clone of `state` takes, without
     /// storage that it shares with other states.
     /// [`Limits::bytes`](crate::Limits::bytes) limits the sum of these numbers.

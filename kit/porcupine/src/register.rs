@@ -67,21 +67,30 @@ impl Model for RegisterModel {
     }
 
     fn describe_operation(&self, input: &RegisterInput, output: &RegisterOutput) -> String {
-        let call = match input {
-            RegisterInput::Read => "read()".to_owned(),
-            RegisterInput::Write(value) => format!("write({value})"),
-            RegisterInput::Cas(from, to) => format!("cas({from}, {to})"),
-        };
-        match output {
-            RegisterOutput::Value(value) => format!("{call} -> {}", self.describe_state(value)),
-            RegisterOutput::Written => call,
-            RegisterOutput::Swapped(true) => format!("{call} -> ok"),
-            RegisterOutput::Swapped(false) => format!("{call} -> fail"),
-            RegisterOutput::Unknown => format!("{call} -> ?"),
-        }
+        describe(input, output, |value| self.describe_state(&value))
     }
 
     fn describe_state(&self, state: &Option<i64>) -> String {
         state.map_or_else(|| "nil".to_owned(), |value| value.to_string())
+    }
+}
+
+/// Describes an operation. `show` describes a value.
+pub(crate) fn describe(
+    input: &RegisterInput,
+    output: &RegisterOutput,
+    show: impl Fn(Option<i64>) -> String,
+) -> String {
+    let call = match *input {
+        RegisterInput::Read => "read()".to_owned(),
+        RegisterInput::Write(value) => format!("write({})", show(Some(value))),
+        RegisterInput::Cas(from, to) => format!("cas({}, {})", show(Some(from)), show(Some(to))),
+    };
+    match *output {
+        RegisterOutput::Value(value) => format!("{call} -> {}", show(value)),
+        RegisterOutput::Written => call,
+        RegisterOutput::Swapped(true) => format!("{call} -> ok"),
+        RegisterOutput::Swapped(false) => format!("{call} -> fail"),
+        RegisterOutput::Unknown => format!("{call} -> ?"),
     }
 }

@@ -95,9 +95,8 @@ impl<'a, M: Model> Search<'a, M> {
     /// Returns the longest partial linearizations found so far, including the
     /// current one, as positions in the history. The longest comes first, and
     /// there are no duplicates. Empty unless the search is verbose.
-    pub(crate) fn partial_linearizations(&mut self) -> Vec<Vec<usize>> {
-        self.record();
-        let distinct = self.longest.as_ref().map(Longest::distinct).unwrap_or_default();
+    pub(crate) fn partial_linearizations(mut self) -> Vec<Vec<usize>> {
+        let distinct = self.longest.take().map(Longest::distinct).unwrap_or_default();
         let position = |&number: &u32| self.entries.position(number as usize);
         distinct.iter().map(|numbers| numbers.iter().map(position).collect()).collect()
     }
@@ -131,7 +130,6 @@ impl<'a, M: Model> Search<'a, M> {
 
     /// Undoes the last choice. Call this only if there is a choice to undo.
     fn backtrack(&mut self) {
-        self.record();
         let Linearized { call, before } = self.calls.pop().expect("backtracking follows a choice");
         self.state = before;
         self.linearized.remove(self.entries.number(call));
@@ -139,13 +137,6 @@ impl<'a, M: Model> Search<'a, M> {
         self.cursor = self.entries.after(call);
         if let Some(longest) = &mut self.longest {
             longest.pop();
-        }
-    }
-
-    /// In a verbose search, records the current order.
-    fn record(&mut self) {
-        if let Some(longest) = &mut self.longest {
-            longest.record();
         }
     }
 }

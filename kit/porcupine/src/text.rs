@@ -74,6 +74,12 @@ impl Text {
         })))
     }
 
+    /// Returns what this text has beyond `before`, if that is nothing or its last piece.
+    pub(crate) fn appended_to(&self, before: &Text) -> Option<&str> {
+        let grown = self.0.as_ref().filter(|node| node.before == *before);
+        grown.map(|node| &*node.piece).or((self == before).then_some(""))
+    }
+
     /// Returns the hash of the bytes, independent of the pieces.
     #[inline]
     pub(crate) fn hash_value(&self) -> u64 {

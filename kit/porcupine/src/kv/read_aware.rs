@@ -111,6 +111,14 @@ impl Model for ReadAwareKvModel {
         state.as_ref().map_or("unread".to_owned(), |value| KvModel.describe_state(value))
     }
 
+    fn describe_change(
+        &self,
+        before: &Option<Text>,
+        after: &Option<Text>,
+    ) -> Option<(usize, String)> {
+        KvModel.describe_change(before.as_ref()?, after.as_ref()?)
+    }
+
     fn state_bytes(&self, state: &Option<Text>) -> usize {
         size_of_val(state) + state.as_ref().map_or(0, |_| Text::OWN_BYTES)
     }

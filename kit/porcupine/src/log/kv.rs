@@ -8,95 +8,74 @@
 //! ```
 //!
 //! Two optional fields extend the format. `:old` is the value before an append.
-//! `:time` is in nanoseconds. Either all lines have a `:time`, or no line has
-//! one. Without `:time`, times are line numbers. If an operation ends with
+//! `:time` is in nanoseconds. Without it, times are line numbers. If an operation ends with
 //! `:info`, or does not end, its outcome is unknown. If it ends with `:fail`, it
 //! never happened.
-
-mod fields;
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use super::{LogError, Outcome, Pairing, read_lines};
+use super::event::{Event, Function};
+use super::value::Value;
+use super::{History, LogError};
 use crate::kv::{KvInput, KvOutput};
-use crate::{Operation, Text, TextPool};
-
-use fields::{Fields, LineKind};
+use crate::{Operation, TextPool};
 
 /// Reads the history in a log.
 ///
 /// # Errors
 ///
-/// If a line is invalid. The error is about the first invalid line.
+/// If a line is invalid.
 pub fn read(text: &str) -> Result<Vec<Operation<KvInput, KvOutput>>, LogError> {
-    let mut pairing = Pairing::default();
-    let mut pool = TextPool::new();
-    let mut timed = None;
-    read_lines(text, |line, content| {
-        let fields = Fields::read(content)?;
-        if *timed.get_or_insert(fields.time.is_some()) != fields.time.is_some() {
-            return Err(
-                "this line differs from earlier lines: either all lines have a :time, or none"
-                    .into(),
-            );
-        }
-        let time = fields.time.unwrap_or(line as i64);
-        if fields.kind == LineKind::Invoke {
-            return pairing.invoke(fields.process, input(&fields)?, time);
-        }
-        pairing.complete(fields.process, time, |invoked| output(invoked, &fields, &mut pool))
-    })?;
-    Ok(pairing.finish(KvOutput::Nothing))
+    let history = History::parse(text)?;
+    if history.is_empty() && history.skipped() > 0 {
+        return Err(LogError::new(1, "no line is an operation".to_owned()));
+    }
+    history.kv()
 }
 
-fn input(fields: &Fields) -> Result<KvInput, String> {
-    let key = fields.key.as_str().into();
-    match (fields.function.as_str(), &fields.value) {
-        ("get", _) => Ok(KvInput::Get { key }),
-        ("put", Some(value)) => Ok(KvInput::Put { key, value: value.as_str().into() }),
-        ("append", Some(value)) => Ok(KvInput::Append { key, value: value.as_str().into() }),
-        ("put" | "append", None) => Err(format!("a :{} needs a :value", fields.function)),
-        (other, _) => Err(format!("unknown function :{other}: expected :get, :put or :append")),
+impl History<'_> {
+    /// Returns the history as one of a key/value service. A get of nil has found the empty value.
+    ///
+    /// # Errors
+    ///
+    /// If the events do not form operations, or an operation is not one of this service.
+    pub fn kv(&self) -> Result<Vec<Operation<KvInput, KvOutput>>, LogError> {
+        let mut pool = TextPool::new();
+        self.operations(|call, end| {
+            let key = match call.key {
+                Some(Value::Text(key)) => key.as_ref().into(),
+                other => other.map(Value::to_string).unwrap_or_default().into(),
+            };
+            let value = || string(call.event, call.value).map(Into::into);
+            let input = match call.event.function {
+                Function::Read => KvInput::Get { key },
+                Function::Write => KvInput::Put { key, value: value()? },
+                Function::Append => KvInput::Append { key, value: value()? },
+                Function::Cas => {
+                    return Err(call.event.error("the key/value service has no :cas".to_owned()));
+                }
+            };
+            let found = match (&input, end) {
+                (KvInput::Get { .. }, Some((_, Value::Nil))) => "",
+                (KvInput::Get { .. }, Some((end, value))) => string(end, value)?,
+                (_, Some((end, _))) if end.old != Value::Nil => string(end, &end.old)?,
+                _ => return Ok((input, KvOutput::Nothing)),
+            };
+            let output = KvOutput::Value(pool.share(input.key(), found));
+            Ok((input, output))
+        })
     }
 }
 
-/// Returns the outcome of an operation.
-fn output(
-    invoked: &KvInput,
-    fields: &Fields,
-    pool: &mut TextPool,
-) -> Result<Outcome<KvOutput>, String> {
-    let (function, key) = (name(invoked), invoked.key());
-    if (function, &**key) != (&fields.function, &fields.key) {
-        return Err(format!(
-            "the line returns from :{} of {:?}, but process {} invoked :{function} of {key:?}",
-            fields.function, fields.key, fields.process
-        ));
-    }
-    match fields.kind {
-        LineKind::Info => return Ok(Outcome::Unknown),
-        LineKind::Fail => return Ok(Outcome::Never),
-        LineKind::Invoke | LineKind::Ok => {}
-    }
-    let found = match invoked {
-        KvInput::Get { .. } => {
-            Some(fields.value.as_ref().ok_or("a :get that is :ok needs a :value")?)
+fn string<'v>(event: &Event, value: &'v Value) -> Result<&'v str, LogError> {
+    match value {
+        Value::Text(text) => Ok(text),
+        _ => {
+            Err(event
+                .error(format!("the value of a :{} must be a string, found {value}", event.name)))
         }
-        KvInput::Put { value, .. } | KvInput::Append { value, .. } => {
-            if let Some(repeated) = &fields.value
-                && Text::from(repeated.as_str()) != *value
-            {
-                let process = fields.process;
-                return Err(format!(
-                    "the line returns {repeated:?}, but process {process} invoked {value:?}"
-                ));
-            }
-            fields.old.as_ref()
-        }
-    };
-    let output = found.map_or(KvOutput::Nothing, |value| KvOutput::Value(pool.share(key, value)));
-    Ok(Outcome::Known(output))
+    }
 }
 
 fn name(input: &KvInput) -> &'static str {

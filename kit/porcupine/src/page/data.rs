@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::{Annotation, Lane, Page};
-use crate::explain::{is_in_nanoseconds, sentence, shortened};
+use crate::explain::{is_in_nanoseconds, sentence, shortened_of_length};
 use crate::{Model, PartitionReport, Verdict};
 
 /// The distance between two successive times on the page's clock. It leaves
@@ -168,7 +168,7 @@ impl<M: Model> PageBuilder<'_, M> {
             partial_linearizations.push(self.replay(sequence, &numbers));
         }
         let initial_state = self.page.model.describe_state(&self.page.model.init());
-        let initial_state = self.shorten(initial_state);
+        let initial_state = self.shorten(&initial_state);
         let Page { model, history: all, .. } = self.page;
         let first = part.operations.first().map(|&position| &all[position].input);
         let culprit = part.culprit(all);
@@ -193,7 +193,7 @@ impl<M: Model> PageBuilder<'_, M> {
             original_start: operation.call.to_string(),
             end: self.clock.tick(operation.ret),
             original_end: operation.ret.to_string(),
-            description: self.shorten(description),
+            description: self.shorten(&description),
         }
     }
 
@@ -202,12 +202,20 @@ impl<M: Model> PageBuilder<'_, M> {
         let model = self.page.model;
         let mut state = model.init();
         let mut steps = Vec::with_capacity(sequence.len());
+        let (mut text, mut length) = (String::new(), 0);
         for position in sequence {
             let operation = &self.page.history[*position];
-            state = model
+            let next = model
                 .step(&state, &operation.input, &operation.output)
                 .expect("a partial linearization is legal, and models are pure");
-            let state_description = self.shorten(model.describe_state(&state));
+            let change = model.describe_change(&state, &next).filter(|_| !steps.is_empty());
+            let (removed, added) =
+                change.unwrap_or_else(|| (text.len(), model.describe_state(&next)));
+            length -= text.drain(text.len() - removed..).as_str().chars().count();
+            length += added.chars().count();
+            text.push_str(&added);
+            state = next;
+            let state_description = self.shorten_of_length(&text, length);
             steps.push(Step { index: numbers[position], state_description });
         }
         steps
@@ -234,10 +242,14 @@ impl<M: Model> PageBuilder<'_, M> {
         }
     }
 
-    fn shorten(&mut self, text: String) -> String {
-        let shorter = shortened(&text);
+    fn shorten(&mut self, text: &str) -> String {
+        self.shorten_of_length(text, text.chars().count())
+    }
+
+    fn shorten_of_length(&mut self, text: &str, length: usize) -> String {
+        let shorter = shortened_of_length(text, length);
         self.cut += usize::from(shorter.is_some());
-        shorter.unwrap_or(text)
+        shorter.unwrap_or_else(|| text.to_owned())
     }
 
     fn left_out(&self) -> Vec<String> {

@@ -3,6 +3,7 @@
 mod cases;
 mod examples;
 mod exhaustive;
+mod files;
 mod models;
 mod page;
 mod parallel;

@@ -147,3 +147,27 @@ fn empty_history_has_a_page() {
     let report = check_operations_verbose(&model, &history, Limits::NONE);
     Page::new(&model, &history, &report).write(Vec::new()).expect("writing to a Vec cannot fail");
 }
+
+#[test]
+fn a_growing_value_is_shown_after_each_operation() {
+    let append = |time, value: &str| {
+        let input = KvInput::Append { key: "k".into(), value: value.into() };
+        operation(0, input, KvOutput::Nothing, [time, time + 1])
+    };
+    let (long, short) = ("é".repeat(300), "é".repeat(49));
+    let history = [
+        append(0, "a"),
+        get(0, "k", "a", [2, 3]),
+        append(4, &long),
+        append(6, "z"),
+        put(0, "k", "b", [8, 9]),
+        append(10, "c"),
+    ];
+    let cut = |count, end: &str| {
+        format!("a{}… {count} characters …{}{end}", &short[2..], "é".repeat(119 - end.len()))
+    };
+    let expected =
+        [(0, "a"), (1, "a"), (2, &cut(133, "")), (3, &cut(134, "z")), (4, "b"), (5, "bc")];
+    let (_, data) = page(&history, Vec::new());
+    assert_eq!(data["Partitions"][0]["PartialLinearizations"], json!([steps(&expected)]));
+}

@@ -3,12 +3,16 @@
 
 #![allow(dead_code, reason = "each test binary uses only a part of this module")]
 
+mod damage;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use porcupine::Operation;
 use porcupine::kv::{KvInput, KvOutput};
 use porcupine::{Text, TextPool};
+
+pub(crate) use damage::Random;
 
 pub(crate) type History = Vec<Operation<KvInput, KvOutput>>;
 
@@ -34,23 +38,6 @@ pub(crate) enum Service {
     StaleGet,
     /// One append is confirmed, but never takes effect.
     LostAppend,
-}
-
-/// A random generator: SplitMix64.
-pub(crate) struct Random(u64);
-
-impl Random {
-    pub(crate) fn new(seed: u64) -> Random {
-        Random(seed)
-    }
-
-    pub(crate) fn below(&mut self, limit: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (z ^ (z >> 31)) % limit
-    }
 }
 
 /// An operation, and the time at which it takes effect.

@@ -1,0 +1,270 @@
+//! Makes operations of the events in a file: finds their clients, times and keys.
+
+use std::collections::BTreeMap;
+
+use super::event::{self, Event, Function, Kind};
+use super::value::Value;
+use super::{LogError, Outcome, Pairing};
+use crate::Operation;
+
+/// A parsed file: EDN, JSON, or Jepsen's `history.txt` or `jepsen.log`.
+///
+/// ```
+/// use porcupine::log::History;
+/// use porcupine::{Limits, Verdict, check_operations};
+///
+/// let history = History::parse("0 :invoke :read nil\n0 :ok :read 4")?;
+/// let (model, operations) = history.registers("nil")?;
+/// assert_eq!(check_operations(&model, &operations, Limits::NONE).verdict, Verdict::Illegal);
+/// # Ok::<(), porcupine::log::LogError>(())
+/// ```
+#[derive(Debug)]
+pub struct History<'a> {
+    events: Vec<Event<'a>>,
+    skipped: usize,
+    keys: Keys,
+    /// The numbers of the processes that have names.
+    names: BTreeMap<Value<'a>, usize>,
+}
+
+/// Where the events have their keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Keys {
+    /// There is one register.
+    None,
+    /// In the field `:key`.
+    Field,
+    /// Each value is a pair `[key value]`.
+    Pairs,
+    /// Probably in pairs, but no read is invoked with a key.
+    LikelyPairs,
+}
+
+/// What a client asks for.
+pub(super) struct Call<'h, 'a> {
+    pub(super) event: &'h Event<'a>,
+    pub(super) key: Option<&'h Value<'a>>,
+    pub(super) value: &'h Value<'a>,
+}
+
+/// The event that ends an operation, and its value without the key. `None` is an unknown outcome.
+pub(super) type End<'h, 'a> = Option<(&'h Event<'a>, &'h Value<'a>)>;
+
+impl<'a> History<'a> {
+    /// Parses a file in any of the notations.
+    ///
+    /// # Errors
+    ///
+    /// If the notation is wrong, or an event of a client has an unknown type or function.
+    pub fn parse(text: &'a str) -> Result<History<'a>, LogError> {
+        let (events, skipped) = event::all(text)?;
+        let highest = events.iter().filter_map(|event| number(&event.process)).max();
+        let mut names = BTreeMap::new();
+        for event in events.iter().filter(|event| number(&event.process).is_none()) {
+            let next = highest.map_or(0, |highest| highest + 1) + names.len();
+            names.entry(event.process.clone()).or_insert(next);
+        }
+        Ok(History { keys: Keys::of(&events), events, skipped, names })
+    }
+
+    /// Returns whether the file has no event of a client.
+    pub fn is_empty(&self) -> bool {
+        self.events.is_empty()
+    }
+
+    /// Returns the number of the nemesis' events, and of a log's lines without an event.
+    pub fn skipped(&self) -> usize {
+        self.skipped
+    }
+
+    /// Returns the processes that have names, each with its number as a client.
+    pub fn named_clients(&self) -> impl Iterator<Item = (usize, String)> {
+        self.names.iter().map(|(name, &number)| (number, name.to_string()))
+    }
+
+    /// Returns whether the history is one of a key/value service, and not of registers: it
+    /// appends, or it only gets and puts strings.
+    pub fn is_kv(&self) -> bool {
+        let is_of_kv = |event: &Event| {
+            let value = self.keys.split(event).1;
+            let has_text = matches!(value, Value::Nil | Value::Text(_));
+            matches!(event.name, "get" | "put") && (has_text || !event.has_value())
+        };
+        self.events.iter().any(|event| event.function == Function::Append)
+            || self.events.iter().all(is_of_kv)
+    }
+
+    /// Returns whether the values count as pairs `[key value]` of several keys, although they
+    /// could also be the values of one register.
+    pub fn has_guessed_keys(&self) -> bool {
+        let mut keys = self.events.iter().filter_map(|event| self.keys.split(event).0);
+        self.keys == Keys::LikelyPairs && keys.next().is_some_and(|one| keys.any(|key| key != one))
+    }
+
+    /// Takes no value as a pair `[key value]`. The field `:key` still counts.
+    #[must_use]
+    pub fn without_keys(self) -> Self {
+        History { keys: if self.keys == Keys::Field { Keys::Field } else { Keys::None }, ..self }
+    }
+
+    /// Returns the operations that may have happened. `interpret` makes the input and the output
+    /// of a model.
+    pub(super) fn operations<'h, I, O>(
+        &'h self,
+        mut interpret: impl FnMut(Call<'h, 'a>, End<'h, 'a>) -> Result<(I, O), LogError>,
+    ) -> Result<Vec<Operation<I, O>>, LogError> {
+        let mut pairing = Pairing::default();
+        for (event, time) in self.events.iter().zip(self.times()?) {
+            let client = number(&event.process).unwrap_or_else(|| self.names[&event.process]);
+            let paired = match event.kind {
+                Kind::Invoke => pairing.invoke(client, event, time),
+                _ => pairing.complete(client, time, |call| outcome(client, call, event)),
+            };
+            paired.map_err(|what| {
+                let name = format!("process {}", event.process);
+                event.error(what.replacen(&format!("process {client}"), &name, 1))
+            })?;
+        }
+        let operation = |Operation { client, input, call, output, ret }| {
+            let (input, output) = self.join(input, output)?;
+            let (input, output) = interpret(input, output)?;
+            Ok(Operation { client, input, call, output, ret })
+        };
+        pairing.finish(None).into_iter().map(operation).collect()
+    }
+
+    /// Returns the time of each event: its `:time` if all have a whole number there, otherwise
+    /// its line. Events in one line get the next numbers.
+    fn times(&self) -> Result<Vec<i64>, LogError> {
+        let whole = |event: &Event| match event.time {
+            Value::Integer(time) => Some(time),
+            _ => None,
+        };
+        if let Some(times) = self.events.iter().map(whole).collect() {
+            return Ok(times);
+        }
+        let (mut place, mut latest) = (0, f64::MIN);
+        let next = |event: &Event| {
+            let time = whole(event).map(|time| time as f64);
+            let time = time.or_else(|| event.time.name()?.parse().ok()).unwrap_or(latest);
+            if time < latest {
+                let what = "the :time goes backwards: sort the events, or give each a whole number";
+                return Err(event.error(what.to_owned()));
+            }
+            (place, latest) = (i64::max(place + 1, event.line as i64), time);
+            Ok(place)
+        };
+        self.events.iter().map(next).collect()
+    }
+
+    /// Joins what the two events of an operation say. One of them may lack the key or the value.
+    fn join<'h>(
+        &self,
+        event: &'h Event<'a>,
+        end: Option<&'h Event<'a>>,
+    ) -> Result<(Call<'h, 'a>, End<'h, 'a>), LogError> {
+        let (mut key, mut value) = self.keys.split(event);
+        let (process, name) = (&event.process, event.name);
+        let is_read = event.function == Function::Read;
+        let mut returned = None;
+        if let Some(end) = end {
+            let (end_key, end_value) = self.keys.split(end);
+            if let Some((key, other)) = key.zip(end_key).filter(|(key, other)| key != other) {
+                return Err(end.error(format!(
+                    "the line returns from :{name} of {other}, but process {process} invoked \
+                     :{name} of {key}"
+                )));
+            }
+            key = key.or(end_key);
+            if *value == Value::Nil {
+                value = end_value;
+            } else if !is_read && *end_value != Value::Nil && end_value != value {
+                let what =
+                    format!("the line returns {end_value}, but process {process} invoked {value}");
+                return Err(end.error(what));
+            }
+            returned = Some((end, end_value));
+        }
+        // A read without an outcome says nothing about any key.
+        if key.is_none() && self.keys != Keys::None && !(is_read && end.is_none()) {
+            return Err(event.error(format!("this :{name} has no key, but other operations have")));
+        }
+        Ok((Call { event, key, value }, returned))
+    }
+}
+
+/// Returns the number of a process that has no name.
+fn number(process: &Value) -> Option<usize> {
+    match process {
+        Value::Integer(number) => u32::try_from(*number).ok().map(|number| number as usize),
+        _ => None,
+    }
+}
+
+fn outcome<'h, 'a>(
+    client: usize,
+    call: &Event,
+    end: &'h Event<'a>,
+) -> Result<Outcome<Option<&'h Event<'a>>>, String> {
+    if call.function != end.function {
+        let (invoked, name) = (call.name, end.name);
+        return Err(format!(
+            "the line returns from :{name}, but process {client} invoked :{invoked}"
+        ));
+    }
+    Ok(match end.kind {
+        Kind::Info => Outcome::Unknown,
+        Kind::Fail => Outcome::Never,
+        Kind::Mismatch if call.value != end.value => Outcome::Never,
+        Kind::Invoke | Kind::Ok | Kind::Mismatch => Outcome::Known(Some(end)),
+    })
+}
+
+impl Event<'_> {
+    /// Returns whether `:value` belongs to the operation. After a failure it may be the cause.
+    fn has_value(&self) -> bool {
+        matches!(self.kind, Kind::Invoke | Kind::Ok)
+    }
+}
+
+impl Keys {
+    fn of(events: &[Event]) -> Keys {
+        if events.iter().any(|event| event.key != Value::Nil) {
+            return Keys::Field;
+        }
+        let invokes_read =
+            |event: &Event| (event.kind, event.function) == (Kind::Invoke, Function::Read);
+        let reads_key = |event: &Event| matches!(event.value.pair(), Some((_, Value::Nil)));
+        if events.iter().any(|event| invokes_read(event) && reads_key(event)) {
+            return Keys::Pairs;
+        }
+        let has_key = |event: &Event| {
+            let is_plain = |key: &Value| !matches!(key, Value::Nil | Value::List(_));
+            Keys::Pairs.split(event).0.is_some_and(is_plain)
+        };
+        // These events have a value in every history: a read's return, and other calls.
+        let mut telling = events.iter().filter(|event| match event.function {
+            Function::Read => event.kind == Kind::Ok,
+            _ => event.kind == Kind::Invoke,
+        });
+        if !telling.all(has_key) {
+            return Keys::None;
+        }
+        let reads_without_key = events.iter().any(|event| invokes_read(event) && !has_key(event));
+        let has_cas = events.iter().any(|event| event.function == Function::Cas);
+        if reads_without_key && !has_cas { Keys::LikelyPairs } else { Keys::Pairs }
+    }
+
+    /// Returns the key and the value of an event.
+    fn split<'h, 'a>(self, event: &'h Event<'a>) -> (Option<&'h Value<'a>>, &'h Value<'a>) {
+        match (self, event.value.pair()) {
+            (Keys::Field, _) => (Some(&event.key).filter(|key| **key != Value::Nil), &event.value),
+            (Keys::Pairs | Keys::LikelyPairs, Some((key, value)))
+                if event.function != Function::Cas || value.pair().is_some() =>
+            {
+                (Some(key), value)
+            }
+            _ => (None, &event.value),
+        }
+    }
+}

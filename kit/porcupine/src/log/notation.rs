@@ -1,0 +1,290 @@
+//! Parses EDN and JSON. JSON is nearly a part of EDN, so one parser reads both. It also accepts
+//! what Clojure prints beyond EDN, because Jepsen's errors contain such values.
+
+use std::borrow::Cow;
+
+use super::LogError;
+use super::value::Value;
+
+/// The deepest nesting of values. Without a limit, a file could overflow the stack.
+const DEEPEST: usize = 100;
+
+/// The entries of a map, in the order of the file.
+pub(super) type Entries<'a> = Vec<(Value<'a>, Value<'a>)>;
+
+/// An error, with the position of its cause in bytes.
+type Parsed<T> = Result<T, (usize, String)>;
+
+/// Returns whether a file begins as EDN or JSON does. A log may begin with a bracket too.
+pub(super) fn begins(text: &str) -> bool {
+    let mut parser = Parser::new(text);
+    parser.skip_openers();
+    matches!(parser.rest().as_bytes(), [] | [b'{' | b']' | b')', ..] | [b'#', b'A'..=b'z', ..])
+}
+
+/// Calls `each` with the line and the entries of every map at the top of a file, or in a list
+/// at the top.
+pub(super) fn maps<'a>(
+    text: &'a str,
+    mut each: impl FnMut(usize, Entries<'a>) -> Result<(), String>,
+) -> Result<(), LogError> {
+    let mut parser = Parser::new(text);
+    parser.skip_openers();
+    let is_json =
+        parser.rest().strip_prefix('{').is_some_and(|map| map.trim_start().starts_with('"'));
+    let mut parser = Parser { is_json, ..Parser::new(text) };
+    let (mut line, mut counted) = (1, 0);
+    let parsed = parser.top(&mut |start, entries| {
+        line += line_ends(&text[counted..start]);
+        counted = start;
+        each(line, entries).map_err(|what| (start, what))
+    });
+    parsed.map_err(|error| {
+        // A string that lacks its quote ends at the next string, and then the trouble begins.
+        let (at, what) = parser.long_string.map_or(error, |start| (start, NO_QUOTE.to_owned()));
+        LogError::new(1 + line_ends(&text[..at]), what)
+    })
+}
+
+/// Parses the value of EDN with which a text begins. Also returns the rest of the text.
+pub(super) fn first_value(text: &str) -> Result<(Value<'_>, &str), String> {
+    let mut parser = Parser::new(text);
+    let value = parser.value().map_err(|(_, what)| what)?;
+    Ok((value, parser.rest().trim()))
+}
+
+fn line_ends(text: &str) -> usize {
+    text.bytes().filter(|&byte| byte == b'\n').count()
+}
+
+const NO_QUOTE: &str = "a string has no closing quote";
+
+struct Parser<'a> {
+    text: &'a str,
+    /// The number of bytes that have been read.
+    at: usize,
+    is_json: bool,
+    depth: usize,
+    /// The start of the first string in the current map that contains a line end.
+    long_string: Option<usize>,
+}
+
+impl<'a> Parser<'a> {
+    fn new(text: &'a str) -> Self {
+        Parser { text, at: 0, is_json: false, depth: 0, long_string: None }
+    }
+
+    fn rest(&self) -> &'a str {
+        &self.text[self.at..]
+    }
+
+    fn is_blank(&self, byte: u8) -> bool {
+        byte.is_ascii_whitespace() || byte == b',' || self.is_json && byte == b':'
+    }
+
+    /// Skips blanks and comments, and returns the next byte.
+    fn peek(&mut self) -> Option<u8> {
+        loop {
+            match *self.text.as_bytes().get(self.at)? {
+                b';' => self.at += self.rest().find('\n').unwrap_or(self.rest().len()),
+                byte if self.is_blank(byte) => self.at += 1,
+                byte => return Some(byte),
+            }
+        }
+    }
+
+    fn skip_openers(&mut self) {
+        while let Some(b'[' | b'(') = self.peek() {
+            self.at += 1;
+        }
+    }
+
+    /// Skips the tags in front of a value, and the values that `#_` discards. Returns the next
+    /// byte.
+    fn next(&mut self) -> Parsed<Option<u8>> {
+        while self.peek() == Some(b'#') {
+            match self.rest().as_bytes().get(1) {
+                Some(b'_') => {
+                    self.at += 2;
+                    self.value()?;
+                }
+                Some(byte) if byte.is_ascii_alphabetic() || *byte == b':' => _ = self.word(),
+                _ => break,
+            }
+        }
+        Ok(self.peek())
+    }
+
+    /// Reads the whole file. It keeps only one map at a time, because errors can be large.
+    fn top(&mut self, each: &mut dyn FnMut(usize, Entries<'a>) -> Parsed<()>) -> Parsed<()> {
+        let mut list = None;
+        while let Some(byte) = self.next()? {
+            let start = self.at;
+            match (byte, list) {
+                (b'{', _) => {
+                    let entries = self.entries()?;
+                    let long_string = self.long_string.take();
+                    each(start, entries).inspect_err(|_| self.long_string = long_string)?;
+                }
+                (b'[' | b'(', None) => (list, self.at) = (Some(start), start + 1),
+                (_, Some(open)) if byte == self.closer(open) => (list, self.at) = (None, start + 1),
+                _ => return Err((start, format!("expected a map, found {}", self.value()?))),
+            }
+        }
+        list.map_or(Ok(()), |open| Err(self.unclosed(open)))
+    }
+
+    /// Returns the byte that closes the bracket at a position.
+    fn closer(&self, open: usize) -> u8 {
+        match self.text.as_bytes()[open] {
+            b'[' => b']',
+            b'(' => b')',
+            _ => b'}',
+        }
+    }
+
+    fn unclosed(&self, open: usize) -> (usize, String) {
+        let (opener, closer) = (&self.text[open..=open], char::from(self.closer(open)));
+        (open, format!("a `{opener}` has no closing `{closer}`"))
+    }
+
+    fn value(&mut self) -> Parsed<Value<'a>> {
+        if self.depth == DEEPEST {
+            return Err((self.at, format!("values are nested more than {DEEPEST} deep")));
+        }
+        self.depth += 1;
+        self.next()?;
+        let value = match self.rest().as_bytes() {
+            [] => return Err((self.text.trim_end().len(), "a value is missing".to_owned())),
+            [closer @ (b']' | b')' | b'}'), ..] => {
+                return Err((
+                    self.at,
+                    format!("expected a value, found `{}`", char::from(*closer)),
+                ));
+            }
+            [b'"', ..] => Value::Text(self.string()?),
+            [b'[' | b'(', ..] => Value::List(self.elements()?),
+            [b'{', ..] => Value::Map(sorted(self.entries()?)),
+            [b'#', b'{', ..] => {
+                self.at += 1;
+                Value::Set(sorted(self.elements()?))
+            }
+            [b'#', b'"', ..] => Value::Word(self.up_to(b'"')?.into()),
+            [b'#', b'<', ..] => Value::Word(self.up_to(b'>')?.into()),
+            _ => Value::of_word(self.word(), self.is_json),
+        };
+        self.depth -= 1;
+        Ok(value)
+    }
+
+    /// Reads a bracket, the values after it, and the closing bracket.
+    fn elements(&mut self) -> Parsed<Vec<Value<'a>>> {
+        let (open, mut elements) = (self.at, Vec::new());
+        self.at += 1;
+        loop {
+            match self.next()? {
+                Some(byte) if byte == self.closer(open) => break,
+                None | Some(b']' | b')' | b'}') => return Err(self.unclosed(open)),
+                Some(_) => elements.push(self.value()?),
+            }
+        }
+        self.at += 1;
+        Ok(elements)
+    }
+
+    fn entries(&mut self) -> Parsed<Entries<'a>> {
+        let open = self.at;
+        let mut elements = self.elements()?.into_iter();
+        let mut entries = Vec::with_capacity(elements.len() / 2);
+        while let Some(key) = elements.next() {
+            let missing = || (open, format!("a map ends with {key}, which has no value"));
+            let value = elements.next().ok_or_else(missing)?;
+            entries.push((key, value));
+        }
+        Ok(entries)
+    }
+
+    /// Reads a word of at least one character. After a backslash, that may be any character.
+    fn word(&mut self) -> &'a str {
+        let rest = self.rest();
+        let first = if rest.starts_with('\\') { 2 } else { 1 };
+        let ends = |byte| self.is_blank(byte) || b"()[]{}\";".contains(&byte);
+        let length = rest.bytes().skip(first).position(ends).map_or(rest.len(), |at| first + at);
+        self.at += length;
+        &rest[..length]
+    }
+
+    /// Reads a regular expression or an object of Java, which have two bytes in front.
+    fn up_to(&mut self, last: u8) -> Parsed<&'a str> {
+        let (rest, mut end) = (self.rest(), 2);
+        loop {
+            match rest.as_bytes().get(end) {
+                None => return Err((self.at, format!("`{}` has no end", &rest[..2]))),
+                Some(&byte) if byte == last => break,
+                Some(&byte) => end += 1 + usize::from(byte == b'\\'),
+            }
+        }
+        self.at += end + 1;
+        Ok(&rest[..=end])
+    }
+
+    fn string(&mut self) -> Parsed<Cow<'a, str>> {
+        let (start, mut text) = (self.at, String::new());
+        self.at += 1;
+        loop {
+            let rest = self.rest();
+            let end = rest.bytes().position(|byte| matches!(byte, b'"' | b'\\' | b'\n'));
+            let end = end.ok_or_else(|| (start, NO_QUOTE.to_owned()))?;
+            self.at += end + 1;
+            let next = match rest.as_bytes()[end] {
+                b'"' if text.is_empty() => return Ok(rest[..end].into()),
+                b'"' => return Ok((text + &rest[..end]).into()),
+                b'\\' => self.escaped().map_err(|what| (self.at, what))?,
+                _ => {
+                    self.long_string.get_or_insert(start);
+                    '\n'
+                }
+            };
+            text.push_str(&rest[..end]);
+            text.push(next);
+        }
+    }
+
+    /// Reads an escape of Clojure, of JSON or of Rust's `{:?}`, after its backslash.
+    fn escaped(&mut self) -> Result<char, String> {
+        let escape = self.rest().chars().next().ok_or(NO_QUOTE)?;
+        self.at += escape.len_utf8();
+        Ok(match escape {
+            'n' => '\n',
+            't' => '\t',
+            'r' => '\r',
+            'b' => '\x08',
+            'f' => '\x0c',
+            '0' => '\0',
+            '"' | '\\' | '\'' | '/' => escape,
+            'u' => self.character().ok_or("an escape with `\\u` is not a character")?,
+            _ => return Err(format!("unknown escape `\\{escape}`")),
+        })
+    }
+
+    /// Reads `{e9}`, `00e9`, or both halves of a character in UTF-16.
+    fn character(&mut self) -> Option<char> {
+        let rest = self.rest();
+        if let Some(braced) = rest.strip_prefix('{') {
+            let (digits, _) = braced.split_once('}')?;
+            let character = char::from_u32(u32::from_str_radix(digits, 16).ok()?)?;
+            self.at += digits.len() + 2;
+            return Some(character);
+        }
+        let unit = |at: usize| u16::from_str_radix(rest.get(at..at + 4)?, 16).ok();
+        let second = unit(6).filter(|_| rest.get(4..6) == Some("\\u"));
+        let character = char::decode_utf16([unit(0)?].into_iter().chain(second)).next()?.ok()?;
+        self.at += if character.len_utf16() == 2 { 10 } else { 4 };
+        Some(character)
+    }
+}
+
+fn sorted<T: Ord>(mut elements: Vec<T>) -> Vec<T> {
+    elements.sort();
+    elements
+}
