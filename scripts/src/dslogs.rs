@@ -214,15 +214,25 @@ fn show(args: &Args, mut input: Input, bundle: Option<&Bundle>) -> Result<(), Er
     print_header(bundle, &mut page).map_err(Error::Output)?;
     let hides_details = args.hides_details(io::stdout().is_terminal());
     let (mut text, mut hidden) = (Vec::new(), 0);
+    // These topics may be typing errors, until a line has them.
+    let mut unseen = [&filter.just[..], &filter.ignore].concat();
+    unseen.retain(|topic| !topic.is_of_course());
     loop {
         // Before waiting for more lines, show the lines that were read.
         if input.is_about_to_wait() {
             page.flush().map_err(Error::Output)?;
         }
         if !input.read_line(&mut text).map_err(Error::Input)? {
-            return print_end(hidden, bundle, &mut page).map_err(Error::Output);
+            print_end(hidden, bundle, &mut page).map_err(Error::Output)?;
+            for topic in unseen {
+                printing::error_line!("dslogs: warning: no line has the topic {}", topic.name());
+            }
+            return Ok(());
         }
         let line = Line::parse(&text);
+        if let Line::Debug(line) = &line {
+            unseen.retain(|topic| *topic != line.topic);
+        }
         match line {
             _ if !filter.shows(&line) => {}
             Line::Debug(DebugLine { topic, .. }) if hides_details && topic.is_detail() => {

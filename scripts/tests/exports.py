@@ -64,9 +64,11 @@ def check_perfetto(proto):
 
 
 def check_shiviz():
-    """The expression is the default on ShiViz's page, in Python's syntax."""
-    text = exported("shiviz").decode()
-    found = list(re.finditer(r"(?P<host>\S*) (?P<clock>{.*})\n(?P<event>.*)", text))
+    """The expression is defaultParser of ShiViz's js/shiviz.js, in Python's syntax."""
+    # ShiViz takes the first two lines of an uploaded file as expressions, unless they are empty.
+    expression, delimiter, text = exported("shiviz").decode().split("\n", 2)
+    assert not expression and not delimiter
+    found = list(re.finditer(r"(?P<event>.*)\n(?P<host>\S*) (?P<clock>{.*})", text))
     assert found and 2 * len(found) == text.count("\n")
     # ShiViz needs the events of a host in order, without gaps. Whoever gets a message knows all
     # that its sender knew.

@@ -11,7 +11,7 @@ use super::export::Format;
 use super::filter::Filter;
 use super::layout::MAX_COLUMNS;
 use super::moment::Moment;
-use super::topic::{self, Topic, TopicSet};
+use super::topic::{self, Topic};
 
 /// Shows the debug lines of the labs, with a colour for each topic. With -c, each
 /// server has its own column.
@@ -129,12 +129,9 @@ impl Args {
 
     /// Returns the filter. It shows the topics of `--just` without those of `--ignore`.
     pub(crate) fn filter(&self) -> Filter {
-        let just = match self.just.as_slice() {
-            [] => TopicSet::ALL,
-            topics => TopicSet::of(topics),
-        };
         Filter {
-            topics: just.without(TopicSet::of(&self.ignore)),
+            just: self.just.clone(),
+            ignore: self.ignore.clone(),
             from: self.from.unwrap_or(Moment::START),
             to: self.to.unwrap_or(Moment::END),
         }
@@ -150,7 +147,7 @@ fn parse_columns(text: &str) -> Result<usize, String> {
 
 fn after_help() -> String {
     format!(
-        "Topics:\n{}\n\nExamples:\n  \
+        "Any word is a topic. The labs use these:\n{}\n\nExamples:\n  \
          VERBOSE=1 cargo test -p raft initial_election_2A -- --nocapture 2>&1 | dslogs -c 3\n  \
          dslogs output.log -c 5 -i TIMR,DROP,LOG2\n  \
          dslogs output.log -j CMIT,PERS --from 1.5 --to 2\n  \
@@ -214,7 +211,7 @@ mod tests {
             "--command 7 --follow",
             "--group ctlr",
             "-c x",
-            "-j NONE",
+            "-j 12",
             "-i VOTE,",
             "--from soon",
             "--from 2 --to 1",

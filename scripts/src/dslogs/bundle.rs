@@ -134,9 +134,23 @@ impl Bundle {
         self.about.message.as_deref().unwrap_or_default()
     }
 
+    /// Returns whether this is the record of a MapReduce job that has succeeded.
+    pub(crate) fn has_passed(&self) -> bool {
+        self.about.verdict.as_deref() == Some("passed")
+    }
+
+    /// Returns when the run began, in nanoseconds since 1970, if it ended when the bundle was
+    /// written. It took at least `length` nanoseconds.
+    pub(crate) fn began(&self, length: u64) -> u64 {
+        let ended = written(&self.folder).unwrap_or_else(SystemTime::now);
+        let ended = ended.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+        let whole = self.about.virtual_s.map_or(0, |seconds| (seconds * 1e9) as u64);
+        (ended.as_nanos() as u64).saturating_sub(whole.max(length))
+    }
+
     /// Returns the number of servers in the run.
     pub(crate) fn servers(&self) -> usize {
-        self.about.servers.unwrap_or(0)
+        self.about.servers.unwrap_or(0).min(super::groups::MAX_SERVERS)
     }
 
     /// Reads the names of the servers from `servers.txt`. Leaves out servers without a

@@ -2,14 +2,16 @@
 
 use super::line::Line;
 use super::moment::Moment;
-use super::topic::{Topic, TopicSet};
+use super::topic::Topic;
 
 /// Topics and a time span. The filter applies only to debug lines; all other lines are
 /// shown.
 #[derive(Debug)]
 pub(crate) struct Filter {
-    /// The topics to show.
-    pub(crate) topics: TopicSet,
+    /// The topics to show; all, if the list is empty.
+    pub(crate) just: Vec<Topic>,
+    /// The topics to hide.
+    pub(crate) ignore: Vec<Topic>,
     /// The first moment to show.
     pub(crate) from: Moment,
     /// The last moment to show.
@@ -25,7 +27,9 @@ impl Filter {
 
     /// Returns whether to show an event with this topic at this moment.
     pub(crate) fn wants(&self, topic: Topic, moment: Moment) -> bool {
-        self.topics.contains(topic) && self.has(moment)
+        (self.just.is_empty() || self.just.contains(&topic))
+            && !self.ignore.contains(&topic)
+            && self.has(moment)
     }
 
     /// Returns whether the moment is in the time span.
@@ -42,14 +46,14 @@ mod tests {
     #[test]
     fn topics_and_times_apply_only_to_debug_lines() {
         let vote = topic::parse("VOTE").expect("the topic is known");
-        let filter = Filter { topics: TopicSet::of(&[vote]), from: Moment(10), to: Moment(20) };
+        let filter = Filter { just: vec![vote], ignore: vec![], from: Moment(10), to: Moment(20) };
         for (text, shown) in [
             ("000009 VOTE S0 early", false),
             ("000010 VOTE S0 first", true),
             ("000020 VOTE S0 last", true),
             ("000021 VOTE S0 late", false),
             ("000015 TERM S0 other", false),
-            ("000015 NONE S0 foreign", true),
+            ("000015 NONE S0 own", false),
             ("seed 0x1 (real clock)", true),
             ("panic", true),
         ] {

@@ -13,6 +13,10 @@ use super::line;
 use super::step::Step;
 use super::timeline::Timeline;
 
+/// A larger number is no server's, but comes from a damaged line. The chart lists all servers up
+/// to the highest, so it would never end.
+pub(crate) const MAX_SERVERS: usize = 10_000;
+
 /// For each group, the timeline of its entry at one index.
 #[derive(Debug)]
 pub(crate) struct Groups {
@@ -57,12 +61,16 @@ impl Groups {
 
     /// Adds a server.
     pub(crate) fn add_server(&mut self, server: usize) {
-        self.timeline(server).add_server(server);
+        if server < MAX_SERVERS {
+            self.timeline(server).add_server(server);
+        }
     }
 
     /// Adds a step, see [`Timeline::add`].
     pub(crate) fn add(&mut self, time: u64, step: Step) {
-        self.timeline(step.server).add(time, step);
+        if step.server.max(step.to.unwrap_or(0)) < MAX_SERVERS {
+            self.timeline(step.server).add(time, step);
+        }
     }
 
     /// Adds a debug line that mentions the entry.
@@ -91,7 +99,7 @@ impl Groups {
             Some(_) => self.wanted.clone(),
             None => self.named.get(&server).cloned(),
         };
-        let first = if group.is_some() { server } else { 0 };
+        let first = if group.is_some() { server.min(MAX_SERVERS) } else { 0 };
         let new = || Timeline::new(self.index, first);
         self.timelines.entry(group.unwrap_or_default()).or_insert_with(new)
     }

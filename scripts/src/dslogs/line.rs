@@ -54,10 +54,18 @@ impl DebugLine<'_> {
         let count = leading_digits(content);
         let digits = std::str::from_utf8(&content[..count]).ok().filter(|_| count >= 6)?;
         let time = Moment(digits.parse().ok()?);
-        let rest = content[count..].strip_prefix(b" ")?;
-        let topic = Topic::named(rest.get(..4)?)?;
-        let message = rest[4..].strip_prefix(b" ")?;
-        Some(DebugLine { time, topic, peer: leading_peer(message), message })
+        let rest = content[count..].strip_prefix(b" ")?.trim_ascii_start();
+        let (word, message) = rest.split_at(rest.iter().position(u8::is_ascii_whitespace)?);
+        // Some loggers write `[VOTE]` or `VOTE:`, or fill short topics with spaces.
+        let name = word.strip_prefix(b"[").and_then(|word| word.strip_suffix(b"]"));
+        let topic = Topic::named(name.or(word.strip_suffix(b":")).unwrap_or(word))?;
+        let (peer, message) = match leading_peer(message.trim_ascii_start()) {
+            None => (None, &message[1..]),
+            peer => (peer, message.trim_ascii_start()),
+        };
+        // A line such as `100000 runs failed` is no debug line, so no filter may hide it.
+        let is_debug = peer.is_some() || word.iter().any(u8::is_ascii_uppercase);
+        is_debug.then_some(DebugLine { time, topic, peer, message })
     }
 }
 
@@ -106,6 +114,17 @@ mod tests {
     }
 
     #[test]
+    fn any_word_is_a_topic() {
+        for (word, name) in
+            [("ELEC", "ELEC"), ("Timer", "TIMER"), ("ae  ", "AE"), ("[HB]", "HB"), (" LOG:", "LOG")]
+        {
+            let text = format!("000200 {word} S1 gives up");
+            let DebugLine { topic, peer, message, .. } = debug(&text);
+            assert_eq!((topic.name(), peer, message), (name, Some(1), &b"S1 gives up"[..]));
+        }
+    }
+
+    #[test]
     fn long_times_and_both_line_ends_are_parsed() {
         assert_eq!(debug("12345678 INFO S0 late").time, Moment(12_345_678));
         assert_eq!(debug("000000 INFO S0 \r\n").message, b"S0 ");
@@ -137,10 +156,8 @@ mod tests {
             "--- FAIL: election::x_2A\n",
             "ok raft 3.1s\r\n",
             "01234 VOTE S1 too few digits\n",
-            "012345 KVSV S1 no such topic\n",
-            "012345 vote S1\n",
-            "012345 VOTES S1\n",
-            "012345  VOTE S1\n",
+            "100000 runs failed\n",
+            "012345 12 S1\n",
             "012345 VOTE\n",
             " 012345 VOTE S1\n",
             "99999999999999999999999 VOTE S1 more than 64 bits\n",

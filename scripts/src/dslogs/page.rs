@@ -41,8 +41,7 @@ impl Style {
             let _ = write!(label, "{moment} ");
         }
         if !self.colour {
-            label.push_str(topic.name());
-            label.push(' ');
+            let _ = write!(label, "{:4} ", topic.name());
         }
     }
 }
@@ -66,7 +65,7 @@ pub(crate) struct Page<W> {
     codes: ColourCodes,
 }
 
-/// For each topic, the escape sequence that turns its colour on. The list is empty if the
+/// For each colour, the escape sequence that turns it on. The list is empty if the
 /// page has no colours. The sequences are made once, because a long log uses them a
 /// million times.
 #[derive(Debug)]
@@ -74,12 +73,12 @@ struct ColourCodes(Vec<String>);
 
 impl ColourCodes {
     fn new(colour: bool) -> Self {
-        let topics = topic::all().filter(|_| colour);
-        ColourCodes(topics.map(|topic| topic.colour().render_fg().to_string()).collect())
+        let colours = topic::colours().filter(|_| colour);
+        ColourCodes(colours.map(|colour| colour.render_fg().to_string()).collect())
     }
 
     fn of(&self, topic: Topic) -> Option<&str> {
-        self.0.get(topic.index()).map(String::as_str)
+        self.0.get(topic.colour()).map(String::as_str)
     }
 }
 
@@ -149,6 +148,12 @@ impl<W: Write> Page<W> {
         label.clear();
         let time = self.style.time || peer.is_none();
         self.style.write_label(&mut label, time, line.time, line.topic);
+        if let (Some(columns), Some(_)) = (&mut self.columns, peer)
+            && !line.topic.is_of_course()
+        {
+            // The columns move to the right once, so that they stay straight behind a long topic.
+            columns.margin = columns.margin.max(label.len());
+        }
         let printed = match peer {
             None => self.print_full_width(&label, line.topic, line.message),
             Some(peer) => self.print_in_column(&label, peer, line.topic, line.message),

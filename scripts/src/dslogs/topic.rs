@@ -1,10 +1,19 @@
-//! The topics of debug lines. All labs share the same sixteen topics.
+//! The topics of debug lines. The labs use the course's sixteen, and a log may have any others.
 
 use anstyle::RgbColor;
 
-/// A topic, stored as its index in the table.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Topic(u8);
+/// The length of the longest topic, in bytes.
+const LONGEST: usize = 40;
+
+/// A topic. Its name is in capitals, because the case does not matter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Topic {
+    /// Zeros fill the rest.
+    bytes: [u8; LONGEST],
+    length: u8,
+    /// The index of its colour in the table.
+    colour: u8,
+}
 
 /// Name, colour and meaning, in the course's order.
 static TABLE: [(&str, RgbColor, &str); 16] = [
@@ -29,31 +38,45 @@ static TABLE: [(&str, RgbColor, &str); 16] = [
 /// The topics of the lines that only `VERBOSE=2` prints.
 const DETAILS: [&str; 2] = ["TIMR", "TRCE"];
 
+/// The colours for other topics: those from `VOTE` to `SNAP`, which are neither grey nor red.
+const FREE_COLOURS: std::ops::Range<usize> = 1..9;
+
 impl Topic {
-    /// Returns the topic of this name.
+    /// Returns the topic of this name, or `None` if the name is not a word.
     pub(crate) fn named(name: &[u8]) -> Option<Topic> {
-        let index = TABLE.iter().position(|(known, ..)| known.as_bytes() == name)?;
-        Some(Topic(index as u8))
+        let word = std::str::from_utf8(name).ok()?;
+        let is_word = word.chars().all(|it| it.is_alphanumeric() || "_-+./<>".contains(it));
+        if !is_word || !word.contains(char::is_alphabetic) {
+            return None;
+        }
+        let mut bytes = [0; LONGEST];
+        let capitals = bytes.get_mut(..name.len())?;
+        capitals.copy_from_slice(name);
+        capitals.make_ascii_uppercase();
+        let known = TABLE.iter().position(|(known, ..)| known.as_bytes() == capitals);
+        let sum: usize = capitals.iter().map(|&byte| usize::from(byte)).sum();
+        let colour = known.unwrap_or(FREE_COLOURS.start + sum % FREE_COLOURS.len());
+        Some(Topic { bytes, length: name.len() as u8, colour: colour as u8 })
     }
 
     /// Returns the topic of the test's own lines.
     pub(crate) fn test() -> Topic {
-        Topic::named(b"TEST").expect("the table has TEST")
+        Topic::named(b"TEST").expect("TEST is a word")
     }
 
     /// Returns the name of the topic.
-    pub(crate) fn name(self) -> &'static str {
-        TABLE[self.index()].0
+    pub(crate) fn name(&self) -> &str {
+        std::str::from_utf8(&self.bytes[..self.length.into()]).expect("the name was a text")
     }
 
-    /// Returns the colour of the topic's lines.
-    pub(crate) fn colour(self) -> RgbColor {
-        TABLE[self.index()].1
+    /// Returns the index of the topic's colour in [`colours`].
+    pub(crate) fn colour(self) -> usize {
+        self.colour.into()
     }
 
-    /// Returns the topic's index in [`all`].
-    pub(crate) fn index(self) -> usize {
-        usize::from(self.0)
+    /// Returns whether this is one of the course's topics.
+    pub(crate) fn is_of_course(self) -> bool {
+        TABLE[self.colour()].0 == self.name()
     }
 
     /// Returns whether only `VERBOSE=2` prints the lines of the topic. These are timers,
@@ -69,47 +92,21 @@ impl Topic {
     }
 }
 
-/// Returns all topics, in the course's order.
-pub(crate) fn all() -> impl Iterator<Item = Topic> {
-    (0..TABLE.len()).map(|index| Topic(index as u8))
+/// Returns the colours of the topics.
+pub(crate) fn colours() -> impl Iterator<Item = RgbColor> {
+    TABLE.iter().map(|(_, colour, _)| *colour)
 }
 
-/// Parses a topic of the command line. The error lists all topics.
+/// Parses a topic of the command line.
 pub(crate) fn parse(name: &str) -> Result<Topic, String> {
-    Topic::named(name.to_ascii_uppercase().as_bytes()).ok_or_else(|| {
-        let names = TABLE.map(|(name, ..)| name);
-        format!("unknown topic; the topics are {}", names.join(", "))
-    })
+    Topic::named(name.trim().as_bytes())
+        .ok_or_else(|| "a topic is one word, such as VOTE".to_owned())
 }
 
-/// Returns all topics with their meanings, a line each.
+/// Returns the course's topics with their meanings, a line each.
 pub(crate) fn list() -> String {
     let lines = TABLE.iter().map(|(name, _, meaning)| format!("  {name}  {meaning}"));
     lines.collect::<Vec<_>>().join("\n")
-}
-
-/// A set of topics: a bit for each.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct TopicSet(u16);
-
-impl TopicSet {
-    /// Every topic.
-    pub(crate) const ALL: TopicSet = TopicSet(u16::MAX);
-
-    /// Creates the set of the topics in a list.
-    pub(crate) fn of(topics: &[Topic]) -> TopicSet {
-        TopicSet(topics.iter().fold(0, |bits, topic| bits | 1 << topic.0))
-    }
-
-    /// Returns the topics of this set that are not in the other set.
-    pub(crate) fn without(self, other: TopicSet) -> TopicSet {
-        TopicSet(self.0 & !other.0)
-    }
-
-    /// Returns whether the topic is in the set.
-    pub(crate) fn contains(self, topic: Topic) -> bool {
-        self.0 & 1 << topic.0 != 0
-    }
 }
 
 #[cfg(test)]
@@ -117,28 +114,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sixteen_topics_have_names() {
+    fn sixteen_topics_have_their_own_colours() {
         for (name, colour, _) in &TABLE {
             let topic = parse(name).expect("the name is in the table");
-            assert_eq!(topic.colour(), *colour);
+            assert_eq!(colours().nth(topic.colour()), Some(*colour));
             assert_eq!(topic.is_test(), *name == "TEST");
+            assert!(topic.is_of_course());
         }
         assert_eq!(parse("vote"), parse("VOTE"));
     }
 
     #[test]
-    fn the_error_for_an_unknown_topic_lists_all_topics() {
-        for name in ["VOTES", "", "VOT", "VOTE "] {
-            let error = parse(name).expect_err(name);
-            assert!(TABLE.iter().all(|(known, ..)| error.contains(known)), "{error}");
+    fn a_topic_is_any_word() {
+        for name in ["VOTES", "AE", "PRE_VOTE", "选举"] {
+            let topic = parse(name).expect(name);
+            assert_eq!((topic.name(), topic.is_of_course()), (name, false));
         }
-    }
-
-    #[test]
-    fn without_removes_topics() {
-        let [vote, timr, trce] = ["VOTE", "TIMR", "TRCE"].map(|name| parse(name).expect(name));
-        let set = TopicSet::of(&[vote, trce]).without(TopicSet::of(&[trce, timr]));
-        assert!(set.contains(vote) && !set.contains(timr) && !set.contains(trce));
-        assert!(TopicSet::ALL.contains(trce));
+        for name in ["", "12", "TWO WORDS", "A\x1b", &"A".repeat(41)] {
+            parse(name).expect_err(name);
+        }
     }
 }

@@ -1,6 +1,9 @@
 //! Tests `dslogs` as a process with arguments, pipes and files.
 
 mod bundle;
+#[path = "../../../kit/porcupine/tests/support/damage.rs"]
+mod damage;
+mod damaged;
 mod events;
 mod releases;
 mod terminal;
@@ -167,7 +170,7 @@ fn times_are_given_in_seconds_or_digits() {
 fn other_lines_are_printed_unchanged() {
     let foreign: &[u8] = b"panic: no leader [x] in T1\n\tgoroutine 7 [running]\n\n\
         --- FAIL: election::x_2A (Test (2A): x) at 5.000 s\nok pkg 3.1s\r\nFAIL\n\
-        12345 VOTE S1 five digits\n012345 KVSV S1 no such topic\n\x1b[31mred\x1b[0m\n\
+        12345 VOTE S1 five digits\n100000 runs have failed\n\x1b[31mred\x1b[0m\n\
         \xff\xfe\x00 no text\nthread 'main' panicked at src/x.rs:1:1:\nno end";
     for args in [&[][..], &["-c", "3"], &["-j", "LEAD"], &["--from", "9", "--time", "-c", "9"]] {
         let output = run_on(args, foreign);
@@ -184,17 +187,19 @@ fn control_characters_in_messages_are_escaped() {
 }
 
 #[test]
+fn a_log_may_have_topics_of_its_own() {
+    let log = "000100 VOTE S0 asks\n000200 ELEC S1 gives up\n";
+    assert_eq!(shown(&["-c", "2", "-j", "ELEC"], log), format!("{:32}S1 gives up\n", "ELEC"));
+    assert_eq!(shown(&["-i", "elec"], log), "  0.0100s VOTE S0 asks\n");
+    let long = "000100 HEARTBEAT S0 a\n000200 AE S0 b\n";
+    assert_eq!(shown(&["-c", "2"], long), "HEARTBEAT S0 a\nAE        S0 b\n");
+    let mistyped = run_on(&["-j", "ELEC,VOET,SNAP"], log);
+    assert_eq!(text(mistyped.stderr), "dslogs: warning: no line has the topic VOET\n");
+}
+
+#[test]
 fn wrong_arguments_are_rejected() {
-    for args in [["-j", "VOTE,NONE"], ["--ignore", "NONE"]] {
-        let message = rejected(&args);
-        assert!(message.contains("NONE"), "{message}");
-        for topic in "TIMR VOTE LEAD TERM LOG1 LOG2 CMIT PERS SNAP DROP CLNT TEST INFO WARN ERRO \
-                      TRCE"
-            .split(' ')
-        {
-            assert!(message.contains(topic), "{topic} is missing in {message}");
-        }
-    }
+    assert!(rejected(&["-j", "VOTE,12"]).contains("a topic is one word"));
     for args in [["-c", "0"], ["-c", "many"], ["--from", "soon"], ["one", "two"]] {
         rejected(&args);
     }

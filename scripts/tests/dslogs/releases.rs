@@ -1,6 +1,8 @@
 //! The bundles that releases wrote still open, and nothing in them is lost.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 
@@ -8,10 +10,10 @@ use crate::shown;
 
 /// Each bundle, and the number of its events that are not about timers or the wiring of the
 /// network.
-const BUNDLES: [(&str, usize); 4] =
+pub(crate) const BUNDLES: [(&str, usize); 4] =
     [("74d687e/raft", 96), ("ec1a568/raft", 118), ("ec1a568/history", 10), ("ec1a568/job", 7)];
 
-fn folder(bundle: &str) -> PathBuf {
+pub(crate) fn folder(bundle: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases").join(bundle)
 }
 
@@ -81,6 +83,24 @@ fn the_traces_are_exported() {
         for format in ["shiviz", "otlp-json"] {
             let export = open(bundle, &["--export", format]);
             assert!(export.contains(event), "{bundle} as {format}:\n{export}");
+        }
+    }
+}
+
+#[test]
+fn each_export_for_otlp_has_its_own_id_and_the_date_of_its_bundle() {
+    let mut ids = BTreeSet::new();
+    for (bundle, _) in BUNDLES {
+        let export = parse(&open(bundle, &["--export", "otlp-json"]));
+        let spans = export["resourceSpans"][0]["scopeSpans"][0]["spans"].as_array().unwrap();
+        let id = spans[0]["traceId"].as_str().unwrap();
+        assert!(id.len() == 32 && ids.insert(id.to_owned()), "{bundle}: {id}");
+        assert_eq!(spans[0]["status"].is_null(), bundle.ends_with("job"), "only the job passed");
+        let written = folder(bundle).join("bundle.json").metadata().unwrap().modified().unwrap();
+        for span in spans {
+            let nanos = span["startTimeUnixNano"].as_str().unwrap().parse().unwrap();
+            let age = written.duration_since(UNIX_EPOCH + Duration::from_nanos(nanos)).unwrap();
+            assert!(span["traceId"] == id && age < Duration::from_secs(60), "{bundle}: {span}");
         }
     }
 }

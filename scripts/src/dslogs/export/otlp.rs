@@ -2,7 +2,11 @@
 //!
 //! The run is one trace. Its root span has a child for each call, and the call has a
 //! child for the work of the server. Other events belong to the root span.
+//!
+//! A collector joins all spans with the same trace id, and its search shows recent traces. So
+//! each export has its own id, and the run ends when its bundle was written.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Write};
 
 use serde_json::{Value, json};
@@ -10,10 +14,8 @@ use serde_json::{Value, json};
 use super::calls::{Call, Excerpt, What};
 use crate::dslogs::bundle::Bundle;
 
-/// The id of the only trace. It must have 32 hexadecimal digits, not all zero.
-const TRACE: &str = "00000000000000000000000000000001";
-
-/// The id of the root span. The spans of call `n` have the ids `2n` and `2n + 1`.
+/// The id of the root span. The spans of call `n` have the ids `2n + 2` and `2n + 3`, because
+/// no span may have the id 0.
 const ROOT: u64 = 1;
 
 /// The kinds of spans in the protocol.
@@ -26,10 +28,12 @@ const ERROR: u32 = 2;
 
 /// Writes a run as one request of the protocol.
 pub(super) fn write(bundle: &Bundle, run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
-    let mut spans = vec![root(bundle, run)];
+    let trace = Trace::of(bundle, run);
+    let mut spans = vec![trace.root(bundle, run)];
     for (&number, call) in &run.calls {
-        spans.push(caller(number, call));
-        spans.extend(handler(number, call));
+        let id = number.wrapping_mul(2).wrapping_add(2);
+        spans.push(trace.caller(id, call));
+        spans.extend(trace.handler(id, call));
     }
     let resource = json!({ "attributes": [attribute("service.name", "labs")] });
     let scope = json!({ "scope": { "name": "dslogs" }, "spans": spans });
@@ -38,59 +42,85 @@ pub(super) fn write(bundle: &Bundle, run: &Excerpt, out: &mut impl Write) -> io:
     writeln!(out)
 }
 
-fn root(bundle: &Bundle, run: &Excerpt) -> Value {
-    let events = run.steps.iter().filter_map(|step| match &step.what {
-        What::Other(text) => Some(json!({
-            "timeUnixNano": step.t.to_string(),
-            "name": text,
-            "attributes": [attribute("host", &step.host)],
-        })),
-        _ => None,
-    });
-    let events: Vec<Value> = events.collect();
-    let (first, last) = (run.steps.first(), run.steps.last());
-    let times = [first, last].map(|step| step.map_or(0, |step| step.t));
-    let mut root = span(ROOT, None, INTERNAL, &bundle.title(), times);
-    root["events"] = json!(events);
-    root["status"] = json!({ "code": ERROR, "message": bundle.message() });
-    root
+/// What all spans share.
+struct Trace {
+    /// 32 hexadecimal digits.
+    id: String,
+    /// When the run began, in nanoseconds since 1970.
+    began: u64,
+    /// The times of the first and the last step, in nanoseconds of the run.
+    times: [u64; 2],
 }
 
-/// The span of a call at its caller.
-fn caller(number: u64, call: &Call) -> Value {
-    let mut span = span(2 * number, Some(ROOT), CLIENT, call.name(), [call.sent, call.last()]);
-    span["attributes"] = json!([
-        attribute("host", &call.from),
-        attribute("peer", call.to.as_deref().unwrap_or("none")),
-        attribute("request", &call.request),
-        attribute("reply", &call.reply),
-        attribute("outcome", call.outcome()),
-    ]);
-    if call.outcome() != "answered" {
-        span["status"] = json!({ "code": ERROR, "message": call.outcome() });
+impl Trace {
+    fn of(bundle: &Bundle, run: &Excerpt) -> Trace {
+        let times = [run.steps.first(), run.steps.last()].map(|step| step.map_or(0, |step| step.t));
+        let began = bundle.began(times[1]);
+        let half = |salt: u8| {
+            let mut hasher = DefaultHasher::new();
+            (salt, began, times, run.steps.len(), bundle.header()).hash(&mut hasher);
+            hasher.finish()
+        };
+        Trace { id: format!("{:016x}{:016x}", half(0), half(1)), began, times }
     }
-    span
-}
 
-/// The span of a call at its server, up to the last event that the handler records.
-fn handler(number: u64, call: &Call) -> Option<Value> {
-    let mut span = span(2 * number + 1, Some(2 * number), SERVER, call.name(), call.handled?);
-    span["attributes"] = json!([attribute("host", call.to.as_deref().unwrap_or("none"))]);
-    Some(span)
-}
+    fn root(&self, bundle: &Bundle, run: &Excerpt) -> Value {
+        let events = run.steps.iter().filter_map(|step| match &step.what {
+            What::Other(text) => Some(json!({
+                "timeUnixNano": self.time(step.t),
+                "name": text,
+                "attributes": [attribute("host", &step.host)],
+            })),
+            _ => None,
+        });
+        let mut root = self.span(ROOT, None, INTERNAL, &bundle.title(), self.times);
+        root["events"] = events.collect();
+        if !bundle.has_passed() {
+            root["status"] = json!({ "code": ERROR, "message": bundle.message() });
+        }
+        root
+    }
 
-fn span(id: u64, parent: Option<u64>, kind: u32, name: &str, [start, end]: [u64; 2]) -> Value {
-    let id_text = |id: u64| format!("{id:016x}");
-    json!({
-        "traceId": TRACE,
-        "spanId": id_text(id),
-        "parentSpanId": parent.map_or(String::new(), id_text),
-        "name": name,
-        "kind": kind,
-        // The protocol has strings here, because JSON readers may round large numbers.
-        "startTimeUnixNano": start.to_string(),
-        "endTimeUnixNano": end.to_string(),
-    })
+    /// The span of a call at its caller.
+    fn caller(&self, id: u64, call: &Call) -> Value {
+        let mut span = self.span(id, Some(ROOT), CLIENT, call.name(), [call.sent, call.last()]);
+        span["attributes"] = json!([
+            attribute("host", &call.from),
+            attribute("peer", call.to.as_deref().unwrap_or("none")),
+            attribute("request", &call.request),
+            attribute("reply", &call.reply),
+            attribute("outcome", call.outcome()),
+        ]);
+        if call.outcome() != "answered" {
+            span["status"] = json!({ "code": ERROR, "message": call.outcome() });
+        }
+        span
+    }
+
+    /// The span of a call at its server, up to the last event that the handler records.
+    fn handler(&self, caller: u64, call: &Call) -> Option<Value> {
+        let mut span = self.span(caller + 1, Some(caller), SERVER, call.name(), call.handled?);
+        span["attributes"] = json!([attribute("host", call.to.as_deref().unwrap_or("none"))]);
+        Some(span)
+    }
+
+    fn span(&self, id: u64, parent: Option<u64>, kind: u32, name: &str, times: [u64; 2]) -> Value {
+        let id_text = |id: u64| format!("{id:016x}");
+        json!({
+            "traceId": self.id,
+            "spanId": id_text(id),
+            "parentSpanId": parent.map_or(String::new(), id_text),
+            "name": name,
+            "kind": kind,
+            "startTimeUnixNano": self.time(times[0]),
+            "endTimeUnixNano": self.time(times[1]),
+        })
+    }
+
+    /// The protocol has strings for times, because JSON readers may round large numbers.
+    fn time(&self, t: u64) -> String {
+        self.began.saturating_add(t).to_string()
+    }
 }
 
 fn attribute(key: &str, value: &str) -> Value {

@@ -1,5 +1,5 @@
-//! The log format of ShiViz: each event has a line with its host and vector clock, and a
-//! line with its text.
+//! The log format of ShiViz: each event has a line with its text, and then a line with its host
+//! and vector clock. ShiViz's default expression expects this order.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -16,6 +16,9 @@ pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
     let mut clocks: BTreeMap<&str, Clock> = BTreeMap::new();
     // The clocks that messages carry: requests and replies by the number of their call.
     let (mut requests, mut replies) = (BTreeMap::new(), BTreeMap::new());
+    // ShiViz takes the first two lines of an uploaded file as its expressions. Empty lines
+    // choose the defaults.
+    writeln!(out, "\n")?;
     for step in &run.steps {
         let clock = clocks.entry(&step.host).or_default();
         let call = |number: &u64| &run.calls[number];
@@ -46,7 +49,9 @@ pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
             _ => {}
         }
         let seconds = step.t as f64 / 1e9;
-        writeln!(out, "{} {}\n{seconds:.6} {}", step.host, json!(clock), text.trim_end())?;
+        // All these characters end a line in an expression of JavaScript.
+        let text = text.replace(['\n', '\r', '\u{2028}', '\u{2029}'], " ");
+        writeln!(out, "{seconds:.6} {}\n{} {}", text.trim_end(), step.host, json!(clock))?;
     }
     Ok(())
 }
@@ -70,26 +75,28 @@ mod tests {
         let mut text = Vec::new();
         write(&run, &mut text).expect("a write to memory cannot fail");
         let text = String::from_utf8(text).expect("the text is UTF-8");
-        let expected = r#"S1 {"S1":1}
+        let expected = r#"
+
 0.000001 call 1: Raft.RequestVote {"term":1}
-S0 {"S0":1,"S1":1}
+S1 {"S1":1}
 0.000002 gets call 1: Raft.RequestVote
-S0 {"S0":2,"S1":1}
+S0 {"S0":1,"S1":1}
 0.000003 role role=follower term=1 vote=1
-S0 {"S0":3,"S1":1}
+S0 {"S0":2,"S1":1}
 0.000003 replies to call 1: true
-S1 {"S0":3,"S1":2}
+S0 {"S0":3,"S1":1}
 0.000003 call 1 ends: answered
-clerk {"clerk":1}
+S1 {"S0":3,"S1":2}
 0.000004 call 2:
-S1 {"S0":3,"S1":3,"clerk":1}
+clerk {"clerk":1}
 0.000005 gets call 2:
-S1 {"S0":3,"S1":4,"clerk":1}
+S1 {"S0":3,"S1":3,"clerk":1}
 0.000005 replies to call 2: 7
-clerk {"clerk":2}
+S1 {"S0":3,"S1":4,"clerk":1}
 0.000006 call 2 ends: reply lost
-S0 {"S0":4,"S1":1}
+clerk {"clerk":2}
 0.000007 crash peer=0
+S0 {"S0":4,"S1":1}
 "#;
         assert_eq!(text, expected);
     }
