@@ -34,6 +34,7 @@
 //! | `options` | the command line |
 //! | `names` | finds the tests for the names that a user writes |
 //! | `workspace` | Cargo, test binaries and their tests |
+//! | `packages` | which packages to build for these names |
 //! | `plan` | which runs come next |
 //! | `process` | a child process that can be killed with all its descendants |
 //! | `report` | the lines of `LAB_REPORT` |
@@ -46,6 +47,7 @@
 //! | `stop` | Ctrl-C, and other reasons to end early |
 //! | `statistics` | mean, deviation, interval |
 //! | `results` | the results of a batch, and the JSON file |
+//! | `origin` | which runs a result counts, so that `merge` counts none twice |
 //! | `coverage` | which faults and situations the runs had |
 //! | `latest` | keeps the results of each test for `lab status` |
 //! | `screen`, `paint`, `table`, `junit` | the output |
@@ -66,6 +68,8 @@ pub(crate) mod lock;
 pub(crate) mod logs;
 pub(crate) mod names;
 pub(crate) mod options;
+mod origin;
+mod packages;
 mod paint;
 pub(crate) mod plan;
 pub(crate) mod process;
@@ -95,7 +99,7 @@ use printing::escaped_name;
 use results::Results;
 use runner::Runner;
 use stop::Stop;
-use workspace::{Lab, Metadata, Test, Workspace};
+use workspace::{Metadata, Test, Workspace};
 
 use crate::root;
 
@@ -127,7 +131,6 @@ pub fn main() -> ExitCode {
 
 /// Runs `dstest TESTS...`.
 fn run(options: &Options, paint: Paint) -> Result<ExitCode, String> {
-    let timeout = options.timeout()?;
     let files = Files { json: options.json.clone(), junit: options.junit.clone() };
     let output = options.output();
     let _lock = Lock::take(&output)?;
@@ -152,7 +155,7 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode, String> {
     files.check()?;
     let stop =
         Stop::on_signals().map_err(|error| format!("cannot install a signal handler: {error}"))?;
-    let runner = Runner::new(options.clock(), timeout, stop.clone())
+    let runner = Runner::new(options.clock(), options.timeout(), stop.clone())
         .map_err(|error| format!("cannot create a temporary folder: {error}"))?;
     let variable = |name: &str| std::env::var(name).ok();
     let manifest = (!is_here).then_some(&workspace.manifest);
@@ -181,23 +184,7 @@ pub(crate) fn build(
     metadata: &Metadata,
     is_release: impl Fn(u64) -> bool,
 ) -> Result<Vec<Test>, String> {
-    let mut labs = metadata.labs();
-    if labs.is_empty() {
-        return Err(format!("{} has no labs", escaped_name(&metadata.workspace_root)));
-    }
-    // The sources show which labs to build, and whether a name is wrong.
-    let mut written = Vec::new();
-    for lab in &labs {
-        let paths = handout::sources::tests_in(&lab.folder.join("tests"));
-        written.extend(paths.iter().map(|path| Test::new(&lab.package, path)));
-    }
-    let is_in = |tests: &[Test], lab: &Lab| tests.iter().any(|test| test.package == lab.package);
-    let mut count = 1;
-    if labs.iter().all(|lab| is_in(&written, lab)) {
-        let named = names::select(names, years, &written)?;
-        labs.retain(|lab| is_in(&named, lab));
-        count = named.len() as u64;
-    }
+    let (labs, count) = packages::choose(names, years, metadata)?;
     workspace.release = is_release(count);
     if !std::io::stderr().is_terminal() {
         printing::error_line!("building the tests; the first time takes a few minutes");
@@ -239,7 +226,14 @@ fn merge(
         let results = Results::parse(&text).map_err(|error| named(&error))?;
         match &mut joined {
             None => joined = Some(results),
-            Some(joined) => joined.merge(results).map_err(|error| named(&error))?,
+            Some(joined) => {
+                let twice = joined.merge(results).map_err(|error| named(&error))?;
+                if twice > 0 {
+                    let runs = table::counted(twice, "run");
+                    let note = format!("an earlier file also has {runs} of it; each counts once");
+                    printing::error_line!("{}", named(&note));
+                }
+            }
         }
     }
     let results = joined.expect("clap requires at least one file");

@@ -7,6 +7,7 @@
 //! | `2A` | a part; `--year` sets the year whose numbers and tests count |
 //! | `X` | our torture tests |
 //! | `everything` | both: `all` and `X` |
+//! | `rumour` | all tests of a package that is no lab; `all` means the same without labs |
 //! | `2025`, `OTHER` | tests that end in this word |
 //! | `raft:X`, `raft:2025` | the tests of the package `raft` that `X` or `2025` selects |
 //! | `figure_8_2C`, `persistence::figure_8_2C` | the name in Rust |
@@ -50,6 +51,11 @@ impl Years {
     /// Returns the year whose numbers the user's names have.
     fn of_names(self) -> &'static Edition {
         self.chosen.unwrap_or(Edition::until(USUAL_YEAR))
+    }
+
+    /// Returns whether a package is a lab of the course.
+    pub(crate) fn has_lab(self, package: &str) -> bool {
+        self.of_tests.lab_in(package).is_some()
     }
 
     /// Returns the lab with a name, preferably one of the year.
@@ -157,7 +163,8 @@ pub(crate) fn select(names: &[String], years: Years, tests: &[Test]) -> Result<V
         if found.is_empty() {
             return Err(unknown(name, years, &tests));
         }
-        let new = found.into_iter().filter(|test| chosen.insert((&test.package, &test.path)));
+        // Two binaries of a package can have tests of the same name.
+        let new = found.into_iter().filter(|it| chosen.insert((&it.package, &it.path, &it.binary)));
         selected.extend(new.cloned());
     }
     Ok(selected)
@@ -233,7 +240,15 @@ fn find<'a>(name: &str, years: Years, tests: &[Known<'a>]) -> Vec<&'a Test> {
     let of_year = |known: &Known| known.part(years).is_some() && variant(known);
     let plain = |known: &Known| known.is_plain() && variant(known);
     let in_repository = |known: &Known| leaf(name) == known.name() && !known.is_plain();
-    let meanings: [&dyn Fn(&Known) -> bool; 9] = [
+    // A package of another project may have the name of a lab, but it has none of its parts.
+    let labs: BTreeSet<&str> =
+        tests.iter().filter(|it| it.word.is_some()).map(|it| it.test.package.as_str()).collect();
+    let of_project = |known: &Known| {
+        let is_all = matches!(name, "all" | "everything") && (only.is_some() || labs.is_empty());
+        (is_all || known.test.package == name) && !labs.contains(known.test.package.as_str())
+    };
+    let meanings: [&dyn Fn(&Known) -> bool; 10] = [
+        &of_project,
         &of_lab,
         &called,
         &last_word,

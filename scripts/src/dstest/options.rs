@@ -138,9 +138,11 @@ pub(crate) struct Options {
     #[arg(long)]
     pub(crate) coverage: bool,
 
-    /// Kill a run that takes longer than this, with all its processes (0 = no timeout).
-    #[arg(short = 'd', long, value_name = "SECONDS", default_value_t = 180.0)]
-    timeout: f64,
+    /// Kill a run that takes longer than this, with all its processes: seconds, or a time such
+    /// as 45s or 2m (0 = no timeout).
+    #[arg(short = 'd', long, value_name = "TIME", default_value = "180")]
+    #[arg(value_parser = arguments::duration)]
+    timeout: Duration,
 
     /// Stop at the first failure.
     #[arg(long)]
@@ -241,11 +243,8 @@ impl Options {
     }
 
     /// Returns the time limit of a run, if there is one.
-    pub(crate) fn timeout(&self) -> Result<Option<Duration>, String> {
-        let limit = Duration::try_from_secs_f64(self.timeout).map_err(|_| {
-            format!("--timeout {} is not a number of seconds (0 = no timeout)", self.timeout)
-        })?;
-        Ok(Some(limit).filter(|limit| !limit.is_zero()))
+    pub(crate) fn timeout(&self) -> Option<Duration> {
+        Some(self.timeout).filter(|limit| !limit.is_zero())
     }
 
     /// Returns the limit of logs per kind of failure, if there is one.
@@ -370,9 +369,10 @@ mod tests {
         assert!(parse_seed("-1").is_err());
         assert_eq!(parse_shard("2/8"), Ok(Shard { index: 2, of: 8 }));
         assert!(["0/8", "9/8", "2", "a/b"].iter().all(|text| parse_shard(text).is_err()));
-        assert_eq!(options(&["-d0", "2A"]).timeout(), Ok(None));
-        assert_eq!(options(&["-d1.5", "2A"]).timeout(), Ok(Some(Duration::from_millis(1500))));
-        assert!(options(&["--timeout=-1", "2A"]).timeout().is_err());
+        assert_eq!(options(&["-d0", "2A"]).timeout(), None);
+        assert_eq!(options(&["-d1.5", "2A"]).timeout(), Some(Duration::from_millis(1500)));
+        assert_eq!(options(&["--timeout", "45s", "2A"]).timeout(), Some(Duration::from_secs(45)));
+        assert!(Cli::try_parse_from(["dstest", "--timeout=-1", "2A"]).is_err());
         assert!(Cli::try_parse_from(["dstest", "-n0", "2A"]).is_err());
         assert!(Cli::try_parse_from(["dstest"]).is_err());
     }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::coverage::Coverage;
 use super::options::Clock;
+use super::origin::Numbers;
 use super::process::Ended;
 use super::runner::{Failure, Run};
 use super::statistics::{Moments, wilson};
@@ -49,6 +50,12 @@ pub(crate) struct Tally {
     pub(crate) runs: u64,
     /// Failed runs.
     pub(crate) failed: u64,
+    /// The seeds of the runs. Files of earlier versions lack them.
+    #[serde(default, skip_serializing_if = "Numbers::is_empty")]
+    pub(crate) seeds: Numbers,
+    /// In merged results, a number for each batch.
+    #[serde(default, skip_serializing_if = "Numbers::is_empty")]
+    pub(crate) batches: Numbers,
     /// The seconds per run: CPU time if the tests run in virtual time, otherwise time on the
     /// wall clock.
     pub(crate) time_s: Moments,
@@ -133,22 +140,22 @@ impl Results {
         total(&self.tests, |tally| tally.failed)
     }
 
-    /// Adds the results of another batch.
-    pub(crate) fn merge(&mut self, other: Results) -> Result<(), String> {
+    /// Adds the results of another batch. Returns the number of runs that both have.
+    pub(crate) fn merge(&mut self, other: Results) -> Result<u64, String> {
         if other.clock != self.clock {
             return Err("cannot merge a batch in virtual time with a batch in real time".to_owned());
         }
         self.wall_s = self.wall_s.max(other.wall_s);
         self.interrupted |= other.interrupted;
+        let (mut unmatched, mut twice) = (Vec::from_iter(0..self.tests.len()), 0);
         for theirs in other.tests {
-            let same =
-                |ours: &&mut Tally| (&ours.package, &ours.test) == (&theirs.package, &theirs.test);
-            match self.tests.iter_mut().find(same) {
-                Some(ours) => ours.merge(theirs),
+            let name = |tally: &Tally| (tally.package.clone(), tally.test.clone());
+            match unmatched.iter().position(|&at| name(&self.tests[at]) == name(&theirs)) {
+                Some(at) => twice += self.tests[unmatched.remove(at)].merge(theirs, self.clock)?,
                 None => self.tests.push(theirs),
             }
         }
-        self.check()
+        self.check().map(|()| twice)
     }
 
     /// Returns an error for impossible results, which a file may contain.
@@ -239,6 +246,7 @@ impl Tally {
     /// Adds a run. [`Tally::failure`] adds the details of a failure.
     pub(crate) fn run(&mut self, run: &Run) {
         self.runs += 1;
+        self.seeds.insert(run.seed, run.seed);
         self.failed += u64::from(run.failure.is_some());
         if let Some(seconds) = run.seconds {
             self.time_s.add(seconds);
@@ -284,7 +292,11 @@ impl Tally {
         Ok(())
     }
 
-    fn merge(&mut self, other: Tally) {
+    /// Adds runs that are all new.
+    pub(super) fn add(&mut self, other: Tally) {
+        self.batches = self.batches();
+        self.batches.extend(&other.batches());
+        self.seeds.extend(&other.seeds);
         self.runs += other.runs;
         self.failed += other.failed;
         self.time_s.merge(&other.time_s);
@@ -422,10 +434,11 @@ mod tests {
         let one = results(vec![tally("a::x_2A", &[(u64::MAX, "no leader")])]);
         let mut joined = Results::parse(&one.to_json()).unwrap();
         assert_eq!(joined.tests[0].failures[0].seed, u64::MAX);
-        joined.merge(one).unwrap();
+        assert_eq!(joined.merge(one), Ok(1));
+        assert_eq!(joined.merge(results(vec![tally("a::x_2A", &[(1, "a"), (2, "b")])])), Ok(0));
         joined.merge(results(vec![tally("a::y_2A", &[])])).unwrap();
-        assert_eq!((joined.runs(), joined.failed(), joined.tests.len()), (2, 2, 2));
-        assert_eq!(joined.tests[0].time_s.count(), 2);
+        assert_eq!((joined.runs(), joined.failed(), joined.tests.len()), (3, 3, 2));
+        assert_eq!(joined.tests[0].time_s.count(), 3);
         let real = Results::new(Clock::Real, &[]);
         assert!(joined.merge(real).is_err());
     }
@@ -465,7 +478,9 @@ mod tests {
             file.tests[0].failures.clear();
             file
         };
-        let error = most().merge(most()).unwrap_err();
+        let mut other = most();
+        (other.tests[0].seeds, other.tests[0].processes.real_s) = (Numbers::default(), 1.0);
+        let error = most().merge(other).unwrap_err();
         assert_eq!(error, format!("test \"a::x_2A\": {IMPOSSIBLE_FIGURE}"));
         let mut other = most();
         other.tests[0].test = "a::y_2A".to_owned();

@@ -16,7 +16,8 @@ use crate::cargo::{self, output, parse};
 pub(crate) const PLAIN: &str = "plain-";
 
 /// A lab: a package with a test binary of the same name. The package may have more test
-/// binaries, for tests that need a special process.
+/// binaries, for tests that need a special process. Any other package with tests is described
+/// in the same way.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Lab {
     /// The package.
@@ -29,6 +30,10 @@ pub(crate) struct Lab {
     pub(crate) folder: PathBuf,
     /// The names of the package's test binaries.
     binaries: Vec<String>,
+    /// Whether the tests in its library count too. Those of a lab do not.
+    has_unit_tests: bool,
+    /// The folders with the sources of these tests.
+    pub(crate) sources: Vec<PathBuf>,
 }
 
 /// A test in a binary.
@@ -109,11 +114,18 @@ struct Target {
     kind: Vec<String>,
     #[serde(default, rename = "required-features")]
     required_features: Vec<String>,
+    /// Whether `cargo test` runs its tests.
+    #[serde(default)]
+    test: bool,
 }
 
 impl Target {
     fn is_test(&self) -> bool {
         self.kind.iter().any(|kind| kind == "test")
+    }
+
+    fn is_library(&self) -> bool {
+        self.kind.iter().any(|kind| kind.ends_with("lib"))
     }
 }
 
@@ -133,6 +145,19 @@ impl Metadata {
             .map(Lab::of)
             .filter(|lab| lab.binaries.contains(&lab.package))
             .collect()
+    }
+
+    /// Returns all packages that have tests, with their unit tests.
+    pub(crate) fn with_tests(&self) -> Vec<Lab> {
+        let whole = |package: &Package| {
+            let mut lab = Lab::of(package);
+            if package.targets.iter().any(|target| target.is_library() && target.test) {
+                lab.has_unit_tests = true;
+                lab.sources.push(lab.folder.join("src"));
+            }
+            (lab.has_unit_tests || !lab.binaries.is_empty()).then_some(lab)
+        };
+        self.packages.iter().filter_map(whole).collect()
     }
 
     /// Returns a lab, or a plain solution such as `plain-raft`. The tests of a plain solution
@@ -158,8 +183,11 @@ impl Lab {
         // default features, so Cargo would refuse to build these binaries.
         let builds = |target: &&Target| target.is_test() && target.required_features.is_empty();
         let tests = package.targets.iter().filter(builds);
+        let folder = package.manifest_path.parent().unwrap_or(Path::new("/"));
         Lab {
-            folder: package.manifest_path.parent().unwrap_or(Path::new("/")).to_owned(),
+            folder: folder.to_owned(),
+            has_unit_tests: false,
+            sources: vec![folder.join("tests")],
             package: package.name.clone(),
             owner: package.name.clone(),
             id: package.id.clone(),
@@ -214,7 +242,8 @@ impl Workspace {
             else {
                 continue;
             };
-            if let Some(lab) = labs.iter().find(|lab| target.is_test() && lab.id == id) {
+            let counts = |lab: &Lab| target.is_test() || target.is_library() && lab.has_unit_tests;
+            if let Some(lab) = labs.iter().find(|lab| lab.id == id && counts(lab)) {
                 tests.extend(list(lab, &binary)?);
             }
         }
@@ -225,6 +254,7 @@ impl Workspace {
     pub(crate) fn build_tests(&self, labs: &[Lab]) -> Command {
         let mut command = self.build("test");
         command.arg("--no-run").args(self.release.then_some("--release"));
+        command.args(labs.iter().any(|lab| lab.has_unit_tests).then_some("--lib"));
         for lab in labs {
             command.args(["-p", &lab.owner]);
             command.args(lab.binaries.iter().flat_map(|binary| ["--test", binary]));

@@ -19,7 +19,8 @@ fn junit_has_a_case_per_test() {
 fn undecided_checks_are_named_after_a_batch_and_after_a_merge() {
     let sandbox = Sandbox::new();
     let batch = sandbox.run("-n 3 gives_up_2026 passes_2A --json 1.json --junit 1.xml");
-    let merged = sandbox.plain("merge 1.json 1.json --junit 2.xml").output().unwrap();
+    sandbox.run("-n 3 gives_up_2026 passes_2A --json 2.json");
+    let merged = sandbox.plain("merge 1.json 2.json --junit 2.xml").output().unwrap();
     for (output, file, count) in [(batch, "1.xml", "3"), (ChildOutput::new(merged), "2.xml", "6")] {
         let note = format!("{count} checks could not be decided");
         output.assert(0, &["Time", "Undecided", &note]);
@@ -91,6 +92,40 @@ fn shards_are_merged() {
     let output = ChildOutput::new(sandbox.plain("merge missing.json").output().unwrap());
     output.assert(2, &[]);
     assert!(output.stderr.contains("missing.json: No such file"), "{output:#?}");
+}
+
+#[test]
+fn merge_counts_no_run_twice() {
+    let sandbox = Sandbox::new();
+    for (file, seeds) in [
+        ("a", "-n 10 --seed-start 0"),
+        ("again", "-n 10 --seed-start 0"),
+        ("b", "-n 10 --seed-start 10"),
+        ("across", "-n 10 --seed-start 5"),
+        ("real", "-n 2 --seed-start 6 --real"),
+        ("real-again", "-n 2 --seed-start 6 --real"),
+    ] {
+        sandbox.run(&format!("{seeds} fails_2B --json {file}")).assert(1, &[]);
+    }
+    std::fs::write(sandbox.path("old"), include_str!("../releases/ec1a568/results.json")).unwrap();
+    let merge =
+        |files| ChildOutput::new(sandbox.plain(&format!("merge {files}")).output().unwrap());
+    for (files, summary) in [
+        ("a a", "10 runs, 1 failed"),
+        ("a again", "10 runs, 1 failed"),
+        ("old old", "2 runs, 1 failed"),
+        ("a b a --json all", "20 runs, 2 failed"),
+        ("a all b across", "20 runs, 2 failed"),
+        ("real real-again real --json both", "4 runs, 2 failed"),
+        ("real both", "4 runs, 2 failed"),
+    ] {
+        let output = merge(files);
+        output.assert(1, &[summary]);
+        assert!(output.stderr.contains("each counts once"), "{files}: {output:#?}");
+    }
+    let partly = merge("a across");
+    partly.assert(2, &[]);
+    assert!(partly.stderr.contains("across: an earlier file has some of its runs"), "{partly:#?}");
 }
 
 #[test]

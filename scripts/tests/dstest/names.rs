@@ -77,3 +77,27 @@ fn the_race_flag_explains_itself() {
     sandbox.run("-r -n 1 passes_2A").assert(0, &["dstest uses no race detector"]);
     assert!(!sandbox.run("-r -R -n 1 passes_2A").stdout.contains("race"));
 }
+
+#[test]
+fn the_tests_of_any_package_are_found() {
+    let sandbox = Sandbox::new();
+    for (name, text) in [
+        ("Cargo.toml", "[package]\nname = 'rumour'\nedition = '2024'\n[workspace]\n"),
+        ("src/lib.rs", "#[test]\nfn inside() {}\n"),
+        ("tests/gossip.rs", "#[test]\nfn spreads() {}\n#[test]\nfn basic() {}\n"),
+        ("tests/other.rs", "#[test]\nfn basic() {}\n"),
+    ] {
+        std::fs::create_dir_all(sandbox.path(name).parent().unwrap()).unwrap();
+        std::fs::write(sandbox.path(name), text).unwrap();
+    }
+    let run = |name| {
+        let mut command = sandbox.plain(&format!("--manifest-path Cargo.toml -d 45s {name}"));
+        ChildOutput::new(command.env_remove("CARGO_TARGET_DIR").output().unwrap())
+    };
+    for (name, runs) in
+        [("spreads", 10), ("inside", 10), ("basic", 20), ("rumour", 40), ("all", 40)]
+    {
+        run(name).assert(0, &[&format!("{runs} runs, 0 failed")]);
+    }
+    assert!(run("spread").stderr.contains("the nearest names: spreads"));
+}

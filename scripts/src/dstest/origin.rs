@@ -1,0 +1,144 @@
+//! Which runs the results of a test count, so that `dstest merge` counts no run twice.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::options::Clock;
+use super::results::{Tally, Usage};
+
+impl Tally {
+    /// Adds the runs of another batch, and returns how many of them were here already. If one side
+    /// has all runs of the other, it stays as it is.
+    ///
+    /// A partial overlap is an error, because a mean cannot give a run back. So is a seed that
+    /// fails only on the smaller side: it ran with other code, and its failure must not vanish.
+    pub(super) fn merge(&mut self, mut other: Tally, clock: Clock) -> Result<u64, String> {
+        if other.runs > self.runs {
+            std::mem::swap(self, &mut other);
+        }
+        let shared_batches = self.batches().shared(&other.batches());
+        let shared_failures = self.failed_seeds().shared(&other.failed_seeds());
+        // In real time, a seed gives another run each time.
+        let shared_seeds = match clock {
+            Clock::Virtual => self.seeds.shared(&other.seeds).max(shared_failures),
+            Clock::Real => 0,
+        };
+        if other.runs == 0 || shared_batches + shared_seeds == 0 {
+            self.add(other);
+            return Ok(0);
+        }
+        let test = &other.test;
+        if shared_batches < other.batches().count() && shared_seeds < other.runs.into() {
+            return Err(format!(
+                "an earlier file has some of its runs of {test:?}: leave one file out"
+            ));
+        }
+        if shared_failures < other.failed_seeds().count() {
+            return Err(format!(
+                "an earlier file has other results for the same seeds of {test:?}"
+            ));
+        }
+        Ok(other.runs)
+    }
+
+    /// Returns a number for each batch. The times of its processes tell a batch from all others,
+    /// also in the files of earlier versions.
+    pub(super) fn batches(&self) -> Numbers {
+        let Usage { real_s, user_s, system_s } = self.processes;
+        let mix = |id: u64, seconds: f64| id.rotate_left(21) ^ (seconds * 1e9).round() as u64;
+        match self.batches.is_empty() {
+            true => {
+                Numbers::from_iter([[real_s, user_s, system_s].into_iter().fold(self.runs, mix)])
+            }
+            false => self.batches.clone(),
+        }
+    }
+
+    fn failed_seeds(&self) -> Numbers {
+        self.failures.iter().map(|failed| failed.seed).collect()
+    }
+}
+
+/// A set of numbers, as the first and the last number of each range. In a file, a range is a
+/// text such as `0x1-0x28`, because many JSON readers do not keep 64 bits of a number.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(into = "Vec<String>", try_from = "Vec<String>")]
+pub(crate) struct Numbers(BTreeMap<u64, u64>);
+
+impl Numbers {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Adds the numbers from `first` to `last`.
+    pub(super) fn insert(&mut self, mut first: u64, mut last: u64) {
+        while let Some((&start, &end)) = self.0.range(..=last.saturating_add(1)).next_back()
+            && end.saturating_add(1) >= first
+        {
+            self.0.remove(&start);
+            (first, last) = (first.min(start), last.max(end));
+        }
+        self.0.insert(first, last);
+    }
+
+    pub(super) fn extend(&mut self, other: &Numbers) {
+        other.0.iter().for_each(|(&first, &last)| self.insert(first, last));
+    }
+
+    pub(super) fn count(&self) -> u128 {
+        self.0.iter().map(|(first, last)| u128::from(last - first) + 1).sum()
+    }
+
+    /// Returns how many numbers both sets have.
+    pub(super) fn shared(&self, other: &Numbers) -> u128 {
+        let mut both = self.clone();
+        both.extend(other);
+        self.count() + other.count() - both.count()
+    }
+}
+
+impl FromIterator<u64> for Numbers {
+    fn from_iter<I: IntoIterator<Item = u64>>(numbers: I) -> Self {
+        let mut all = Numbers::default();
+        numbers.into_iter().for_each(|number| all.insert(number, number));
+        all
+    }
+}
+
+impl From<Numbers> for Vec<String> {
+    fn from(numbers: Numbers) -> Self {
+        numbers.0.iter().map(|(first, last)| format!("{first:#x}-{last:#x}")).collect()
+    }
+}
+
+impl TryFrom<Vec<String>> for Numbers {
+    type Error = String;
+
+    fn try_from(ranges: Vec<String>) -> Result<Self, String> {
+        let number = |text: &str| u64::from_str_radix(text.strip_prefix("0x")?, 16).ok();
+        let mut numbers = Numbers::default();
+        for range in ranges {
+            let ends = range.split_once('-').and_then(|(a, b)| number(a).zip(number(b)));
+            let ends = ends.filter(|(first, last)| first <= last);
+            let (first, last) = ends.ok_or_else(|| format!("{range:?} is not a range"))?;
+            numbers.insert(first, last);
+        }
+        Ok(numbers)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn neighbours_become_one_range() {
+        let numbers = Numbers::from_iter([3, 1, u64::MAX, 7, 2, 0, 2]);
+        let text = ["0x0-0x3", "0x7-0x7", "0xffffffffffffffff-0xffffffffffffffff"];
+        assert_eq!(Vec::from(numbers.clone()), text);
+        assert_eq!(numbers.shared(&Numbers::from_iter(3..9)), 2);
+        assert_eq!(Numbers::try_from(Vec::from(numbers.clone())), Ok(numbers));
+        assert!(Numbers::try_from(vec!["0x2-0x1".to_owned()]).is_err());
+    }
+}

@@ -1,0 +1,53 @@
+//! Chooses the packages to build. Their sources show which tests they have, and so whether a
+//! name is wrong, before anything is built.
+
+use super::names::{self, Years};
+use super::workspace::{Lab, Metadata, Test};
+
+/// Returns the packages that have the named tests, and the number of these tests. The course's
+/// labs come first: another package counts only for a name that they lack.
+pub(super) fn choose(
+    names: &[String],
+    years: Years,
+    metadata: &Metadata,
+) -> Result<(Vec<Lab>, u64), String> {
+    let mut labs = metadata.labs();
+    if !labs.iter().any(|lab| years.has_lab(&lab.package)) {
+        labs.clear();
+    }
+    let mut others = metadata.with_tests();
+    others.retain(|other| labs.iter().all(|lab| lab.package != other.package));
+    if labs.is_empty() && others.is_empty() {
+        let root = printing::escaped_name(&metadata.workspace_root);
+        return Err(format!("{root} has no labs, and no other package with tests"));
+    }
+    let is_in = |tests: &[Test], lab: &Lab| tests.iter().any(|test| test.package == lab.package);
+    let of_labs = written(&labs);
+    if !labs.iter().all(|lab| is_in(&of_labs, lab)) {
+        return Ok((labs, 1));
+    }
+    let mut named: Vec<Test> = Vec::new();
+    for name in names.chunks(1) {
+        let elsewhere = |error| names::select(name, years, &written(&others)).map_err(|_| error);
+        match names::select(name, years, &of_labs).or_else(elsewhere) {
+            Ok(tests) => named.extend(tests),
+            // A project may define its tests in ways that only the compiler sees.
+            Err(_) if labs.is_empty() => return Ok((others, 1)),
+            Err(error) => return Err(error),
+        }
+    }
+    labs.append(&mut others);
+    labs.retain(|lab| is_in(&named, lab));
+    named.sort_by(|a, b| (&a.package, &a.path).cmp(&(&b.package, &b.path)));
+    named.dedup();
+    Ok((labs, named.len() as u64))
+}
+
+/// Returns the tests in the sources of these packages.
+fn written(packages: &[Lab]) -> Vec<Test> {
+    let of_package = |lab: &Lab| {
+        let paths = lab.sources.iter().flat_map(|folder| handout::sources::tests_in(folder));
+        paths.map(|path| Test::new(&lab.package, &path)).collect::<Vec<_>>()
+    };
+    packages.iter().flat_map(of_package).collect()
+}
