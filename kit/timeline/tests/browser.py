@@ -287,7 +287,7 @@ def check_cause(browser, dslogs, folder):
     (folder / "operations.json").write_text(json.dumps([append]))
     browser.open(write_page(dslogs, folder))
     text = lambda selector: browser.run(f"return document.querySelector('{selector}').textContent")
-    assert browser.run("return [state.cursor, lanes[0].kind]") == [5 * 10**6, "risk"]
+    assert browser.run("return [state.cursor, lanes[0].kind, lanes[0].height]") == [5 * 10**6, "risk", 56]
     assert text("#cause .deciding.now") == HOSTILE and "a vote is lost" in text("#cause")
     assert "on the side S1" in text("#logs") and HOSTILE in text("#logs"), text("#logs")
     assert text("#logs .faulty") == "#16"

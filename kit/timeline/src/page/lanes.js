@@ -15,6 +15,7 @@ const clients = new Map();
 function addLane(kind, name) {
   const lane = {
     kind, name, spans: [], outages: [], partitions: [], marks: [], operations: [], open: new Map(), hidden: false,
+    rows: 0,
   };
   lanes.push(lane);
   return lane;
