@@ -68,15 +68,24 @@ struct LineReader<R> {
 impl<R: BufRead> LineReader<R> {
     /// Returns the next line: its number, its key and its value.
     fn next(&mut self) -> Result<Option<(u64, &str, &str)>, StreamError> {
-        self.line.clear();
-        // Limit the length, because the input may be an endless line. The
-        // additional byte is for the line end.
-        let mut input = self.input.by_ref().take(records::LIMIT as u64 + 1);
-        if input.read_until(b'\n', &mut self.line).map_err(StreamError::Read)? == 0 {
-            return Ok(None);
-        }
-        self.number += 1;
-        let line = self.line.strip_suffix(b"\n").unwrap_or(&self.line);
+        let line = loop {
+            self.line.clear();
+            // Limit the length, because the input may be an endless line. The
+            // additional bytes are for the line end.
+            let mut input = self.input.by_ref().take(records::LIMIT as u64 + 2);
+            if input.read_until(b'\n', &mut self.line).map_err(StreamError::Read)? == 0 {
+                return Ok(None);
+            }
+            self.number += 1;
+            // Some editors begin a file with a byte order mark.
+            if self.number == 1 && self.line.starts_with("\u{feff}".as_bytes()) {
+                self.line.drain(..3);
+            }
+            if !matches!(self.line[..], [] | [b'\n'] | [b'\r'] | [b'\r', b'\n']) {
+                break self.line.strip_suffix(b"\n").unwrap_or(&self.line);
+            }
+        };
+        let line = line.strip_suffix(b"\r").unwrap_or(line);
         if line.len() > records::LIMIT {
             return Err(StreamError::TooLong(self.number));
         }

@@ -50,14 +50,54 @@ fn applications_run_in_pipes() {
 #[test]
 fn lines_are_split_at_the_first_tab() {
     tester::test_in_real_time("Test: lines are split at the first tab", |_| {
-        for (input, output) in
-            [("a\tx\ty\na\tx\ty\na\tz", "a\tx\ty x\ty z\n"), ("\nk\nk\t\n", "\t\nk\t \n"), ("", "")]
-        {
+        for (input, output) in [
+            ("a\tx\ty\na\tx\ty\na\tz", "a\tx\ty x\ty z\n"),
+            ("\t\nk\nk\t\n", "\t\nk\t \n"),
+            ("", ""),
+        ] {
             // The application joins its values, sorted.
             let ended = mrapp(["reduce", "mtiming"], "", input.as_bytes());
             assert_eq!(String::from_utf8_lossy(&ended.stdout), output, "{input:?}: {ended:?}");
             assert!(ended.status.success(), "{input:?}");
         }
+    });
+}
+
+#[test]
+fn pairs_may_come_from_an_editor() {
+    tester::test_in_real_time("Test: pairs may come from an editor", |_| {
+        for input in ["fig\t2\r\nfig\t3\r\n", "fig\t2\nfig\t3\n\n", "\u{feff}\r\nfig\t5\r\n\r\n"] {
+            let ended = mrapp(["reduce", "wc"], "", input.as_bytes());
+            assert_eq!(String::from_utf8_lossy(&ended.stdout), "fig\t5\n", "{input:?}: {ended:?}");
+        }
+    });
+}
+
+#[test]
+fn gzip_is_unpacked_and_utf16_is_refused() {
+    tester::test_in_real_time("Test: gzip is unpacked and UTF-16 is refused", |_| {
+        let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
+        gzip.write_all(&b"rain on the roof rain\n".repeat(9)).expect("there is room");
+        let packed = gzip.finish().expect("there is room");
+        let counts = "on 9\nrain 18\nroof 9\nthe 9\n";
+        let mapped = mrapp(["map", "wc"], "f", &packed).stdout;
+        assert_eq!(String::from_utf8_lossy(&mapped).replace('\t', " "), counts);
+
+        let folder = tempfile::tempdir().expect("a folder");
+        let sequential = |bytes: &[u8]| {
+            std::fs::write(folder.path().join("in"), bytes).expect("there is room");
+            let mut command = program("mrsequential");
+            command.args(["wc", "in"]).current_dir(&folder).output().expect("the program starts")
+        };
+        let refused = sequential(b"\xff\xfer\0a\0i\0n\0");
+        let error =
+            "mrsequential: cannot read input in: its format is UTF-16: convert it to UTF-8\n";
+        assert_eq!((refused.status.code(), &refused.stderr[..]), (Some(1), error.as_bytes()));
+        assert!(sequential(&packed).status.success());
+        assert_eq!(
+            std::fs::read_to_string(folder.path().join("mr-out-0")).expect("output"),
+            counts
+        );
     });
 }
 
