@@ -144,6 +144,28 @@ mod tests {
         }
     }
 
+    /// The text of a mistake is the exception: decoding replaces bytes that are not UTF-8.
+    #[test]
+    fn a_damaged_frame_is_refused_or_encodes_to_the_same_bytes() {
+        let mut rng = labrt::Generator::from_seed(4);
+        let mut accepted = [0; 7];
+        for _ in 0..20_000 {
+            let method = "é.".repeat(rng.below(3) as usize);
+            let argument = (0..rng.below(4)).map(|_| rng.below(256) as u8).collect();
+            let frame = Frame::Request { call: rng.below(2) << 40, method, argument };
+            let mut bytes = frame.encode().split_off(PREFIX);
+            assert_eq!(Frame::decode(&bytes), Some(frame));
+            let at = rng.below(bytes.len() as u64) as usize;
+            bytes[at] = rng.below(8) as u8;
+            bytes.truncate(bytes.len() - rng.below(4) as usize);
+            if let Some(frame) = Frame::decode(&bytes).filter(|_| bytes[0] != 4) {
+                assert_eq!(frame.encode()[PREFIX..], bytes, "{frame:?}");
+                accepted[usize::from(bytes[0])] += 1;
+            }
+        }
+        assert!([1, 2, 3, 5, 6].iter().all(|&kind| accepted[kind] > 0), "{accepted:?}");
+    }
+
     #[test]
     fn decoding_random_bytes_does_not_panic() {
         let mut rng = labrt::Generator::from_seed(3);
