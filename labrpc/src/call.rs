@@ -152,12 +152,13 @@ impl Call<'_> {
             }
             trace::event(events::Deliver { to: route.id, call, bytes: argument.len() });
             route.server.count_request();
-            let reply = handler(argument);
+            let reply = handler(argument).transpose();
             // Discard the reply if the network was dropped, or if the route is no longer
             // valid.
-            if !network.upgrade().is_some_and(|network| network.is_alive(&route)) {
+            let is_alive = network.upgrade().is_some_and(|network| network.is_alive(&route));
+            let Some(reply) = reply.filter(|_| is_alive) else {
                 return done.send_after(Duration::ZERO, CallOutcome::Dead);
-            }
+            };
             if let Ok(reply) = &reply {
                 let content = || reply.content().unwrap_or_default().to_owned();
                 trace::note(events::Response { call }, content);

@@ -11,8 +11,8 @@ use crate::method_name::MethodName;
 use crate::name::Name;
 use crate::payload::Payload;
 
-/// A handler that decodes its argument and encodes its reply.
-pub(crate) type Handler = Arc<dyn Fn(Payload) -> Result<Payload, CallError> + Send + Sync>;
+/// A handler that decodes its argument and encodes its reply. Only a relay can have no reply.
+pub(crate) type Handler = Arc<dyn Fn(Payload) -> Result<Option<Payload>, CallError> + Send + Sync>;
 
 /// A method of a service on a server.
 pub(crate) struct Method {

@@ -100,10 +100,11 @@ impl Server {
     /// # Errors
     ///
     /// If the server has no such method, or the argument is not a value of the
-    /// method's type.
+    /// method's type. Also if a [relay](Service::relay) gets no reply.
     pub fn answer(&self, method: &str, argument: Payload) -> Result<Payload, CallError> {
         self.count_request();
-        self.method(MethodName::parse(method)?)?.handler()(argument)
+        let reply = self.method(MethodName::parse(method)?)?.handler()(argument)?;
+        reply.ok_or_else(|| CallError::Remote { text: format!("{method} has got no reply") })
     }
 
     /// Counts a request that has arrived.

@@ -6,8 +6,10 @@ use std::sync::Arc;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::end::ClientEnd;
 use crate::error::CallError;
 use crate::method::{Handler, Method};
+use crate::method_name::MethodName;
 use crate::payload::Payload;
 
 /// A set of named methods, for a [`Server`](crate::Server).
@@ -36,6 +38,18 @@ impl Service {
         Self { name: name.into(), methods: Vec::new() }
     }
 
+    /// Creates a service that passes the calls of these methods on to the service of the same
+    /// name behind `end`, without decoding them. If that call gets no reply, the caller of the
+    /// relay gets none either.
+    pub fn relay(name: &str, methods: &[String], end: &ClientEnd) -> Self {
+        let relay = |method: &String| {
+            let (full, end) = (format!("{name}.{method}"), end.transport());
+            let pass = move |argument| end.call(MethodName::parse(&full)?, argument, None);
+            (method.clone(), Method::new(Arc::new(pass)))
+        };
+        Self { name: name.to_owned(), methods: methods.iter().map(relay).collect() }
+    }
+
     /// Adds a method, and returns the service. Many calls of a method may run
     /// at the same time.
     ///
@@ -52,8 +66,9 @@ impl Service {
         R: Serialize,
     {
         let name = name.into();
-        let handler: Handler =
-            Arc::new(move |argument: Payload| Ok(Payload::encode(&handler(argument.decode()?))));
+        let handler: Handler = Arc::new(move |argument: Payload| {
+            Ok(Some(Payload::encode(&handler(argument.decode()?))))
+        });
         let is_new = self.methods.iter().all(|(known, _)| *known != name);
         assert!(is_new, "service {} already has a method named {name}", self.name);
         self.methods.push((name, Method::new(handler)));
@@ -82,12 +97,17 @@ impl Service {
         &self.name
     }
 
+    /// Returns the short names of the methods, such as `RequestVote`.
+    pub fn methods(&self) -> Vec<String> {
+        self.methods.iter().map(|(name, _)| name.clone()).collect()
+    }
+
     /// Finds a method by its short name, such as `RequestVote`.
     pub(crate) fn find(&self, method: &str) -> Result<&Method, CallError> {
         let found = self.methods.iter().find(|(name, _)| name == method);
         found.map(|(_, method)| method).ok_or_else(|| CallError::UnknownMethod {
             method: method.to_string(),
-            known: self.methods.iter().map(|(name, _)| name.clone()).collect(),
+            known: self.methods(),
         })
     }
 }
