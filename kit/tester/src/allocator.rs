@@ -8,6 +8,15 @@ use labrt::time::Duration;
 
 use crate::logging::kept_log_bytes;
 
+/// The number of bytes allocated and not freed. A server's process reports it to the test, and
+/// does not know the name of its allocator.
+static LIVE: AtomicUsize = AtomicUsize::new(0);
+
+/// Returns the number of bytes on the heap, if the program has a [`CountingAllocator`].
+pub(crate) fn live_bytes() -> usize {
+    LIVE.load(Relaxed)
+}
+
 /// The system's allocator with counters. A test binary that measures memory
 /// installs it:
 ///
@@ -23,21 +32,19 @@ use crate::logging::kept_log_bytes;
 /// ```
 #[derive(Debug, Default)]
 pub struct CountingAllocator {
-    /// The number of bytes allocated and not freed.
-    live: AtomicUsize,
-    /// The largest value of `live` so far.
+    /// The largest value of [`LIVE`] so far.
     peak: AtomicUsize,
 }
 
 impl CountingAllocator {
     /// Creates an allocator with all counts at zero.
     pub const fn new() -> Self {
-        CountingAllocator { live: AtomicUsize::new(0), peak: AtomicUsize::new(0) }
+        CountingAllocator { peak: AtomicUsize::new(0) }
     }
 
     /// The number of bytes on the heap that the process uses now.
     pub fn live_bytes(&self) -> usize {
-        self.live.load(Relaxed)
+        live_bytes()
     }
 
     /// The largest number of bytes on the heap that the process has used at one time.
@@ -46,19 +53,20 @@ impl CountingAllocator {
     }
 
     /// Gives the threads of finished calls some time to end. Then returns the number
-    /// of bytes that the process uses, not counting the debug lines that it keeps.
+    /// of bytes that the process and those of its servers use, not counting the debug lines
+    /// that it keeps.
     pub fn settled_bytes(&self) -> usize {
         sleep(Duration::from_millis(500));
-        self.live_bytes() - kept_log_bytes()
+        crate::processes::live_bytes() + live_bytes() - kept_log_bytes()
     }
 
     fn add(&self, bytes: usize) {
-        let live = self.live.fetch_add(bytes, Relaxed) + bytes;
+        let live = LIVE.fetch_add(bytes, Relaxed) + bytes;
         self.peak.fetch_max(live, Relaxed);
     }
 
     fn subtract(&self, bytes: usize) {
-        self.live.fetch_sub(bytes, Relaxed);
+        LIVE.fetch_sub(bytes, Relaxed);
     }
 }
 

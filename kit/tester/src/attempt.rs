@@ -13,13 +13,15 @@ use crate::options::RunOptions;
 use crate::outcome::Outcome;
 use crate::output::TestLines;
 use crate::progress::Progress;
-use crate::{check, fault_log, logging, post_run, states, watchdog};
+use crate::{check, fault_log, logging, post_run, processes, states, watchdog};
 
 /// A test: its name, its body and its progress.
 #[derive(Clone)]
 pub(crate) struct Test {
     pub(crate) name: TestName,
     pub(crate) body: Arc<dyn Fn(&Context) + Send + Sync>,
+    /// Whether the body starts processes or opens sockets itself.
+    pub(crate) has_own_processes: bool,
     pub(crate) progress: Progress,
 }
 
@@ -95,7 +97,9 @@ pub(crate) fn run_once(
         // real-time run cannot be repeated.
         let backtrace = options.config.backtrace || options.bundle.is_some();
         let config = Config { backtrace, ..options.config.clone() };
-        watchdog::run(move || limits.limit(), &config, body)
+        let mut run = watchdog::run(move || limits.limit(), &config, body);
+        processes::blame(&mut run);
+        run
     } else {
         let on_stuck = on_stuck.map(|report| -> labrt::OnStuck {
             let finish = finish.clone();
@@ -113,18 +117,27 @@ pub(crate) fn run_once(
         let config = Config { limit, ..options.config.clone() };
         labrt::run_observed(&config, Observer { recorder, on_stuck, replay }, body)
     };
-    finish(run)
+    let outcome = finish(run);
+    if is_real {
+        // Not earlier, because a failure report describes the servers.
+        processes::end();
+    }
+    outcome
 }
 
 /// The code of a run inside the simulation: the test's body and the final
 /// actions.
 fn simulation(test: &Test, seed: u64, context: &Context) -> impl FnOnce() + Send + use<> {
-    let (context, Test { body, progress, .. }) = (context.clone(), test.clone());
+    let (context, Test { name, body, has_own_processes, progress }) =
+        (context.clone(), test.clone());
     move || {
         labrt::fork::set(&RunOptions::edits().forks);
         progress.follow(seed, &context);
         context.begin();
-        body(&context);
+        match processes::are_on() {
+            true => processes::run(&name.path, has_own_processes, &context, &*body),
+            false => body(&context),
+        }
         context.check();
         let taken = context.body_returned();
         let limit = context.limit();

@@ -228,6 +228,7 @@ impl<N: Node> Cluster<N> {
     fn boot(&self, setup: Setup) {
         let (i, incarnation) = (setup.me, setup.incarnation);
         let node = Arc::new((self.factory)(setup));
+        crate::processes::check_server(self.server_id(i));
         let object: Weak<N> = Arc::downgrade(&node);
         self.watch(i, incarnation, node.watch().into_iter().chain([object as Watch]));
         let services = node.services();

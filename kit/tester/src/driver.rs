@@ -14,7 +14,7 @@ use crate::output::{self, TestLines, When};
 use crate::progress::{self, Progress};
 use crate::report::{self, Summary};
 use crate::shared::Turn;
-use crate::{between_lines, bundle, failure_report, logging, recording};
+use crate::{between_lines, bundle, failure_report, logging, processes, recording};
 
 /// The lock of tests that must not run in parallel. There are three kinds of
 /// such tests: tests in real time, because other tests would disturb their
@@ -35,7 +35,7 @@ static ALONE: Turn = Turn::new();
 /// report.
 pub fn test(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
     let options = RunOptions::from_env();
-    run(title, body, options, must_be_alone(options));
+    run(title, body, options, must_be_alone(options), false);
 }
 
 /// Runs a test as [`test()`] does, but not in parallel with other tests that
@@ -46,7 +46,7 @@ pub fn test(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
 ///
 /// As for [`test()`].
 pub fn test_alone(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
-    run(title, body, RunOptions::from_env(), true);
+    run(title, body, RunOptions::from_env(), true, false);
 }
 
 /// Runs a test as [`test()`] does, but always under the real clock, whatever the
@@ -60,7 +60,7 @@ pub fn test_in_real_time(title: &str, body: impl Fn(&Context) + Send + Sync + 's
     // A real-time run cannot be repeated, so there is nothing to compare.
     let mut options = RunOptions { check: false, ..RunOptions::from_env().clone() };
     options.config.clock = Clock::Real;
-    run(title, body, &options, true);
+    run(title, body, &options, true, true);
 }
 
 /// Runs a test as [`test()`] does, but always in virtual time, whatever the
@@ -76,7 +76,7 @@ pub fn test_in_virtual_time(title: &str, body: impl Fn(&Context) + Send + Sync +
     options.config.clock = Clock::Virtual;
     // With LAB_CLOCK=real this test runs alone too, so that it takes no CPU time from the
     // real-time tests.
-    run(title, body, &options, must_be_alone(environment));
+    run(title, body, &options, must_be_alone(environment), false);
 }
 
 /// Returns whether the tests run one at a time in this environment.
@@ -89,13 +89,16 @@ fn run<F: Fn(&Context) + Send + Sync + 'static>(
     body: F,
     options: &RunOptions,
     alone: bool,
+    has_own_processes: bool,
 ) {
+    processes::serve_if_child();
     let name = TestName::of::<F>(title);
     if options.config.clock == Clock::Real && !RunOptions::edits().text.is_empty() {
         printing::to_stderr("error: the test runs in real time, so it cannot be repeated\n");
         crate::early_exit::end_process(2);
     }
-    let test = Test { name, body: Arc::new(body), progress: Progress::default() };
+    let test =
+        Test { name, body: Arc::new(body), has_own_processes, progress: Progress::default() };
     logging::install(options);
     report::open(options);
     bundle::prepare(options);
@@ -158,9 +161,10 @@ fn report_outcome(test: &Test, lines: &TestLines, outcome: &Outcome) {
     }
     if let Some(failure) = outcome.failure().filter(|_| edits.stop.is_none()) {
         let title = lines.take();
-        let todo = failure_report::todo_line(outcome, failure);
+        let refusal = failure_report::refusal_line(outcome, failure);
+        let line = refusal.or_else(|| failure_report::todo_line(outcome, failure));
         let text = || title + &failure_report::text(outcome, failure);
-        between_lines::print(todo.unwrap_or_else(text));
+        between_lines::print(line.unwrap_or_else(text));
     }
     report::append(outcome);
     if edits.text.is_empty() {

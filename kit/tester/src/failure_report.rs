@@ -72,6 +72,12 @@ pub(crate) fn todo_line(outcome: &Outcome, failure: &Failure) -> Option<String> 
     Some(line + "\n")
 }
 
+/// Returns the line that replaces the report if the test cannot run with processes.
+pub(crate) fn refusal_line(outcome: &Outcome, failure: &Failure) -> Option<String> {
+    let is_refused = failure.message.starts_with(crate::processes::REFUSAL);
+    is_refused.then(|| format!("NOT RUN {}: {}\n", outcome.test.path, failure.message))
+}
+
 /// Formats the backtrace of a thread.
 pub(crate) fn calls(backtrace: &Backtrace) -> String {
     format!("backtrace of {}:\n{}", backtrace.thread, backtrace.frames)

@@ -166,6 +166,9 @@ impl Faults {
             self.cover(fault.kind);
             fault.servers.ids().filter_map(|id| self.machine(id)).for_each(|one| one.fail());
         }
+        if fault.kind == Kind::Pause && lasts < Duration::MAX {
+            self.end_pause_after(lasts);
+        }
         self.watch_threads();
     }
 

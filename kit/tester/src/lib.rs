@@ -97,6 +97,7 @@
 //! | `status` | which servers are alive and connected |
 //! | `fault_log` | the faults that the tester injected |
 //! | [`faults`] | the faults of the torture tests, and the walk that injects them |
+//! | [`processes`] | servers as processes |
 //! | `coverage` | which faults and situations have happened |
 //! | `events` | the injected faults as events of the trace |
 //! | `clerk` | the client ends that connect a clerk to the servers |
@@ -154,6 +155,7 @@ mod parts;
 mod past_runs;
 mod platform;
 mod post_run;
+pub mod processes;
 mod progress;
 mod random;
 mod recording;

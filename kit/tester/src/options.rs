@@ -1,5 +1,6 @@
 //! The options of a test run, from the environment.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 use labrt::{Clock, Config, Variables};
@@ -8,10 +9,11 @@ use lazy_static::lazy_static;
 use crate::edits::Edits;
 
 lazy_static! {
-    static ref OPTIONS: (RunOptions, Edits) = Variables::from_env(|variables| Ok((
-        RunOptions::read(variables)?,
-        Edits::read(variables)?
-    )));
+    static ref OPTIONS: (RunOptions, Edits, bool) = Variables::from_env(|variables| {
+        let (mut options, edits) = (RunOptions::read(variables)?, Edits::read(variables)?);
+        let has_processes = options.read_servers(variables, std::env::var_os("LAB_CLOCK"))?;
+        Ok((options, edits, has_processes))
+    });
 }
 
 /// How a test runs, and which reports it writes.
@@ -57,6 +59,33 @@ impl RunOptions {
         &OPTIONS.1
     }
 
+    /// Returns whether servers run as processes.
+    pub(crate) fn has_processes() -> bool {
+        OPTIONS.2
+    }
+
+    /// Reads `LAB_SERVERS`, and returns whether it asks for processes. These select the real
+    /// clock. `clock` is the value of `LAB_CLOCK`.
+    fn read_servers(
+        &mut self,
+        variables: &mut Variables,
+        clock: Option<OsString>,
+    ) -> Result<bool, String> {
+        let parse = |text: &str| ["threads", "processes"].iter().position(|name| *name == text);
+        if variables.read("LAB_SERVERS", "threads or processes", parse)? != Some(1) {
+            return Ok(false);
+        }
+        if self.check || (clock.is_some() && self.config.clock == Clock::Virtual) {
+            let other = if self.check { "LAB_CHECK=1" } else { "LAB_CLOCK=virtual" };
+            return Err(format!(
+                "LAB_SERVERS=processes runs in real time, but {other} needs virtual time: unset \
+                 one of them"
+            ));
+        }
+        self.config.clock = Clock::Real;
+        Ok(true)
+    }
+
     /// Reads the variables of labrt and those of the tester.
     fn read(variables: &mut Variables) -> Result<RunOptions, String> {
         let default = RunOptions::default();
@@ -89,6 +118,9 @@ impl RunOptions {
         let mut vars = self.config.replay_vars();
         if !Self::edits().text.is_empty() {
             vars.push_str(&format!(" LAB_EDITS={}", Self::edits().text));
+        }
+        if Self::has_processes() {
+            vars.push_str(" LAB_SERVERS=processes");
         }
         if self.check {
             vars.push_str(" LAB_CHECK=1");

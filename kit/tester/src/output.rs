@@ -74,7 +74,8 @@ pub(crate) fn header(config: &Config) {
     HEADER_WRITTEN.with(|written| {
         if !std::mem::replace(written, true) {
             let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
-            print(header_lines(config, processors));
+            let servers = if crate::processes::are_on() { "servers are processes, " } else { "" };
+            print(servers.to_owned() + &header_lines(config, processors));
         }
     });
 }

@@ -1,12 +1,18 @@
 //! All code that differs between operating systems.
 
+use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::process::{Child, Command};
 
 #[cfg(unix)]
-pub(crate) use unix::{exit_at_once, link, on_exit};
+pub(crate) use unix::{
+    exit_at_once, join_parent, link, on_exit, own_program, set_paused, socket_pair,
+};
 #[cfg(windows)]
-pub(crate) use windows::{exit_at_once, link, on_exit};
+pub(crate) use windows::{
+    exit_at_once, join_parent, link, on_exit, own_program, set_paused, socket_pair,
+};
 
 /// Prevents other processes of the user from reading the memory of this process. The files
 /// in `/proc` with its memory then belong to root. Only the grader needs this, and it needs
@@ -70,7 +76,50 @@ pub(crate) fn may_be_link(path: &Path) -> bool {
 
 #[cfg(unix)]
 mod unix {
-    use super::{Path, io};
+    use std::os::fd::{AsFd, OwnedFd};
+    use std::os::unix::net::UnixStream;
+    use std::os::unix::process::CommandExt;
+
+    use super::{Child, Command, File, Path, io};
+
+    /// Returns the two ends of a socket. It has no name, so nothing is left to remove.
+    pub(crate) fn socket_pair() -> io::Result<(File, File)> {
+        let (one, other) = UnixStream::pair()?;
+        Ok((OwnedFd::from(one).into(), OwnedFd::from(other).into()))
+    }
+
+    /// Returns a command that starts this program as the process of a server.
+    pub(crate) fn own_program() -> io::Result<Command> {
+        let path = std::env::current_exe()?;
+        // This link works even if Cargo has replaced the program meanwhile.
+        let is_linux = cfg!(target_os = "linux");
+        let mut command = Command::new(if is_linux { Path::new("/proc/self/exe") } else { &path });
+        if !is_linux {
+            // A paused child cannot notice the end of its parent. But if that leaves the child's
+            // group without a parent, the system sends it SIGHUP.
+            command.process_group(0);
+        }
+        command.arg0(path);
+        Ok(command)
+    }
+
+    /// In the process of a server: returns the socket to the parent. On Linux, also makes the
+    /// process end with the thread that has started it, even if it is paused then.
+    pub(crate) fn join_parent() -> io::Result<File> {
+        // SAFETY: this call changes only an attribute of the process.
+        #[cfg(target_os = "linux")]
+        unsafe {
+            libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL as libc::c_ulong);
+        }
+        Ok(io::stdin().as_fd().try_clone_to_owned()?.into())
+    }
+
+    /// Stops a child, or lets it continue.
+    pub(crate) fn set_paused(child: &Child, paused: bool) {
+        let signal = if paused { libc::SIGSTOP } else { libc::SIGCONT };
+        // SAFETY: the call only sends a signal.
+        unsafe { libc::kill(child.id().cast_signed(), signal) };
+    }
 
     /// Makes `std::process::exit` call a function.
     pub(crate) fn on_exit(function: extern "C" fn()) {
@@ -103,8 +152,24 @@ mod windows {
         FlsAlloc, FlsSetValue, GetCurrentProcess, TerminateProcess,
     };
 
-    use super::{Path, io};
+    use super::{Child, Command, File, Path, io};
     use crate::shared::Shared;
+
+    // Servers as processes need Unix. A test says so before it calls these functions.
+
+    pub(crate) fn socket_pair() -> io::Result<(File, File)> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    pub(crate) fn own_program() -> io::Result<Command> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    pub(crate) fn join_parent() -> io::Result<File> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    pub(crate) fn set_paused(_: &Child, _: bool) {}
 
     static ON_EXIT: Shared<Option<extern "C" fn()>> = Shared::new(None);
 

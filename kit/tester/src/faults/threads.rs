@@ -1,4 +1,5 @@
-//! What the active faults do to threads: stalls and pauses. They need the virtual clock.
+//! What the active faults do to threads: stalls and pauses. They need the virtual clock, but
+//! a server that is a process can also pause.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -7,6 +8,7 @@ use labrt::stall::{self, Stop};
 use labrt::time::{self, Duration};
 
 use super::{Active, Faults, Kind};
+use crate::processes;
 use crate::shared::Shared;
 
 /// A fault stalls threads at one in this many places.
@@ -49,6 +51,22 @@ impl Faults {
         let is_needed = self.active().any(|active| active.fault.kind.is_of_threads());
         let faults = self.clone();
         stall::set(is_needed.then(|| Arc::new(move |stop: &Stop| faults.stall(stop)) as _));
+        let pauses = |active: Active, id| {
+            active.fault.kind == Kind::Pause && active.fault.servers.has(Some(id))
+        };
+        if processes::are_on() && processes::pause_only(&|id| self.active().any(|a| pauses(a, id)))
+        {
+            self.cover(Kind::Pause);
+        }
+    }
+
+    /// Lets paused processes continue after this time. The test's own thread cannot do that,
+    /// because it may wait for one of them.
+    pub(super) fn end_pause_after(&self, lasts: Duration) {
+        if processes::are_on() {
+            let faults = self.clone();
+            labrt::thread::go_after(lasts, "end of a pause", move || faults.watch_threads());
+        }
     }
 
     /// Returns how long a thread waits.

@@ -16,6 +16,7 @@ use crate::context::Context;
 use crate::fault_log::{FAULTS, Incident, IncidentKind};
 use crate::node::Node;
 use crate::options::RunOptions;
+use crate::processes;
 
 /// The interval at which a walk looks at the servers.
 const LOOK: Duration = Duration::from_millis(10);
@@ -26,6 +27,10 @@ const RESERVE: Duration = Duration::from_secs(55);
 
 /// The largest number of rounds in real time.
 const REAL_ROUNDS: u64 = 2;
+
+/// The largest number of rounds with processes. Their mistakes need a restart at the right moment,
+/// and no simulation finds them.
+const PROCESS_ROUNDS: u64 = 12;
 
 /// The longest round in real time.
 const REAL_ROUND: Duration = Duration::from_secs(4);
@@ -170,7 +175,8 @@ impl<'a> Walk<'a> {
 
     /// Returns the numbers of the rounds. They end early if the test's time runs out.
     pub fn rounds(&self, most: u64) -> impl Iterator<Item = u64> + use<> {
-        let most = if labrt::clock() == Clock::Virtual { most } else { most.min(REAL_ROUNDS) };
+        let real = if processes::are_on() { PROCESS_ROUNDS } else { REAL_ROUNDS };
+        let most = if labrt::clock() == Clock::Virtual { most } else { most.min(real) };
         let context = self.context.clone();
         (0..most).take_while(move |_| context.elapsed() + RESERVE < context.limit())
     }
@@ -331,7 +337,8 @@ impl<'a> Walk<'a> {
         use Kind::{Bridge, Deaf, Flap, OneWay, Outage, Partition, Scatter};
         let is_cut = matches!(kind, Partition | Bridge | OneWay | Deaf | Flap | Outage | Scatter);
         let needs_servers = is_cut || matches!(kind.class(), Class::Restarts | Class::Deaths);
-        let needs_simulator = kind.is_of_threads() || kind == Outage;
+        let is_signal = kind == Kind::Pause && processes::are_on();
+        let needs_simulator = (kind.is_of_threads() && !is_signal) || kind == Outage;
         (!needs_servers || self.groups.iter().any(|group| group.allows(kind)))
             && (!needs_simulator || labrt::clock() == Clock::Virtual)
     }

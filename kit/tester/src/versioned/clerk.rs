@@ -4,13 +4,14 @@ use std::fmt;
 
 use porcupine::Text;
 use porcupine::versioned::{VersionedInput, VersionedOutput};
+use serde::{Deserialize, Serialize};
 
 use super::calls::Client;
 use crate::clients::values::Brief;
 use crate::clients::{RandomCalls, Store};
 
 /// The reason why a call has no result.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KvError {
     /// There is no such key.
     NoKey,

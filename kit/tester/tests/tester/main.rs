@@ -12,4 +12,6 @@ mod faults;
 mod kv;
 mod machines;
 mod outside;
+#[cfg(unix)]
+mod processes;
 mod releases;
