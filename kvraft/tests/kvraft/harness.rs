@@ -32,10 +32,14 @@ pub(crate) type MakeServer = Factory<Box<dyn Node>, Option<usize>>;
 
 /// Makes the servers of this crate.
 pub(crate) fn reference() -> MakeServer {
-    Factory::new(|setup: Setup, max_raft_state| -> Box<dyn Node> {
+    Factory::new(server)
+}
+
+tester::portable! {
+    fn server(setup: Setup, max_raft_state: Option<usize>) -> Box<dyn Node> {
         let Setup { ends, me, persister, .. } = setup;
         Box::new(KvNode(KvServer::make(ends, me, persister, max_raft_state)))
-    })
+    }
 }
 
 /// Gives `KvServer` a constant `LOG_GROWTH` if it has none.
@@ -67,13 +71,16 @@ tester::node! {
 
 tester::kv_clerk! {
     /// A clerk of this crate, with the tester's trait.
-    pub(crate) struct KvClerk(Clerk);
+    struct OwnClerk(Clerk);
 }
 
-impl KvClerk {
+/// A clerk, perhaps in another process.
+pub(crate) type KvClerk = Box<dyn tester::kv::Clerk>;
+
+tester::portable! {
     /// Creates a clerk for the servers at these ends.
-    pub(crate) fn new(ends: Vec<ClientEnd>) -> Self {
-        KvClerk(Clerk::new(ends))
+    pub(crate) fn clerk(ends: Vec<ClientEnd>) -> KvClerk {
+        Box::new(OwnClerk(Clerk::new(ends)))
     }
 }
 
@@ -90,7 +97,7 @@ pub(crate) fn harness(
 ) -> Harness {
     ctx.set_columns(Columns::Operations);
     let cluster = Cluster::new(ctx, n, net, move |setup| make.make(setup, max_raft_state));
-    tester::kv::Harness::new(cluster, KvClerk::new)
+    tester::kv::Harness::new(cluster, clerk)
 }
 
 /// Runs the generic test on servers of this kind.

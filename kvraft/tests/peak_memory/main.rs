@@ -35,6 +35,7 @@ fn load() -> Generic {
 #[test]
 fn five_clients_need_less_than_100_mb() {
     tester::test_alone("Test: memory use of five clients", |ctx| {
+        tester::processes::needs_threads("it measures the peak of one process");
         generic(ctx, reference(), &load());
         // The check of the history was added first, so it runs before this check.
         ctx.post_run_check(|| match ALLOCATOR.peak_bytes() {

@@ -29,6 +29,7 @@ mod evidence;
 mod ledger;
 mod liveness;
 pub(crate) mod node;
+mod process;
 mod proposal;
 
 use std::collections::BTreeMap;

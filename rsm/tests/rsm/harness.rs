@@ -40,6 +40,7 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use raft::{Raft, raft_service};
 use rsm::Rsm;
+use tester::processes::{Portable, Process, serve_node};
 use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup, Watch, wait_for_ok, watch};
 
 use crate::client::Client;
@@ -75,9 +76,38 @@ pub(crate) type MakeServer = Factory<Box<dyn Server>, Option<usize>>;
 
 /// Makes the servers of this crate.
 pub(crate) fn reference() -> MakeServer {
-    Factory::new(|setup, max_raft_state| -> Box<dyn Server> {
+    Factory::new(server)
+}
+
+tester::portable! {
+    fn server(setup: Setup, max_raft_state: Option<usize>) -> Box<dyn Server> {
         Box::new(RsmServer::make(setup, max_raft_state, Counter::default()))
-    })
+    }
+}
+
+/// With `LAB_SERVERS=processes`, the test's calls of a server are messages.
+impl Portable for Box<dyn Server> {
+    fn serve(self) -> Vec<Service> {
+        let server = Arc::new(self);
+        let (mut services, same) = (serve_node(Arc::clone(&server) as _), Arc::clone(&server));
+        let probe = Service::new("tests::Rsm").method("Submit", move |op| server.submit(op));
+        services.push(probe.method("Count", move |(): ()| same.count()));
+        services
+    }
+
+    fn stand_in(process: Process) -> Self {
+        Box::new(process)
+    }
+}
+
+impl Server for Process {
+    fn submit(&self, op: Op) -> Option<u64> {
+        self.ask("tests::Rsm.Submit", &op)?
+    }
+
+    fn count(&self) -> u64 {
+        self.ask("tests::Rsm.Count", &()).unwrap_or(0)
+    }
 }
 
 /// A server of this crate.

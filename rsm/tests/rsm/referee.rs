@@ -15,6 +15,7 @@ use labrt::thread::sleep;
 use raft::raft_service;
 use rsm::{Rsm, StateMachine};
 use serde::{Deserialize, Serialize};
+use tester::processes::{Argument, Incoming, Outgoing};
 use tester::{Machine, Node, Setup};
 
 use crate::harness::ms;
@@ -92,14 +93,66 @@ impl Referee {
     }
 }
 
+/// The line from one server to the referee.
+#[derive(Clone)]
+enum Line {
+    /// The server runs on this machine, in the test's process.
+    Direct(Arc<Machine>, Arc<Referee>),
+    /// The server is a process of its own.
+    Remote(ClientEnd),
+}
+
+impl Line {
+    /// Reports an operation. Returns false, and reports nothing, if the machine has failed.
+    fn witness(&self, position: usize, submission: &Submission) -> bool {
+        match self {
+            Line::Direct(machine, _) if machine.has_failed() => false,
+            Line::Direct(_, referee) => {
+                referee.witness(position, submission);
+                true
+            }
+            Line::Remote(end) => end.call("Referee.Witness", &(position, submission)) == Some(true),
+        }
+    }
+
+    /// Returns the number of a new submission.
+    fn number(&self) -> Option<u64> {
+        match self {
+            Line::Direct(_, referee) => Some(referee.submitted.fetch_add(1, Ordering::Relaxed)),
+            Line::Remote(end) => end.call("Referee.Number", &())?,
+        }
+    }
+
+    fn seen_at(&self, position: usize) -> Option<String> {
+        match self {
+            Line::Direct(_, referee) => Some(referee.seen_at(position)),
+            Line::Remote(end) => end.call("Referee.SeenAt", &position)?,
+        }
+    }
+}
+
+impl Argument for Line {
+    fn send(self, to: &mut Outgoing) {
+        let [witness, number] = [self.clone(), self.clone()];
+        let service = Service::new("Referee")
+            .method("Witness", move |(position, submission)| witness.witness(position, &submission))
+            .method("Number", move |(): ()| number.number())
+            .method("SeenAt", move |position| self.seen_at(position));
+        to.service(service);
+    }
+
+    fn receive(from: &mut Incoming) -> Self {
+        Line::Remote(ClientEnd::receive(from))
+    }
+}
+
 /// The state machine of one server.
 struct Witness {
     /// The number of executed operations.
     count: usize,
     /// The latest operation. It gives the snapshots different sizes and contents.
     latest: Option<Submission>,
-    machine: Arc<Machine>,
-    referee: Arc<Referee>,
+    referee: Line,
 }
 
 impl StateMachine for Witness {
@@ -108,10 +161,7 @@ impl StateMachine for Witness {
     type Reply = Option<usize>;
 
     fn apply(&mut self, submission: Submission) -> Option<usize> {
-        let position = (!self.machine.has_failed()).then_some(self.count);
-        if let Some(position) = position {
-            self.referee.witness(position, &submission);
-        }
+        let position = self.referee.witness(self.count, &submission).then_some(self.count);
         (self.count, self.latest) = (self.count + 1, Some(submission));
         position
     }
@@ -122,7 +172,7 @@ impl StateMachine for Witness {
 
     fn restore(&mut self, snapshot: &[u8]) {
         (self.count, self.latest) = codec::decode(snapshot).expect("the snapshot is complete");
-        if let Some(latest) = self.latest.as_ref().filter(|_| !self.machine.has_failed()) {
+        if let Some(latest) = &self.latest {
             self.referee.witness(self.count - 1, latest);
         }
     }
@@ -132,7 +182,7 @@ impl StateMachine for Witness {
 #[derive(Clone)]
 pub(crate) struct WitnessNode {
     rsm: Arc<Rsm<Witness>>,
-    referee: Arc<Referee>,
+    referee: Line,
 }
 
 impl WitnessNode {
@@ -142,11 +192,17 @@ impl WitnessNode {
         max_raft_state: Option<usize>,
         machine: Arc<Machine>,
         referee: Arc<Referee>,
-    ) -> Self {
+    ) -> Box<dyn Node> {
+        server(setup, max_raft_state, Line::Direct(machine, referee))
+    }
+}
+
+tester::portable! {
+    fn server(setup: Setup, max_raft_state: Option<usize>, referee: Line) -> Box<dyn Node> {
         let Setup { ends, me, persister, .. } = setup;
-        let witness = Witness { count: 0, latest: None, machine, referee: Arc::clone(&referee) };
+        let witness = Witness { count: 0, latest: None, referee: referee.clone() };
         let rsm = Arc::new(Rsm::make(ends, me, persister, max_raft_state, witness));
-        WitnessNode { rsm, referee }
+        Box::new(WitnessNode { rsm, referee })
     }
 }
 
@@ -166,9 +222,9 @@ impl Node for WitnessNode {
 
 impl ProbeService for WitnessNode {
     fn submit(&self, call: Call) -> Option<String> {
-        let number = self.referee.submitted.fetch_add(1, Ordering::Relaxed);
+        let number = self.referee.number()?;
         let position = self.rsm.submit(&(number, call)).ok()??;
-        Some(self.referee.seen_at(position))
+        self.referee.seen_at(position)
     }
 }
 

@@ -45,7 +45,6 @@ use std::sync::Arc;
 use labrt::sync::Mutex;
 use labrt::time::Duration;
 use shardctrler::{Clerk as Ctrler, Config, N_SHARDS};
-use shardkv::Clerk;
 use tester::kv::Client;
 use tester::sharded::{Change, Groups, Member, names};
 pub(crate) use tester::sharded::{Gid, MakeServer, gid};
@@ -83,10 +82,10 @@ pub(crate) struct CtrlerHarness {
 impl CtrlerHarness {
     /// Starts a controller whose servers are called `{name}0`, `{name}1`, ...
     fn new(groups: &Groups, name: &str) -> Self {
-        let cluster = Cluster::on(groups.test_network(), name, SERVERS, CtrlerNode::make);
+        let cluster = Cluster::on(groups.test_network(), name, SERVERS, nodes::ctrler_server);
         let links = groups.links();
         let admin = Arc::new(Ctrler::new(links.to_all(cluster.names())));
-        let clerk = move |ends| KvClerk(Clerk::new(ends, links.make_end()));
+        let clerk = move |ends| nodes::clerk(ends, links.make_end());
         CtrlerHarness { admin, clerks: tester::kv::Harness::new(cluster, clerk) }
     }
 

@@ -10,8 +10,10 @@ use labrt::channel::{Receiver, Sender, bounded};
 use labrt::thread;
 use labrt::trace;
 use raft::{ApplyMsg, Raft};
+use serde::{Deserialize, Serialize};
 use tester::{Factory, Node, Setup, Watch, watch};
 
+use super::process::RaftProcess;
 use super::{Ledger, Life};
 
 labrt::trace_events! {
@@ -40,6 +42,32 @@ pub(crate) trait Peer: Send + Sync + 'static {
     fn service(&self) -> Service;
     /// Lets the harness check that the Raft is freed after `kill`.
     fn watch(&self) -> Watch;
+    /// Returns the messages of a Raft in another process, which cannot use the test's channel.
+    fn messages(&self) -> Option<Messages> {
+        None
+    }
+}
+
+/// Waits for the next message of a Raft. Returns `None` after the last one.
+pub(crate) type Messages = Box<dyn Fn() -> Option<Message> + Send + Sync>;
+
+/// What the tests need of an `ApplyMsg`.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Message {
+    Command(u64, Bytes),
+    Snapshot(u64, Bytes),
+    Other,
+}
+
+/// Returns the messages of a channel.
+pub(super) fn messages(applied: Receiver<ApplyMsg>) -> Messages {
+    Box::new(move || match applied.recv().ok()? {
+        ApplyMsg::Command { index, command, .. } => Some(Message::Command(index, command)),
+        ApplyMsg::Snapshot { index, bytes, .. } => Some(Message::Snapshot(index, bytes)),
+        // A Raft may send other messages, which the tests ignore.
+        #[allow(unreachable_patterns, reason = "some Rafts send no other messages")]
+        _ => Some(Message::Other),
+    })
 }
 
 /// The Raft of the crate `raft`.
@@ -106,7 +134,10 @@ pub(crate) type MakeRaft = Factory<Arc<dyn Peer>, Sender<ApplyMsg>>;
 /// The Raft of the crate `raft`, without a planted mistake.
 pub(crate) fn reference() -> MakeRaft {
     Factory::new(|setup, apply_tx| -> Arc<dyn Peer> {
-        Arc::new(RaftUnderTest::make(setup, apply_tx))
+        match tester::processes::are_on() {
+            true => Arc::new(RaftProcess::start(setup)),
+            false => Arc::new(RaftUnderTest::make(setup, apply_tx)),
+        }
     })
 }
 
@@ -203,6 +234,7 @@ pub(super) fn start(make: &MakeRaft, ledger: &Arc<Ledger>, setup: Setup) -> Raft
     // Raft blocks until the service has taken the message, as in Go.
     let (apply_tx, applied) = bounded(0);
     let raft = make.make(setup, apply_tx);
+    let applied = raft.messages().unwrap_or_else(|| messages(applied));
     let ledger = Arc::clone(ledger);
     let applier =
         Applier { life, applied, raft: Arc::downgrade(&raft), ledger: Arc::clone(&ledger) };
@@ -213,7 +245,7 @@ pub(super) fn start(make: &MakeRaft, ledger: &Arc<Ledger>, setup: Setup) -> Raft
 /// The service above one life of a Raft.
 struct Applier {
     life: Life,
-    applied: Receiver<ApplyMsg>,
+    applied: Messages,
     /// A weak reference, because Raft holds the channel that keeps the applier
     /// alive. With a strong reference, neither Raft nor the applier would ever
     /// be freed.
@@ -227,7 +259,7 @@ impl Applier {
     /// Raft does not hang.
     fn run(self) {
         let mut healthy = true;
-        while let Ok(message) = self.applied.recv() {
+        while let Some(message) = (self.applied)() {
             if healthy && let Err(error) = self.take(message) {
                 self.ledger.fail(&error);
                 healthy = false;
@@ -235,9 +267,9 @@ impl Applier {
         }
     }
 
-    fn take(&self, message: ApplyMsg) -> Result<(), String> {
+    fn take(&self, message: Message) -> Result<(), String> {
         match message {
-            ApplyMsg::Command { index, command, .. } => {
+            Message::Command(index, command) => {
                 let term = self.ledger.term_of(index, &command);
                 log::debug!(
                     target: "CMIT", "S{} applies #{index}{}", self.life.server,
@@ -252,15 +284,13 @@ impl Applier {
                 }
                 Ok(())
             }
-            ApplyMsg::Snapshot { index, bytes, .. } => {
+            Message::Snapshot(index, bytes) => {
                 let server = self.life.server;
                 log::debug!(target: "SNAP", "S{server} restores the snapshot up to #{index}");
                 trace::event(Restore { index });
                 self.ledger.ingest(self.life, index, bytes)
             }
-            // A Raft may send other messages, which the tests ignore.
-            #[allow(unreachable_patterns, reason = "some Rafts send no other messages")]
-            _ => Ok(()),
+            Message::Other => Ok(()),
         }
     }
 }

@@ -1,30 +1,36 @@
 //! Servers and clerks in the form that the tester needs.
 
+use std::sync::Arc;
+
+use labrpc::ClientEnd;
 use shardctrler::ShardCtrler;
 use shardkv::{Clerk, ShardKv};
 use tester::sharded::{MakeServer, Member, ShardNode};
-use tester::{Factory, Setup};
+use tester::{Factory, Node, Setup};
+
+type MakeEnd = Arc<dyn Fn(&str) -> ClientEnd + Send + Sync>;
+
+/// A server of a controller, perhaps in another process.
+pub(crate) type CtrlerNode = Box<dyn Node>;
 
 tester::node! {
-    /// A server of a controller.
-    pub(crate) struct CtrlerNode(ShardCtrler);
+    /// A server of the crate `shardctrler`.
+    struct OwnCtrler(ShardCtrler);
 }
 
-impl CtrlerNode {
-    /// Makes a server.
-    pub(super) fn make(setup: Setup) -> Self {
-        CtrlerNode(ShardCtrler::make(setup.ends, setup.me, setup.persister))
+tester::portable! {
+    /// Makes a server of a controller.
+    pub(super) fn ctrler_server(setup: Setup) -> CtrlerNode {
+        Box::new(OwnCtrler(ShardCtrler::make(setup.ends, setup.me, setup.persister)))
     }
 }
 
 /// Makes the servers of this crate.
 pub(crate) fn reference() -> MakeServer {
     Factory::new(|setup: Setup, member: Member| {
-        let Setup { ends, me, persister, .. } = setup;
         let Member { gid, max_raft_state, ctrlers, links } = member;
-        let make_end = links.make_end();
-        let server = ShardKv::make(ends, me, persister, max_raft_state, gid, ctrlers, make_end);
-        ShardNode { server: Box::new(KvNode(server)), links, extra: Box::new(()) }
+        let server = server(setup, max_raft_state, gid, ctrlers, links.make_end());
+        ShardNode { server, links, extra: Box::new(()) }
     })
 }
 
@@ -33,7 +39,30 @@ tester::node! {
     struct KvNode(ShardKv);
 }
 
+tester::portable! {
+    fn server(
+        setup: Setup,
+        max_raft_state: Option<usize>,
+        gid: u64,
+        ctrlers: Vec<ClientEnd>,
+        make_end: MakeEnd
+    ) -> Box<dyn Node> {
+        let Setup { ends, me, persister, .. } = setup;
+        Box::new(KvNode(ShardKv::make(ends, me, persister, max_raft_state, gid, ctrlers, make_end)))
+    }
+}
+
+/// A clerk, perhaps in another process.
+pub(crate) type KvClerk = Box<dyn tester::kv::Clerk>;
+
 tester::kv_clerk! {
     /// A clerk of this crate, with the tester's trait.
-    pub(crate) struct KvClerk(pub(super) Clerk);
+    struct OwnClerk(Clerk);
+}
+
+tester::portable! {
+    /// Makes a clerk.
+    pub(super) fn clerk(ctrlers: Vec<ClientEnd>, make_end: MakeEnd) -> KvClerk {
+        Box::new(OwnClerk(Clerk::new(ctrlers, make_end)))
+    }
 }

@@ -27,10 +27,14 @@ pub(crate) type MakeServer = Factory<Box<dyn Node>, Option<usize>>;
 
 /// Makes the servers of this crate.
 pub(crate) fn reference() -> MakeServer {
-    Factory::new(|setup: Setup, max_raft_state| -> Box<dyn Node> {
+    Factory::new(server)
+}
+
+tester::portable! {
+    fn server(setup: Setup, max_raft_state: Option<usize>) -> Box<dyn Node> {
         let Setup { ends, me, persister, .. } = setup;
         Box::new(KvNode(KvServer::make(ends, me, persister, max_raft_state)))
-    })
+    }
 }
 
 tester::node! {
@@ -40,13 +44,16 @@ tester::node! {
 
 tester::versioned_clerk! {
     /// A clerk of this crate, with the tester's trait.
-    pub(crate) struct Clerk(kvraft1::Clerk) with kvsrv1::KvError;
+    struct OwnClerk(kvraft1::Clerk) with kvsrv1::KvError;
 }
 
-impl Clerk {
+/// A clerk, perhaps in another process.
+pub(crate) type Clerk = Box<dyn versioned::Clerk>;
+
+tester::portable! {
     /// Creates a clerk for the servers at these ends.
-    pub(crate) fn new(ends: Vec<ClientEnd>) -> Self {
-        Clerk(kvraft1::Clerk::new(ends))
+    pub(crate) fn clerk(ends: Vec<ClientEnd>) -> Clerk {
+        Box::new(OwnClerk(kvraft1::Clerk::new(ends)))
     }
 }
 
@@ -63,5 +70,5 @@ pub(crate) fn harness(
 ) -> Harness {
     ctx.set_columns(Columns::Operations);
     let cluster = Cluster::new(ctx, n, net, move |setup| make.make(setup, max_raft_state));
-    Harness::new(cluster, Clerk::new)
+    Harness::new(cluster, clerk)
 }

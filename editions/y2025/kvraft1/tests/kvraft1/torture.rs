@@ -4,7 +4,7 @@ use tester::faults::Crashes;
 use tester::versioned::{check_unusual_arguments, random_walk};
 use tester::{Context, Net};
 
-use crate::harness::{Clerk, MakeServer, harness, reference};
+use crate::harness::{MakeServer, clerk, harness, reference};
 
 /// The number of rounds of faults.
 const ROUNDS: usize = 16;
@@ -12,7 +12,7 @@ const ROUNDS: usize = 16;
 /// All kinds of faults, and a random limit for Raft's log.
 fn walk(ctx: &Context, make: MakeServer, limits: &[Option<usize>]) {
     let limit = limits[labrt::rng().below(limits.len() as u64) as usize];
-    random_walk(ctx, ROUNDS, move |setup, _| make.make(setup, limit), Clerk::new);
+    random_walk(ctx, ROUNDS, move |setup, _| make.make(setup, limit), clerk);
 }
 
 tester::lab_test!(walk_X, "Test: random faults", |ctx, make| walk(ctx, make, &[None]), reference());

@@ -28,7 +28,13 @@ pub(crate) type MakeServer = Factory<Box<dyn Node>>;
 
 /// The server of this crate.
 pub(crate) fn reference() -> MakeServer {
-    Factory::new(|_: Setup, ()| -> Box<dyn Node> { Box::new(KvNode(KvServer::make())) })
+    Factory::new(|_: Setup, ()| server())
+}
+
+tester::portable! {
+    fn server() -> Box<dyn Node> {
+        Box::new(KvNode(KvServer::make()))
+    }
 }
 
 tester::node! {
@@ -38,13 +44,15 @@ tester::node! {
 
 tester::versioned_clerk! {
     /// A clerk of this crate, with the tester's trait.
-    pub(crate) struct Clerk(kvsrv1::Clerk) with kvsrv1::KvError;
+    struct OwnClerk(kvsrv1::Clerk) with kvsrv1::KvError;
 }
 
-impl Clerk {
-    fn new(mut ends: Vec<ClientEnd>) -> Self {
-        let server = ends.pop().expect("the clerk has an end to the only server");
-        Clerk(kvsrv1::Clerk::new(server))
+/// A clerk, perhaps in another process.
+pub(crate) type Clerk = Box<dyn tester::versioned::Clerk>;
+
+tester::portable! {
+    fn clerk(server: ClientEnd) -> Clerk {
+        Box::new(OwnClerk(kvsrv1::Clerk::new(server)))
     }
 }
 
@@ -54,5 +62,6 @@ pub(crate) type OneServer = Harness<Box<dyn Node>, Clerk>;
 /// Starts the server.
 pub(crate) fn harness(ctx: &Context, make: MakeServer, net: Net) -> OneServer {
     ctx.set_columns(Columns::Operations);
-    Harness::new(Cluster::new(ctx, 1, net, move |setup| make.make(setup, ())), Clerk::new)
+    let cluster = Cluster::new(ctx, 1, net, move |setup| make.make(setup, ()));
+    Harness::new(cluster, |mut ends| clerk(ends.pop().expect("there is one server")))
 }

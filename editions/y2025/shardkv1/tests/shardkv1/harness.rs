@@ -30,6 +30,7 @@
 
 mod breakpoint;
 mod controller;
+mod ctrler;
 mod load;
 mod nodes;
 mod table;
@@ -192,7 +193,9 @@ impl Harness {
             controllers: AtomicU64::new(0),
         });
         let links = world.links();
-        let clerks = versioned::Harness::new(store, move |ends| KvClerk::new(ends, &links));
+        let clerks = versioned::Harness::new(store, move |mut ends| {
+            nodes::clerk(ends.pop().expect("there is one store"), links.make_end())
+        });
         Harness { clerks, world }
     }
 

@@ -1,17 +1,13 @@
 //! Controllers that a test can cut off, stop and crash.
 
-// `let _ =` ignores the result of `change_config_to`. A student's `change_config_to` returns
-// no value.
-#![allow(clippy::let_unit_value)]
-
 use std::sync::Arc;
 
 use labrt::thread::{self, Process};
-use shardkv1::ShardCtrler;
 use shardkv1::shardcfg::ShardConfig;
-use tester::{Helper, Links};
+use tester::{Helper, Links, Node};
 
 use super::breakpoint::Breakpoint;
+use super::ctrler::{Ctrler, controller};
 use super::{Gid, STORE, World, ms, names, prefix};
 
 /// The pause after each join and leave.
@@ -30,7 +26,7 @@ pub(crate) fn join_or_leave(config: &mut ShardConfig, gid: Gid) {
 
 /// A controller, and the steps of an administrator.
 pub(crate) struct Controller {
-    ctrler: ShardCtrler,
+    ctrler: Ctrler,
     /// The threads that are in a method of `ctrler`, and all threads that they start.
     process: Process,
     links: Links,
@@ -48,7 +44,7 @@ impl Controller {
         let make_end = move |server: &str| watch.watch(&to.to(server));
         let store = make_end(&format!("{}0", prefix(STORE)));
         let process = Process::new();
-        let ctrler = process.run(|| ShardCtrler::new(store, Arc::new(make_end)));
+        let ctrler = process.run(|| controller(store, Arc::new(make_end)));
         let name = format!("controller {number}");
         Arc::new(Controller { ctrler, process, links, breakpoint, world, name })
     }
@@ -71,8 +67,7 @@ impl Controller {
     /// Changes the configuration.
     pub(crate) fn change_to(&self, new: &ShardConfig) {
         self.step(&format!("makes configuration {}", new.num), || {
-            // Ignore the result: another controller may be faster.
-            let _ = self.ctrler.change_config_to(new);
+            self.ctrler.change_config_to(new);
         });
     }
 
@@ -124,8 +119,10 @@ impl Controller {
 
     /// The controller itself, for calls whose result matters.
     #[cfg(feature = "fixtures")]
-    pub(crate) fn ctrler(&self) -> &ShardCtrler {
-        &self.ctrler
+    pub(crate) fn ctrler(&self) -> &shardkv1::ShardCtrler {
+        tester::processes::needs_threads("it needs the results of the controller");
+        let Ctrler::Here(ctrler) = &self.ctrler else { unreachable!("there is no process") };
+        ctrler
     }
 
     /// Connects the controller to all servers, or cuts it off from them.
@@ -138,6 +135,9 @@ impl Controller {
     pub(crate) fn crash(&self) {
         self.log("crashes");
         self.process.crash();
+        if let Ctrler::Away(process) = &self.ctrler {
+            process.kill();
+        }
     }
 
     /// Runs `work` on another thread until the controller has made `calls` calls, and stops
