@@ -155,11 +155,13 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode, String> {
     files.check()?;
     let stop =
         Stop::on_signals().map_err(|error| format!("cannot install a signal handler: {error}"))?;
-    let runner = Runner::new(options.clock(), options.timeout(), stop.clone())
+    let mut runner = Runner::new(options.clock(), options.timeout(), stop.clone())
         .map_err(|error| format!("cannot create a temporary folder: {error}"))?;
+    runner.has_processes = options.processes;
     let variable = |name: &str| std::env::var(name).ok();
     let manifest = (!is_here).then_some(&workspace.manifest);
-    let replay = replay::Command::new(options.clock(), &workspace, manifest, variable);
+    let replay = replay::Command::new(options.clock(), &workspace, manifest, variable)
+        .with_processes(options.processes);
     announce(options, &tests);
     let batch = Batch::new(options, &tests, &runner, &replay, Folder::new(output), paint);
     let (results, broken) = batch.run(&starts(options, &tests));

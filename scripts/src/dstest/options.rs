@@ -158,13 +158,17 @@ pub(crate) struct Options {
     pub(crate) shard: Option<Shard>,
 
     /// Run in virtual time (the default).
-    #[arg(long, conflicts_with = "real")]
+    #[arg(long, conflicts_with_all = ["real", "processes"])]
     sim: bool,
 
     /// Run in real time. Each process makes one run. By default, only one process runs at
     /// a time; -p changes this number.
-    #[arg(long)]
+    #[arg(long, default_value_if("processes", "true", "true"))]
     real: bool,
+
+    /// Run each server as a process of its own (LAB_SERVERS=processes). Implies --real.
+    #[arg(long)]
+    pub(crate) processes: bool,
 
     /// Year of the course, from 2013 on. It sets the numbers of the labs, and `all`
     /// selects only the labs of this year [default: the numbers of 2023 and the labs of all
@@ -359,6 +363,7 @@ mod tests {
     #[test]
     fn real_time_has_one_worker() {
         assert_eq!(options(&["--real", "2A"]).workers(), 1);
+        assert_eq!(options(&["--processes", "2A"]).clock(), Clock::Real);
         assert_eq!(options(&["--real", "-p", "2", "2A"]).workers(), 2);
     }
 

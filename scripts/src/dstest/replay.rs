@@ -12,8 +12,15 @@ use super::workspace::{Test, Workspace};
 
 /// Variables that can change a run and that the tests inherit from the user's
 /// environment.
-const INHERITED: [&str; 6] =
-    ["LAB_BACKTRACE", "LAB_CHECK", "LAB_ENGINE", "LAB_LIMIT", "LAB_PREEMPT", "LAB_WATCHDOG"];
+const INHERITED: [&str; 7] = [
+    "LAB_BACKTRACE",
+    "LAB_CHECK",
+    "LAB_ENGINE",
+    "LAB_LIMIT",
+    "LAB_PREEMPT",
+    "LAB_SERVERS",
+    "LAB_WATCHDOG",
+];
 
 /// Makes the command with which the user can repeat a run.
 #[derive(Debug)]
@@ -49,6 +56,15 @@ impl Command {
             ));
         }
         Command { variables, cargo }
+    }
+
+    /// Makes the command run each server as a process, if `has_processes` is true.
+    pub(crate) fn with_processes(mut self, has_processes: bool) -> Self {
+        if has_processes {
+            self.variables.retain(|variable| !variable.starts_with("LAB_SERVERS="));
+            self.variables.push("LAB_SERVERS=processes".to_owned());
+        }
+        self
     }
 
     /// Returns the command for one run.

@@ -37,6 +37,8 @@ pub(crate) struct Runner {
     pub(crate) timeout: Option<Duration>,
     /// The time limit for a run in virtual seconds. `None` keeps the user's `LAB_LIMIT`.
     pub(crate) virtual_limit: Option<u64>,
+    /// Whether each server is a process. This needs the real clock.
+    pub(crate) has_processes: bool,
     /// The sandbox for code that nobody trusts.
     pub(crate) sandbox: Option<Sandbox>,
     /// The flags that stop the runner early.
@@ -145,7 +147,16 @@ impl Runner {
     pub(crate) fn new(clock: Clock, timeout: Option<Duration>, stop: Stop) -> io::Result<Self> {
         let scratch = tempfile::Builder::new().prefix("dstest-").tempdir()?;
         let processes = AtomicU64::new(0);
-        Ok(Runner { clock, timeout, virtual_limit: None, sandbox: None, stop, scratch, processes })
+        Ok(Runner {
+            clock,
+            timeout,
+            virtual_limit: None,
+            has_processes: false,
+            sandbox: None,
+            stop,
+            scratch,
+            processes,
+        })
     }
 
     /// Runs a test for these seeds in one process, up to the first seed that fails.
@@ -191,6 +202,7 @@ impl Runner {
         command.args([&test.path, "--exact"]).current_dir(&test.folder);
         command.env("CARGO_PKG_NAME", &test.package).env("CARGO_MANIFEST_DIR", &*test.folder);
         command.env("LAB_CLOCK", self.clock.name());
+        command.envs(self.has_processes.then_some(("LAB_SERVERS", "processes")));
         // A killed test leaves its temporary files behind. They are in this folder, which
         // is removed at the end.
         command.env(crate::platform::TEMP_VARIABLE, self.scratch.path());
