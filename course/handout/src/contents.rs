@@ -48,13 +48,14 @@ const TOP_PACKAGES: [&str; 2] = ["labrpc", "scripts"];
 const APPLICATIONS: &str = "mrapps";
 
 /// The pages that help a student.
-const DOCS: [&str; 7] = [
+const DOCS: [&str; 8] = [
     "bundle.md",
     "dslogs.md",
     "dstest.md",
     "explain.md",
     "faults.md",
     "platforms.md",
+    "processes.md",
     "timeline.md",
 ];
 
