@@ -20,6 +20,25 @@ pub(crate) fn read_text(path: &Path) -> Result<String, String> {
     String::from_utf8(read(path)?).map_err(|error| failed("read", path, &io::Error::other(error)))
 }
 
+/// Writes a file in one step: after an interruption it has its old or its new contents. Creates
+/// its folder.
+pub fn write(path: &Path, contents: &[u8], is_program: bool) -> Result<(), String> {
+    let mut name = std::ffi::OsString::from(".");
+    name.extend([path.file_name().unwrap_or_default(), ".unfinished".as_ref()]);
+    let new = path.with_file_name(name);
+    let written = fs::create_dir_all(path.parent().unwrap_or(path))
+        .and_then(|()| fs::write(&new, contents))
+        .and_then(|()| {
+            path.metadata().map_or(Ok(()), |old| fs::set_permissions(&new, old.permissions()))
+        })
+        .and_then(|()| set_executable(&new, is_program))
+        .and_then(|()| fs::rename(&new, path));
+    written.map_err(|error| {
+        let _ = fs::remove_file(&new);
+        failed("write", path, &error)
+    })
+}
+
 /// Returns whether a file with these contents is a script.
 pub(crate) fn is_program(contents: &[u8]) -> bool {
     contents.starts_with(b"#!/")

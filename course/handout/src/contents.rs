@@ -2,7 +2,6 @@
 //! get there, and which files belong to the student.
 
 use std::collections::HashMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use toml_edit::Table;
@@ -10,7 +9,7 @@ use toml_edit::Table;
 use crate::course::{FOLDERS_OF_YEARS, Lab, Part, includes};
 use crate::edition::Edition;
 use crate::names::{Modules, Names};
-use crate::{checkout, failed, git, links, lists, manifest, pages, settings, sources};
+use crate::{checkout, class, git, links, lists, manifest, originals, pages, settings, sources};
 
 /// The files in the top folder of the kit that a handout also contains.
 const TOP: [&str; 7] = [
@@ -85,6 +84,12 @@ const STARTER: &str = "starter";
 /// files and functions.
 const PLAIN: &str = "plain";
 
+/// The file with the versions of all crates.
+pub const LOCK: &str = "Cargo.lock";
+
+/// The package that compiles the tests against the skeletons.
+const FOR_SKELETONS: &str = "course/starter/tests/Cargo.toml";
+
 /// What a handout contains.
 #[derive(Debug)]
 pub struct Handout {
@@ -97,13 +102,13 @@ pub struct Handout {
 }
 
 /// A file of a handout.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Item {
     /// The path in the handout.
     pub path: PathBuf,
     /// The bytes of the file, with the names of the year.
     pub contents: Vec<u8>,
-    /// Whether the file belongs to the student. An update does not change such a file.
+    /// Whether the file belongs to the student. An update changes it only if it is unedited.
     pub is_students: bool,
     /// Whether the system may execute the file.
     pub is_program: bool,
@@ -112,12 +117,7 @@ pub struct Item {
 impl Item {
     /// Writes the file into the folder of the handout.
     pub fn write(&self, folder: &Path) -> Result<(), String> {
-        let path = folder.join(&self.path);
-        let parent = path.parent().expect("a file is in a folder");
-        let written = fs::create_dir_all(parent)
-            .and_then(|()| fs::write(&path, &self.contents))
-            .and_then(|()| checkout::set_executable(&path, self.is_program));
-        written.map_err(|error| failed("write", &path, &error))
+        checkout::write(&folder.join(&self.path), &self.contents, self.is_program)
     }
 }
 
@@ -136,9 +136,24 @@ impl Handout {
 
     /// Returns all files, made from the working tree of the kit.
     pub fn items(&self, kit: &Path) -> Result<Vec<Item>, String> {
-        let files = git::files(kit)?;
-        // This package compiles the tests against the skeletons.
-        let for_skeletons = manifest::read(&kit.join("course/starter/tests/Cargo.toml"))?;
+        self.items_of(kit, &git::files(kit)?)
+    }
+
+    /// Returns the path that a file of the kit would get. `all` are the files of the kit.
+    pub(crate) fn place_of(
+        &self,
+        kit: &Path,
+        source: &Path,
+        all: &[PathBuf],
+    ) -> Result<Option<PathBuf>, String> {
+        let tests: Vec<_> =
+            manifest::test_folders(&manifest::read(&kit.join(FOR_SKELETONS))?).collect();
+        Ok(self.place(source, all, &tests).map(|(path, _)| self.renamed(&path)))
+    }
+
+    /// Returns the files that are made from these files of the kit.
+    pub(crate) fn items_of(&self, kit: &Path, files: &[PathBuf]) -> Result<Vec<Item>, String> {
+        let for_skeletons = manifest::read(&kit.join(FOR_SKELETONS))?;
         let for_tests = manifest::shared_dependencies(&for_skeletons);
         let tests: Vec<PathBuf> = manifest::test_folders(&for_skeletons).collect();
         let mut fixtures = Vec::new();
@@ -152,7 +167,7 @@ impl Handout {
                 .iter()
                 .any(|module| path.starts_with(module) || path.with_extension("") == *module)
         };
-        let place = |source: &PathBuf| Some((source.clone(), self.place(source, &files, &tests)?));
+        let place = |source: &PathBuf| Some((source.clone(), self.place(source, files, &tests)?));
         let mut pending: Vec<_> =
             files.iter().filter(|path| !is_fixture(path)).filter_map(place).collect();
         let modules = modules(kit, &pending)?;
@@ -194,6 +209,8 @@ impl Handout {
         items.push(Item { path, contents, is_students: false, is_program: false });
         items.push(settings::aliases(kit)?);
         settings::remove_tempfile(&mut items);
+        settings::allow(&mut items, &class::crates(kit)?)?;
+        items.extend(originals::of(&items));
         Ok(items)
     }
 
@@ -225,6 +242,11 @@ impl Handout {
         self.labs.iter().copied().find(|lab| path.starts_with(lab.package))
     }
 
+    /// Returns the lab in whose folder a file is. The path has the names of the year.
+    pub fn lab_at(&self, path: &Path) -> Option<&'static Lab> {
+        self.labs.iter().copied().find(|lab| path.starts_with(self.edition.package(lab)))
+    }
+
     /// Returns a path with the words of the year, if it is a lab's file or chapter.
     fn renamed(&self, path: &Path) -> PathBuf {
         let is_chapter = |lab: &&Lab| path.ends_with(format!("labs/{}.md", lab.package));
@@ -245,7 +267,8 @@ impl Handout {
         match names[..] {
             // This file belongs to the student, because Cargo changes it when the student
             // adds a dependency.
-            ["Cargo.lock"] => Some((source.to_owned(), true)),
+            [LOCK] => Some((source.to_owned(), true)),
+            _ if source.starts_with(class::HIDDEN) => None,
             ["course.toml"] => in_kit(true),
             [name] => given(TOP.contains(&name)),
             [".devcontainer", _] => given(true),

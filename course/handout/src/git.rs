@@ -13,6 +13,9 @@ use crate::{checkout, failed};
 /// because then Git would use another repository.
 const REDIRECTIONS: [&str; 4] = ["GIT_DIR", "GIT_INDEX_FILE", "GIT_PREFIX", "GIT_WORK_TREE"];
 
+/// The address of the author of a workspace's first commit.
+const EMAIL: &str = "labs@localhost";
+
 /// Returns a Git command that works in a folder. The command does not let Git search the
 /// parent folders for a repository. If Git found a repository there, the paths in a patch
 /// would start at the top of that repository. `git apply` would then silently skip all
@@ -49,7 +52,7 @@ where
 
 /// Creates a repository, and commits all files of the folder with this message.
 pub fn create(folder: &Path, message: &str) -> Result<(), String> {
-    let as_kit = ["-c", "user.name=labs", "-c", "user.email=labs@localhost"];
+    let as_kit = ["-c", "user.name=labs", "-c", &format!("user.email={EMAIL}")];
     let commit = ["commit", "--quiet", "--no-verify", "--no-gpg-sign", "--message", message];
     run(folder, ["init", "--quiet"], "")?;
     run(folder, ["add", "--all"], "")?;
@@ -76,11 +79,47 @@ pub fn files(root: &Path) -> Result<Vec<PathBuf>, String> {
     let list = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"];
     let names =
         if root.join(".git").exists() { run(root, list, "") } else { run_as_if_new(root, &list) }?;
-    Ok(names
+    Ok(paths(&names))
+}
+
+/// Returns the new files of a working tree. If Git tracks no file there, no file is new.
+pub(crate) fn untracked(root: &Path) -> Result<Vec<PathBuf>, String> {
+    if !root.join(".git").exists() || run(root, ["ls-files", "Cargo.toml"], "")?.is_empty() {
+        return Ok(Vec::new());
+    }
+    Ok(paths(&run(root, ["ls-files", "-z", "--others", "--exclude-standard"], "")?))
+}
+
+fn paths(names: &[u8]) -> Vec<PathBuf> {
+    names
         .split(|&byte| byte == 0)
         .filter(|name| !name.is_empty())
         .map(checkout::path_from)
-        .collect())
+        .collect()
+}
+
+/// Returns Git's hash of a text.
+pub(crate) fn hash(folder: &Path, text: &[u8]) -> Result<String, String> {
+    let hash = run(folder, ["hash-object", "--stdin"], &String::from_utf8_lossy(text))?;
+    Ok(String::from_utf8_lossy(&hash).trim().to_owned())
+}
+
+/// Returns the hashes of the files in the commit that [`create`] has made with this message.
+/// Returns nothing if the history does not begin with that commit.
+pub(crate) fn first_files(folder: &Path, message: &str) -> Vec<(PathBuf, String)> {
+    let text = |arguments: &[&str]| {
+        String::from_utf8_lossy(&run(folder, arguments, "").unwrap_or_default()).into_owned()
+    };
+    let (first, end) =
+        (text(&["log", "--max-parents=0", "--format=%H %ce %s"]), format!(" {EMAIL} {message}"));
+    let Some(commit) = first.lines().find_map(|line| line.strip_suffix(&end)) else {
+        return Vec::new();
+    };
+    let file = |line: &str| {
+        let (about, path) = line.split_once('\t')?;
+        Some((path.into(), about.rsplit(' ').next()?.to_owned()))
+    };
+    text(&["ls-tree", "-r", commit]).lines().filter_map(file).collect()
 }
 
 /// Runs Git as if the folder were a new repository, but changes nothing there.

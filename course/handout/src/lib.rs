@@ -8,8 +8,8 @@
 //! the tests, the simulator and the tools of this repository, which is called the
 //! *kit*. The finished workspace does not need the kit.
 //!
-//! The file `.handout.json` records which files belong to the kit. `--update` replaces
-//! only these files, and only if nobody has changed them.
+//! The file `.handout.json` records the files as they were handed out. `--update` replaces
+//! a file only if nobody has changed it.
 //!
 //! This package is apart from the other tools, because it is the first program that an
 //! instructor or a student builds. The other tools use its modules.
@@ -30,25 +30,31 @@
 //! | `settings` | the profile, the aliases and the other settings of the daily work |
 //! | `stores` | the programs behind `lab cluster` |
 //! | `record` | `.handout.json` |
+//! | `update` | `--update` |
+//! | `originals` | the README and the labs' manifests as the kit has them |
+//! | `class` | an instructor's crates and hidden tests |
 //! | `sync` | brings a folder up to date, for `lab grade` and `handbook` |
 //! | `git` | calls Git |
 
-mod checkout;
+pub mod checkout;
+pub mod class;
 pub mod contents;
 pub mod course;
 pub mod edition;
 pub mod git;
 pub mod links;
 mod lists;
-mod manifest;
+pub mod manifest;
 mod names;
 mod options;
+pub mod originals;
 mod pages;
 pub mod record;
 mod settings;
 pub mod sources;
 mod stores;
 pub mod sync;
+mod update;
 
 use std::fs;
 use std::io::ErrorKind;
@@ -105,7 +111,7 @@ fn run(options: &Options) -> Result<(), String> {
     let Some(named) = &options.folder else { return printing::to_stdout(lists::tests(chosen)) };
     let kit = kit()?;
     if options.update {
-        return update(&kit, named);
+        return printing::to_stdout(update::run(&kit, named, options)?);
     }
     let edition = chosen.map_or_else(|| Edition::of(course::USUAL_YEAR), Ok)?;
     let solved = edition.choose_solved(&options.with_solution)?;
@@ -116,9 +122,9 @@ fn run(options: &Options) -> Result<(), String> {
         // Ignore an error of the removal, because the first error, in `made`, says more.
         let _ = fs::remove_dir_all(&folder);
     }
-    made?;
+    let note = made?;
     let shown = printing::shell_quoted(named.as_os_str().as_encoded_bytes()).into_owned();
-    printing::to_stdout(format!("{shown} is ready: continue with its README.md\n"))
+    printing::to_stdout(format!("{note}{shown} is ready: continue with its README.md\n"))
 }
 
 /// Creates the folder, which must be outside of the kit, and new or empty.
@@ -147,13 +153,13 @@ fn new_folder(kit: &Path, folder: &Path) -> Result<PathBuf, String> {
     Ok(full)
 }
 
-/// Writes all files, and commits them to a new Git repository.
-fn fill(handout: &Handout, kit: &Path, folder: &Path) -> Result<(), String> {
-    let items = handout.items(kit)?;
+/// Writes all files, and commits them to a new Git repository. Returns a note for the user.
+fn fill(handout: &Handout, kit: &Path, folder: &Path) -> Result<String, String> {
+    let (items, note) = handout.published(kit)?;
     items.iter().try_for_each(|item| item.write(folder))?;
-    Record::new(handout, &items, folder)?.write(folder)?;
     remove_other_packages(folder);
-    git::create(folder, "Start of the labs")
+    Record::new(handout, &items, folder)?.write(folder)?;
+    git::create(folder, record::FIRST_COMMIT).map(|()| note)
 }
 
 /// Removes the packages of the kit that are not in the workspace from `Cargo.lock`, so
@@ -163,43 +169,4 @@ fn remove_other_packages(folder: &Path) {
     cargo.args(["update", "--workspace", "--offline", "--quiet"]).current_dir(folder);
     // Ignore an error: the first build would then remove these packages.
     let _ = cargo.stdin(Stdio::null()).stderr(Stdio::null()).status();
-}
-
-/// Brings the kit's files in a handout up to date. If somebody has changed one of these
-/// files, returns an error and changes nothing.
-fn update(kit: &Path, folder: &Path) -> Result<(), String> {
-    let record = Record::read(folder)?;
-    let handout = record.handout()?;
-    let items = handout.items(kit)?;
-    let kits = || items.iter().filter(|item| !item.is_students);
-    let changed = record.changed(folder, &items)?;
-    if let Some(first) = changed.first() {
-        let (first, count) = (printing::escaped_name(first), changed.len());
-        let what = match count {
-            1 => format!("{first} belongs to the kit, but was changed: restore it"),
-            _ => format!("{count} files of the kit were changed, such as {first}: restore them"),
-        };
-        return Err(format!("{what}, for example with git checkout"));
-    }
-    if let Some(own) = kits().find(|item| record.would_replace_own(folder, item)) {
-        let own = printing::escaped_name(&own.path);
-        return Err(format!("the kit now needs the place of your file {own}: move the file"));
-    }
-    kits().try_for_each(|item| item.write(folder))?;
-    for old in record.kit_files().filter(|old| kits().all(|item| item.path != **old)) {
-        let path = folder.join(old);
-        match fs::remove_file(&path) {
-            Err(error) if error.kind() != ErrorKind::NotFound => {
-                return Err(failed("remove", &path, &error));
-            }
-            _ => {}
-        }
-        // A folder that is not empty stays, because the student's own files are in it.
-        for parent in old.ancestors().skip(1).filter(|parent| !parent.as_os_str().is_empty()) {
-            let _ = fs::remove_dir(folder.join(parent));
-        }
-    }
-    Record::new(&handout, &items, folder)?.write(folder)?;
-    let own = settings::complete(folder, &items)?;
-    printing::to_stdout(format!("The tests and tools are up to date. {own}\n"))
 }

@@ -29,7 +29,7 @@ pub(crate) fn fill(handout: &Handout, template: &str) -> String {
         rows +=
             &format!("| [{title}]({chapter}){given} | `cargo test -p {selection}` | {count} |\n");
         if optional.len() < tests.len() {
-            jobs += &format!("          - {job}\n");
+            jobs += &format!("          part {job}\n");
         }
     }
     let mut parts = handout.parts();

@@ -47,6 +47,13 @@ pub(crate) fn remove(table: &mut Item, key: &str) {
     }
 }
 
+/// Returns the crates that the code of a package may use. A damaged manifest has none.
+pub fn crates(text: &[u8]) -> Vec<String> {
+    let manifest: DocumentMut = String::from_utf8_lossy(text).parse().unwrap_or_default();
+    let table = manifest.get("dependencies").and_then(Item::as_table_like);
+    table.into_iter().flat_map(|table| table.iter()).map(|(name, _)| name.to_owned()).collect()
+}
+
 /// Returns the dependencies of the tests in a manifest. Leaves out the labs.
 pub(crate) fn shared_dependencies(kit: &DocumentMut) -> Table {
     let all = kit.get("dev-dependencies").and_then(Item::as_table).into_iter().flatten();

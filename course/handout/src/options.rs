@@ -32,8 +32,8 @@ impl Options {
 
 fn command() -> Command {
     let option = |name: &'static str| Arg::new(name).long(name);
-    let choice = |name, value| option(name).value_name(value).conflicts_with("update");
-    let labs = |name| choice(name, "LABS").value_delimiter(',').action(ArgAction::Append);
+    let labs =
+        |name| option(name).value_name("LABS").value_delimiter(',').action(ArgAction::Append);
     let switch = |name| option(name).action(ArgAction::SetTrue);
     let folder = Arg::new("DIR").value_parser(value_parser!(PathBuf));
     let command = Command::new("handout").version(env!("CARGO_PKG_VERSION"));
@@ -41,7 +41,7 @@ fn command() -> Command {
         folder
             .required_unless_present("list")
             .help("The folder for the workspace. It must be empty or not exist yet"),
-        choice("year", "YEAR").value_parser(value_parser!(u16)).help(
+        option("year").value_name("YEAR").conflicts_with("update").value_parser(value_parser!(u16)).help(
             "Year of the course, from 2013 on. The labs, their parts and their tests are those of \
              this year [default: 2023]",
         ),
@@ -53,7 +53,8 @@ fn command() -> Command {
             .help("Labs that come with a solution, so that students can begin with a later lab"),
         switch("update").help(
             "Bring the tests and tools in DIR up to date. DIR is a workspace that this program \
-             has written. The students' own lines stay as they are",
+             has written. Edited files stay as they are. With --lab and --with-solution, adds \
+             these labs and solutions",
         ),
         switch("list").conflicts_with_all(["DIR", "lab", "with-solution", "update"]).help(
             "Write no workspace, but list the tests of all years, or of --year. A line has the \
@@ -72,6 +73,7 @@ Examples:
   scripts/handout ../labs --year 2026 --lab raft            only Raft, with the names of 2026
   scripts/handout ../labs --lab kvraft --with-solution raft
   scripts/handout --update ../labs
+  scripts/handout --update ../labs --lab kvraft             add the next lab
   scripts/handout --list --year 2020
 
 Exit status: 0 if the workspace is complete, 2 after an error.";

@@ -1,6 +1,6 @@
 //! The file `.handout.json`: what a handout contains, and which files belong to the kit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -10,9 +10,14 @@ use serde_json::{Map, Value};
 
 use crate::contents::{Handout, Item};
 use crate::edition::Edition;
-use crate::{checkout, failed, git, links};
+use crate::originals::{OF_README, README};
+use crate::{checkout, git, links};
 
-const NAME: &str = ".handout.json";
+/// The name of the file.
+pub const NAME: &str = ".handout.json";
+
+/// The message of a workspace's first commit.
+pub(crate) const FIRST_COMMIT: &str = "Start of the labs";
 
 /// The newest format of the file.
 const FORMAT: u32 = 1;
@@ -25,18 +30,40 @@ pub struct Record {
     with_solution: Vec<String>,
     /// The kit's files, with Git's hashes of their contents.
     kit: BTreeMap<PathBuf, String>,
+    /// The student's files, with the hashes with which they were handed out.
+    skeletons: BTreeMap<PathBuf, String>,
 }
 
 impl Record {
     /// Creates the record of a handout. Its files must already be in the folder.
     pub fn new(handout: &Handout, items: &[Item], folder: &Path) -> Result<Self, String> {
-        let kit = items.iter().filter(|item| !item.is_students);
-        let kit = kit.map(|item| links::shown(&item.path).into());
+        Self::after(handout, items, folder, None)
+    }
+
+    /// Creates a record. `update` has the old record, and the student's files that were written.
+    pub(crate) fn after(
+        handout: &Handout,
+        items: &[Item],
+        folder: &Path,
+        update: Option<(&Record, &[&Path])>,
+    ) -> Result<Self, String> {
+        let name = |item: &Item| PathBuf::from(links::shown(&item.path));
+        let (students, kit): (Vec<_>, Vec<_>) = items.iter().partition(|item| item.is_students);
+        let mut kit = hashes(folder, kit.into_iter().map(name).collect())?;
+        // The README in the folder may have edits.
+        kit.insert(README.into(), kit[Path::new(OF_README)].clone());
+        let is_unedited = |item: &&Item| {
+            update.is_none_or(|(_, written)| written.contains(&&*item.path) || item.is_in(folder))
+        };
+        let mut skeletons = update.map(|(old, _)| old.skeletons.clone()).unwrap_or_default();
+        skeletons
+            .extend(hashes(folder, students.into_iter().filter(is_unedited).map(name).collect())?);
         Ok(Record {
             year: handout.edition.year,
             labs: handout.labs.iter().map(|lab| lab.package.to_owned()).collect(),
             with_solution: handout.solved.iter().map(|&package| package.to_owned()).collect(),
-            kit: hashes(folder, kit.collect())?,
+            kit,
+            skeletons,
         })
     }
 
@@ -65,15 +92,17 @@ impl Record {
                 labs: field(&fields, "labs").map_err(damaged)?,
                 with_solution: field(&fields, "with_solution").map_err(damaged)?,
                 kit: field(&fields, "kit").map_err(damaged)?,
+                skeletons: field::<Option<_>>(&fields, "skeletons")
+                    .map_err(damaged)?
+                    .unwrap_or_default(),
             }),
         }
     }
 
     /// Writes the record into a folder.
     pub fn write(&self, folder: &Path) -> Result<(), String> {
-        let path = folder.join(NAME);
         let text = serde_json::to_string_pretty(self).expect("all keys are texts") + "\n";
-        fs::write(&path, text).map_err(|error| failed("write", &path, &error))
+        checkout::write(&folder.join(NAME), text.as_bytes(), false)
     }
 
     /// Returns the handout that this record describes.
@@ -88,28 +117,67 @@ impl Record {
         self.kit.keys()
     }
 
-    /// Returns whether a new file of the kit would replace a file of the student.
-    pub(crate) fn would_replace_own(&self, folder: &Path, new: &Item) -> bool {
-        let path = folder.join(&new.path);
-        !self.kit.contains_key(&new.path)
-            && path.exists()
-            && !checkout::read(&path).is_ok_and(|is| is == new.contents)
+    pub(crate) fn has_kit_file(&self, path: &Path) -> bool {
+        self.kit.contains_key(path)
     }
 
-    /// Returns the kit's files that somebody has changed. An interrupted update may have
-    /// replaced some files already. These files count as unchanged, so that the user can
+    pub(crate) fn hash_of_kit_file(&self, path: &Path) -> Option<&str> {
+        self.kit.get(path).map(String::as_str)
+    }
+
+    /// Returns the student's files that the kit has handed out.
+    pub(crate) fn skeletons(&self) -> impl Iterator<Item = &PathBuf> {
+        self.skeletons.keys()
+    }
+
+    /// Returns the hash with which a file of the student was handed out.
+    pub(crate) fn skeleton(&self, path: &Path) -> Option<&String> {
+        self.skeletons.get(path)
+    }
+
+    /// Returns the student's files that are still as they were handed out.
+    pub(crate) fn unedited(&self, folder: &Path) -> Result<BTreeSet<PathBuf>, String> {
+        let is_file =
+            |path: &&PathBuf| folder.join(path).symlink_metadata().is_ok_and(|is| is.is_file());
+        let found = hashes(folder, self.skeletons().filter(is_file).cloned().collect())?;
+        let same = found.into_iter().filter(|(path, hash)| self.skeletons[path] == *hash);
+        Ok(same.map(|(path, _)| path).collect())
+    }
+
+    /// An older record has no skeletons, but the workspace's first commit has them. Takes those of
+    /// the labs that nobody has begun: an edited file may not fit the others of a later release.
+    pub(crate) fn recover_skeletons(&mut self, folder: &Path) -> Result<(), String> {
+        if !self.skeletons.is_empty() {
+            return Ok(());
+        }
+        let handout = self.handout()?;
+        let lab = |path: &Path| handout.lab_at(path).map(|lab| lab.package);
+        let mut first = git::first_files(folder, FIRST_COMMIT);
+        first.retain(|(path, _)| {
+            !self.has_kit_file(path) && lab(path).is_some_and(|lab| !handout.is_solved(lab))
+        });
+        self.skeletons = first.into_iter().collect();
+        let unedited = self.unedited(folder)?;
+        // An earlier update may have added lines to the manifest.
+        let is_edited =
+            |path: &&PathBuf| !unedited.contains(*path) && !path.ends_with("Cargo.toml");
+        let begun: Vec<_> = self.skeletons().filter(is_edited).map(|path| lab(path)).collect();
+        self.skeletons.retain(|path, _| !begun.contains(&lab(path)));
+        Ok(())
+    }
+
+    /// Returns the kit's files that somebody has changed, except the README. An interrupted update
+    /// may have replaced some files already. These files count as unchanged, so that the user can
     /// repeat the update.
     pub fn changed(&self, folder: &Path, new: &[Item]) -> Result<Vec<PathBuf>, String> {
-        let is_new = |path: &Path| {
-            let item = new.iter().find(|item| item.path == path);
-            item.is_some_and(|item| {
-                checkout::read(&folder.join(path)).is_ok_and(|is| is == item.contents)
-            })
-        };
+        let is_new = |path: &Path| new.iter().any(|item| item.path == path && item.is_in(folder));
         let present = self.kit.keys().filter(|path| folder.join(path).is_file()).cloned();
         let found = hashes(folder, present.collect())?;
         let changed = found.into_iter().filter(|(path, hash)| self.kit[path] != *hash);
-        Ok(changed.map(|(path, _)| path).filter(|path| !is_new(path)).collect())
+        Ok(changed
+            .map(|(path, _)| path)
+            .filter(|path| !is_new(path) && path != Path::new(README))
+            .collect())
     }
 }
 
@@ -121,6 +189,7 @@ impl Serialize for Record {
         fields.serialize_entry("labs", &self.labs)?;
         fields.serialize_entry("with_solution", &self.with_solution)?;
         fields.serialize_entry("kit", &self.kit)?;
+        fields.serialize_entry("skeletons", &self.skeletons)?;
         fields.end()
     }
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use toml_edit::{DocumentMut, Item as Setting, Table, value};
 
 use crate::contents::Item;
-use crate::{failed, links, manifest};
+use crate::{checkout, links, manifest};
 
 /// The file with the aliases.
 const CONFIGURATION: &str = ".cargo/config.toml";
@@ -22,10 +22,10 @@ const PRINTING_LINTS: [&str; 3] = ["dbg_macro", "print_stderr", "print_stdout"];
 /// none of them: a crate takes its instances of generic functions from its dependencies, even
 /// if these are not optimised. Cargo warns about a package that a workspace lacks.
 const NOT_OPTIMISED: &str = "anstream anstyle-parse arguments chrono clap_builder clap_lex \
-    cluster comfy-table console crossterm env_filter env_logger handout indexmap indicatif linux-raw-sys \
-    proc-macro2 procfs procfs-core pulldown-cmark quick-junit quick-xml rustix scripts \
-    signal-hook strsim tempfile timeline toml toml_datetime toml_edit toml_parser toml_writer \
-    unicode-segmentation uuid winnow";
+    cluster comfy-table console crossterm csv env_filter env_logger handout indexmap indicatif \
+    linux-raw-sys proc-macro2 procfs procfs-core pulldown-cmark quick-junit quick-xml rustix scripts \
+    signal-hook strsim tar tempfile timeline toml toml_datetime toml_edit toml_parser toml_writer \
+    unicode-segmentation uuid winnow zip";
 
 /// The other exceptions from the profile `dev`. The checks of `debug-assertions` stay in the
 /// student's code, and the tester reads this setting.
@@ -71,7 +71,7 @@ pub(crate) fn aliases(kit: &Path) -> Result<Item, String> {
     OF_KIT.iter().for_each(|tool| manifest::remove(aliases, tool));
     // Students do not grade, and without the grader `lab` builds much sooner.
     let lab = aliases["lab"].as_str().unwrap_or_default();
-    aliases["lab"] = value(lab.replace("--features dstest", "--features lab"));
+    aliases["lab"] = value(lab.replace("--features grade", "--features lab"));
     let contents = configuration.to_string().into_bytes();
     Ok(Item { path: CONFIGURATION.into(), contents, is_students: true, is_program: false })
 }
@@ -79,6 +79,26 @@ pub(crate) fn aliases(kit: &Path) -> Result<Item, String> {
 /// Adds the crate `log` to the manifest of a lab.
 pub(crate) fn add_log(lab: &mut DocumentMut) {
     add(lab, "dependencies", "log", &manifest::from_workspace());
+}
+
+/// Adds the instructor's crates to each lab, and names them in the README.
+pub(crate) fn allow(items: &mut [Item], crates: &Table) -> Result<(), String> {
+    let names: Vec<String> = crates.iter().map(|(name, _)| format!("`{name}`")).collect();
+    let more = format!(" Your instructor also allows {}.", names.join(", "));
+    for item in items {
+        let text = String::from_utf8_lossy(&item.contents);
+        if item.path == Path::new(crate::originals::README) {
+            let more = if crates.is_empty() { "" } else { &more };
+            item.contents = text.replace("{{crates}}", more).into_bytes();
+        } else if item.is_students && item.path.ends_with("Cargo.toml") {
+            let mut lab = manifest::parse(&item.path, &text)?;
+            crates
+                .iter()
+                .for_each(|(name, source)| _ = add(&mut lab, "dependencies", name, source));
+            item.contents = lab.to_string().into_bytes();
+        }
+    }
+    Ok(())
 }
 
 /// Removes `tempfile` from the labs whose tests do not use it, because it takes long to build.
@@ -94,20 +114,21 @@ pub(crate) fn remove_tempfile(items: &mut [Item]) {
     }
 }
 
-/// Adds what the student's files in an older workspace lack: the aliases, the crate `log` and the
-/// dependencies of the tests. Changes no line. Returns a sentence that says what has happened.
+/// Adds what the student's files in an older workspace lack: the aliases, the crate `log`, the
+/// instructor's crates and those of the tests. Changes no line. Returns a sentence that says what has happened.
 pub(crate) fn complete(folder: &Path, items: &[Item]) -> Result<String, String> {
     let mut completed = Vec::new();
     for item in items.iter().filter(|item| item.is_students) {
         let (path, is_aliases) = (folder.join(&item.path), item.path == Path::new(CONFIGURATION));
-        if is_aliases && !path.exists() {
+        if is_aliases && path.symlink_metadata().is_err() {
             item.write(folder)?;
         } else if (is_aliases || item.path.ends_with("Cargo.toml"))
             // The student may have removed a lab.
             && let Ok(own) = fs::read_to_string(&path)
             && let Some(text) = with_missing_lines(&own, &String::from_utf8_lossy(&item.contents))
         {
-            fs::write(&path, text).map_err(|error| failed("write", &path, &error))?;
+            // The file may be a link to the student's own settings.
+            checkout::write(&path.canonicalize().unwrap_or(path), text.as_bytes(), false)?;
             completed.push(links::shown(&item.path));
         }
     }
@@ -125,7 +146,8 @@ fn with_missing_lines(own: &str, new: &str) -> Option<String> {
     let mut was_missing = false;
     for table in ["alias", "dependencies", "dev-dependencies"] {
         for (key, setting) in new.get(table).and_then(Setting::as_table).into_iter().flatten() {
-            if table != "dependencies" || key == "log" {
+            // Only the instructor's crates do not come from the workspace.
+            if table != "dependencies" || key == "log" || setting.get("workspace").is_none() {
                 was_missing |= add(&mut file, table, key, setting);
             }
         }

@@ -37,6 +37,16 @@ impl Workspace {
         workspace
     }
 
+    /// Updates the workspace with these options, and returns what the program prints.
+    #[track_caller]
+    pub(crate) fn update(&self, arguments: &str) -> String {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_handout"));
+        command.arg("--update").arg(self.root()).args(arguments.split_whitespace());
+        let output = command.output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+
     pub(crate) fn root(&self) -> PathBuf {
         self.folder.path().join("labs")
     }

@@ -86,3 +86,94 @@ fn an_update_moves_the_kit_and_keeps_what_the_student_has_put_there() {
     assert_eq!(workspace.git("ls-files --others"), "docs/notes.md\nkit/plan\n");
     assert!(!workspace.has("labrt"));
 }
+
+#[test]
+fn only_unedited_skeletons_get_fixes() {
+    let workspace = Workspace::new("--lab kvraft");
+    let fixed = workspace.read("raft/src/lib.rs");
+    age(&workspace, "raft/src/lib.rs");
+    age(&workspace, "raft/src/raft.rs");
+    workspace.write("raft/src/raft.rs", "// my own Raft\n");
+    std::fs::remove_file(workspace.root().join("kvraft/src/server.rs")).unwrap();
+    let text = workspace.update("");
+    assert_eq!(workspace.read("raft/src/lib.rs"), fixed);
+    assert_eq!(workspace.read("raft/src/raft.rs"), "// my own Raft\n");
+    assert!(!workspace.has("kvraft/src/server.rs"), "the student has removed it");
+    assert!(text.contains("New from the kit: raft/src/lib.rs\n"), "{text}");
+    assert!(text.contains("their skeletons: raft/src/raft.rs\n"), "{text}");
+    workspace.update("");
+    assert_eq!(workspace.read("raft/src/raft.rs"), "// my own Raft\n");
+}
+
+#[test]
+fn labs_and_solutions_are_added() {
+    let workspace = Workspace::new("--lab raft");
+    // The record of a release has no skeletons.
+    let record = workspace.read(".handout.json").replace("\"skeletons\"", "\"unknown\"");
+    workspace.write(".handout.json", &record);
+    workspace.update("--lab kvraft --with-solution raft");
+    let whole = Workspace::new("--lab kvraft --with-solution raft");
+    workspace.git("add --all");
+    let differences = workspace.git("ls-files --stage");
+    let expected = whole.git("ls-files --stage");
+    let is_new = |line: &&str| !differences.contains(line);
+    let names = expected.lines().filter(is_new).filter_map(|line| line.split('\t').nth(1));
+    // Without a hash of the lock file, the update leaves it to Cargo.
+    assert_eq!(names.collect::<Vec<_>>(), [".handout.json", "Cargo.lock"]);
+}
+
+#[test]
+fn a_new_lab_or_solution_replaces_no_work() {
+    let workspace = Workspace::new("--lab raft");
+    workspace.write("raft/src/raft.rs", "mine");
+    std::fs::create_dir_all(workspace.root().join("kvraft/src")).unwrap();
+    workspace.write("kvraft/src/server.rs", "mine");
+    workspace.write("shardctrler", "mine");
+    let before = workspace.git("status --porcelain");
+    for (arguments, file) in [
+        ("--with-solution raft", "raft/src/raft.rs"),
+        ("--lab kvraft", "kvraft/src/server.rs"),
+        ("--lab shardctrler", "shardctrler"),
+    ] {
+        let (status, message) = handout(&workspace.root(), &format!("--update {arguments}"));
+        assert_eq!(status, Some(2));
+        assert!(message.contains(&format!("your file {file}: move")), "{message}");
+        assert_eq!(workspace.git("status --porcelain"), before);
+    }
+}
+
+#[test]
+fn the_readme_keeps_its_edits_and_gets_the_new_lab() {
+    let workspace = Workspace::new("--lab raft");
+    workspace.write("README.md", &(workspace.read("README.md") + "\nDue on Friday.\n"));
+    workspace.update("--lab kvraft");
+    let readme = workspace.read("README.md");
+    assert!(readme.ends_with("\nDue on Friday.\n") && readme.contains("-p kvraft 3B"), "{readme}");
+
+    workspace.write("README.md", &readme.replace("-p kvraft 3B`", "-p kvraft 3B` (optional)"));
+    let text = workspace.update("--lab shardkv");
+    assert!(workspace.read("README.md").contains("3B` (optional)"));
+    assert!(text.contains("lacks some of the new text: see kit/originals/README.txt"), "{text}");
+}
+
+/// A folder in the place of a temporary file makes the update fail at that file.
+#[test]
+fn an_interrupted_update_loses_nothing_and_can_be_repeated() {
+    let workspace = Workspace::new("--lab raft");
+    workspace.write("README.md", &(workspace.read("README.md") + "\nDue on Friday.\n"));
+    let manifest = workspace.read("raft/Cargo.toml").replace("log.workspace = true", "# mine");
+    workspace.write("raft/Cargo.toml", &manifest);
+    for file in ["kit/originals/.README.txt", "raft/.Cargo.toml", "..handout.json"] {
+        let obstacle = workspace.root().join(format!("{file}.unfinished"));
+        std::fs::create_dir(&obstacle).unwrap();
+        let (status, message) = handout(&workspace.root(), "--update --lab kvraft");
+        assert!(status == Some(2) && message.contains("cannot write"), "{file}: {message}");
+        assert!(workspace.read("raft/Cargo.toml").contains("# mine"));
+        std::fs::remove_dir(obstacle).unwrap();
+    }
+    workspace.update("--lab kvraft");
+    let readme = workspace.read("README.md");
+    assert!(readme.ends_with("\nDue on Friday.\n"));
+    assert_eq!(readme.matches("-p kvraft 3B").count(), 1);
+    assert!(workspace.has("kvraft/src/server.rs"));
+}

@@ -21,7 +21,8 @@ fn each_year_has_its_labs_and_names() {
     assert!(new.read("README.md").contains("`cargo test -p kvraft 4A`"));
     assert!(new.read("book/src/labs/raft-2a.md").contains("$ cargo test -p raft 3A\n"));
     assert!(new.read("README.md").contains("`cargo test -p shardkv 5A` | 2 |"));
-    let jobs = "- shardkv 5A\n          - shardkv 5B -- --skip ::challenge_1_delete_5B --skip";
+    let jobs =
+        "part shardkv 5A\n          part shardkv 5B -- --skip ::challenge_1_delete_5B --skip";
     assert!(new.read(".github/workflows/labs.yml").contains(jobs));
     assert!(new.read("shardkv/tests/shardkv/moves.rs").contains("Test (5A): static shards"));
     assert!(new.read("book/src/labs/raft-2a.md").contains("/6.5840/2024/labs/lab-raft.html"));
@@ -69,7 +70,8 @@ fn given_files_are_copies_that_belong_to_the_student() {
         let copy = workspace.read("shardkv1/src/shardcfg.rs");
         assert_eq!(copy, std::fs::read_to_string(&given).unwrap());
         assert!(!workspace.read("shardkv1/src/lib.rs").contains("#[path"));
-        assert!(!workspace.read(".handout.json").contains("shardkv1/src"));
+        let record = handout::record::Record::read(&workspace.root()).unwrap();
+        assert!(record.kit_files().all(|file| !file.starts_with("shardkv1/src")));
     }
 }
 

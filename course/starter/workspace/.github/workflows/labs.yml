@@ -1,14 +1,34 @@
-# Runs the tests of each part on every push.
+# Runs the tests of each part after a push, and shows the points in the summary of the run.
 name: labs
 on: [push]
+
+permissions:
+  contents: read
+
+# A later push ends the run of an earlier one.
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
 jobs:
   test:
     runs-on: ubuntu-latest
-    strategy:
-      fail-fast: false
-      matrix:
-        part:
-{{jobs}}
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
-      - run: cargo test -p ${{ matrix.part }}
+      - run: rustup show
+      - uses: Swatinem/rust-cache@v2
+        with:
+          # Until the last lab is done, some tests fail.
+          cache-on-failure: true
+      - name: Test
+        timeout-minutes: 25
+        run: |
+          status=0
+          part() { cargo test --no-fail-fast -p "$@" || status=1; }
+{{jobs}}
+          exit "$status"
+      - name: Points
+        if: ${{ !cancelled() }}
+        shell: bash
+        run: scripts/lab points | tee -a "$GITHUB_STEP_SUMMARY"

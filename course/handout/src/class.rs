@@ -1,0 +1,149 @@
+//! What an instructor adds to the kit, and what must not reach the students.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use toml_edit::{Item as Setting, Table};
+
+use crate::contents::{Handout, Item};
+use crate::{checkout, failed, git, links, manifest};
+
+/// The folder with a subfolder of hidden tests for each lab.
+pub const HIDDEN: &str = "course/hidden";
+
+/// The start of the name of a module with hidden tests.
+pub const HIDDEN_MODULE: &str = "hidden_";
+
+/// The file with the crates that the instructor allows.
+const CRATES: &str = "course/crates.toml";
+
+/// Returns the crates that every lab may use in addition to those of its skeleton.
+pub(crate) fn crates(kit: &Path) -> Result<Table, String> {
+    let path = kit.join(CRATES);
+    if !path.exists() {
+        return Ok(Table::new());
+    }
+    let mut file = manifest::read(&path)?;
+    let crates = file.remove("dependencies").map(Setting::into_table);
+    match (crates, file.iter().next()) {
+        (None, None) => Ok(Table::new()),
+        (Some(Ok(crates)), None) => Ok(crates),
+        _ => Err(format!("{CRATES} must have only the table [dependencies]")),
+    }
+}
+
+impl Handout {
+    /// Returns the files for students, and a line about the files that it has left out. A file
+    /// that is not in Git may be a secret test or a table of grades, so it stays in the kit.
+    pub(crate) fn published(&self, kit: &Path) -> Result<(Vec<Item>, String), String> {
+        let (mut files, untracked) = (git::files(kit)?, git::untracked(kit)?);
+        files.retain(|file| !untracked.contains(file));
+        let items = self.items_of(kit, &files)?;
+        let mut left_out = Vec::new();
+        for source in &untracked {
+            let Some(path) = self.place_of(kit, source, &files)? else { continue };
+            let (shown, name) = (printing::escaped_name(source), path.file_stem());
+            let declaration = format!("mod {};", name.unwrap_or_default().to_string_lossy());
+            let parent = path.parent().unwrap_or(&path);
+            let needs_it = |item: &&Item| {
+                (item.path.parent() == Some(parent) || item.path.with_extension("") == parent)
+                    && item.path.extension() == path.extension()
+                    && String::from_utf8_lossy(&item.contents).contains(&declaration)
+            };
+            if let Some(user) = items.iter().find(needs_it) {
+                return Err(format!(
+                    "{shown} is not in Git, but {} needs it: hand it out with git add, or move a \
+                     secret test to {HIDDEN}",
+                    links::shown(&user.path)
+                ));
+            }
+            left_out.push(shown);
+        }
+        let note = format!("Not in Git, so not handed out: {}\n", left_out.join(", "));
+        Ok((items, if left_out.is_empty() { String::new() } else { note }))
+    }
+
+    /// Returns the files for the grader: those of [`Handout::items`], and the hidden tests. Each
+    /// of their files becomes a module of its lab's tests.
+    pub fn items_with_hidden_tests(&self, kit: &Path) -> Result<Vec<Item>, String> {
+        let mut items = self.items(kit)?;
+        for folder in entries(&kit.join(HIDDEN))?.iter().filter(|path| path.is_dir()) {
+            let name = folder.file_name().unwrap_or_default().to_string_lossy();
+            let lab = crate::course::Lab::of(&name).map_or_else(|| self.edition.lab(&name), Ok);
+            let lab = lab.map_err(|error| format!("{HIDDEN}: {error}"))?;
+            let package = self.edition.package(lab);
+            let main = PathBuf::from(format!("{package}/tests/{package}/main.rs"));
+            let Some(index) = items.iter().position(|item| item.path == main) else { continue };
+            for file in entries(folder)? {
+                let name = file.file_name().unwrap_or_default().to_string_lossy();
+                let Some(stem) = name.strip_suffix(".rs") else { continue };
+                let module = format!("{HIDDEN_MODULE}{}", stem.replace('-', "_"));
+                items[index].contents.extend(format!("mod {module};\n").bytes());
+                let path = main.with_file_name(format!("{module}.rs"));
+                let contents = checkout::read(&file)?;
+                items.push(Item { path, contents, is_students: false, is_program: false });
+            }
+        }
+        Ok(items)
+    }
+}
+
+/// Returns what a folder contains, without the files of editors. The folder may be missing.
+fn entries(folder: &Path) -> Result<Vec<PathBuf>, String> {
+    if !folder.exists() {
+        return Ok(Vec::new());
+    }
+    let entries = fs::read_dir(folder).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+    let mut entries = entries.map_err(|error| failed("read", folder, &error))?;
+    entries.retain(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
+    entries.sort_by_key(fs::DirEntry::file_name);
+    Ok(entries.iter().map(fs::DirEntry::path).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::edition::Edition;
+
+    #[test]
+    fn students_get_the_allowed_crates_and_no_secrets() {
+        let (ours, copy) = (crate::kit().unwrap(), tempfile::tempdir().unwrap());
+        let kit = copy.path();
+        let write =
+            |name: &Path, text: &[u8]| checkout::write(&kit.join(name), text, false).unwrap();
+        for name in git::files(&ours).unwrap() {
+            write(&name, &fs::read(ours.join(&name)).unwrap());
+        }
+        let secret = format!("fn {}_2A() {{}}", "s3cret");
+        write("course/hidden/raft/more.rs".as_ref(), secret.as_bytes());
+        write(CRATES.as_ref(), b"[dependencies]\nitertools = '0.14'\n");
+        git::create(kit, "The kit").unwrap();
+        write("raft/tests/raft/exam.rs".as_ref(), secret.as_bytes());
+        let edition = Edition::of(2023).unwrap();
+        let handout = Handout { edition, labs: vec![edition.lab("raft").unwrap()], solved: vec![] };
+        let with = |items: &[Item], text: &str| {
+            let has = |item: &&Item| String::from_utf8_lossy(&item.contents).contains(text);
+            let mut names: Vec<_> =
+                items.iter().filter(has).map(|is| links::shown(&is.path)).collect();
+            names.retain(|name| !name.ends_with("src/class.rs"));
+            names.sort();
+            names.join(" ")
+        };
+
+        let (items, note) = handout.published(kit).unwrap();
+        assert_eq!(with(&items, &secret), "");
+        assert_eq!(note, "Not in Git, so not handed out: raft/tests/raft/exam.rs\n");
+        assert_eq!(with(&items, "itertools = '0.14'"), "kit/originals/raft.toml raft/Cargo.toml");
+        assert_eq!(with(&items, "allows `itertools`."), "README.md kit/originals/README.txt");
+        let items = handout.items_with_hidden_tests(kit).unwrap();
+        assert_eq!(with(&items, &secret), "raft/tests/raft/exam.rs raft/tests/raft/hidden_more.rs");
+        assert_eq!(with(&items, "\nmod hidden_more;\n"), "raft/tests/raft/main.rs");
+
+        write("raft/tests/raft/main.rs".as_ref(), b"mod exam;\n");
+        let error = handout.published(kit).unwrap_err();
+        assert!(
+            error.contains("exam.rs is not in Git, but raft/tests/raft/main.rs needs"),
+            "{error}"
+        );
+    }
+}

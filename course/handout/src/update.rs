@@ -1,0 +1,182 @@
+//! `--update`: brings a workspace up to date, and adds labs or solutions to it.
+//!
+//! An update checks everything before it changes anything. It replaces or removes a file only if
+//! the file is as the kit has handed it out. Each file changes in one step, and the record comes
+//! last, so an interrupted update loses nothing and can be repeated.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use crate::contents::{Handout, Item, LOCK};
+use crate::options::Options;
+use crate::record::Record;
+use crate::{checkout, failed, git, links, originals, settings};
+
+/// A workspace before its update.
+struct Old<'a> {
+    folder: &'a Path,
+    record: Record,
+    handout: Handout,
+    /// The student's files that are as the kit has handed them out.
+    unedited: BTreeSet<PathBuf>,
+}
+
+/// What an update does with the student's files.
+#[derive(Default)]
+struct Plan<'a> {
+    write: Vec<&'a Item>,
+    remove: Vec<&'a Path>,
+    /// The edited files whose skeleton has changed.
+    kept: Vec<&'a Path>,
+}
+
+/// Updates the workspace in a folder, and returns the text for the user.
+pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String, String> {
+    let mut record = Record::read(folder)?;
+    record.recover_skeletons(folder)?;
+    let (handout, unedited) = (record.handout()?, record.unedited(folder)?);
+    let old = Old { folder, record, handout, unedited };
+    let handout = old.extended(options)?;
+    let (items, mut text) = handout.published(kit)?;
+    old.check_kit(&items)?;
+    let plan = old.plan(&handout, &items)?;
+    let readme = originals::merged_readme(folder, &old.record, &items)?;
+
+    // The README comes before its original: a merge with the new original would change nothing.
+    readme.item.write(folder)?;
+    let kits = items.iter().filter(|item| !item.is_students && item.path != readme.item.path);
+    kits.chain(plan.write.iter().copied()).try_for_each(|item| item.write(folder))?;
+    let is_gone = |path: &&Path| items.iter().all(|item| item.path != *path);
+    let gone = old.record.kit_files().map(PathBuf::as_path).filter(is_gone);
+    gone.chain(plan.remove.iter().copied()).try_for_each(|path| remove(folder, path))?;
+    let completed = settings::complete(folder, &items)?;
+    let mut written: Vec<&Path> = plan.write.iter().map(|item| &*item.path).collect();
+    if written.contains(&Path::new(LOCK)) {
+        crate::remove_other_packages(folder);
+    }
+    Record::after(&handout, &items, folder, Some((&old.record, &written)))?.write(folder)?;
+
+    written.retain(|path| *path != Path::new(LOCK));
+    text += &format!("The tests and tools are up to date. {completed}\n");
+    for (what, paths) in [
+        ("New from the kit", &written),
+        ("Removed for the solution", &plan.remove),
+        ("Edited, so they did not get the changes of their skeletons", &plan.kept),
+    ] {
+        let names: BTreeSet<String> = paths.iter().map(|path| links::shown(path)).collect();
+        if !names.is_empty() {
+            text += &format!("{what}: {}\n", Vec::from_iter(names).join(", "));
+        }
+    }
+    Ok(text + &readme.note)
+}
+
+impl Old<'_> {
+    /// Returns the handout with the labs and the solutions that the options add.
+    fn extended(&self, options: &Options) -> Result<Handout, String> {
+        let Handout { edition, labs, solved } = &self.handout;
+        let labs = labs.iter().map(|lab| lab.package.to_owned());
+        let more = options.lab.iter().chain(&options.with_solution).cloned();
+        let labs = edition.choose(&labs.chain(more).collect::<Vec<_>>())?;
+        let mut more = edition.choose_solved(&options.with_solution)?;
+        more.retain(|package| !solved.contains(package));
+        Ok(Handout { edition, labs, solved: [solved.clone(), more].concat() })
+    }
+
+    /// Returns an error if the files of the kit would replace somebody's work.
+    fn check_kit(&self, items: &[Item]) -> Result<(), String> {
+        let changed = self.record.changed(self.folder, items)?;
+        if let Some(first) = changed.first() {
+            let (first, count) = (printing::escaped_name(first), changed.len());
+            let what = match count {
+                1 => format!("{first} belongs to the kit, but was changed: restore it"),
+                _ => {
+                    format!("{count} files of the kit were changed, such as {first}: restore them")
+                }
+            };
+            return Err(format!("{what}, for example with git checkout"));
+        }
+        items.iter().filter(|item| !item.is_students).try_for_each(|item| self.check_place(item))
+    }
+
+    /// Returns an error if something of the user is where a file or one of its folders must be.
+    fn check_place(&self, item: &Item) -> Result<(), String> {
+        let is_taken = |path: &&Path| {
+            let full = self.folder.join(path);
+            if *path != item.path {
+                return full.symlink_metadata().is_ok() && !full.is_dir();
+            }
+            let is_ours = self.record.has_kit_file(path) && full.is_file();
+            full.symlink_metadata().is_ok()
+                && !(is_ours || self.unedited.contains(*path) || item.is_in(self.folder))
+        };
+        item.path.ancestors().find(is_taken).map_or(Ok(()), |own| {
+            let own = printing::escaped_name(own);
+            Err(format!("the kit now needs the place of your file {own}: move the file"))
+        })
+    }
+
+    /// Decides about the student's files.
+    fn plan<'a>(&'a self, new: &Handout, items: &'a [Item]) -> Result<Plan<'a>, String> {
+        let mut plan = Plan::default();
+        let lab_of = |path: &Path| new.lab_at(path).map(|lab| lab.package);
+        let is_solved_now = |lab| new.is_solved(lab) && !self.handout.is_solved(lab);
+        for item in items.iter().filter(|item| item.is_students && !item.is_in(self.folder)) {
+            let (path, lab) = (&*item.path, lab_of(&item.path));
+            let handed_out = self.record.skeleton(path);
+            let is_source = !path.ends_with("Cargo.toml");
+            let is_there = self.folder.join(path).symlink_metadata().is_ok();
+            let is_new_lab = lab.is_some_and(|lab| !self.handout.has(lab));
+            if is_new_lab || lab.is_some_and(is_solved_now) && (is_source || !is_there) {
+                self.check_place(item)?;
+                plan.write.push(item);
+            } else if self.unedited.contains(path) {
+                plan.write.push(item);
+            } else if let Some(hash) = handed_out {
+                let is_code = is_there && is_source && lab.is_some();
+                if is_code && git::hash(self.folder, &item.contents)? != *hash {
+                    plan.kept.push(path);
+                }
+            } else if !is_there && lab.is_some() && self.has_skeleton_of(new, lab) {
+                self.check_place(item)?;
+                plan.write.push(item);
+            }
+        }
+        let is_gone = |path: &&Path| items.iter().all(|item| item.path != *path);
+        let gone = self.unedited.iter().map(PathBuf::as_path).filter(is_gone);
+        plan.remove = gone.filter(|path| lab_of(path).is_some_and(is_solved_now)).collect();
+        Ok(plan)
+    }
+
+    /// Returns whether a lab is still there, and its files are known. Otherwise a missing file may
+    /// be one that the student has removed.
+    fn has_skeleton_of(&self, new: &Handout, lab: Option<&str>) -> bool {
+        let is_its = |path: &&PathBuf| new.lab_at(path).map(|lab| lab.package) == lab;
+        self.record.skeletons().filter(is_its).any(|path| self.folder.join(path).exists())
+    }
+}
+
+/// Removes a file, and the folders that become empty.
+fn remove(folder: &Path, name: &Path) -> Result<(), String> {
+    let path = folder.join(name);
+    // A folder in the place of the file is the user's.
+    if path.is_file() {
+        let removed = fs::remove_file(&path);
+        if let Some(error) = removed.err().filter(|error| error.kind() != ErrorKind::NotFound) {
+            return Err(failed("remove", &path, &error));
+        }
+    }
+    for parent in name.ancestors().skip(1).filter(|parent| !parent.as_os_str().is_empty()) {
+        let _ = fs::remove_dir(folder.join(parent));
+    }
+    Ok(())
+}
+
+impl Item {
+    /// Returns whether a folder has this file with these contents.
+    pub(crate) fn is_in(&self, folder: &Path) -> bool {
+        checkout::read(&folder.join(&self.path)).is_ok_and(|is| is == self.contents)
+    }
+}
