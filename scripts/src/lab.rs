@@ -12,26 +12,52 @@
 //! | `cluster` | builds and starts the store of a lab |
 //! | `progress` | the state of each part, and the next step |
 //! | `past_runs` | the results that `cargo test` and dstest have kept |
-//! | `grade` | grades submissions, one after the other |
-//! | `submission` | finds the submissions, and reads the files of a student |
+//! | `submit` | a student's archive |
+//! | `grade` | checks the grader, and grades the submissions |
+//! | `class` | finds the submissions and their year |
+//! | `submission`, `archive` | read the files of a student |
+//! | `rules` | what a student's code may use |
 //! | `bench` | the workspace with the pristine tests, in which submissions are built |
-//! | `points` | the points of each test |
-//! | `report` | the results as text, JSON, JUnit XML and a page |
+//! | `scheme`, `points` | the tests that count, their seeds and their points |
+//! | `trial`, `machine` | the runs of a submission, beside those of others |
+//! | `results` | the JSON file, which can be resumed and merged |
+//! | `report`, `sheet` | the results as text, JUnit XML, a page and CSV |
+//! | `gradescope` | the autograder and its results |
 
-#[cfg(feature = "dstest")]
+#[cfg(feature = "grade")]
+mod archive;
+#[cfg(feature = "grade")]
 mod bench;
+#[cfg(feature = "grade")]
+mod class;
 mod cluster;
-#[cfg(feature = "dstest")]
+#[cfg(feature = "grade")]
 mod grade;
+#[cfg(feature = "grade")]
+mod gradescope;
+#[cfg(feature = "grade")]
+mod machine;
 pub(crate) mod options;
 pub(crate) mod past_runs;
-#[cfg(feature = "dstest")]
+#[cfg(feature = "grade")]
 mod points;
 mod progress;
-#[cfg(feature = "dstest")]
+#[cfg(feature = "grade")]
 mod report;
-#[cfg(feature = "dstest")]
+#[cfg(feature = "grade")]
+mod results;
+#[cfg(feature = "grade")]
+mod rules;
+#[cfg(feature = "grade")]
+mod scheme;
+#[cfg(feature = "grade")]
+mod sheet;
+#[cfg(feature = "grade")]
 mod submission;
+#[cfg(feature = "grade")]
+mod submit;
+#[cfg(feature = "grade")]
+mod trial;
 
 use std::process::ExitCode;
 
@@ -40,46 +66,62 @@ use options::{Cli, Subcommands};
 /// The exit status after an error.
 const FAILED: u8 = 2;
 
-/// Runs the program. Its exit status is 0 if it has done its task, and 2 if an error
-/// prevented that.
+/// How a command ends without an error, and its exit status.
+#[derive(Clone, Copy, Debug)]
+enum Ending {
+    Done = 0,
+    /// Some submissions have no grade.
+    Incomplete = 1,
+}
+
+/// Runs the program. Its exit status is 0 if it has done its task, 1 if it could not grade some
+/// submissions, and 2 after an error.
 pub fn main() -> ExitCode {
     let cli: Cli = arguments::parse(std::env::args_os(), FAILED.into());
-    let done = match cli.command {
-        Subcommands::Cluster(options) => cluster::run(options),
-        Subcommands::Status => progress::status(),
-        Subcommands::Next => progress::next(),
-        #[cfg(feature = "dstest")]
-        Subcommands::Explain(options) => crate::explain::run(&options),
-        #[cfg(not(feature = "dstest"))]
-        Subcommands::Explain(_) => explain_with_dstest(),
-        #[cfg(feature = "dstest")]
-        Subcommands::Grade(options) => grade::run(&options),
-        #[cfg(not(feature = "dstest"))]
-        Subcommands::Grade(_) => Err(crate::root::FOR_STUDENTS.to_owned()),
-    };
-    done.map_or_else(
+    run(cli.command).map_or_else(
         |error| {
             printing::error_line!("error: {error}");
             ExitCode::from(FAILED)
         },
-        |()| ExitCode::SUCCESS,
+        |ending| ExitCode::from(ending as u8),
     )
 }
 
-/// Lets dstest do the work. A student's `lab` has none of dstest's code, so that `lab status` is
-/// built quickly.
-#[cfg(not(feature = "dstest"))]
-fn explain_with_dstest() -> Result<(), String> {
+fn run(command: Subcommands) -> Result<Ending, String> {
+    let done = match command {
+        Subcommands::Cluster(options) => cluster::run(options),
+        Subcommands::Status => progress::status(),
+        Subcommands::Next => progress::next(),
+        Subcommands::Points => progress::points(),
+        #[cfg(feature = "dstest")]
+        Subcommands::Explain(options) => crate::explain::run(&options),
+        #[cfg(not(feature = "dstest"))]
+        Subcommands::Explain(_) => hand_over("dstest", "dstest"),
+        #[cfg(feature = "grade")]
+        Subcommands::Grade(options) => return grade::run(&options),
+        #[cfg(feature = "grade")]
+        Subcommands::Check { rules, host } => grade::check(&rules, &host),
+        #[cfg(feature = "grade")]
+        Subcommands::Merge { parts, files } => return results::merge(&parts, &files),
+        #[cfg(feature = "grade")]
+        Subcommands::Gradescope(options) => gradescope::run(&options),
+        #[cfg(feature = "grade")]
+        Subcommands::Submit { part } => submit::run(&part),
+        #[cfg(not(feature = "grade"))]
+        Subcommands::Submit { .. } => hand_over("grade", "lab-full"),
+        #[cfg(not(feature = "grade"))]
+        _ => crate::root::kit().and_then(|_| hand_over("grade", "lab-full")),
+    };
+    done.map(|()| Ending::Done)
+}
+
+/// Lets a program with another feature do the work. A student's `lab` has none of the code of
+/// dstest and the grader, so that `lab status` is built quickly.
+#[cfg(not(feature = "grade"))]
+fn hand_over(feature: &str, program: &str) -> Result<(), String> {
     let mut command = crate::cargo::command("run");
     command.arg("--manifest-path").arg(crate::root::find()?.folder.join("Cargo.toml"));
-    command.args("--quiet -p scripts --no-default-features --features dstest".split(' '));
-    command.args(["--bin", "dstest", "--"]).args(std::env::args_os().skip(1));
-    // Leave no parent behind, which Ctrl-C would end before the story is printed.
-    #[cfg(unix)]
-    let status: std::io::Result<std::process::ExitStatus> =
-        Err(std::os::unix::process::CommandExt::exec(&mut command));
-    #[cfg(not(unix))]
-    let status = command.status();
-    let status = status.map_err(|error| format!("cannot start Cargo: {error}"))?;
-    std::process::exit(status.code().unwrap_or(FAILED.into()))
+    command.args(["--quiet", "-p", "scripts", "--no-default-features", "--features", feature]);
+    command.args(["--bin", program, "--"]).args(std::env::args_os().skip(1));
+    cluster::exec(&mut command)
 }

@@ -1,6 +1,6 @@
 //! The tools for the labs; each program is a module.
 
-#![cfg_attr(not(feature = "dstest"), allow(dead_code, reason = "dstest uses the rest"))]
+#![cfg_attr(not(feature = "grade"), allow(dead_code, reason = "the other features use the rest"))]
 
 #[cfg(feature = "dstest")]
 pub mod bughunt;

@@ -29,6 +29,16 @@ pub(crate) struct Consumption {
     pub(crate) cpu: Duration,
 }
 
+/// With what the system has ended a process.
+#[derive(Debug)]
+#[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux has a sandbox"))]
+pub(crate) enum Limit {
+    Cpu,
+    Files,
+    /// None of the process's own limits.
+    System,
+}
+
 /// Refuses a program on Windows.
 pub(crate) fn need_unix(program: &str) -> Result<(), String> {
     if cfg!(unix) { Ok(()) } else { Err(printing::needs_unix(program)) }
@@ -49,7 +59,15 @@ mod elsewhere {
         unreachable!("only Linux has a sandbox")
     }
 
-    pub(crate) fn limit(_: &mut Command, _: [u64; 3]) {
+    pub(crate) fn limit(_: &mut Command, _: [u64; 2], _: Option<u32>, _: bool) {
+        unreachable!("only Linux has a sandbox")
+    }
+
+    pub(crate) fn give(_: &std::path::Path, _: u32) -> std::io::Result<()> {
+        unreachable!("only Linux has a sandbox")
+    }
+
+    pub(crate) fn ended_by(_: ExitStatus) -> Option<super::Limit> {
         unreachable!("only Linux has a sandbox")
     }
 

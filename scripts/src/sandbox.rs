@@ -6,15 +6,24 @@
 //! checks them with [`Sandbox::excess`] while the program runs. The isolation needs
 //! bubblewrap (`bwrap`). `docs/grading.md` says what each of them prevents.
 
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::dstest::process::Process;
-use crate::platform;
+use crate::platform::{self, Limit};
 
 /// The program that isolates other programs.
 const BUBBLEWRAP: &str = "bwrap";
+
+/// The number of bytes that stay of the start of a long output, and at least of its end.
+const KEPT: usize = 64 << 10;
+
+/// What happened to a program that something other than its sandbox has killed.
+const KILLED: &str = "was killed by the system, which may have run out of memory";
 
 /// The folders of the system that every program needs. Some systems do not have all of
 /// them.
@@ -34,50 +43,87 @@ const SYSTEM: [&str; 8] = [
 pub(crate) struct Limits {
     /// CPU time in seconds.
     pub(crate) cpu: u64,
-    /// Memory in MiB.
+    /// Resident memory in MiB. What is only reserved, such as the stacks of threads, does not count.
     pub(crate) memory: u64,
     /// The size of a file in MiB. With bubblewrap, also the size of all temporary files.
     pub(crate) files: u64,
     /// The number of processes at a time.
     pub(crate) processes: usize,
-    /// The length of the output in MB.
-    pub(crate) output: u64,
+}
+
+/// Whether bubblewrap isolates a program.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Isolation {
+    None,
+    /// Before version 0.7.0, bubblewrap cannot limit the size of a folder in memory.
+    Older,
+    Full,
 }
 
 /// How a program is limited and isolated.
 #[derive(Clone, Debug)]
 pub(crate) struct Sandbox {
     pub(crate) limits: Limits,
-    /// Whether bubblewrap isolates the program.
-    pub(crate) isolates: bool,
-    /// The folders that the program may read, in addition to those of the system.
-    pub(crate) readable: Vec<PathBuf>,
+    pub(crate) isolation: Isolation,
+    /// The id of the program's user and group, if they are not ours.
+    pub(crate) user: Option<u32>,
+    /// Whether the program leaves the cores to those that run in real time.
+    pub(crate) is_patient: bool,
+    /// The folders that the program may read, in addition to those of the system, each with the
+    /// path at which an isolated program sees it.
+    pub(crate) readable: Vec<[PathBuf; 2]>,
     /// The files and folders that the program may change.
     pub(crate) writable: Vec<PathBuf>,
 }
 
-/// Returns whether bubblewrap is installed and works. The system may forbid it, for example
-/// in a container.
-pub(crate) fn can_isolate() -> bool {
-    let mut command = Command::new(BUBBLEWRAP);
-    command.args(["--unshare-all", "--ro-bind", "/", "/", "--proc", "/proc", "--", "true"]);
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    command.status().is_ok_and(|status| status.success())
-}
-
 impl Sandbox {
-    /// Returns this sandbox, but the program may also change this file.
-    pub(crate) fn allowing(&self, file: &Path) -> Self {
+    /// Returns a sandbox without isolation.
+    pub(crate) fn new(limits: Limits, user: Option<u32>) -> Self {
+        let (readable, writable) = (Vec::new(), Vec::new());
+        Sandbox { limits, isolation: Isolation::None, user, is_patient: false, readable, writable }
+    }
+
+    /// Uses bubblewrap if it works with all our options. The error says why it does not.
+    pub(crate) fn isolate(&mut self) -> Result<(), String> {
+        let mut reason = String::new();
+        for isolation in [Isolation::Full, Isolation::Older] {
+            let mut probe = Sandbox { isolation, ..self.clone() }.enclose(&Command::new("true"));
+            let output =
+                probe.stdin(Stdio::null()).output().map_err(|error| match error.kind() {
+                    io::ErrorKind::NotFound => {
+                        "bubblewrap (bwrap) is missing: install it".to_owned()
+                    }
+                    _ => format!("cannot start bubblewrap (bwrap): {error}"),
+                })?;
+            if output.status.success() {
+                self.isolation = isolation;
+                return Ok(());
+            }
+            reason = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+        }
+        Err(format!(
+            "bubblewrap is installed, but does not work here ({reason}); AppArmor or a container \
+             may block it: see docs/grading.md"
+        ))
+    }
+
+    pub(crate) fn isolates(&self) -> bool {
+        self.isolation != Isolation::None
+    }
+
+    /// Returns this sandbox, but the program may also change this file or folder.
+    pub(crate) fn allowing(&self, path: &Path) -> io::Result<Self> {
+        self.user.map_or(Ok(()), |user| platform::give(path, user))?;
         let mut sandbox = self.clone();
-        sandbox.writable.push(file.to_owned());
-        sandbox
+        sandbox.writable.push(path.to_owned());
+        Ok(sandbox)
     }
 
     /// Returns a command that runs another command in this sandbox. The program gets only
     /// the environment variables that were set on `inner`, and PATH. The caller sets
     /// the standard streams.
     pub(crate) fn enclose(&self, inner: &Command) -> Command {
-        let mut command = if self.isolates {
+        let mut command = if self.isolates() {
             let mut command = Command::new(BUBBLEWRAP);
             self.add_isolation(&mut command);
             if let Some(folder) = inner.get_current_dir() {
@@ -91,15 +137,15 @@ impl Sandbox {
         command.args(inner.get_args()).env_clear();
         command.envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
         command.envs(inner.get_envs().filter_map(|(name, value)| Some((name, value?))));
-        if self.isolates {
+        if self.isolates() || self.user.is_some() {
             command.env("TMPDIR", "/tmp");
-        } else if let Some(folder) = inner.get_current_dir() {
+        }
+        if let Some(folder) = inner.get_current_dir().filter(|_| !self.isolates()) {
             command.current_dir(folder);
         }
-        let Limits { cpu, memory, files, .. } = self.limits;
-        // `Sandbox::excess` should notice the limit of CPU time first, because it can say why
-        // the program ends.
-        platform::limit(&mut command, [cpu + 2, memory << 20, files << 20]);
+        // `Sandbox::excess` counts all processes, so it should notice the limit of CPU time first.
+        let limits = [self.limits.cpu + 2, self.limits.files << 20];
+        platform::limit(&mut command, limits, self.user, self.is_patient);
         command
     }
 
@@ -113,9 +159,12 @@ impl Sandbox {
             command.args(["--ro-bind-try", path, path]);
         }
         command.args(["--proc", "/proc", "--dev", "/dev"]);
-        command.args(["--size", &(self.limits.files << 20).to_string(), "--tmpfs", "/tmp"]);
-        for path in &self.readable {
-            command.arg("--ro-bind").args([path, path]);
+        if self.isolation == Isolation::Full {
+            command.args(["--size", &(self.limits.files << 20).to_string()]);
+        }
+        command.args(["--tmpfs", "/tmp"]);
+        for paths in &self.readable {
+            command.arg("--ro-bind").args(paths);
         }
         for path in &self.writable {
             command.arg("--bind").args([path, path]);
@@ -124,28 +173,127 @@ impl Sandbox {
         command.args(["--remount-ro", "/dev", "--remount-ro", "/"]);
     }
 
-    /// Returns which limit a program has exceeded. `output` is the file with its output.
-    pub(crate) fn excess(&self, process: &Process, output: &Path) -> Option<String> {
-        let Limits { cpu, memory, processes, output: printed, .. } = self.limits;
+    /// Returns which limit a running program has exceeded.
+    pub(crate) fn excess(&self, process: &Process) -> Option<String> {
+        let Limits { cpu, memory, processes, .. } = self.limits;
         let usage = platform::consumption(process.id());
-        let length = std::fs::metadata(output).map_or(0, |data| data.len());
         if usage.cpu > Duration::from_secs(cpu) {
             Some(format!("used more than {cpu} s of CPU time"))
         } else if usage.memory > memory << 20 {
             Some(format!("used more than {memory} MiB of memory"))
         } else if usage.processes > processes {
             Some(format!("started more than {processes} processes"))
-        } else if length > printed * 1_000_000 {
-            Some(format!("printed more than {printed} MB"))
         } else {
             None
         }
     }
 
+    /// Returns the limit with which the system has ended a program. `status` is from
+    /// [`Sandbox::status`].
+    pub(crate) fn limit_of(&self, status: ExitStatus) -> Option<String> {
+        let Limits { cpu, files, .. } = self.limits;
+        Some(match platform::ended_by(status)? {
+            Limit::Cpu => format!("used more than {cpu} s of CPU time"),
+            Limit::Files => format!("wrote a file of more than {files} MiB"),
+            Limit::System => KILLED.to_owned(),
+        })
+    }
+
     /// Returns the status of the program inside the sandbox. If a signal has killed the
     /// program, bubblewrap ends with the number of the signal plus 128.
     pub(crate) fn status(&self, status: ExitStatus) -> ExitStatus {
-        let signal = status.code().filter(|code| self.isolates && *code > 128);
+        let signal = status.code().filter(|code| self.isolates() && *code > 128);
         signal.map_or(status, |code| platform::killed_by(code - 128))
+    }
+}
+
+/// Returns whether a message says that the machine could not give a program what the limits allow.
+pub(crate) fn is_shortage(line: &str) -> bool {
+    let texts = [
+        KILLED,
+        "bwrap: ",
+        "Resource temporarily unavailable",
+        "Cannot allocate memory",
+        "LAB_REPORT=",
+    ];
+    texts.iter().any(|text| line.contains(text))
+}
+
+/// The output of a program, which may be of any length. Its middle is cut.
+#[derive(Debug)]
+pub(crate) struct Capture {
+    kept: Arc<Mutex<Vec<u8>>>,
+    /// Closes at the end of the output.
+    ended: Receiver<()>,
+}
+
+impl Capture {
+    /// Takes both output streams of a command. Drop the command when it has started.
+    pub(crate) fn of(command: &mut Command) -> io::Result<Self> {
+        let (mut reader, writer) = io::pipe()?;
+        command.stdout(writer.try_clone()?).stderr(writer);
+        let (kept, (open, ended)) = (Arc::new(Mutex::new(Vec::new())), channel());
+        let shared = Arc::clone(&kept);
+        std::thread::Builder::new().spawn(move || {
+            let (_open, mut block) = (open, vec![0; KEPT]);
+            while let Ok(length @ 1..) = reader.read(&mut block) {
+                let mut kept = shared.lock().expect("no holder panics");
+                kept.extend_from_slice(&block[..length]);
+                if kept.len() > 4 * KEPT {
+                    let end = kept.split_off(KEPT);
+                    kept.extend_from_slice(b"\n(output is cut here)\n");
+                    kept.extend_from_slice(&end[end.len() - KEPT..]);
+                }
+            }
+        })?;
+        Ok(Capture { kept, ended })
+    }
+
+    /// Returns the output of a program that has ended. Without bubblewrap, a process that has left
+    /// its group may keep the pipe open.
+    pub(crate) fn finish(self) -> Vec<u8> {
+        let _ = self.ended.recv_timeout(Duration::from_secs(5));
+        std::mem::take(&mut self.kept.lock().expect("no holder panics"))
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    /// Runs a script without isolation, and returns the limit that has ended it and its output.
+    fn run(script: &str) -> (Option<String>, String) {
+        let sandbox = Sandbox::new(Limits { cpu: 60, memory: 16, files: 1, processes: 9 }, None);
+        let folder = tempfile::tempdir().unwrap();
+        let mut command =
+            sandbox.enclose(Command::new("sh").args(["-c", script]).current_dir(&folder));
+        let capture = Capture::of(&mut command).unwrap();
+        let status = command.status().unwrap();
+        drop(command);
+        (sandbox.limit_of(status), String::from_utf8(capture.finish()).unwrap())
+    }
+
+    #[test]
+    fn much_output_is_cut_and_ends_nothing() {
+        let (limit, output) = run("echo first; head -c 20000000 /dev/zero; echo last >&2");
+        assert!(
+            output.starts_with("first\n") && output.ends_with("last\n") && output.len() < 300_000
+        );
+        assert_eq!(limit, None);
+    }
+
+    /// `dd` asks for its buffer, as a thread does for its stack, and uses none of it.
+    #[test]
+    fn unused_memory_does_not_count() {
+        assert_eq!(run("dd if=/dev/null of=/dev/null bs=100M status=none; echo $?").1, "0\n");
+    }
+
+    #[test]
+    fn a_limit_of_the_system_is_named() {
+        assert_eq!(
+            run("exec head -c 2000000 /dev/zero >a").0.unwrap(),
+            "wrote a file of more than 1 MiB"
+        );
+        assert!(is_shortage(&run("kill -9 $$").0.unwrap()));
     }
 }

@@ -82,7 +82,7 @@ fn create(root: &Path, bug: &Bug, folder: &Path) -> Result<(), String> {
 
 fn fill(root: &Path, bug: &Bug, folder: &Path) -> Result<(), String> {
     copies::copy_files(root, folder)?;
-    for name in SPOILERS {
+    for name in SPOILERS.into_iter().chain([handout::class::HIDDEN]) {
         let path = folder.join(name);
         let removed =
             if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };

@@ -18,7 +18,7 @@ use super::process::{Ended, Process};
 use super::report::{self, Entry};
 use super::stop::Stop;
 use super::workspace::Test;
-use crate::sandbox::Sandbox;
+use crate::sandbox::{Capture, Sandbox};
 
 /// The interval at which the runner checks a process for timeouts. The runner notices the
 /// end of a process immediately.
@@ -171,18 +171,25 @@ impl Runner {
         let output = self.scratch.path().join(format!("{number}.log"));
         let mut command = self.command(test, seeds, purpose);
         command.env("LAB_REPORT", &report);
-        let mut key = None;
+        let (mut key, mut capture) = (None, None);
         if let Some(sandbox) = &self.sandbox {
             key = Some(report::create_with_key(&report)?);
-            command = sandbox.allowing(&report).enclose(&command);
+            command = sandbox.allowing(&report)?.enclose(&command);
+            capture = Some(Capture::of(&mut command)?);
+        } else {
+            let file = File::create(&output)?;
+            command.stdout(file.try_clone()?).stderr(file);
         }
-        let file = File::create(&output)?;
-        command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file);
-        let process = Process::start(&mut command)?;
-        let cause = self.watch(&process, [&report, &output], seeds.count, purpose);
+        let process = Process::start(command.stdin(Stdio::null()))?;
+        drop(command);
+        let mut cause = self.watch(&process, &report, seeds.count, purpose);
         let mut ended = process.end();
-        if let Some(sandbox) = &self.sandbox {
+        if let Some((sandbox, capture)) = self.sandbox.as_ref().zip(capture) {
             ended.status = sandbox.status(ended.status);
+            if cause == Cause::Ended {
+                cause = sandbox.limit_of(ended.status).map_or(cause, Cause::Exceeded);
+            }
+            std::fs::write(&output, capture.finish())?;
         }
         let entries = report::read(&report, key.as_deref());
         // Remove the report, because nothing reads it again. An error is harmless,
@@ -238,14 +245,14 @@ impl Runner {
     fn watch(
         &self,
         process: &Process,
-        [report, output]: [&Path; 2],
+        report: &Path,
         mut runs: u64,
         purpose: Purpose<'_>,
     ) -> Cause {
         let (mut size, mut since) = (0, Instant::now());
         loop {
             let has_ended = process.wait(TICK);
-            let excess = self.sandbox.as_ref().and_then(|sandbox| sandbox.excess(process, output));
+            let excess = self.sandbox.as_ref().and_then(|sandbox| sandbox.excess(process));
             if let Some(limit) = excess {
                 return Cause::Exceeded(limit);
             }

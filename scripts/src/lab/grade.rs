@@ -1,277 +1,400 @@
-//! Grades submissions, one after the other.
+//! `lab grade` and `lab check`.
+//!
+//! A fault of the machine or of the packing is never a grade. So the grader first grades our own
+//! solution, and a submission that it cannot grade gets a reason instead of points.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Mutex;
+use std::thread;
 use std::time::{Duration, Instant};
 
-use super::bench::Bench;
-use super::options::Options;
-use super::points::Points;
-use super::report::{self, Grade, Graded};
+use super::bench::{Bench, Built};
+use super::class::{self, Entry};
+use super::machine::{Machine, Slots};
+use super::options::{Host, Options, Rules};
+use super::results::{self, Fault, Grade, Results};
+use super::scheme::{self, Planned, Scheme};
 use super::submission::Submission;
-use crate::dstest::names::{self, Years};
-use crate::dstest::options::Clock;
-use crate::dstest::plan::Seeds;
-use crate::dstest::replay;
-use crate::dstest::results::{Failed, Tally};
-use crate::dstest::runner::{Failure, Measured, Purpose, Run, Runner};
+use super::trial::{self, Grader, Trial};
+use super::{Ending, gradescope, points, report};
+use crate::dstest::options::parse_shard;
 use crate::dstest::stop::Stop;
-use crate::dstest::workspace::Test;
 use crate::sandbox::{self, Limits, Sandbox};
 use handout::contents::Handout;
-use handout::course::Lab;
-use handout::edition::Edition;
-use handout::sources;
+use handout::course::{Lab, USUAL_YEAR};
 
-/// What a run of a test may use.
-const LIMITS: Limits = Limits { cpu: 20, memory: 1 << 10, files: 64, processes: 64, output: 10 };
+/// The number of submissions for each core that may wait for their runs in real time.
+const OPEN_PER_CORE: usize = 4;
 
-/// The time limit for a run on the wall clock. It ends a run that only waits.
-const TIMEOUT: Duration = Duration::from_secs(180);
-
-/// The first seed. It is the same for all students.
-const FIRST_SEED: u64 = 1;
-
-/// Runs `lab grade`.
-pub(super) fn run(options: &Options) -> Result<(), String> {
+/// Runs `lab check`.
+pub(super) fn check(rules: &Rules, host: &Host) -> Result<(), String> {
     crate::platform::need_limits()?;
     let kit = crate::root::kit()?;
-    let submissions = Submission::find(&options.folder, options.all)?;
-    let edition = Edition::of(options.year)?;
-    let points = Points::read(options.points.as_deref(), edition)?;
-    report::check(options)?;
-    let stop =
-        Stop::on_signals().map_err(|error| format!("cannot install a signal handler: {error}"))?;
-    let isolates = sandbox::can_isolate();
-    if !isolates {
-        printing::error_line!(
-            "warning: bubblewrap (bwrap) is missing or does not work here, so a submission can \
-             read and change your files: install it, or grade only code that you trust"
-        );
-    }
-    let handout = handout(options, &kit, &points, &submissions)?;
-    printing::error_line!("building the tests; the first time takes a few minutes");
-    let bench = Bench::new(&kit, handout, isolates)?;
-    let tests = tests(options, &points, &bench, edition)?;
-    let grader = Grader::new(options, &bench, tests, &stop)?;
-    let mut grades = Vec::new();
-    for submission in &submissions {
-        let grade = grader.grade(submission)?;
-        if stop.interrupted() {
-            break;
-        }
-        printing::to_stdout(report::text(&grade, options.all))?;
-        grades.push(grade);
-    }
-    report::write(options, isolates, &grades)?;
-    match submissions.len() - grades.len() {
-        0 => Ok(()),
-        left => Err(format!("interrupted: {left} of {} not graded", submissions.len())),
-    }
+    let scheme = Scheme::new(rules, rules.year.unwrap_or(USUAL_YEAR))?;
+    let labs = scheme.handout(&kit, |lab| !lab.is_extra)?;
+    let (grader, plan) = Grader::new(&kit, scheme, labs, host, None)?;
+    grader.check(&plan)?;
+    printing::to_stdout("the grader works on this machine\n")
 }
 
-/// Returns the tests that give points, with their points.
-fn tests(
-    options: &Options,
-    points: &Points,
-    bench: &Bench,
-    edition: &Edition,
-) -> Result<Vec<(f64, Test)>, String> {
-    let named = if options.tests.is_empty() {
-        bench.tests.clone()
-    } else {
-        names::select(&options.tests, years(edition), &bench.tests)?
-    };
-    // A lab with our solution must not give points.
-    let place = |test: &Test| bench.labs().position(|lab| lab.package == test.package);
-    let of_student = named.into_iter().filter(|test| place(test).is_some());
-    let with_points = of_student.map(|test| (points.of(edition, &test), test));
-    let mut tests: Vec<(f64, Test)> = with_points.filter(|(points, _)| *points > 0.0).collect();
-    if tests.is_empty() {
-        return Err("the table of points gives no points for these tests".to_owned());
+/// Runs `lab grade`.
+pub(super) fn run(options: &Options) -> Result<Ending, String> {
+    crate::platform::need_limits()?;
+    let Options { folder, rules, host, files, .. } = options;
+    let shard = options.shard.as_deref().map(parse_shard).transpose()?;
+    let kit = crate::root::kit()?;
+    let own: Vec<_> = files.paths().chain(&rules.secret).chain(&rules.points).collect();
+    let mut entries = class::find(folder, options.all, &own)?;
+    let (scheme, labs) = scheme(&kit, rules, &entries)?;
+    report::check(files)?;
+    require_labs(options, &scheme, &mut entries)?;
+    if let Some(shard) = shard {
+        let mut shards = (1..=shard.of).cycle();
+        entries.retain(|_| shards.next() == Some(shard.index));
     }
-    tests.sort_by_cached_key(|(_, test)| (place(test), test.last_word().to_owned()));
-    Ok(tests)
+    let saved = files.json.as_deref().filter(|_| options.resume).map(Results::saved).transpose()?;
+    let (grader, plan) = Grader::new(&kit, scheme, labs, host, options.time_limit)?;
+    let mut results = grader.no_results(&kit, &plan, options, &entries);
+    if let Some(saved) = saved.flatten() {
+        results.resume(saved, |name| {
+            let entry = entries.iter().find(|entry| entry.name == name)?;
+            entry.code.as_ref().ok().map(digest)
+        })?;
+    }
+    grader.check(&plan)?;
+    let board = Mutex::new(Board { options, results, printed: 0, error: None });
+    grader.grade_all(&entries, &plan, &board);
+    let Board { results, error, .. } = board.into_inner().expect("no report panics");
+    error.map_or(Ok(()), Err)?;
+    report::write(files, &results, |_| true)?;
+    if grader.stop.interrupted() {
+        let (left, all) = (results.pending(), entries.len());
+        let advice = if files.json.is_some() { "; continue with --resume" } else { "" };
+        return Err(format!("interrupted: {left} of {all} not graded{advice}"));
+    }
+    Ok(results.ending())
 }
 
-/// Returns the year whose numbers the names of tests have.
-fn years(edition: &Edition) -> Years {
-    Years::new(Some(edition.year), None)
-}
+/// The workspace for grading, and the labs with tests that count.
+type Labs = (Handout, Vec<&'static Lab>);
 
-/// Returns the workspace that the submissions need. Checks the names of tests before anything
-/// is built.
-fn handout(
-    options: &Options,
+/// Chooses the year, and checks the names of the command line.
+fn scheme<'a>(
     kit: &Path,
-    points: &Points,
-    submissions: &[Submission],
-) -> Result<Handout, String> {
-    let edition = Edition::of(options.year)?;
-    let solved = edition.choose_solved(&options.with_solution)?;
-    let whole = Handout { edition, labs: edition.labs_and_extras().collect(), solved: Vec::new() };
-    let mut tests = Vec::new();
-    for item in whole.items(kit)? {
-        let is_its =
-            |lab: &&&Lab| item.path.starts_with(Path::new(&edition.package(lab)).join("tests"));
-        if let Some(lab) = whole.labs.iter().find(is_its) {
-            let paths = sources::tests_of(&item.path, &String::from_utf8_lossy(&item.contents));
-            tests.extend(paths.iter().map(|path| Test::new(lab.package, path)));
-        }
-    }
-    let labs: Vec<String> = if options.tests.is_empty() {
-        let packages = whole.labs.iter().map(|lab| edition.package(lab));
-        packages.filter(|name| submissions.iter().any(|submission| submission.has(name))).collect()
-    } else {
-        let named = names::select(&options.tests, years(edition), &tests)?;
-        named.into_iter().map(|test| test.package).collect()
+    rules: &'a Rules,
+    entries: &[Entry],
+) -> Result<(Scheme<'a>, Labs), String> {
+    let of_year = |year| {
+        let scheme = Scheme::new(rules, year)?;
+        let codes = || entries.iter().flat_map(|entry| &entry.code);
+        let is_there =
+            |lab: &Lab| codes().any(|code| code.labs.contains(&scheme.edition.package(lab)));
+        let labs = scheme.handout(kit, is_there)?;
+        Ok((scheme, labs))
     };
-    if labs.is_empty() {
-        let (folder, year) = (printing::escaped_name(&options.folder), options.year);
-        return Err(format!(
-            "{folder} has no lab of {year}: the code must be in a folder such as raft/src"
-        ));
+    match (rules.year, class::year(entries)) {
+        // Earlier versions took all names for those of the usual year.
+        (None, Some(year)) => of_year(year).or_else(|error: String| {
+            let usual = of_year(USUAL_YEAR).map_err(|_| error.clone())?;
+            printing::error_line!("warning: grading as in {USUAL_YEAR}, not {year}: {error}");
+            Ok(usual)
+        }),
+        (year, _) => of_year(year.unwrap_or(USUAL_YEAR)),
     }
-    let labs = edition.choose(&labs)?;
-    tests.retain(|test| labs.iter().any(|lab| lab.package == test.package));
-    points.check(edition, &tests)?;
-    Ok(Handout { edition, labs, solved })
 }
 
-/// Grades the submissions of one call.
-struct Grader<'a> {
-    options: &'a Options,
-    bench: &'a Bench,
-    tests: Vec<(f64, Test)>,
-    /// Runs tests in virtual time, and in real time.
-    runners: [Runner; 2],
-    stop: &'a Stop,
+/// Gives a reason to each entry without a lab. Returns an error if there is nothing to grade.
+fn require_labs(
+    options: &Options,
+    scheme: &Scheme<'_>,
+    entries: &mut [Entry],
+) -> Result<(), String> {
+    let edition = scheme.edition;
+    let no_lab =
+        format!("has no lab of {}: the code must be in a folder such as raft/src", edition.year);
+    let has_lab = |code: &Submission| {
+        edition.labs_and_extras().any(|lab| code.labs.contains(&edition.package(lab)))
+    };
+    for entry in
+        entries.iter_mut().filter(|entry| entry.code.as_ref().is_ok_and(|code| !has_lab(code)))
+    {
+        entry.code = Err(no_lab.clone());
+    }
+    let reasons: Option<Vec<_>> = entries.iter().map(|entry| entry.code.as_ref().err()).collect();
+    let Some(reasons) = reasons else { return Ok(()) };
+    if let Some(path) = &options.gradescope {
+        gradescope::write_results(path, Err(&Fault::Packing(format!("it {}", reasons[0]))), "")?;
+    }
+    let name = if options.all {
+        entries[0].name.clone().into()
+    } else {
+        printing::escaped_name(&options.folder)
+    };
+    let start = if options.all { "no submission can be graded: " } else { "" };
+    Err(format!("{start}{name} {}", reasons[0]))
+}
+
+/// Returns a hash of a student's code.
+fn digest(code: &Submission) -> String {
+    let files = code.files.iter();
+    scheme::digest(files.flat_map(|(path, text)| [path.as_os_str().as_encoded_bytes(), text]))
 }
 
 impl<'a> Grader<'a> {
+    /// Builds the tests, and returns those that give points.
     fn new(
-        options: &'a Options,
-        bench: &'a Bench,
-        tests: Vec<(f64, Test)>,
-        stop: &'a Stop,
-    ) -> Result<Self, String> {
-        let runner = |clock| {
-            let runner = Runner::new(clock, Some(TIMEOUT), stop.clone());
-            let mut runner = runner.map_err(|error| format!("cannot create a folder: {error}"))?;
-            runner.sandbox = Some(Sandbox {
-                limits: LIMITS,
-                isolates: bench.isolates(),
-                readable: vec![bench.root().to_owned()],
-                writable: Vec::new(),
-            });
-            Ok::<_, String>(runner)
-        };
-        let runners = [runner(Clock::Virtual)?, runner(Clock::Real)?];
-        Ok(Grader { options, bench, tests, runners, stop })
-    }
-
-    /// Grades a submission. A mistake of the student is a part of the grade; an error
-    /// prevents all grading.
-    fn grade(&self, submission: &Submission) -> Result<Grade, String> {
-        let start = Instant::now();
-        let unusable = self.bench.install(submission)?;
-        // Without TESTS, a lab that was not handed in does not count.
-        let counts = |test: &Test| {
-            !self.options.tests.is_empty() || submission.has(&self.bench.name(&test.package))
-        };
-        let tests: Vec<&(f64, Test)> = self.tests.iter().filter(|(_, test)| counts(test)).collect();
-        let mut problems = BTreeMap::new();
-        for lab in self.bench.labs() {
-            let mut needed = [lab.package].into_iter().chain(lab.builds_on.iter().copied());
-            let problem = if tests.iter().all(|(_, test)| test.package != lab.package) {
-                None
-            } else if let Some(problem) = needed.find_map(|package| unusable.get(package)) {
-                Some(problem.clone())
-            } else {
-                let built = self.bench.build(lab, self.stop);
-                built.err().map(|text| format!("{} does not compile:\n{text}", lab.package))
-            };
-            problems.extend(problem.map(|problem| (lab.package, problem)));
-        }
-        let tests = self.run(&tests, &problems);
-        Ok(Grade::new(&submission.name, start.elapsed(), problems, tests))
-    }
-
-    /// Runs the tests of the labs without problems, on all cores.
-    fn run(&self, tests: &[&(f64, Test)], problems: &BTreeMap<&str, String>) -> Vec<Graded> {
-        let mut tallies: Vec<Tally> = tests.iter().map(|(_, test)| Tally::new(test)).collect();
-        let workers = std::thread::available_parallelism().map_or(1, usize::from);
-        // In real time, tests that run at the same time would disturb each other.
-        for (clock, workers) in [(Clock::Virtual, workers), (Clock::Real, 1)] {
-            let usable = tests.iter().map(|(_, test)| test).zip(&mut tallies);
-            let usable = usable.filter(|(test, _)| !problems.contains_key(&*test.package));
-            let queue = Mutex::new(usable);
-            let next = || queue.lock().expect("no worker panics here").next();
-            let work = || {
-                while let Some((test, tally)) = next() {
-                    self.run_test(test, clock, self.runs(test, clock), tally);
-                }
-            };
-            std::thread::scope(|scope| {
-                for _ in 0..workers {
-                    scope.spawn(work);
-                }
+        kit: &Path,
+        scheme: Scheme<'a>,
+        (handout, graded): Labs,
+        host: &Host,
+        seconds: Option<u64>,
+    ) -> Result<(Self, Vec<Planned>), String> {
+        let stop = Stop::on_signals()
+            .map_err(|error| format!("cannot install a signal handler: {error}"))?;
+        if let Some(seconds) = seconds {
+            let stop = stop.clone();
+            thread::spawn(move || {
+                thread::sleep(Duration::from_secs(seconds));
+                stop.end_batch();
             });
         }
-        let graded = tests.iter().zip(tallies).map(|((of, _), tally)| {
-            let has_passed = tally.runs > 0 && tally.failed == 0;
-            Graded { points: if has_passed { *of } else { 0.0 }, of: *of, tally }
+        let limits =
+            Limits { memory: host.memory.unwrap_or(trial::LIMITS.memory), ..trial::LIMITS };
+        let mut sandbox = Sandbox::new(limits, host.user_id);
+        match sandbox.isolate() {
+            Ok(()) => {}
+            Err(reason) if host.require_isolation => return Err(reason),
+            Err(reason) if host.user_id.is_some() => printing::error_line!("warning: {reason}"),
+            Err(reason) => printing::error_line!(
+                "warning: a submission can read and change your files, so grade only code that \
+                 you trust: {reason}"
+            ),
+        }
+        if sandbox.isolation == sandbox::Isolation::Older {
+            printing::error_line!(
+                "warning: bubblewrap before 0.7.0 cannot limit the sum of temporary files"
+            );
+        }
+        printing::error_line!(
+            "the labs of {}, with the kit {}",
+            scheme.edition.year,
+            results::commit(kit)
+        );
+        printing::error_line!("building the tests; the first time takes a few minutes");
+        let bench = Bench::new(kit, handout, &graded, sandbox.clone())?;
+        let plan = scheme.plan(&bench.tests)?;
+        // A run must not change what the compiler builds next.
+        sandbox.user = sandbox.user.map(|id| id + 1);
+        Ok((Grader { bench, scheme, machine: Machine::new(), sandbox, stop }, plan))
+    }
+
+    /// Builds our solution in the sandbox, and runs the first test of each part and the hidden
+    /// tests. One run is in real time, if any run of the students is.
+    fn check(&self, plan: &[Planned]) -> Result<(), String> {
+        let code = &self.bench.known_good;
+        let mut sample: Vec<Planned> = plan.to_vec();
+        sample.retain(|planned| code.labs.contains(&self.bench.name(&planned.test.package)));
+        sample.dedup_by(|Planned { test, .. }, first| {
+            (&test.package, test.last_word()) == (&first.test.package, first.test.last_word())
+                && !points::is_hidden(test)
         });
-        graded.collect()
+        if sample.is_empty() {
+            printing::error_line!(
+                "warning: the kit has no solution with which to check these tests"
+            );
+        }
+        for (index, planned) in sample.iter_mut().enumerate() {
+            let is_real = index == 0 && planned.real > 0 && !trial::starts_processes(&planned.test);
+            (planned.seeds, planned.real) = (1, is_real.into());
+        }
+        let sample: Vec<&Planned> = sample.iter().collect();
+        let checked =
+            self.build(code, &sample).map_err(|fault| fault.to_string()).and_then(|built| {
+                if let Some(problem) = built.problems.values().next() {
+                    return Err(problem.lines().take(2).collect::<Vec<_>>().join(" "));
+                }
+                let trial = Trial::new(self, &built, &sample, false);
+                trial.simulate().and_then(|()| trial.wait())?;
+                let tests = trial.results();
+                let failed = tests
+                    .iter()
+                    .find_map(|test| Some((test.tally.name(), test.tally.failures.first()?)));
+                failed.map_or(Ok(()), |(name, failure)| {
+                    Err(format!("{name}: {}", failure.headline()))
+                })
+            });
+        if self.stop.requested() {
+            return Err("stopped before the first submission: nothing is graded".to_owned());
+        }
+        checked.map_err(|reason| {
+            format!("nothing is graded, because the kit's own solution fails here: {reason}")
+        })
     }
 
-    /// Returns how often a test runs with a clock. Real time is slow, so by default only
-    /// the first test of each part uses it.
-    fn runs(&self, test: &Test, clock: Clock) -> u64 {
-        let is_of_part =
-            |other: &&Test| other.package == test.package && other.last_word() == test.last_word();
-        let first = self.tests.iter().map(|(_, test)| test).find(is_of_part);
-        match clock {
-            Clock::Virtual => self.options.seeds,
-            Clock::Real => self.options.real.unwrap_or(u64::from(first == Some(test))),
+    fn build(&self, code: &Submission, plan: &[&Planned]) -> Result<Built, Fault> {
+        let has_tests = |lab: &&Lab| plan.iter().any(|planned| planned.test.package == lab.package);
+        let labs: Vec<&Lab> = self.bench.labs().filter(has_tests).collect();
+        self.machine.beside(|| self.bench.build(code, &labs, &self.stop)).0
+    }
+
+    /// Returns the results before the first submission.
+    fn no_results(
+        &self,
+        kit: &Path,
+        plan: &[Planned],
+        options: &Options,
+        entries: &[Entry],
+    ) -> Results {
+        let mut code: Vec<_> = self.bench.items.iter().collect();
+        code.retain(|item| {
+            item.path.extension().is_some_and(|end| end == "rs")
+                && !item.path.starts_with("scripts")
+        });
+        code.sort_by_key(|item| &item.path);
+        let tests =
+            plan.iter().map(|Planned { test, of, seeds, real }| (&test.path, of, seeds, real));
+        let rules = format!(
+            "{} {:?} {:?}",
+            self.scheme.description(),
+            self.sandbox.limits,
+            Vec::from_iter(tests)
+        );
+        let mut results = Results {
+            format: results::FORMAT,
+            year: self.scheme.edition.year,
+            seeds: self.scheme.seeds,
+            real: options.rules.real,
+            isolated: self.sandbox.isolates(),
+            kit: results::commit(kit),
+            setup: scheme::digest(
+                code.iter().map(|item| &*item.contents).chain([rules.as_bytes()]),
+            ),
+            shard: options.shard.clone(),
+            ..Results::default()
+        };
+        entries.iter().for_each(|entry| results.set(&entry.name, Err(Fault::Pending)));
+        results
+    }
+
+    /// Builds a submission while the one before it is simulated, and earlier ones wait in real time.
+    fn grade_all(&self, entries: &[Entry], plan: &[Planned], board: &Mutex<Board<'_>>) {
+        let open = Slots::new(OPEN_PER_CORE * self.machine.cores);
+        let cores = Slots::new(1);
+        let board = || board.lock().expect("no report panics");
+        let finish = |entry: &Entry, result| {
+            // The runs of an interrupted submission are incomplete.
+            if !self.stop.interrupted() && !board().add(&entry.name, result) {
+                self.stop.end_batch();
+            }
+        };
+        board().print();
+        thread::scope(|scope| {
+            for entry in entries {
+                let slot = open.take();
+                if self.stop.interrupted() || board().error.is_some() {
+                    break;
+                }
+                let code = match &entry.code {
+                    _ if board().results.grade(&entry.name).is_some() => continue,
+                    Ok(code) => code,
+                    Err(reason) => {
+                        finish(entry, Err(Fault::Packing(format!("it {reason}"))));
+                        continue;
+                    }
+                };
+                let start = Instant::now();
+                // Without TESTS, a lab that was not handed in does not count.
+                let is_named = !board().options.rules.tests.is_empty();
+                let counts = |planned: &&Planned| {
+                    is_named || code.labs.contains(&self.bench.name(&planned.test.package))
+                };
+                let plan: Vec<&Planned> = plan.iter().filter(counts).collect();
+                let built = match plan[..] {
+                    [] => {
+                        Err(Fault::Packing("it has none of the labs that give points".to_owned()))
+                    }
+                    _ => self.build(code, &plan),
+                };
+                let needs_bench = built.as_ref().is_ok_and(|built| built.needs_bench);
+                let (turn, finish) = (cores.take(), &finish);
+                let runs = scope.spawn(move || {
+                    let _slot = slot;
+                    let grade = built.and_then(|built| {
+                        let trial = Trial::new(self, &built, &plan, true);
+                        trial.simulate()?;
+                        drop(turn);
+                        trial.wait()?;
+                        Ok(self.grade(entry, code, start, trial, built.problems.clone()))
+                    });
+                    finish(entry, grade);
+                });
+                if needs_bench {
+                    runs.join().expect("no run panics");
+                }
+            }
+        });
+    }
+
+    fn grade(
+        &self,
+        entry: &Entry,
+        code: &Submission,
+        start: Instant,
+        trial: Trial<'_>,
+        problems: BTreeMap<String, String>,
+    ) -> Grade {
+        let mut tests = trial.results();
+        self.scheme.score(&mut tests);
+        let year = self.scheme.edition.year;
+        let other = code.year.filter(|own| *own != year);
+        let other =
+            other.map(|own| format!("the workspace is of {own}, but was graded as in {year}"));
+        let late =
+            self.stop.requested().then(|| "the time limit has ended the runs early".to_owned());
+        Grade {
+            digest: if late.is_some() { String::new() } else { digest(code) },
+            notes: code.note().into_iter().chain(other).chain(late).collect(),
+            ..Grade::new(&entry.name, start.elapsed(), problems, tests)
         }
     }
+}
 
-    /// Runs a test with several seeds, up to the first failure. Each run has a new process,
-    /// so that a run cannot change the next one.
-    fn run_test(&self, test: &Test, clock: Clock, runs: u64, tally: &mut Tally) {
-        let runner = &self.runners[usize::from(clock == Clock::Real)];
-        for seed in (FIRST_SEED..).take(usize::try_from(runs).unwrap_or(usize::MAX)) {
-            if tally.failed > 0 || self.stop.interrupted() {
+/// Saves and prints the results as they come.
+struct Board<'a> {
+    options: &'a Options,
+    results: Results,
+    /// The number of rows on the terminal.
+    printed: usize,
+    /// Why the results cannot be written. Nothing changes after that.
+    error: Option<String>,
+}
+
+impl Board<'_> {
+    /// Adds the result of a submission. Returns whether it is saved.
+    fn add(&mut self, name: &str, result: Result<Grade, Fault>) -> bool {
+        if self.error.is_none() {
+            let path = self.options.gradescope.as_deref();
+            let kit = &self.results.kit;
+            let written =
+                path.map_or(Ok(()), |path| gradescope::write_results(path, result.as_ref(), kit));
+            self.results.set(name, result);
+            self.error =
+                written.and_then(|()| report::save(&self.options.files, &self.results, name)).err();
+            self.print();
+        }
+        self.error.is_none()
+    }
+
+    /// Prints the next rows, in the order of their names.
+    fn print(&mut self) {
+        for (name, row) in self.results.rows().into_iter().skip(self.printed) {
+            if matches!(row, Err(Fault::Pending)) {
                 return;
             }
-            // Show what the student's code prints, so that it counts for the limit.
-            let outcome = runner.run(test, Seeds { start: seed, count: 1 }, Purpose::Verbose(0));
-            let run = outcome.and_then(|outcome| {
-                outcome.discard();
-                tally.process(&outcome.ended);
-                outcome.runs.into_iter().next().ok_or(std::io::Error::other("it was interrupted"))
-            });
-            let run = run.unwrap_or_else(|error| {
-                let message = format!("the test did not run: {error}");
-                let failure = Some(Failure { message, place: None });
-                Run { seed, seconds: None, measured: None, failure }
-            });
-            tally.run(&run);
-            let is_simulation = run.measured.as_ref().is_none_or(Measured::is_simulation);
-            if run.failure.is_some() {
-                // The run got no variables from the environment.
-                let nothing = |_: &str| None;
-                let command = replay::Command::new(clock, &self.bench.workspace(), None, nothing);
-                // In the student's workspace, the package has the name of that year.
-                let named = Test { package: self.bench.name(&test.package), ..test.clone() };
-                tally.failure(Failed::new(run, command.line(&named, seed)));
-            }
-            // Tests that start processes run in real time, so one run takes many seconds.
-            if clock == Clock::Virtual && !is_simulation {
-                return;
-            }
+            let printed = printing::to_stdout(report::text(name, row, self.options.all));
+            self.error = self.error.take().or(printed.err());
+            self.printed += 1;
         }
     }
 }

@@ -4,8 +4,6 @@ use std::path::PathBuf;
 
 use clap::{Parser, Subcommand};
 
-use handout::course::USUAL_YEAR;
-
 /// Shows the next step in the labs, explains failures, and grades the code of students.
 #[derive(Debug, Parser)]
 #[command(name = "lab", version)]
@@ -29,6 +27,30 @@ pub(super) enum Subcommands {
     Explain(Explain),
     /// Grade the code of students with the tests of this repository.
     Grade(Options),
+    /// Show the course's points for the tests that have passed with your present code.
+    Points,
+    /// Build your code as the grader will, and write the archive to hand in.
+    Submit {
+        /// A part or a lab, such as 2A or raft.
+        part: String,
+    },
+    /// Check that the grader works on this machine, with the solutions of this repository.
+    Check {
+        #[command(flatten)]
+        rules: Rules,
+        #[command(flatten)]
+        host: Host,
+    },
+    /// Join the JSON files of `lab grade --shard`, or write one in other formats.
+    Merge {
+        /// The files that --json has written.
+        #[arg(value_name = "FILES", required = true)]
+        parts: Vec<PathBuf>,
+        #[command(flatten)]
+        files: Files,
+    },
+    /// Write the archive of an autograder for Gradescope.
+    Gradescope(Gradescope),
 }
 
 /// What to explain.
@@ -72,32 +94,63 @@ pub(crate) fn parse_seed(text: &str) -> Result<u64, String> {
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER)]
 pub(super) struct Options {
-    /// The submission: a folder such as a student's workspace, with the code of each lab in
-    /// LAB/src. Other files in the folder do not count.
+    /// The submission: a folder or a zip or tar archive, with the code of each lab in LAB/src.
+    /// Other files do not count.
     #[arg(value_name = "DIR")]
     pub(super) folder: PathBuf,
 
+    /// DIR contains many submissions, each in a folder or an archive of its own.
+    #[arg(long)]
+    pub(super) all: bool,
+
+    #[command(flatten)]
+    pub(super) rules: Rules,
+
+    #[command(flatten)]
+    pub(super) host: Host,
+
+    #[command(flatten)]
+    pub(super) files: Files,
+
+    /// Keep the grades that the file of --json has, unless their code has changed.
+    #[arg(long, requires = "json")]
+    pub(super) resume: bool,
+
+    /// Grade only every Nth submission, from the Ith on. `lab merge` joins the results.
+    #[arg(long, value_name = "I/N", requires = "all")]
+    pub(super) shard: Option<String>,
+
+    /// End all runs after this time, and give points for the runs so far.
+    #[arg(long, value_name = "SECONDS", conflicts_with = "all")]
+    pub(super) time_limit: Option<u64>,
+
+    /// Write the result as Gradescope's results.json.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["all", "resume"])]
+    pub(super) gradescope: Option<PathBuf>,
+}
+
+/// Which tests count, and how.
+#[derive(Debug, Default, clap::Args)]
+pub(super) struct Rules {
     /// Grade only these tests, parts or labs, with the names that dstest accepts [default:
     /// all labs in the submission].
     #[arg(value_name = "TESTS")]
     pub(super) tests: Vec<String>,
 
-    /// DIR contains many submissions, each in a folder of its own.
-    #[arg(long)]
-    pub(super) all: bool,
-
-    /// Number of runs of each test in virtual time, each with another seed.
-    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
-    pub(super) seeds: u64,
+    /// Number of runs of each test in virtual time, each with another seed [default: 10, or 50
+    /// with --fair].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..1 << 32))]
+    pub(super) seeds: Option<u64>,
 
     /// Number of runs of each test in real time [default: one run of the first test of
     /// each part].
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(0..1 << 32))]
     pub(super) real: Option<u64>,
 
-    /// Year of the course, from 2013 on. It sets the labs, their parts and their tests.
-    #[arg(long, value_name = "YEAR", default_value_t = USUAL_YEAR)]
-    pub(super) year: u16,
+    /// Year of the course, from 2013 on. It sets the labs, their parts and their tests [default:
+    /// the year of most submissions, or else 2023].
+    #[arg(long, value_name = "YEAR")]
+    pub(super) year: Option<u16>,
 
     /// Use the solutions of this repository for these labs, and not the student's code. So
     /// a later lab can be graded on its own.
@@ -108,6 +161,68 @@ pub(super) struct Options {
     #[arg(long, value_name = "FILE")]
     pub(super) points: Option<PathBuf>,
 
+    /// Derive the seeds from the text in this file and the test's name [default: 1, 2, 3, ...].
+    #[arg(long, value_name = "FILE")]
+    pub(super) secret: Option<PathBuf>,
+
+    /// A test loses 2 % of its points for each 1 % of its runs that fail [default: it loses all
+    /// for one failure].
+    #[arg(long)]
+    pub(super) by_rate: bool,
+
+    /// The recommended scheme: --by-rate, 50 seeds, and for a whole lab also its harder tests (X),
+    /// of which the worst counts.
+    #[arg(long, requires = "secret")]
+    pub(super) fair: bool,
+}
+
+impl Rules {
+    /// Returns the command line that has these rules, except for their files.
+    pub(super) fn words(&self, year: u16) -> Vec<String> {
+        let Rules {
+            tests,
+            seeds,
+            real,
+            with_solution,
+            by_rate,
+            fair,
+            year: _,
+            points: _,
+            secret: _,
+        } = self;
+        let mut words = tests.clone();
+        words.push(format!("--year={year}"));
+        words.extend(seeds.map(|seeds| format!("--seeds={seeds}")));
+        words.extend(real.map(|real| format!("--real={real}")));
+        words.extend(with_solution.iter().map(|lab| format!("--with-solution={lab}")));
+        let flags = [(by_rate, "--by-rate"), (fair, "--fair")];
+        words.extend(
+            flags.iter().filter(|(is_set, _)| **is_set).map(|(_, flag)| (*flag).to_owned()),
+        );
+        words
+    }
+}
+
+/// How the machine is protected.
+#[derive(Debug, clap::Args)]
+pub(super) struct Host {
+    /// Stop if bubblewrap cannot isolate the submissions [default: print a warning].
+    #[arg(long)]
+    pub(super) require_isolation: bool,
+
+    /// The memory that a run may use [default: 1024].
+    #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u64).range(1..1 << 30))]
+    pub(super) memory: Option<u64>,
+
+    /// For root in a container: compile as the user ID, and run the tests as the user ID + 1.
+    /// Nobody else may have these numbers.
+    #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u32).range(1..1 << 31))]
+    pub(super) user_id: Option<u32>,
+}
+
+/// Where the results go.
+#[derive(Clone, Debug, clap::Args)]
+pub(super) struct Files {
     /// Write the results as JSON.
     #[arg(long, value_name = "FILE")]
     pub(super) json: Option<PathBuf>,
@@ -119,15 +234,48 @@ pub(super) struct Options {
     /// Write the results as an HTML page.
     #[arg(long, value_name = "FILE")]
     pub(super) page: Option<PathBuf>,
+
+    /// Write the points as CSV, with a column for each part.
+    #[arg(long, value_name = "FILE")]
+    pub(super) csv: Option<PathBuf>,
+
+    /// Write a report for each student into this folder.
+    #[arg(long, value_name = "FOLDER")]
+    pub(super) reports: Option<PathBuf>,
+}
+
+impl Files {
+    pub(super) fn paths(&self) -> impl Iterator<Item = &PathBuf> {
+        [&self.json, &self.junit, &self.page, &self.csv, &self.reports].into_iter().flatten()
+    }
+}
+
+/// What an autograder does.
+#[derive(Debug, clap::Args)]
+pub(super) struct Gradescope {
+    /// The zip archive to write.
+    pub(super) file: PathBuf,
+
+    #[command(flatten)]
+    pub(super) rules: Rules,
+
+    /// The timeout in the settings of the assignment.
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=40))]
+    pub(super) minutes: u64,
+
+    /// The memory in the settings of the assignment.
+    #[arg(long, value_name = "MB", default_value_t = 768, value_parser = clap::value_parser!(u64).range(384..1 << 30))]
+    pub(super) memory: u64,
 }
 
 const AFTER: &str = "\
 Examples:
   scripts/lab grade ../alice                     all labs in the folder
   scripts/lab grade ../alice 2A 2B --seeds 100   two parts of Raft
-  scripts/lab grade --all ../submissions raft --year 2026 --page grades.html
+  scripts/lab grade --all ../submissions raft --fair --secret ../secret --csv grades.csv
 
-Exit status: 0 if all submissions were graded, whatever their points; 2 after an error.";
+Exit status: 0 if all submissions were graded, whatever their points; 1 if some were not;
+2 after an error.";
 
 #[cfg(test)]
 mod tests {

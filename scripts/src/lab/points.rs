@@ -70,7 +70,10 @@ impl Points {
     pub(super) fn of(&self, edition: &Edition, test: &Test) -> f64 {
         let points = match self {
             Points::OfCourse => {
-                edition.entry_of(&test.package, &test.path).map(|(part, test)| part.points(test))
+                let hidden = part_of(edition, test).filter(|_| is_hidden(test));
+                let hidden = hidden.map(|part| (part, &Entry { name: "", has_credit: true }));
+                let entry = hidden.or_else(|| edition.entry_of(&test.package, &test.path));
+                entry.map(|(part, test)| part.points(test))
             }
             Points::OfFile(_, labs) => {
                 let mut tables = labs.iter().filter(|(lab, _)| lab.package == test.package);
@@ -81,6 +84,16 @@ impl Points {
         };
         points.unwrap_or(0.0)
     }
+}
+
+/// Returns whether students do not get a test.
+pub(super) fn is_hidden(test: &Test) -> bool {
+    test.path.starts_with(handout::class::HIDDEN_MODULE)
+}
+
+/// Returns the part in whose tag the name of a test ends.
+pub(super) fn part_of<'a>(edition: &'a Edition, test: &Test) -> Option<&'a Part> {
+    edition.parts_of(Lab::of(&test.package)?).find(|part| part.filter() == test.last_word())
 }
 
 /// Returns the rows of a table that are about a test, the most exact first. A row has the
@@ -98,7 +111,8 @@ fn rows_of(edition: &Edition, lab: &Lab, test: &Test) -> Vec<String> {
                 edition.parts_of(lab).filter(move |part| part.word == word).map(Part::filter);
             tags.chain([word]).map(move |last| format!("{first}_{last}"))
         });
-        return names.chain([name, last]).collect();
+        let word = part_of(edition, test).filter(|_| is_hidden(test)).map(|part| part.word.into());
+        return names.chain([name, last]).chain(word).collect();
     };
     let (first, variant) = split(entry.name);
     let names = [name, leaf(entry.name).to_owned(), format!("{first}_{}", part.word), last];

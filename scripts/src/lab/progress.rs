@@ -35,6 +35,8 @@ struct Part {
     is_solved: bool,
     /// The results of its tests.
     tests: Vec<Total>,
+    /// The course's points for each of these tests.
+    points: Vec<f64>,
 }
 
 /// Prints the state of each part.
@@ -52,6 +54,31 @@ pub(super) fn status() -> Result<(), String> {
 /// Prints what the student should do next.
 pub(super) fn next() -> Result<(), String> {
     printing::to_stdout(next_step(&parts_here()?))
+}
+
+/// Prints the points of each part.
+pub(super) fn points() -> Result<(), String> {
+    printing::to_stdout(table_of_points(&parts_here()?))
+}
+
+/// Returns a table in Markdown, which is also for the summary of a workflow on GitHub. A test
+/// counts if it has passed all its runs with the present code.
+fn table_of_points(parts: &[Part]) -> String {
+    let row =
+        |name: &str, points: &str, of: &str| format!("| {name:<24} | {points:>6} | {of:>4} |\n");
+    let mut text = row("part", "points", "of") + &row("---", "---:", "---:");
+    let (mut sum, mut sum_of) = (0.0, 0.0);
+    for part in parts.iter().filter(|part| !part.is_solved) {
+        let (mut points, mut of) = (0.0, 0.0);
+        for (test, worth) in part.tests.iter().zip(&part.points) {
+            points +=
+                if test.runs > 0 && test.failed == 0 && !test.is_outdated { *worth } else { 0.0 };
+            of += worth;
+        }
+        text += &row(&part.name(), &points.to_string(), &of.to_string());
+        (sum, sum_of) = (sum + points, sum_of + of);
+    }
+    text + &row("all", &sum.to_string(), &sum_of.to_string())
 }
 
 /// Returns the parts of the student's workspace.
@@ -81,11 +108,13 @@ fn parts(root: &Path, batches: &[Batch]) -> Result<Vec<Part>, String> {
             let own = of_lab.filter(|batch| edition.is_called(lab, test, &batch.test));
             Total::of(edition.test_name(lab, test.name), own, changed)
         };
+        let with_credit = || part.tests.iter().filter(|test| test.has_credit);
         parts.push(Part {
             lab,
             chapter: format!("book/src/labs/{}.md", edition.with_words(lab, part.chapter())).into(),
             is_solved: handout.solved.contains(&lab.package),
-            tests: part.tests.iter().filter(|test| test.has_credit).map(total).collect(),
+            tests: with_credit().map(total).collect(),
+            points: with_credit().map(|test| part.points(test)).collect(),
             package,
             word: part.filter().to_owned(),
         });
@@ -254,6 +283,10 @@ mod tests {
         batches.extend(passed(&handout, "3A"));
         let text = next(&batches);
         assert!(text.starts_with("next: Raft, part 3B\n  read:       book/src/labs/raft-2b.md\n"));
+        let table = table_of_points(&parts(folder.path(), &batches).unwrap()).replace(' ', "");
+        assert!(
+            table.contains("|raft3A|12|12|\n|raft3B|0|20|\n") && table.ends_with("|all|12|200|\n")
+        );
         let after =
             |failure| next(&[&batches[..], &[latest("raft", "backup_3B", Some(failure))]].concat());
         let text = after("not yet implemented: 3B: append; read a");

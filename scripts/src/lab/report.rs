@@ -1,104 +1,71 @@
-//! The results of `lab grade` as text, JSON, JUnit XML and a page.
+//! The results of `lab grade` as text, as JUnit XML, as a page and as a report for each student.
 
-use std::collections::BTreeMap;
 use std::fmt::Write;
+use std::fs;
 use std::path::Path;
-use std::time::Duration;
 
-use serde::Serialize;
-
-use super::options::Options;
+use super::options::Files;
+use super::results::{Fault, Grade, Graded, Results, Row};
+use super::sheet;
 use crate::dstest::junit;
 use crate::dstest::results::Tally;
 use crate::dstest::table::undecided;
-use handout::failed;
+use handout::{checkout, failed};
 
 /// The top of the page.
 const PAGE: &str = include_str!("page.html");
 
-/// The version of the format of the JSON file.
-const FORMAT: u32 = 1;
-
-/// The result of a submission.
-#[derive(Debug, Serialize)]
-pub(super) struct Grade {
-    /// The name of the submission.
-    pub(super) name: String,
-    /// The points of all tests that passed.
-    pub(super) points: f64,
-    /// The points of all tests.
-    pub(super) of: f64,
-    /// The checks of all tests that gave up without a result. They cost no points.
-    pub(super) unknown: u64,
-    /// The time that it took to grade the submission.
-    pub(super) wall_s: f64,
-    /// Why the tests of a lab could not run, such as the messages of the compiler.
-    pub(super) problems: BTreeMap<String, String>,
-    /// The results of the tests.
-    pub(super) tests: Vec<Graded>,
+fn summary(grade: &Grade) -> String {
+    let Grade { name, points, of, wall_s, .. } = grade;
+    let note = note(grade.tests.iter().map(|test| &test.tally));
+    format!("{}: {points} of {of} points in {wall_s:.0} s{note}", printing::escaped(name))
 }
 
-/// The result of a test.
-#[derive(Debug, Serialize)]
-pub(super) struct Graded {
-    /// The points that the submission gets.
-    pub(super) points: f64,
-    /// The points if all runs pass.
-    pub(super) of: f64,
-    /// The runs.
-    #[serde(flatten)]
-    pub(super) tally: Tally,
+/// Returns why a test gives its points, or why not.
+pub(super) fn reason(grade: &Grade, test: &Graded) -> String {
+    let Tally { package, runs, failed, failures, .. } = &test.tally;
+    if let Some(problem) = grade.problems.get(package) {
+        return first_line(problem).to_owned();
+    }
+    let reason = match failures.first() {
+        Some(first) if *failed > 1 || test.points > 0.0 => {
+            format!("{failed} of {runs} runs failed; seed {:#x}: {}", first.seed, first.headline())
+        }
+        Some(first) => format!("seed {:#x}: {}", first.seed, first.headline()),
+        None => format!("{} of {runs} runs passed{}", runs - failed, note([&test.tally])),
+    };
+    test.notes.iter().fold(reason, |reason, note| format!("{reason}; {note}"))
 }
 
-/// The contents of the JSON file.
-#[derive(Serialize)]
-struct Contents<'a> {
-    format: u32,
-    year: u16,
-    seeds: u64,
-    real: Option<u64>,
-    /// Whether bubblewrap isolated the submissions.
-    isolated: bool,
-    submissions: &'a [Grade],
+/// Returns what a student needs to find the cause of a test's failure.
+pub(super) fn details(test: &Graded) -> String {
+    let Some(first) = test.tally.failures.first() else { return String::new() };
+    if test.hidden {
+        return "This test is not in your workspace.\n".to_owned();
+    }
+    let diagnosis = test.diagnosis.as_deref().unwrap_or(&first.message).trim();
+    let text = format!(
+        "To repeat the run:\n    {}\n\nThe end of its output:\n{diagnosis}\n",
+        first.replay
+    );
+    printing::escaped_lines(&text).into_owned()
 }
 
-impl Grade {
-    /// Adds up the points of the tests.
-    pub(super) fn new(
-        name: &str,
-        wall: Duration,
-        problems: BTreeMap<&str, String>,
-        tests: Vec<Graded>,
-    ) -> Self {
-        let problems = problems.into_iter().map(|(lab, text)| (lab.to_owned(), text)).collect();
-        Grade {
-            name: name.to_owned(),
-            points: tests.iter().map(|test| test.points).sum(),
-            of: tests.iter().map(|test| test.of).sum(),
-            unknown: tests.iter().map(|test| test.tally.unknown).fold(0, u64::saturating_add),
-            wall_s: wall.as_secs_f64(),
-            problems,
-            tests,
-        }
-    }
+/// Returns the notes of a grade and the messages of the compiler.
+pub(super) fn remarks(grade: &Grade) -> String {
+    let remarks = grade.problems.values().chain(&grade.notes);
+    remarks.map(|text| format!("{}\n", printing::escaped_lines(text.trim_end()))).collect()
+}
 
-    fn summary(&self) -> String {
-        let Grade { name, points, of, wall_s, .. } = self;
-        let note = note(self.tests.iter().map(|test| &test.tally));
-        format!("{name}: {points} of {of} points in {wall_s:.0} s{note}")
-    }
+/// Returns the remarks in one line.
+pub(super) fn brief(grade: &Grade) -> String {
+    let undecided = undecided(grade.tests.iter().map(|test| &test.tally));
+    let remarks = grade.problems.values().chain(&grade.notes).chain(&undecided);
+    remarks.map(|text| first_line(text)).collect::<Vec<_>>().join("; ")
+}
 
-    /// Returns why a test gives its points, or why not.
-    fn reason(&self, test: &Graded) -> String {
-        let Tally { package, runs, failed, failures, .. } = &test.tally;
-        if let Some(problem) = self.problems.get(package) {
-            return problem.lines().next().unwrap_or_default().trim_end_matches(':').to_owned();
-        }
-        match failures.first() {
-            Some(first) => format!("seed {:#x}: {}", first.seed, first.headline()),
-            None => format!("{} of {runs} runs passed{}", runs - failed, note([&test.tally])),
-        }
-    }
+fn first_line(text: &str) -> &str {
+    text.lines().next().unwrap_or_default().trim_end_matches(':')
 }
 
 /// Returns the end of a line about tests with undecided checks, and nothing for other tests.
@@ -107,85 +74,160 @@ fn note<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> String {
 }
 
 /// Returns the result for the terminal. If it is `short`, it has one line for a submission.
-pub(super) fn text(grade: &Grade, short: bool) -> String {
+pub(super) fn text(name: &str, row: Row<'_>, short: bool) -> String {
+    let grade = match row {
+        Ok(grade) if short => return summary(grade) + "\n",
+        Ok(grade) => grade,
+        Err(fault) => {
+            return printing::escaped(&format!("{name}: not graded: {fault}")).into_owned() + "\n";
+        }
+    };
     let mut text = String::new();
     let longest = |field: fn(&Tally) -> &str| {
         grade.tests.iter().map(|test| field(&test.tally).len()).max().unwrap_or_default()
     };
     let (packages, names) = (longest(|tally| &tally.package), longest(Tally::name));
-    for test in grade.tests.iter().filter(|_| !short) {
+    for test in &grade.tests {
         let (points, of) = (format!("{}/{}", test.points, test.of), &test.tally);
         let _ = write!(text, "{points:>7}  {:<packages$}  {:<names$}", of.package, of.name());
-        let _ = writeln!(text, "  {}", printing::escaped(&grade.reason(test)));
+        let _ = writeln!(text, "  {}", printing::escaped(&reason(grade, test)));
     }
-    for problem in grade.problems.values().filter(|_| !short) {
-        let _ = writeln!(text, "\n{}", printing::escaped_lines(problem.trim_end()));
+    let remarks = remarks(grade);
+    format!("{text}{}{remarks}{}\n", if remarks.is_empty() { "" } else { "\n" }, summary(grade))
+}
+
+/// Returns the report for a student.
+fn feedback(name: &str, row: Row<'_>, results: &Results) -> String {
+    let mut report = text(name, row, false);
+    let _ = writeln!(report, "The labs of {}, graded with the kit {}.", results.year, results.kit);
+    let tests = row.iter().flat_map(|grade| &grade.tests);
+    for test in tests.filter(|test| !test.tally.failures.is_empty()) {
+        let _ = write!(report, "\n== {}\n{}", test.tally.name(), details(test));
     }
-    text + &grade.summary() + "\n"
+    report
 }
 
 /// Returns an error if one of the files cannot be written.
-pub(super) fn check(options: &Options) -> Result<(), String> {
-    for path in [&options.json, &options.junit, &options.page].into_iter().flatten() {
-        let opened = std::fs::OpenOptions::new().create(true).append(true).open(path);
-        opened.map_err(|error| failed("write", path, &error))?;
+pub(super) fn check(files: &Files) -> Result<(), String> {
+    for path in files.paths() {
+        let made = match Some(path) == files.reports.as_ref() {
+            true => fs::create_dir_all(path),
+            false => fs::OpenOptions::new().create(true).append(true).open(path).map(drop),
+        };
+        made.map_err(|error| failed("write", path, &error))?;
     }
     Ok(())
 }
 
-/// Writes the files that the instructor wants.
-pub(super) fn write(options: &Options, isolated: bool, grades: &[Grade]) -> Result<(), String> {
-    let json = || {
-        let Options { year, seeds, real, .. } = *options;
-        let contents =
-            Contents { format: FORMAT, year, seeds, real, isolated, submissions: grades };
-        serde_json::to_string_pretty(&contents).expect("text and numbers become JSON") + "\n"
+/// Writes the files after the result of one more submission. A pipe or a terminal gets only the
+/// last version.
+pub(super) fn save(files: &Files, results: &Results, name: &str) -> Result<(), String> {
+    let mut files = files.clone();
+    for path in [&mut files.json, &mut files.junit, &mut files.page, &mut files.csv] {
+        path.take_if(|path| !path.is_file() || path.starts_with("/dev"));
+    }
+    write(&files, results, |other| other == name)
+}
+
+/// Writes the files that the instructor wants, and the reports of some students.
+pub(super) fn write(
+    files: &Files,
+    results: &Results,
+    is_new: impl Fn(&str) -> bool,
+) -> Result<(), String> {
+    let write = |path: &Option<_>, contents: &dyn Fn() -> Vec<u8>| {
+        let path: Option<&Path> = path.as_deref();
+        path.map_or(Ok(()), |path| put(path, &contents()))
     };
-    let write = |path: &Option<_>, text: &dyn Fn() -> String| {
-        let Some(path): Option<&Path> = path.as_deref() else { return Ok(()) };
-        std::fs::write(path, text()).map_err(|error| failed("write", path, &error))
-    };
-    write(&options.json, &json)?;
-    write(&options.junit, &|| junit(grades))?;
-    write(&options.page, &|| page(grades))
+    let json =
+        || serde_json::to_string_pretty(results).expect("text and numbers become JSON") + "\n";
+    write(&files.json, &|| json().into())?;
+    write(&files.junit, &|| junit(results).into())?;
+    write(&files.page, &|| page(results).into())?;
+    write(&files.csv, &|| sheet::csv(results))?;
+    let Some(folder) = &files.reports else { return Ok(()) };
+    let rows = results.rows().into_iter();
+    for (name, row) in
+        rows.filter(|(name, row)| is_new(name) && !matches!(row, Err(Fault::Pending)))
+    {
+        let path = folder.join(format!("{}.txt", name.replace(['/', '\\'], "_")));
+        checkout::write(&path, feedback(name, row, results).as_bytes(), false)?;
+    }
+    Ok(())
+}
+
+/// Writes a file. An interruption leaves the old contents of an ordinary file.
+pub(super) fn put(path: &Path, contents: &[u8]) -> Result<(), String> {
+    match path.canonicalize() {
+        Ok(real) if real.is_file() && !path.starts_with("/dev") => {
+            checkout::write(&real, contents, false)
+        }
+        _ => fs::write(path, contents).map_err(|error| failed("write", path, &error)),
+    }
 }
 
 /// Returns the results as JUnit XML, with a suite for each submission.
-fn junit(grades: &[Grade]) -> String {
-    let suite = |grade: &Grade| {
-        let case = |test: &Graded| match test.tally.runs {
-            0 => junit::not_run(&test.tally, &grade.reason(test)),
-            _ => junit::case(&test.tally),
+fn junit(results: &Results) -> String {
+    let suite = |(name, row): (&str, Row<'_>)| {
+        let mut suite = match row {
+            Ok(grade) => {
+                let case = |test: &Graded| match test.tally.runs {
+                    0 => junit::not_run(&test.tally, &reason(grade, test)),
+                    _ => junit::case(&test.tally),
+                };
+                junit::suite(name, grade.wall_s, grade.tests.iter().map(case))
+            }
+            Err(fault) => {
+                let tally = Tally { test: "not graded".to_owned(), ..Tally::default() };
+                junit::suite(name, 0.0, [junit::not_run(&tally, &fault.to_string())].into_iter())
+            }
         };
-        junit::suite(&grade.name, grade.wall_s, grade.tests.iter().map(case))
+        suite.add_property(("kit", &*results.kit));
+        suite
     };
-    junit::file("lab grade", grades.iter().map(suite).collect())
+    junit::file("lab grade", results.rows().into_iter().map(suite).collect())
 }
 
 /// Returns the results as a page: a table of all submissions, and a table for each one.
-fn page(grades: &[Grade]) -> String {
+fn page(results: &Results) -> String {
     let mut text = PAGE.to_owned();
+    let _ =
+        writeln!(text, "<p>The labs of {}, with the kit {}.", results.year, escape(&results.kit));
     text.push_str("<table>\n<tr><th>submission<th>points<th>of<th>undecided checks\n");
-    for (number, Grade { name, points, of, unknown, .. }) in grades.iter().enumerate() {
+    for (number, (name, row)) in results.rows().into_iter().enumerate() {
         let name = escape(name);
-        let _ = write!(text, "<tr><td><a href=\"#s{number}\">{name}</a>");
-        let _ = writeln!(text, "<td>{points}<td>{of}<td>{unknown}");
+        let _ = match row {
+            Ok(Grade { points, of, unknown, .. }) => {
+                writeln!(
+                    text,
+                    "<tr><td><a href=\"#s{number}\">{name}</a><td>{points}<td>{of}<td>{unknown}"
+                )
+            }
+            Err(fault) => {
+                let fault = escape(&fault.to_string());
+                writeln!(
+                    text,
+                    "<tr class=\"failed\"><td>{name}<td colspan=\"3\">not graded: {fault}"
+                )
+            }
+        };
     }
     text.push_str("</table>\n");
-    for (number, grade) in grades.iter().enumerate() {
-        let _ = writeln!(text, "<h2 id=\"s{number}\">{}</h2>", escape(&grade.summary()));
-        for problem in grade.problems.values() {
-            let _ = writeln!(text, "<pre>{}</pre>", escape(problem.trim_end()));
+    for (number, row) in results.rows().into_values().enumerate() {
+        let Ok(grade) = row else { continue };
+        let _ = writeln!(text, "<h2 id=\"s{number}\">{}</h2>", escape(&summary(grade)));
+        for remark in grade.problems.values().chain(&grade.notes) {
+            let _ = writeln!(text, "<pre>{}</pre>", escape(remark.trim_end()));
         }
         text.push_str("<table>\n<tr><th>test<th>points<th>of<th>result\n");
         for test in &grade.tests {
-            let Graded { points, of, tally } = test;
+            let Graded { points, of, tally, .. } = test;
             let class = match tally.unknown {
                 _ if points < of => "failed",
                 0 => "passed",
                 _ => "undecided",
             };
-            let (name, reason) = (escape(tally.name()), escape(&grade.reason(test)));
+            let (name, reason) = (escape(tally.name()), escape(&reason(grade, test)));
             let _ = write!(text, "<tr class=\"{class}\"><td>{} {name}", escape(&tally.package));
             let _ = write!(text, "<td>{points}<td>{of}<td>{reason}");
             if let Some(first) = tally.failures.first() {
@@ -204,17 +246,21 @@ fn escape(text: &str) -> String {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
+    use std::collections::BTreeMap;
+    use std::time::Duration;
+
     use super::*;
     use crate::dstest::results::Failed;
     use crate::dstest::runner::{Failure, Run};
 
     /// A submission with a test that passed, one that failed, and one that did not compile.
-    fn grade() -> Grade {
+    pub(in crate::lab) fn grade() -> Grade {
         let test = |package: &str, name: &str, points, runs| {
+            let part = format!("{package} {}", &name[2..]);
             let (package, test) = (package.to_owned(), format!("a::{name}"));
             let tally = Tally { package, test, runs, ..Tally::default() };
-            Graded { points, of: 4.0, tally }
+            Graded { points, of: 4.0, part, tally, ..Graded::default() }
         };
         let mut tests = vec![
             test("raft", "x_2A", 4.0, 10),
@@ -225,8 +271,28 @@ mod tests {
         let run = Run { seed: 3, seconds: None, measured: None, failure: Some(failure) };
         tests[1].tally.run(&run);
         tests[1].tally.failure(Failed::new(run, "LAB_SEED=0x3 cargo test".into()));
-        let problems = BTreeMap::from([("kvraft", "kvraft does not compile:\nerror: <x>".into())]);
+        let problems =
+            BTreeMap::from([("kvraft".into(), "kvraft does not compile:\nerror: <x>".into())]);
         Grade::new("alice & bob", Duration::from_secs(2), problems, tests)
+    }
+
+    fn class(grade: Grade) -> Results {
+        let not_graded = BTreeMap::from([("<b>".into(), Fault::Packing("it is <empty>".into()))]);
+        Results { kit: "abc123".into(), submissions: vec![grade], not_graded, ..Results::default() }
+    }
+
+    #[test]
+    fn a_student_gets_the_diagnosis_and_the_command() {
+        let mut results = class(grade());
+        results.submissions[0].tests[1].diagnosis = Some("S1 holds the lock".into());
+        let report = |results: &Results| feedback("a", Ok(&results.submissions[0]), results);
+        for part in
+            ["== y_2A\n", "    LAB_SEED=0x3 cargo test\n", "S1 holds the lock", "kit abc123"]
+        {
+            assert!(report(&results).contains(part), "{part}");
+        }
+        results.submissions[0].tests[1].hidden = true;
+        assert!(!report(&results).contains("S1 holds"));
     }
 
     #[test]
@@ -237,13 +303,13 @@ mod tests {
             0/4  kvraft  z_3A  kvraft does not compile\n\n\
             kvraft does not compile:\nerror: <x>\n\
             alice & bob: 4 of 12 points in 2 s\n";
-        assert_eq!(text(&grade(), false), expected);
-        assert_eq!(text(&grade(), true), "alice & bob: 4 of 12 points in 2 s\n");
+        assert_eq!(text("", Ok(&grade()), false), expected);
+        assert_eq!(text("", Ok(&grade()), true), "alice & bob: 4 of 12 points in 2 s\n");
     }
 
     #[test]
     fn junit_has_a_suite_for_each_submission() {
-        let xml = junit(&[grade()]);
+        let xml = junit(&class(grade()));
         let suite = r#"name="alice &amp; bob" tests="3" skipped="0" errors="0" failures="2""#;
         assert!(xml.contains(suite), "{xml}");
         assert!(
@@ -260,10 +326,10 @@ mod tests {
         let grade = Grade::new("alice", Duration::ZERO, BTreeMap::new(), tests);
         let row = "10 of 10 runs passed; 2 checks could not be decided\n";
         let summary = "alice: 4 of 12 points in 0 s; 2 checks could not be decided\n";
-        assert!(text(&grade, false).contains(row), "{}", text(&grade, false));
-        assert_eq!(text(&grade, true), summary);
+        assert!(text("", Ok(&grade), false).contains(row));
+        assert_eq!(text("", Ok(&grade), true), summary);
         assert_eq!(serde_json::to_value(&grade).unwrap()["unknown"], 2);
-        let grades = [grade];
+        let grades = class(grade);
         assert!(junit(&grades).contains("<system-out>2 checks could not be decided"));
         let page = page(&grades);
         for part in ["alice</a><td>4<td>12<td>2\n", "<tr class=\"undecided\"><td>raft x_2A", row] {
@@ -273,10 +339,11 @@ mod tests {
 
     #[test]
     fn page_escapes_the_texts_of_students() {
-        let page = page(&[grade()]);
+        let page = page(&class(grade()));
         for text in ["alice &amp; bob", "&lt;no&gt; leader", "error: &lt;x&gt;", "LAB_SEED=0x3"] {
             assert!(page.contains(text), "{text}");
         }
+        assert!(page.contains("&lt;b&gt;<td colspan=\"3\">not graded: it is &lt;empty&gt;"));
         assert!(!page.contains("<no>"));
     }
 }

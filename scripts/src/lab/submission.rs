@@ -1,143 +1,319 @@
-//! Finds submissions, and reads the files of a student.
-//!
-//! A submission can contain anything. A symbolic link could lead to a file of the
-//! instructor, and a named pipe would wait forever. So only real files and folders count.
+//! Reads the code of one student from a folder or an archive.
 
-use std::fs::{self, FileType};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::{self, Cursor};
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
-use handout::failed;
-
-/// The largest number of files that a lab may have.
-const MAX_FILES: usize = 1000;
+use super::archive::{self, Contents, Kind, Visitor};
+use handout::course::COURSE;
+use handout::record;
 
 /// The largest size of a file in bytes.
-const MAX_BYTES: u64 = 1 << 20;
+const MAX_FILE: u64 = 1 << 20;
 
-/// A folder with the code of a student.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The largest number of Rust files, and the bytes that they may have together. The other files,
+/// which `include_str!` may need, have the same limits.
+const MAX_TOTAL: (usize, usize) = (1000, 16 << 20);
+
+/// The largest size of an archive inside a submission, in bytes.
+const MAX_INNER: u64 = 256 << 20;
+
+/// The number of files that a note names.
+const NAMED: usize = 5;
+
+/// The folders of the labs in all years.
+static LABS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
+    let editions = COURSE.editions.iter();
+    editions.flat_map(|year| year.labs_and_extras().map(|lab| year.package(lab))).collect()
+});
+
+/// The code of a student.
+#[derive(Debug, Default)]
 pub(super) struct Submission {
-    /// The name in the report.
-    pub(super) name: String,
-    folder: PathBuf,
+    /// The year of its workspace.
+    pub(super) year: Option<u16>,
+    /// The folders of the labs that it has.
+    pub(super) labs: BTreeSet<String>,
+    /// The source files, with paths such as `raft/src/lib.rs`.
+    pub(super) files: BTreeMap<PathBuf, Vec<u8>>,
+    /// The files in the `src` folders that do not count, each with the reason.
+    pub(super) left_out: BTreeMap<PathBuf, &'static str>,
+}
+
+/// What the entries of a submission have shown so far.
+#[derive(Default)]
+struct Found {
+    /// For each folder that has labs, its code.
+    tops: BTreeMap<PathBuf, Submission>,
+    years: BTreeMap<PathBuf, u16>,
+    /// The files and bytes of Rust code, and of other files.
+    totals: [(usize, usize); 2],
+    archives: Vec<PathBuf>,
 }
 
 impl Submission {
-    /// Returns the submission in a folder. If `all` is true, returns the submissions in its
-    /// subfolders, sorted by name.
-    pub(super) fn find(folder: &Path, all: bool) -> Result<Vec<Self>, String> {
-        let new = |folder: PathBuf| {
-            let full = folder.canonicalize().map_err(|error| failed("read", &folder, &error))?;
-            let name = full.file_name().unwrap_or(full.as_os_str());
-            Ok(Submission { name: printing::escaped_name(name).into_owned(), folder: full })
+    /// Reads a folder or an archive. The error says why it cannot be graded.
+    pub(super) fn open(path: &Path) -> Result<Self, String> {
+        let entries = |visit: Visitor<'_>| match path.metadata()? {
+            data if data.is_dir() => {
+                archive::of_folder(path, &|at, all| choose(path, at, all), visit)
+            }
+            data if data.is_file() => archive::of_archive(File::open(path)?, visit),
+            _ => Err(io::Error::other("it is neither a folder nor a file")),
         };
-        let entries = fs::read_dir(folder).map_err(|error| failed("read", folder, &error))?;
-        if !all {
-            return Ok(vec![new(folder.to_owned())?]);
-        }
-        let mut folders = Vec::new();
-        for entry in entries {
-            let path = entry.map_err(|error| failed("read", folder, &error))?.path();
-            let is_hidden = path.file_name().is_some_and(|name| name.as_encoded_bytes()[0] == b'.');
-            if path.is_dir() && !is_hidden {
-                folders.push(path);
-            }
-        }
-        folders.sort();
-        if folders.is_empty() {
-            let folder = printing::escaped_name(folder);
-            return Err(format!("{folder} has no folder: --all needs one for each submission"));
-        }
-        folders.into_iter().map(new).collect()
-    }
-
-    /// Returns whether the submission has code of a lab.
-    pub(super) fn has(&self, lab: &str) -> bool {
-        self.folder.join(lab).join("src").is_dir()
-    }
-
-    /// Returns the source files of a lab, with their paths in the submission. The error is
-    /// for the student.
-    pub(super) fn read(&self, lab: &str) -> Result<Vec<(PathBuf, Vec<u8>)>, String> {
-        let top = PathBuf::from(lab);
-        let mut files = Vec::new();
-        // The first two folders must not be links either.
-        let mut folders = vec![top.join("src")];
-        for folder in [&top, &folders[0]] {
-            match fs::symlink_metadata(self.folder.join(folder)) {
-                Ok(data) if data.is_dir() => {}
-                Ok(_) => return Err(format!("{} is not a folder", folder.display())),
-                Err(_) => return Err(format!("{lab}/src is missing")),
-            }
-        }
-        while let Some(folder) = folders.pop() {
-            let unreadable = |error| failed("read", &folder, &error);
-            for entry in fs::read_dir(self.folder.join(&folder)).map_err(unreadable)? {
-                let entry = entry.map_err(unreadable)?;
-                let path = folder.join(entry.file_name());
-                let kind = entry.file_type().map_err(unreadable)?;
-                if kind.is_dir() {
-                    folders.push(path);
-                } else {
-                    files.push((path.clone(), self.read_file(&path, kind)?));
+        let read = || {
+            let found = Found::of(&entries)?;
+            // Learning platforms put what a student has uploaded into a folder or an archive.
+            let ([inner], true) = (&found.archives[..], found.tops.is_empty()) else {
+                return Ok(found);
+            };
+            let mut bytes = None;
+            entries(&mut |path, _, contents| {
+                if path == inner {
+                    bytes = contents(MAX_INNER)?;
                 }
-                if files.len() + folders.len() > MAX_FILES {
-                    return Err(format!("{lab}/src has more than {MAX_FILES} files"));
-                }
-            }
-        }
-        Ok(files)
+                Ok(())
+            })?;
+            let bytes = bytes.ok_or(io::Error::other("its archive is larger than 256 MiB"))?;
+            Found::of(&|visit| archive::of_archive(Cursor::new(&bytes), visit))
+        };
+        read().map_err(|error: io::Error| format!("cannot be read: {error}"))?.submission()
     }
 
-    fn read_file(&self, path: &Path, kind: FileType) -> Result<Vec<u8>, String> {
-        let from = self.folder.join(path);
-        let shown = printing::escaped_name(path);
-        if !kind.is_file() {
-            return Err(format!("{shown} is not a file (links do not count)"));
-        }
-        let size = fs::metadata(&from).map_err(|error| failed("read", path, &error))?.len();
-        if size > MAX_BYTES {
-            return Err(format!("{shown} is larger than 1 MiB"));
-        }
-        fs::read(&from).map_err(|error| failed("read", path, &error))
+    /// Returns a line about the files that do not count.
+    pub(super) fn note(&self) -> Option<String> {
+        let shown =
+            |(path, why): (&PathBuf, _)| format!("{} ({why})", printing::escaped_name(path));
+        let mut names: Vec<String> = self.left_out.iter().take(NAMED).map(shown).collect();
+        let more = self.left_out.len() - names.len();
+        names.extend((more > 0).then(|| format!("and {more} more")));
+        (!names.is_empty()).then(|| format!("left out: {}", names.join(", ")))
     }
+
+    /// Returns why the code of a lab is incomplete. It may compile all the same.
+    pub(super) fn gap(&self, lab: &str) -> Option<String> {
+        let is_code = |path: &Path| path.starts_with(lab) && is_rust(path) && !is_hidden(path);
+        if let Some((path, why)) = self.left_out.iter().find(|(path, _)| is_code(path)) {
+            return Some(format!("{} is left out: {why}", printing::escaped_name(path)));
+        }
+        let has_root = self.files.contains_key(&Path::new(lab).join("src/lib.rs"));
+        (self.labs.contains(lab) && !has_root).then(|| format!("{lab}/src/lib.rs is missing"))
+    }
+}
+
+impl Found {
+    fn of(entries: &dyn Fn(Visitor<'_>) -> io::Result<()>) -> io::Result<Self> {
+        let mut found = Found::default();
+        entries(&mut |path, kind, contents| found.add(path, kind, contents))?;
+        Ok(found)
+    }
+
+    fn add(&mut self, path: &Path, kind: Kind, contents: Contents<'_>) -> io::Result<()> {
+        let (folder, source) = split(path);
+        if folder.parent().is_some_and(is_ignored) || source.is_some() && is_ignored(&folder) {
+            return Ok(());
+        }
+        let Some((lab, source)) = source else {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            if kind == Kind::Other && LABS.contains(&*name) {
+                return Err(io::Error::other("a lab must be a folder, not a link"));
+            } else if kind == Kind::File && name == record::NAME {
+                let text = contents(MAX_FILE)?.unwrap_or_default();
+                let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text);
+                let record: serde_json::Value = serde_json::from_slice(text).unwrap_or_default();
+                let year = record["year"].as_u64().and_then(|year| u16::try_from(year).ok());
+                self.years.extend(year.map(|year| (path.with_file_name(""), year)));
+            } else if kind == Kind::File && archive::stem(&name).is_some() && !is_hidden(path) {
+                self.archives.push(path.to_owned());
+            }
+            return Ok(());
+        };
+        let code = self.tops.entry(folder).or_default();
+        code.labs.insert(lab);
+        let (count, size) = &mut self.totals[usize::from(!is_rust(&source))];
+        let why = match kind {
+            Kind::Folder => return Ok(()),
+            _ if is_hidden(&source) => "its name begins with a dot",
+            Kind::Other => "it is a link",
+            Kind::File if *count >= MAX_TOTAL.0 || *size >= MAX_TOTAL.1 => "too many files",
+            Kind::File => match contents(MAX_FILE)? {
+                None => "it is larger than 1 MiB",
+                Some(bytes) => {
+                    (*count, *size) = (*count + 1, *size + bytes.len());
+                    code.files.insert(source, bytes);
+                    return Ok(());
+                }
+            },
+        };
+        code.left_out.insert(source, why);
+        Ok(())
+    }
+
+    /// Returns the code that is nearest to the top. Deeper folders are copies, such as a backup.
+    fn submission(mut self) -> Result<Submission, String> {
+        let depth = |top: &PathBuf| top.iter().count();
+        let least = self.tops.keys().map(depth).min();
+        self.tops.retain(|top, _| Some(depth(top)) == least);
+        let candidates =
+            if self.tops.is_empty() { self.archives } else { self.tops.keys().cloned().collect() };
+        if let [first, second, ..] = &candidates[..] {
+            let [first, second] = [first, second].map(printing::escaped_name);
+            return Err(format!("has both {first} and {second}: keep one of them"));
+        }
+        let (top, code) = self.tops.pop_first().unwrap_or_default();
+        Ok(Submission { year: self.years.get(&top).copied(), ..code })
+    }
+}
+
+/// Splits `a/raft/src/lib.rs` into `a`, the lab, and `raft/src/lib.rs`. Returns other paths whole.
+fn split(path: &Path) -> (PathBuf, Option<(String, PathBuf)>) {
+    let names: Vec<_> = path.iter().map(|name| name.to_string_lossy()).collect();
+    let lab = names.windows(2).position(|pair| LABS.contains(&*pair[0]) && pair[1] == "src");
+    let Some(lab) = lab else { return (path.to_owned(), None) };
+    (
+        path.iter().take(lab).collect(),
+        Some((names[lab].to_string(), path.iter().skip(lab).collect())),
+    )
+}
+
+/// Keeps the entries of a folder that may lead to code, so that logs and builds cost no time.
+fn choose(top: &Path, folder: &Path, entries: &mut Vec<PathBuf>) {
+    let is_source = |path: &Path| split(path).1.is_some();
+    let is_lab =
+        |path: &PathBuf| is_source(&path.join("src")) && top.join(path).join("src").exists();
+    if is_source(folder) {
+        return;
+    }
+    if entries.iter().any(|path| is_source(path)) {
+        entries.retain(|path| is_source(path));
+    } else if entries.iter().any(is_lab) {
+        entries.retain(|path| is_lab(path) || path.ends_with(record::NAME));
+    } else {
+        entries.retain(|path| !is_ignored(path) || path.ends_with(record::NAME));
+    }
+}
+
+/// Returns whether a tool has made a folder, and not the student.
+fn is_ignored(folder: &Path) -> bool {
+    is_hidden(folder) || folder.iter().any(|name| name == "__MACOSX" || name == "target")
+}
+
+fn is_hidden(path: &Path) -> bool {
+    path.iter().any(|name| name.as_encoded_bytes().starts_with(b"."))
+}
+
+fn is_rust(path: &Path) -> bool {
+    path.extension().is_some_and(|end| end == "rs")
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+    use std::io::Write;
+
     use super::*;
+    use handout::contents::Item;
 
-    #[cfg(unix)]
-    #[test]
-    fn only_real_files_are_read() {
-        let scratch = tempfile::tempdir().unwrap();
-        let source = scratch.path().join("alice/raft/src");
-        fs::create_dir_all(&source).unwrap();
-        fs::write(source.join("lib.rs"), "mod a;").unwrap();
-        fs::write(scratch.path().join("grades"), "").unwrap();
-        let submissions = Submission::find(scratch.path(), true).unwrap();
-        let [alice] = &submissions[..] else { panic!("{submissions:?}") };
-        assert_eq!((&*alice.name, alice.has("raft"), alice.has("kvraft")), ("alice", true, false));
-        let files = alice.read("raft").unwrap();
-        assert_eq!(files, [(PathBuf::from("raft/src/lib.rs"), b"mod a;".to_vec())]);
-        assert_eq!(alice.read("kvraft").unwrap_err(), "kvraft/src is missing");
+    fn items(files: &[(&str, &[u8])]) -> Vec<Item> {
+        let item = |&(path, contents): &(&str, &[u8])| Item {
+            path: path.into(),
+            contents: contents.to_vec(),
+            is_students: true,
+            is_program: false,
+        };
+        files.iter().map(item).collect()
+    }
 
-        std::os::unix::fs::symlink("/etc/passwd", source.join("a.rs")).unwrap();
-        let error = alice.read("raft").unwrap_err();
-        assert_eq!(error, "raft/src/a.rs is not a file (links do not count)");
-        std::os::unix::fs::symlink(&source, scratch.path().join("alice/raft2")).unwrap();
-        assert_eq!(alice.read("raft2").unwrap_err(), "raft2 is not a folder");
+    /// Writes the names itself, because the library refuses dangerous ones.
+    fn tar_gz(files: &[(&str, &[u8])]) -> Vec<u8> {
+        let mut tar = tar::Builder::new(Vec::new());
+        for (name, contents) in files {
+            let mut header = tar::Header::new_gnu();
+            header.as_old_mut().name[..name.len()].copy_from_slice(name.as_bytes());
+            header.set_size(contents.len() as u64);
+            header.set_cksum();
+            tar.append(&header, *contents).unwrap();
+        }
+        let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        packed.write_all(&tar.into_inner().unwrap()).unwrap();
+        packed.finish().unwrap()
+    }
+
+    fn open(bytes: &[u8]) -> Result<Submission, String> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, bytes).unwrap();
+        Submission::open(file.path())
     }
 
     #[test]
-    fn too_many_files_are_an_error() {
-        let scratch = tempfile::tempdir().unwrap();
-        let source = scratch.path().join("raft/src");
-        fs::create_dir_all(&source).unwrap();
-        for number in 0..=MAX_FILES {
-            fs::write(source.join(number.to_string()), "").unwrap();
+    fn every_packing_gives_the_same_code() {
+        let log = vec![b'x'; 2 << 20];
+        let files: [(&str, &[u8]); 7] = [
+            ("a/my labs/.handout.json", br#"{"year": 2026}"#),
+            ("a/my labs/raft/src/lib.rs", b"mod a;"),
+            ("a/my labs/raft/src/._lib.rs", b"\0"),
+            ("a/my labs/raft/src/debug.log", &log),
+            ("a/my labs/raft/tests/main.rs", b"other tests"),
+            ("a/my labs/old/raft/src/lib.rs", b"a backup"),
+            ("__MACOSX/a/raft/src/._lib.rs", b"\0"),
+        ];
+        let folder = tempfile::tempdir().unwrap();
+        items(&files).iter().try_for_each(|item| item.write(folder.path())).unwrap();
+        let of_windows = files.map(|(name, _)| name.replace('/', "\\"));
+        let of_windows: Vec<_> =
+            of_windows.iter().zip(files).map(|(name, (_, text))| (&**name, text)).collect();
+        let zip = archive::zip(&items(&files));
+        let packings =
+            [&zip, &tar_gz(&files), &tar_gz(&of_windows), &tar_gz(&[("up/lab.zip", &zip)])];
+        for found in
+            packings.map(|bytes| open(bytes)).into_iter().chain([Submission::open(folder.path())])
+        {
+            let found = found.unwrap();
+            assert_eq!(
+                found.files,
+                BTreeMap::from([("raft/src/lib.rs".into(), b"mod a;".to_vec())])
+            );
+            assert_eq!((found.year, found.gap("raft")), (Some(2026), None));
+            assert!(found.note().unwrap().contains("debug.log (it is larger than 1 MiB)"));
         }
-        let submission = &Submission::find(scratch.path(), false).unwrap()[0];
-        assert_eq!(submission.read("raft").unwrap_err(), "raft/src has more than 1000 files");
+    }
+
+    #[test]
+    fn a_bad_packing_has_a_reason() {
+        let good = tar_gz(&[("raft/src/lib.rs", b"mod a;")]);
+        for (bytes, reason) in [
+            (&b"Rar!\x1a\x07"[..], "it is no folder, and no zip, tar or tar.gz archive"),
+            (&good[..good.len() - 6], "cannot be read: "),
+            (&tar_gz(&[("raft/src/../../../x", b"")]), "../x leads out of the archive"),
+            (&tar_gz(&[("a/raft/src/a.rs", b""), ("b/raft/src/a.rs", b"")]), "has both a and b"),
+            (&tar_gz(&[("1.zip", b""), ("2.zip", b"")]), "has both 1.zip and 2.zip"),
+        ] {
+            let error = open(bytes).unwrap_err();
+            assert!(error.contains(reason), "{error}");
+        }
+        let names: Vec<_> = (0..=1000).map(|number| format!("raft/src/{number}.rs")).collect();
+        let many: Vec<_> = names.iter().map(|name| (&**name, &b""[..])).collect();
+        let gap = open(&tar_gz(&many)).unwrap().gap("raft").unwrap();
+        assert!(gap.ends_with("1000.rs is left out: too many files"), "{gap}");
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn links_are_not_followed() {
+        let scratch = tempfile::tempdir().unwrap();
+        let (alice, secret) = (scratch.path().join("alice"), scratch.path().join("grades"));
+        items(&[("raft/src/lib.rs", b"")])[0].write(&alice).unwrap();
+        fs::write(&secret, "").unwrap();
+        let link = |to: &Path, name| std::os::unix::fs::symlink(to, alice.join(name)).unwrap();
+        link("alice@laptop.1234".as_ref(), "raft/src/.#lib.rs");
+        assert_eq!(Submission::open(&alice).unwrap().gap("raft"), None);
+        link(&secret, "raft/src/a.rs");
+        let found = Submission::open(&alice).unwrap();
+        assert_eq!(found.files.len(), 1);
+        assert_eq!(found.gap("raft").unwrap(), "raft/src/a.rs is left out: it is a link");
+        link(&alice.join("raft"), "kvraft");
+        assert!(Submission::open(&alice).unwrap_err().contains("kvraft: a lab must be a folder"));
     }
 }

@@ -3,19 +3,32 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::path::Path;
 use std::process::{Command, ExitStatus};
-use std::time::Duration;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
 
 use procfs::process::{Stat, all_processes};
 
-use super::Consumption;
+use super::{Consumption, Limit};
+
+/// All processes, and when they were read. Reading them takes milliseconds, so the runs share it.
+static PROCESSES: Mutex<Option<(Instant, Vec<Stat>)>> = Mutex::new(None);
+
+/// The time for which these figures stay in use.
+const FRESH: Duration = Duration::from_millis(100);
 
 /// Measures the process that leads a process group, the other processes of this group,
 /// and the descendants of all these.
 pub(crate) fn consumption(leader: u32) -> Consumption {
-    let stats = all_processes().into_iter().flatten();
-    // Ignore errors: a process may end at any time.
-    let stats: Vec<Stat> = stats.filter_map(|process| process.ok()?.stat().ok()).collect();
+    let mut latest = PROCESSES.lock().expect("no holder panics");
+    latest.take_if(|(time, _)| time.elapsed() > FRESH);
+    let (_, stats) = latest.get_or_insert_with(|| {
+        let stats = all_processes().into_iter().flatten();
+        // Ignore errors: a process may end at any time.
+        let stats = stats.filter_map(|process| process.ok()?.stat().ok()).collect();
+        (Instant::now(), stats)
+    });
     let in_group =
         stats.iter().filter(|stat| stat.pgrp == leader.cast_signed()).map(|stat| stat.pid);
     let mut family: BTreeSet<i32> = in_group.collect();
@@ -37,22 +50,26 @@ pub(crate) fn consumption(leader: u32) -> Consumption {
     usage
 }
 
-/// Limits each process of a command: its CPU time in seconds, and its memory and files in bytes.
-pub(crate) fn limit(command: &mut Command, [cpu, memory, files]: [u64; 3]) {
-    let limits = [
-        (libc::RLIMIT_CPU, cpu),
-        (libc::RLIMIT_DATA, memory),
-        (libc::RLIMIT_FSIZE, files),
-        (libc::RLIMIT_CORE, 0),
-    ];
+/// Limits each process of a command: its CPU time in seconds, and its files in bytes. Also sets
+/// its user, and lowers its priority if it is patient.
+pub(crate) fn limit(
+    command: &mut Command,
+    [cpu, files]: [u64; 2],
+    user: Option<u32>,
+    is_patient: bool,
+) {
+    if let Some(user) = user {
+        command.uid(user).gid(user);
+    }
+    let limits = [(libc::RLIMIT_CPU, cpu), (libc::RLIMIT_FSIZE, files), (libc::RLIMIT_CORE, 0)];
     let set = move || {
         for (resource, limit) in limits {
             let mut present = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
             // SAFETY: `present` has room for what the call writes.
             let mut result = unsafe { libc::getrlimit(resource, &raw mut present) };
-            // Only root may raise a limit.
-            let limit = limit.min(present.rlim_max);
-            let new = libc::rlimit { rlim_cur: limit, rlim_max: limit };
+            // Only root may raise a limit. At the hard limit of CPU time, the signal would not say why the process ends.
+            let [rlim_cur, rlim_max] = [limit, limit + 1].map(|limit| limit.min(present.rlim_max));
+            let new = libc::rlimit { rlim_cur, rlim_max };
             if result == 0 {
                 // SAFETY: the call only reads `new`.
                 result = unsafe { libc::setrlimit(resource, &raw const new) };
@@ -61,11 +78,37 @@ pub(crate) fn limit(command: &mut Command, [cpu, memory, files]: [u64; 3]) {
                 return Err(io::Error::last_os_error());
             }
         }
+        if is_patient {
+            // SAFETY: the call accesses no memory. If it fails, the priority only stays.
+            unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, 10) };
+        }
         Ok(())
     };
-    // SAFETY: between fork and exec a program may call `getrlimit` and `setrlimit`.
-    // The closure calls nothing else.
+    // SAFETY: between fork and exec a program may make these system calls. The closure calls
+    // nothing else.
     unsafe { command.pre_exec(set) };
+}
+
+/// Gives a file, or a folder with all that it contains, to another user.
+pub(crate) fn give(path: &Path, user: u32) -> io::Result<()> {
+    let data = path.symlink_metadata()?;
+    if std::os::unix::fs::MetadataExt::uid(&data) != user {
+        std::os::unix::fs::lchown(path, Some(user), Some(user))?;
+    }
+    if data.is_dir() {
+        path.read_dir()?.try_for_each(|entry| give(&entry?.path(), user))?;
+    }
+    Ok(())
+}
+
+/// Returns the limit whose signal has ended a process.
+pub(crate) fn ended_by(status: ExitStatus) -> Option<Limit> {
+    match status.signal()? {
+        libc::SIGXCPU => Some(Limit::Cpu),
+        libc::SIGXFSZ => Some(Limit::Files),
+        libc::SIGKILL => Some(Limit::System),
+        _ => None,
+    }
 }
 
 /// Returns the status of a process that this signal has killed.

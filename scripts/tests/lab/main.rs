@@ -2,6 +2,7 @@
 //! `../workspaces`.
 
 mod progress;
+mod releases;
 mod wrong;
 
 use std::process::{Command, Output};

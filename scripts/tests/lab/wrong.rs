@@ -5,7 +5,8 @@ use crate::lab;
 #[test]
 fn wrong_input_is_one_line() {
     let scratch = tempfile::tempdir().unwrap();
-    let empty = scratch.path().to_str().unwrap();
+    let (class, nothing) = (scratch.path().to_str().unwrap(), tempfile::tempdir().unwrap());
+    let empty = nothing.path().to_str().unwrap();
     let raft = scratch.path().join("alice/raft/src");
     std::fs::create_dir_all(&raft).unwrap();
     let alice = scratch.path().join("alice").to_str().unwrap().to_owned();
@@ -22,6 +23,12 @@ fn wrong_input_is_one_line() {
         (vec!["grade", &alice, "--points", &table], "there is no lab `rafft`"),
         (vec!["grade", &alice, "--json", "/no/such/file"], "cannot write /no/such/file"),
         (vec!["grade", &alice, "--with-solution", "x"], "2023 has no lab `x`"),
+        (vec!["grade", &alice, "--fair"], "--secret"),
+        (vec!["grade", &alice, "--secret", "/no/such/file"], "cannot read /no/such/file"),
+        (vec!["grade", class, "--all", "--shard", "3/2"], "expected I/N"),
+        (vec!["merge", &table], "has no results of lab grade"),
+        (vec!["gradescope", "a.zip"], "name the tests of the assignment"),
+        (vec!["submit", "2A"], "is not a workspace from scripts/handout"),
         (vec!["explain", "figure_9_2C"], "the nearest names: figure_8_2C"),
         (vec!["explain", "2A", "--seed", "0xg"], "a seed is a 64-bit number"),
         (vec!["grades"], "unrecognized subcommand 'grades'"),
@@ -32,4 +39,22 @@ fn wrong_input_is_one_line() {
         assert_eq!((output.status.code(), errors.len()), (Some(2), 1), "{arguments:?}: {stderr}");
         assert!(errors[0].contains(message), "{arguments:?}: {stderr}");
     }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_blocked_bubblewrap_gives_its_reason() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let scratch = tempfile::tempdir().unwrap();
+    let (program, reason) = (scratch.path().join("bwrap"), "setting up uid map: Permission denied");
+    std::fs::write(&program, format!("#!/bin/sh\necho 'bwrap: {reason}' >&2; exit 1")).unwrap();
+    std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
+    let path = format!("{}:{}", scratch.path().display(), std::env::var("PATH").unwrap());
+    let mut lab = std::process::Command::new(env!("CARGO_BIN_EXE_lab"));
+    let output =
+        lab.args(["check", "2A", "--require-isolation"]).env("PATH", path).output().unwrap();
+    let stderr = String::from_utf8(output.stderr).unwrap();
+    assert_eq!((output.status.code(), stderr.lines().count()), (Some(2), 1), "{stderr}");
+    assert!(stderr.contains(reason), "{stderr}");
 }

@@ -20,14 +20,11 @@ const BAD: [(&str, &str, &str); 15] = [
     (
         "files",
         "for name in 0..100_000 { std::fs::write(std::env::temp_dir().join(name.to_string()), \"x\").unwrap(); }",
-        "No space left on device",
+        "the limit for files is 64 MiB",
     ),
     ("forged", FORGED, "the run's report is forged: the tester has not written it"),
-    (
-        "gigabyte",
-        "for _ in 0..1_000_000 { println!(\"{:1000}\", 1); }",
-        "the run printed more than 10 MB",
-    ),
+    // The skeleton goes on to its first task: the output has ended nothing.
+    ("output", "for _ in 0..100_000 { println!(\"{:1000}\", 1); }", "2A: start an election"),
     (
         "hook",
         "std::panic::set_hook(Box::new(|_| std::process::exit(0)));",
@@ -35,7 +32,11 @@ const BAD: [(&str, &str, &str); 15] = [
     ),
     ("include", "let _ = include_str!(\"KIT/raft/src/raft.rs\");", "raft does not compile"),
     ("loop", "loop { std::hint::spin_loop(); }", "in a loop without any operation of labrt"),
-    ("memory", "let mut all = Vec::new(); loop { all.push(vec![1u8; 1 << 20]); }", "memory"),
+    (
+        "memory",
+        "let mut all = Vec::new(); loop { all.push(vec![1u8; 1 << 20]); }",
+        "used more than 1024 MiB of memory",
+    ),
     ("memory-file", "std::fs::write(\"/proc/self/mem\", \"x\").unwrap();", "Err` value: Os"),
     ("outside", "std::fs::write(\"FOLDER/escaped\", \"x\").unwrap();", "No such file or directory"),
     ("panic", "panic!(\"at the start\");", "at the start"),
@@ -50,7 +51,11 @@ const BAD: [(&str, &str, &str); 15] = [
         "std::thread::sleep(std::time::Duration::from_secs(100_000));",
         "sleeps in real time",
     ),
-    ("unsafe", "unsafe { std::hint::unreachable_unchecked() }", "raft does not compile"),
+    (
+        "unsafe",
+        "unsafe { std::hint::unreachable_unchecked() }",
+        "does not compile; the code must not be unsafe",
+    ),
 ];
 
 /// Writes a line like the tester's, and ends the process with success.

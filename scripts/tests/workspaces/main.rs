@@ -4,6 +4,7 @@
 #![cfg(target_os = "linux")]
 
 mod bad;
+mod class;
 mod labs;
 mod raft;
 mod shared_target;

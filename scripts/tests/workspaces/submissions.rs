@@ -1,7 +1,7 @@
 //! Writes submissions, and grades them.
 
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Output};
 use std::sync::{Mutex, PoisonError};
 
 use serde_json::Value;
@@ -11,6 +11,16 @@ use crate::kit;
 
 /// Only one `lab grade` can use this repository at a time.
 static GRADER: Mutex<()> = Mutex::new(());
+
+/// Runs `lab` in this repository. `adjust` may change the command.
+pub(crate) fn lab(arguments: &[&str], adjust: impl FnOnce(&mut Command)) -> Output {
+    let _guard = GRADER.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut lab = Command::new(env!("CARGO_BIN_EXE_lab"));
+    // Each submission is compiled, but runs only briefly.
+    lab.env("CARGO_PROFILE_DEV_OPT_LEVEL", "0").env("CARGO_PROFILE_DEV_DEBUG", "false");
+    adjust(lab.args(arguments).current_dir(kit()));
+    lab.output().unwrap()
+}
 
 /// Some submissions in a temporary folder.
 pub(crate) struct Submissions(TempDir);
@@ -47,11 +57,7 @@ impl Submissions {
         let json = self.0.path().join("grades.json");
         let (folder, json) = (self.folder(), json.to_str().unwrap());
         let options = ["grade", "--all", folder.to_str().unwrap(), "--json", json];
-        let _guard = GRADER.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut lab = Command::new(env!("CARGO_BIN_EXE_lab"));
-        // Each submission is compiled, but runs only briefly.
-        lab.env("CARGO_PROFILE_DEV_OPT_LEVEL", "0").env("CARGO_PROFILE_DEV_DEBUG", "false");
-        let output = lab.args(options).args(arguments).current_dir(kit()).output().unwrap();
+        let output = lab(&[&options, arguments].concat(), |_| {});
         assert!(output.status.success(), "{output:?}");
         serde_json::from_str(&std::fs::read_to_string(json).unwrap()).unwrap()
     }

@@ -1,0 +1,146 @@
+//! The archive of an autograder for Gradescope, and the file `results.json`.
+//!
+//! Both follow <https://gradescope-autograders.readthedocs.io/en/latest/specs/>.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use super::options::Gradescope;
+use super::results::{self, Fault, Graded, Row};
+use super::scheme::Scheme;
+use super::{archive, report};
+use handout::class::HIDDEN;
+use handout::contents::Item;
+use handout::course::USUAL_YEAR;
+use handout::{checkout, failed, git};
+
+/// The seconds of a container that remain for its start and for the results.
+const RESERVE: u64 = 45;
+
+/// The MiB of a container that remain for the grader.
+const OF_GRADER: u64 = 256;
+
+/// Runs `lab gradescope`.
+pub(super) fn run(options: &Gradescope) -> Result<(), String> {
+    let Gradescope { file, rules, minutes, memory } = options;
+    let kit = crate::root::kit()?;
+    if rules.tests.is_empty() {
+        return Err("name the tests of the assignment, such as raft or 2A".to_owned());
+    }
+    // A student must not choose the year.
+    let year = rules.year.unwrap_or(USUAL_YEAR);
+    Scheme::new(rules, year)?.handout(&kit, |_| true)?;
+    let mut items = Vec::new();
+    let mut add = |path: PathBuf, contents: Vec<u8>| {
+        items.push(Item {
+            is_program: contents.starts_with(b"#!/"),
+            path,
+            contents,
+            is_students: false,
+        });
+    };
+    let read = |path: &Path| fs::read(path).map_err(|error| failed("read", path, &error));
+    let mut words = rules.words(year);
+    words.push(format!("--memory={}", memory - OF_GRADER));
+    for (name, path) in [("points", &rules.points), ("secret", &rules.secret)] {
+        if let Some(path) = path {
+            add(name.into(), read(path)?);
+            words.push(format!("--{name}=../{name}"));
+        }
+    }
+    let words: Vec<_> =
+        words.iter().map(|word| printing::Shell::Posix.quoted(word.as_bytes())).collect();
+    let settings = format!("options+=({})\nseconds={}\n", words.join(" "), minutes * 60 - RESERVE);
+    for (name, text) in [
+        ("common.sh", include_str!("gradescope/common.sh").to_owned() + &settings),
+        ("setup.sh", include_str!("gradescope/setup.sh").to_owned()),
+        ("run_autograder", include_str!("gradescope/run_autograder").to_owned()),
+    ] {
+        add(name.into(), text.replace("\r\n", "\n").into_bytes());
+    }
+    add(Path::new("kit").join(results::COMMIT), results::commit(&kit).into_bytes());
+    for name in files(&kit, file)? {
+        add(Path::new("kit").join(&name), read(&kit.join(name))?);
+    }
+    checkout::write(file, &archive::zip(&items), false)?;
+    let file = printing::escaped_name(file);
+    printing::to_stdout(format!(
+        "upload {file} as the autograder; it has the solutions, so keep it private\n"
+    ))
+}
+
+/// Returns the files of the kit, with the hidden tests even if Git ignores them.
+fn files(kit: &Path, archive: &Path) -> Result<Vec<PathBuf>, String> {
+    let mut names = git::files(kit)?;
+    for lab in fs::read_dir(kit.join(HIDDEN)).into_iter().flatten().flatten() {
+        let tests = fs::read_dir(lab.path()).into_iter().flatten().flatten();
+        names.extend(
+            tests.map(|test| Path::new(HIDDEN).join(lab.file_name()).join(test.file_name())),
+        );
+    }
+    names.sort();
+    names.dedup();
+    let is_archive =
+        |name: &Path| same_file::is_same_file(kit.join(name), archive).unwrap_or(false);
+    names.retain(|name| {
+        kit.join(name).is_file() && !is_archive(name) && name != Path::new(results::COMMIT)
+    });
+    Ok(names)
+}
+
+/// Writes `results.json`. The format needs a score, so a fault of the machine writes nothing.
+pub(super) fn write_results(path: &Path, row: Row<'_>, kit: &str) -> Result<(), String> {
+    let Some(results) = results(row, kit) else { return Ok(()) };
+    report::put(path, format!("{results:#}\n").as_bytes())
+}
+
+fn results(row: Row<'_>, kit: &str) -> Option<Value> {
+    let grade = match row {
+        Ok(grade) => grade,
+        Err(Fault::Packing(reason)) => {
+            let output = format!(
+                "Your submission was not graded: {reason}\n\
+                 Write an archive with `scripts/lab submit`, and hand that in."
+            );
+            return Some(json!({ "score": 0, "output": output, "output_format": "text" }));
+        }
+        Err(_) => return None,
+    };
+    let test = |test: &Graded| {
+        json!({
+            "name": format!("{}: {}", test.part, test.tally.name()),
+            "score": test.points,
+            "max_score": test.of,
+            "output": format!("{}\n{}", report::reason(grade, test), report::details(test)),
+            "visibility": if test.hidden { "after_published" } else { "visible" },
+        })
+    };
+    Some(json!({
+        "score": grade.points,
+        "execution_time": grade.wall_s.ceil() as u64,
+        "output": format!("{}Graded with the kit {kit}.", report::remarks(grade)),
+        // The default of this field shows a student's text as HTML.
+        "output_format": "text",
+        "tests": grade.tests.iter().map(test).collect::<Vec<_>>(),
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn results_have_the_fields_of_the_specification() {
+        let mut grade = report::tests::grade();
+        grade.tests[2].hidden = true;
+        let found = results(Ok(&grade), "abc").unwrap();
+        assert_eq!((&found["score"], &found["output_format"]), (&json!(4.0), &json!("text")));
+        let failed = &found["tests"][1];
+        assert_eq!((&failed["score"], &failed["max_score"]), (&json!(0.0), &json!(4.0)));
+        assert!(failed["output"].as_str().unwrap().contains("LAB_SEED=0x3 cargo test"));
+        assert_eq!(found["tests"][2]["visibility"], "after_published");
+        assert_eq!(results(Err(&Fault::Machine("the disk is full".into())), ""), None);
+    }
+}

@@ -1,0 +1,356 @@
+//! The results of `lab grade`. These types also define the file that `--json` writes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fmt, fs};
+
+use serde::{Deserialize, Serialize};
+
+use super::options::Files;
+use super::{Ending, report};
+use crate::dstest::options::parse_shard;
+use crate::dstest::results::Tally;
+use handout::{failed, git};
+
+/// The version of the format of the JSON file.
+pub(super) const FORMAT: u32 = 1;
+
+/// The file with the commit of a kit that is no Git repository.
+pub(super) const COMMIT: &str = "course/commit";
+
+/// The results of a class.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Results {
+    pub(super) format: u32,
+    pub(super) year: u16,
+    pub(super) seeds: u64,
+    pub(super) real: Option<u64>,
+    /// Whether bubblewrap isolated the submissions.
+    pub(super) isolated: bool,
+    /// The commit of the kit.
+    #[serde(default)]
+    pub(super) kit: String,
+    /// A hash of the tests, the seeds and the points. Only results with the same hash compare.
+    #[serde(default)]
+    pub(super) setup: String,
+    /// The value of `--shard`.
+    pub(super) shard: Option<String>,
+    /// The grades, sorted by name.
+    pub(super) submissions: Vec<Grade>,
+    /// The submissions without a grade.
+    #[serde(default)]
+    pub(super) not_graded: BTreeMap<String, Fault>,
+}
+
+/// Why a submission has no grade.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "fault", content = "reason", rename_all = "lowercase")]
+pub(super) enum Fault {
+    /// The grader has not got to it.
+    Pending,
+    Packing(String),
+    Machine(String),
+}
+
+/// The result of a submission.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Grade {
+    /// The name of the submission.
+    pub(super) name: String,
+    /// The points that it gets.
+    pub(super) points: f64,
+    /// The points of all tests.
+    pub(super) of: f64,
+    /// The checks of all tests that gave up without a result. They cost no points.
+    #[serde(default)]
+    pub(super) unknown: u64,
+    /// The time that it took to grade the submission.
+    pub(super) wall_s: f64,
+    /// A hash of its code.
+    #[serde(default)]
+    pub(super) digest: String,
+    /// What an instructor should know, such as the files that were left out.
+    #[serde(default)]
+    pub(super) notes: Vec<String>,
+    /// Why the tests of a lab could not run, such as the messages of the compiler.
+    pub(super) problems: BTreeMap<String, String>,
+    /// The results of the tests.
+    pub(super) tests: Vec<Graded>,
+}
+
+/// The result of a test.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Graded {
+    /// The points that the submission gets.
+    pub(super) points: f64,
+    /// The points if all runs pass.
+    pub(super) of: f64,
+    /// The lab and its part, such as `raft 2A`.
+    #[serde(default)]
+    pub(super) part: String,
+    /// Whether students do not have the test.
+    #[serde(default)]
+    pub(super) hidden: bool,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) notes: Vec<String>,
+    /// The end of what the first failed run has printed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) diagnosis: Option<String>,
+    /// The runs.
+    #[serde(flatten)]
+    pub(super) tally: Tally,
+}
+
+/// A grade, or why there is none.
+pub(super) type Row<'a> = Result<&'a Grade, &'a Fault>;
+
+impl Results {
+    /// Returns all submissions, sorted by name.
+    pub(super) fn rows(&self) -> BTreeMap<&str, Row<'_>> {
+        let faults = self.not_graded.iter().map(|(name, fault)| (&**name, Err(fault)));
+        faults.chain(self.submissions.iter().map(|grade| (&*grade.name, Ok(grade)))).collect()
+    }
+
+    pub(super) fn grade(&self, name: &str) -> Option<&Grade> {
+        self.submissions.iter().find(|grade| grade.name == name)
+    }
+
+    /// Sets the result of a submission that has no grade yet.
+    pub(super) fn set(&mut self, name: &str, result: Result<Grade, Fault>) {
+        match result {
+            Ok(grade) => {
+                self.not_graded.remove(name);
+                let place = self.submissions.partition_point(|other| other.name < grade.name);
+                self.submissions.insert(place, grade);
+            }
+            Err(fault) => _ = self.not_graded.insert(name.to_owned(), fault),
+        }
+    }
+
+    /// Returns the number of submissions to which the grader has not got.
+    pub(super) fn pending(&self) -> usize {
+        self.not_graded.values().filter(|fault| **fault == Fault::Pending).count()
+    }
+
+    /// Says how many submissions have no grade, if there are any.
+    pub(super) fn ending(&self) -> Ending {
+        if self.not_graded.is_empty() {
+            return Ending::Done;
+        }
+        printing::error_line!(
+            "warning: {} of {} not graded",
+            self.not_graded.len(),
+            self.rows().len()
+        );
+        Ending::Incomplete
+    }
+
+    /// Reads a JSON file. A grader that has stopped before its first result leaves an empty one.
+    pub(super) fn saved(path: &Path) -> Result<Option<Self>, String> {
+        let text = fs::read(path).map_err(|error| failed("read", path, &error))?;
+        if text.is_empty() {
+            return Ok(None);
+        }
+        let wrong =
+            |why| format!("{} has no results of lab grade: {why}", printing::escaped_name(path));
+        let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text);
+        let mut results: Self =
+            serde_json::from_slice(text).map_err(|error| wrong(error.to_string()))?;
+        if results.format != FORMAT {
+            return Err(wrong(format!("it has the format {}, not {FORMAT}", results.format)));
+        }
+        for grade in &mut results.submissions {
+            let times =
+                grade.tests.iter().map(|test| test.tally.processes.real_s).chain([grade.wall_s]);
+            if times.into_iter().any(|time| !(0.0..1e9).contains(&time))
+                || grade.tests.iter().any(|test| test.tally.failed > test.tally.runs)
+            {
+                return Err(wrong(format!("{} has an impossible figure", grade.name)));
+            }
+            for Graded { part, tally, .. } in
+                grade.tests.iter_mut().filter(|test| test.part.is_empty())
+            {
+                *part = format!("{} {}", tally.package, handout::course::split(&tally.test).1);
+            }
+        }
+        Ok(Some(results))
+    }
+
+    /// Takes the grades of an earlier call, unless their code has changed. `digest` returns the
+    /// present hash of a submission's code.
+    pub(super) fn resume(
+        &mut self,
+        saved: Self,
+        digest: impl Fn(&str) -> Option<String>,
+    ) -> Result<(), String> {
+        if (&saved.setup, &saved.shard) != (&self.setup, &self.shard) {
+            return Err(
+                "the saved results are from other tests or options: leave out --resume".to_owned()
+            );
+        }
+        for grade in saved.submissions {
+            if digest(&grade.name).as_ref() == Some(&grade.digest) {
+                self.set(&grade.name.clone(), Ok(grade));
+            }
+        }
+        Ok(())
+    }
+
+    /// Joins the results of all shards of a class.
+    fn merged(files: Vec<(&PathBuf, Self)>) -> Result<Self, String> {
+        let shards = files.iter().filter_map(|(_, part)| parse_shard(part.shard.as_ref()?).ok());
+        let shards: BTreeSet<_> = shards.map(|shard| (shard.index, shard.of)).collect();
+        let mut expected =
+            shards.iter().flat_map(|&(_, of)| (1..=of).map(move |index| (index, of)));
+        if let Some((index, of)) = expected.find(|shard| !shards.contains(shard)) {
+            return Err(format!("the results of --shard {index}/{of} are missing"));
+        }
+        let mut files = files.into_iter();
+        let (first, mut all) = files.next().expect("the command line has a file");
+        for (path, part) in files {
+            let [first, path] = [first, path].map(printing::escaped_name);
+            if (&part.setup, part.year, part.seeds, part.real)
+                != (&all.setup, all.year, all.seeds, all.real)
+            {
+                return Err(format!("{first} and {path} are from different tests or options"));
+            }
+            let known = all.rows();
+            if let Some(name) = part.rows().into_keys().find(|name| known.contains_key(name)) {
+                return Err(format!("{name} is in {path} and in an earlier file"));
+            }
+            all.isolated &= part.isolated;
+            all.not_graded.extend(part.not_graded);
+            all.submissions.extend(part.submissions);
+        }
+        all.submissions.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(Results { shard: None, ..all })
+    }
+}
+
+/// Runs `lab merge`.
+pub(super) fn merge(paths: &[PathBuf], files: &Files) -> Result<Ending, String> {
+    let mut parts = Vec::new();
+    for path in paths {
+        let empty =
+            || format!("{} is empty: its grader has stopped early", printing::escaped_name(path));
+        parts.push((path, Results::saved(path)?.ok_or_else(empty)?));
+    }
+    let results = Results::merged(parts)?;
+    report::write(files, &results, |_| true)?;
+    let lines = results.rows().into_iter().map(|(name, row)| report::text(name, row, true));
+    printing::to_stdout(lines.collect::<String>())?;
+    Ok(results.ending())
+}
+
+/// Returns the commit of the kit.
+pub(super) fn commit(kit: &Path) -> String {
+    let of_git = git::run(kit, ["rev-parse", "--short=12", "HEAD"], "").ok();
+    let text =
+        of_git.or_else(|| fs::read(kit.join(COMMIT)).ok()).unwrap_or_else(|| "unknown".into());
+    let changes = if git::changes(kit).is_ok_and(|count| count > 0) { " with changes" } else { "" };
+    format!("{}{changes}", String::from_utf8_lossy(&text).trim())
+}
+
+/// Adds points up, without the digits that binary fractions leave and without a negative zero.
+pub(super) fn sum(points: impl Iterator<Item = f64>) -> f64 {
+    (points.fold(0.0, |sum, one| sum + one) * 1e6).round() / 1e6
+}
+
+impl Grade {
+    /// Adds up the points of the tests.
+    pub(super) fn new(
+        name: &str,
+        wall: Duration,
+        problems: BTreeMap<String, String>,
+        tests: Vec<Graded>,
+    ) -> Self {
+        Grade {
+            name: name.to_owned(),
+            points: sum(tests.iter().map(|test| test.points)),
+            of: sum(tests.iter().map(|test| test.of)),
+            unknown: tests.iter().map(|test| test.tally.unknown).fold(0, u64::saturating_add),
+            wall_s: wall.as_secs_f64(),
+            problems,
+            tests,
+            ..Grade::default()
+        }
+    }
+}
+
+impl Graded {
+    pub(super) fn is_torture(&self) -> bool {
+        self.tally.test.ends_with("_X")
+    }
+}
+
+/// The other errors of the grader are faults of the machine.
+impl From<String> for Fault {
+    fn from(reason: String) -> Self {
+        Fault::Machine(reason)
+    }
+}
+
+impl fmt::Display for Fault {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Fault::Pending => to.write_str("the grader has not got to it"),
+            Fault::Packing(reason) | Fault::Machine(reason) => to.write_str(reason),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn results(shard: &str, names: &[&str]) -> Results {
+        let grade = |name: &&str| Grade {
+            name: (*name).to_owned(),
+            digest: "1".into(),
+            ..Grade::default()
+        };
+        Results {
+            shard: Some(shard.into()),
+            submissions: names.iter().map(grade).collect(),
+            ..Results::default()
+        }
+    }
+
+    #[test]
+    fn a_merge_needs_each_shard_once_with_the_same_options() {
+        let path = PathBuf::from("a.json");
+        let merged = |parts: Vec<Results>| {
+            Results::merged(parts.into_iter().map(|part| (&path, part)).collect())
+        };
+        let first = || results("1/2", &["a", "c"]);
+        let all = merged(vec![results("2/2", &["b"]), first()]).unwrap();
+        assert_eq!(
+            Vec::from_iter(all.submissions.iter().map(|grade| &grade.name)),
+            ["a", "b", "c"]
+        );
+        for (second, error) in [
+            (first(), "the results of --shard 2/2 are missing"),
+            (results("2/2", &["c"]), "c is in a.json and in an earlier file"),
+            (
+                Results { setup: "other".into(), ..results("2/2", &[]) },
+                "different tests or options",
+            ),
+        ] {
+            assert!(merged(vec![first(), second]).unwrap_err().contains(error), "{error}");
+        }
+    }
+
+    #[test]
+    fn only_unchanged_code_keeps_its_grade() {
+        let mut new = results("1/1", &[]);
+        let digest = |name: &str| {
+            (name != "gone").then(|| if name == "same" { "1" } else { "2" }.to_owned())
+        };
+        new.resume(results("1/1", &["changed", "gone", "same"]), digest).unwrap();
+        assert_eq!(Vec::from_iter(new.rows().into_keys()), ["same"]);
+        assert!(
+            new.resume(Results { setup: "other".into(), ..results("1/1", &[]) }, digest).is_err()
+        );
+    }
+}

@@ -1,0 +1,90 @@
+//! The rules for a student's code, which `lab grade` and `lab submit` share.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::submission::Submission;
+use handout::contents::Item;
+use handout::{manifest, sync};
+
+/// In front of each root file of a student's code. Without unsafe code, a program cannot
+/// read the memory of the tester or run before the tests. This text is no line of its own,
+/// so that the line numbers in messages stay.
+const NO_UNSAFE: &str = "#![forbid(unsafe_code)] ";
+
+/// How the compiler says that it does not know a crate.
+const UNKNOWN_CRATE: [&str; 3] = ["unlinked crate", "can't find crate", "no external crate"];
+
+/// Writes a workspace with the files of a handout and a student's code for these labs. A lab
+/// without code keeps its skeleton. Returns the files.
+pub(super) fn write(
+    folder: &Path,
+    handout: &[Item],
+    code: &Submission,
+    labs: &[String],
+) -> Result<Vec<Item>, String> {
+    let source = |path: &Path| path.iter().take(2).collect::<PathBuf>();
+    let own = || code.files.iter().filter(|(path, _)| labs.iter().any(|lab| path.starts_with(lab)));
+    let replaced: BTreeSet<PathBuf> = own().map(|(path, _)| source(path)).collect();
+    let is_kept = |item: &&Item| !item.is_students || !replaced.contains(&source(&item.path));
+    let kept: Vec<&Item> = handout.iter().filter(is_kept).collect();
+    // A student cannot replace a file or a folder of the kit.
+    let clashes = |path: &Path| {
+        kept.iter().any(|kit| kit.path.starts_with(path) || path.starts_with(&kit.path))
+    };
+    let own = own().filter(|(path, _)| !clashes(path)).map(|(path, text)| Item {
+        contents: without_unsafe(path, text),
+        path: path.clone(),
+        is_students: true,
+        is_program: false,
+    });
+    let items: Vec<Item> = own.chain(kept.iter().copied().cloned()).collect();
+    sync::write(folder, &items.iter().collect::<Vec<_>>())?;
+    Ok(items)
+}
+
+/// Returns the crates that the code of a lab may use.
+pub(super) fn crates(handout: &[Item], lab: &str) -> Vec<String> {
+    let path = Path::new(lab).join("Cargo.toml");
+    let manifest = handout.iter().find(|item| item.path == path);
+    manifest.map(|item| manifest::crates(&item.contents)).unwrap_or_default()
+}
+
+/// Returns the first line of the report about a lab that does not compile. It names the rule that
+/// the code may have broken.
+pub(super) fn headline(handout: &[Item], lab: &str, messages: &str) -> String {
+    let rule = if messages.contains("forbid(unsafe_code)") && messages.contains("`unsafe") {
+        "; the code must not be unsafe".to_owned()
+    } else if UNKNOWN_CRATE.iter().any(|text| messages.contains(text)) {
+        format!("; it may use only the crates {}", crates(handout, lab).join(", "))
+    } else {
+        String::new()
+    };
+    format!("{lab} does not compile{rule}")
+}
+
+/// Forbids unsafe code in the root files of a student's crates.
+fn without_unsafe(path: &Path, text: &[u8]) -> Vec<u8> {
+    let names: Vec<_> = path.iter().skip(2).map(|name| name.to_string_lossy()).collect();
+    let names: Vec<&str> = names.iter().map(|name| &**name).collect();
+    if !matches!(names[..], ["lib.rs" | "main.rs"] | ["bin", _] | ["bin", _, "main.rs"]) {
+        return text.to_vec();
+    }
+    // A byte order mark is valid only at the start of a file.
+    [NO_UNSAFE.as_bytes(), text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text)].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn root_files_forbid_unsafe_code() {
+        let text = |path: &str| {
+            String::from_utf8(without_unsafe(path.as_ref(), "\u{feff}mod a;".as_bytes())).unwrap()
+        };
+        assert_eq!(text("raft/src/lib.rs"), "#![forbid(unsafe_code)] mod a;");
+        assert_eq!(text("mapreduce/src/bin/x.rs"), "#![forbid(unsafe_code)] mod a;");
+        assert_eq!(text("raft/src/log.rs"), "\u{feff}mod a;");
+    }
+}

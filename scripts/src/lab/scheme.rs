@@ -1,0 +1,278 @@
+//! Which tests count, with which seeds, and how their runs become points.
+
+use std::fs;
+use std::path::Path;
+
+use sha2::{Digest, Sha256};
+
+use super::options::Rules;
+use super::points::{self, Points};
+use super::results::Graded;
+use crate::dstest::names::{self, Years};
+use crate::dstest::results::Tally;
+use crate::dstest::workspace::Test;
+use handout::class::HIDDEN;
+use handout::contents::Handout;
+use handout::course::Lab;
+use handout::edition::Edition;
+use handout::{failed, sources};
+
+/// The number of seeds without `--seeds`, and the number with `--fair`.
+const SEEDS: [u64; 2] = [10, 50];
+
+/// A test that begins with this number of failures makes no more runs. A hang takes long.
+const HOPELESS: u64 = 5;
+
+/// How the runs of a call become points.
+#[derive(Debug)]
+pub(super) struct Scheme<'a> {
+    rules: &'a Rules,
+    pub(super) edition: &'static Edition,
+    points: Points,
+    secret: Option<String>,
+    pub(super) seeds: u64,
+    pub(super) by_rate: bool,
+}
+
+/// A test that gives points.
+#[derive(Clone, Debug)]
+pub(super) struct Planned {
+    pub(super) test: Test,
+    /// The points if all runs pass.
+    pub(super) of: f64,
+    /// The number of runs in virtual time.
+    pub(super) seeds: u64,
+    /// The number of runs in real time.
+    pub(super) real: u64,
+}
+
+impl<'a> Scheme<'a> {
+    /// Reads the instructor's files.
+    pub(super) fn new(rules: &'a Rules, year: u16) -> Result<Self, String> {
+        let edition = Edition::of(year)?;
+        Ok(Scheme {
+            rules,
+            edition,
+            points: Points::read(rules.points.as_deref(), edition)?,
+            secret: rules.secret.as_deref().map(secret).transpose()?,
+            seeds: rules.seeds.unwrap_or(SEEDS[usize::from(rules.fair)]),
+            by_rate: rules.by_rate || rules.fair,
+        })
+    }
+
+    /// Returns the workspace for grading, and the labs with tests that count. Without names of
+    /// tests, these are the labs for which `is_there` holds. Checks all names, but builds nothing.
+    pub(super) fn handout(
+        &self,
+        kit: &Path,
+        is_there: impl Fn(&Lab) -> bool,
+    ) -> Result<(Handout, Vec<&'static Lab>), String> {
+        let edition = self.edition;
+        let solved = edition.choose_solved(&self.rules.with_solution)?;
+        let whole =
+            Handout { edition, labs: edition.labs_and_extras().collect(), solved: Vec::new() };
+        let mut tests = Vec::new();
+        for item in whole.items_with_hidden_tests(kit)? {
+            let is_test = item.path.iter().nth(1).is_some_and(|folder| folder == "tests");
+            if let Some(lab) = whole.lab_at(&item.path).filter(|_| is_test) {
+                let paths = sources::tests_of(&item.path, &String::from_utf8_lossy(&item.contents));
+                tests.extend(paths.iter().map(|path| Test::new(lab.package, path)));
+            }
+        }
+        let named = self.named(&tests)?;
+        let mut graded = whole.labs;
+        graded.retain(|lab| named.iter().any(|test| test.package == lab.package));
+        graded.retain(|lab| !self.rules.tests.is_empty() || is_there(lab));
+        let labs =
+            edition.choose(&Vec::from_iter(graded.iter().map(|lab| lab.package.to_owned())))?;
+        tests.retain(|test| labs.iter().any(|lab| lab.package == test.package));
+        self.points.check(edition, &tests)?;
+        let is_lost = |test: &&Test| {
+            points::is_hidden(test)
+                && !names::is_torture(test)
+                && points::part_of(edition, test).is_none()
+        };
+        if let Some(test) = tests.iter().find(is_lost) {
+            let (name, year) = (test.name(), edition.year);
+            return Err(format!("{HIDDEN}: the name {name} must end in a part of {year}, or in X"));
+        }
+        // A lab with our solution must not give points.
+        graded.retain(|lab| !solved.contains(&lab.package));
+        Ok((Handout { edition, labs, solved }, graded))
+    }
+
+    fn named(&self, tests: &[Test]) -> Result<Vec<Test>, String> {
+        if self.rules.tests.is_empty() {
+            return Ok(tests.to_vec());
+        }
+        names::select(&self.rules.tests, Years::new(Some(self.edition.year), None), tests)
+    }
+
+    /// Returns the tests that give points, in the order of the course. `tests` are those of the
+    /// graded labs.
+    pub(super) fn plan(&self, tests: &[Test]) -> Result<Vec<Planned>, String> {
+        let years = Years::new(Some(self.edition.year), None);
+        // `handout` has checked the names. One that selects nothing here means a solved lab.
+        let select = |name| names::select(std::slice::from_ref(name), years, tests);
+        let named: Vec<Test> = self.rules.tests.iter().flat_map(select).flatten().collect();
+        let is_named = |test: &Test| self.rules.tests.is_empty() || named.contains(test);
+        let mut plan = Vec::new();
+        for lab in self.edition.labs_and_extras() {
+            let own = || tests.iter().filter(|test| test.package == lab.package);
+            let of = |test: &Test| self.points.of(self.edition, test);
+            let course = || own().filter(|test| !names::is_torture(test) && of(test) > 0.0);
+            // The torture tests need all parts, also those that the year has put into a later lab.
+            let is_whole =
+                course().all(is_named) && self.edition.helpers.iter().all(|part| part.lab != lab);
+            let is_added = |test: &Test| self.rules.fair && is_whole && names::is_torture(test);
+            let count = own().filter(|test| is_added(test)).count().max(1) as f64;
+            let each = (course().map(of).sum::<f64>() / 2.0 / count).round().max(1.0);
+            let mut chosen: Vec<_> =
+                own().filter(|test| is_named(test) || is_added(test)).collect();
+            chosen.sort_by_key(|test| test.last_word());
+            let mut last_part = "";
+            for test in chosen {
+                let of = if of(test) == 0.0 && is_added(test) { each } else { of(test) };
+                if of > 0.0 {
+                    // Real time is slow, so by default only the first test of each part uses it.
+                    let is_first =
+                        std::mem::replace(&mut last_part, test.last_word()) != test.last_word();
+                    let real = self.rules.real.unwrap_or(is_first.into());
+                    let real = if is_added(test) { 0 } else { real };
+                    plan.push(Planned { test: test.clone(), of, seeds: self.seeds, real });
+                }
+            }
+        }
+        if plan.is_empty() {
+            return Err("the table of points gives no points for these tests".to_owned());
+        }
+        Ok(plan)
+    }
+
+    /// Returns the seed of a test's run. The runs are numbered from 1. One seed that comes from
+    /// the secret, as in a student's report, says nothing about the others.
+    pub(super) fn seed(&self, test: &Test, run: u64) -> u64 {
+        let Some(secret) = &self.secret else { return run };
+        let hash = Sha256::digest(format!("{secret}\n{}\n{}\n{run}", test.package, test.name()));
+        u64::from_be_bytes(hash[..8].try_into().expect("the hash is longer"))
+    }
+
+    /// Returns whether no further run can give a test points.
+    pub(super) fn is_lost(&self, planned: &Planned, tally: &Tally) -> bool {
+        let Tally { runs, failed, .. } = *tally;
+        let is_hopeless = failed == runs && runs >= HOPELESS;
+        failed > 0 && (!self.by_rate || is_hopeless || 2 * failed >= planned.seeds + planned.real)
+    }
+
+    /// Gives each test its points. A bug shows in few of the torture tests, so with `--fair` the
+    /// worst of them counts for all.
+    pub(super) fn score(&self, tests: &mut [Graded]) {
+        let share = |tally: &Tally| match tally.failed {
+            _ if tally.runs == 0 => 0.0,
+            0 => 1.0,
+            _ if self.by_rate => (1.0 - 2.0 * tally.rate()).max(0.0),
+            _ => 0.0,
+        };
+        for index in 0..tests.len() {
+            let test = &tests[index];
+            let is_grouped = self.rules.fair && test.is_torture();
+            let group = tests.iter().filter(|other| is_grouped && other.part == test.part);
+            let worst =
+                group.map(|other| &other.tally).min_by(|a, b| share(a).total_cmp(&share(b)));
+            let worst = worst.filter(|worst| share(worst) < share(&test.tally));
+            let note = worst.map(|worst| format!("counts as {}", worst.name()));
+            let share = share(worst.unwrap_or(&test.tally));
+            let test = &mut tests[index];
+            // Round down, so that every failure costs something.
+            test.points = if share < 1.0 {
+                (test.of * share * 100.0 + 1e-6).floor() / 100.0
+            } else {
+                test.of
+            };
+            test.notes.extend(note);
+        }
+    }
+
+    /// Returns a text that differs if two calls may give different points for the same runs.
+    pub(super) fn description(&self) -> String {
+        format!("{:?}", (self.edition.year, &self.secret, self.by_rate, self.rules.fair))
+    }
+}
+
+/// Reads the secret. Editors differ in what they put around a line.
+fn secret(path: &Path) -> Result<String, String> {
+    let bytes = fs::read(path).map_err(|error| failed("read", path, &error))?;
+    let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).trim_ascii();
+    if text.is_empty() {
+        return Err(format!(
+            "{} is empty: write a secret text into it",
+            printing::escaped_name(path)
+        ));
+    }
+    Ok(text.escape_ascii().to_string())
+}
+
+/// Returns a hash of some texts.
+pub(super) fn digest<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> String {
+    let mut hash = Sha256::new();
+    for part in parts {
+        hash.update((part.len() as u64).to_be_bytes());
+        hash.update(part);
+    }
+    hash.finalize()[..16].iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn with_scheme(rules: Rules, check: impl FnOnce(Scheme<'_>)) {
+        check(Scheme::new(&rules, 2023).unwrap());
+    }
+
+    /// The seed is the start of `printf 'abc\nraft\nx_2A\n1' | sha256sum`.
+    #[test]
+    fn seeds_derive_from_the_secret_and_the_name() {
+        let test = Test::new("raft", "a::x_2A");
+        with_scheme(Rules::default(), |scheme| assert_eq!(scheme.seed(&test, 7), 7));
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, "\u{feff}abc\r\n").unwrap();
+        with_scheme(Rules { secret: Some(file.path().into()), ..Rules::default() }, |scheme| {
+            assert_eq!(scheme.seed(&test, 1), 0x1bbc_16a6_8190_3c49);
+        });
+    }
+
+    #[test]
+    fn torture_tests_join_a_whole_lab() {
+        let names =
+            ["a::re_election_2A", "a::figure_8_2C", "hidden_a::mine_2B", "t::walk_X", "t::b_X"];
+        let tests = names.map(|name| Test::new("raft", name));
+        for (fair, named, expected) in [
+            (false, "raft", &[4.0, 2.0, 5.0][..]),
+            (true, "raft", &[4.0, 2.0, 5.0, 3.0, 3.0]),
+            (true, "2B", &[2.0]),
+        ] {
+            with_scheme(Rules { fair, tests: vec![named.into()], ..Rules::default() }, |scheme| {
+                let plan = scheme.plan(&tests).unwrap();
+                assert_eq!(Vec::from_iter(plan.iter().map(|test| test.of)), expected);
+            });
+        }
+    }
+
+    #[test]
+    fn points_follow_the_rate_and_the_worst_torture_test() {
+        let points = |rules| {
+            let mut tests =
+                [("2A", 0), ("2A", 5), ("2A", 60), ("X", 0), ("X", 20)].map(|(word, failed)| {
+                    let tally =
+                        Tally { test: format!("a_{word}"), runs: 100, failed, ..Tally::default() };
+                    Graded { of: 4.0, part: word.to_owned(), tally, ..Graded::default() }
+                });
+            with_scheme(rules, |scheme| scheme.score(&mut tests));
+            tests.map(|test| test.points)
+        };
+        assert_eq!(points(Rules::default()), [4.0, 0.0, 0.0, 4.0, 0.0]);
+        assert_eq!(points(Rules { by_rate: true, ..Rules::default() }), [4.0, 3.6, 0.0, 4.0, 2.4]);
+        assert_eq!(points(Rules { fair: true, ..Rules::default() }), [4.0, 3.6, 0.0, 2.4, 2.4]);
+    }
+}

@@ -1,0 +1,80 @@
+//! The results as CSV, with a row for each student and a column for each part.
+
+use super::results::{Results, sum};
+
+/// The words, and the starts of names of months, that a spreadsheet turns into values.
+const VALUES: &str = "true false jan feb mar apr may jun jul aug sep oct nov dec";
+
+/// Returns the file. A submission without a grade has empty cells, so that no sum takes it for 0.
+pub(super) fn csv(results: &Results) -> Vec<u8> {
+    let mut parts: Vec<&str> = Vec::new();
+    for test in results.submissions.iter().flat_map(|grade| &grade.tests) {
+        if !parts.contains(&&*test.part) {
+            parts.push(&test.part);
+        }
+    }
+    // Without the byte order mark, Excel does not read UTF-8.
+    let mut file = csv::Writer::from_writer("\u{feff}".as_bytes().to_vec());
+    let mut add = |cells: Vec<String>| file.write_record(cells).expect("all rows have one length");
+    add([&["name", "points", "of"], &parts[..], &["notes", "kit"]]
+        .concat()
+        .into_iter()
+        .map(text)
+        .collect());
+    for (name, row) in results.rows() {
+        let of_part = |part: &&str| {
+            let mut tests = row.ok()?.tests.iter().filter(|test| test.part == *part).peekable();
+            tests.peek()?;
+            Some(sum(tests.map(|test| test.points)))
+        };
+        let totals = [row.ok().map(|grade| grade.points), row.ok().map(|grade| grade.of)];
+        let numbers = totals.into_iter().chain(parts.iter().map(of_part));
+        let numbers = numbers.map(|number| number.map(|is| is.to_string()).unwrap_or_default());
+        let notes = row.map_or_else(|fault| format!("not graded: {fault}"), super::report::brief);
+        let kit = format!("commit {}", results.kit);
+        add([text(name)].into_iter().chain(numbers).chain([text(&notes), kit]).collect());
+    }
+    file.into_inner().expect("the file is in memory")
+}
+
+/// Puts an apostrophe before a text that a spreadsheet would take for a formula, a number or a date.
+fn text(cell: &str) -> String {
+    let lower = cell.to_ascii_lowercase();
+    let word = lower.split(|letter: char| !letter.is_alphabetic()).next().unwrap_or_default();
+    let rest = &lower[word.len()..];
+    let is_value = VALUES.split(' ').any(|value| match rest {
+        "" => value.len() > 3 && word == value,
+        _ => word.starts_with(value) && !rest.contains(char::is_alphabetic),
+    });
+    let is_text = cell.is_empty() || !word.is_empty() && !is_value;
+    format!("{}{}", if is_text { "" } else { "'" }, printing::escaped(cell))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lab::results::Fault;
+
+    #[test]
+    fn names_stay_text() {
+        for name in
+            ["=1+1", "+a", "-a", "@a", "007", "1e5", "3-4", "MARCH1", "Jan-5", "TRUE", " =a"]
+        {
+            assert_eq!(text(name), format!("'{name}"));
+        }
+        for name in ["alice", "Émile", "jan", "mark_twain", "e123"] {
+            assert_eq!(text(name), name);
+        }
+    }
+
+    #[test]
+    fn each_part_has_a_column_and_a_fault_has_no_points() {
+        let mut results = Results { kit: "1e5".into(), ..Results::default() };
+        results.set("alice & bob", Ok(crate::lab::report::tests::grade()));
+        results.set("Doe, \"J\"", Err(Fault::Packing("it is empty".into())));
+        let expected = "\u{feff}name,points,of,raft 2A,kvraft 3A,notes,kit\n\
+            \"Doe, \"\"J\"\"\",,,,,not graded: it is empty,commit 1e5\n\
+            alice & bob,4,12,4,0,kvraft does not compile,commit 1e5\n";
+        assert_eq!(String::from_utf8(csv(&results)).unwrap(), expected);
+    }
+}

@@ -1,0 +1,147 @@
+//! `lab submit`: builds a student's code as the grader will, and writes the archive to hand in.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use super::submission::Submission;
+use super::{archive, rules};
+use crate::dstest::workspace::Workspace;
+use crate::{cargo, root};
+use handout::contents::{Handout, Item, LOCK};
+use handout::course::{Lab, Part};
+use handout::record::{self, Record};
+use handout::{checkout, failed, originals};
+
+/// Runs `lab submit`.
+pub(super) fn run(name: &str) -> Result<(), String> {
+    let root = root::find()?.folder;
+    let record = Record::read(&root)?;
+    let handout = record.handout()?;
+    let (title, graded) = chosen(&handout, name)?;
+    let is_needed =
+        |lab: &&&Lab| graded.iter().any(|own| own == *lab || own.builds_on.contains(&lab.package));
+    let package = |lab: &&Lab| handout.edition.package(lab);
+    let needed: Vec<String> = handout.labs.iter().filter(is_needed).map(package).collect();
+    let mut code = Submission::open(&root).map_err(|error| format!("this workspace {error}"))?;
+    code.files.retain(|path, _| needed.iter().any(|lab| path.starts_with(lab)));
+    code.left_out.retain(|path, _| needed.iter().any(|lab| path.starts_with(lab)));
+    if let Some(lab) = needed.iter().find(|lab| !code.labs.contains(*lab)) {
+        return Err(format!("{lab}/src is missing"));
+    }
+    let changed = record.changed(&root, &[])?;
+    let changed = changed.first().map(|path| {
+        format!("the grader does not use your changes of {}", printing::escaped_name(path))
+    });
+    for warning in code.note().into_iter().chain(changed) {
+        printing::error_line!("warning: {warning}");
+    }
+
+    printing::error_line!("building as the grader does; the first time takes a minute or two");
+    let items = as_handed_out(&root, &record, &handout)?;
+    let bench = cargo::folders(&root)?.target_directory.join("submit");
+    rules::write(&bench.join("labs"), &items, &code, &needed)?;
+    let workspace =
+        Workspace { target: Some(bench.join("target")), ..Workspace::at(&bench.join("labs")) };
+    for lab in graded.iter().map(package) {
+        build(&workspace, &items, &lab)?;
+    }
+
+    let mut files: Vec<Item> =
+        code.files.into_iter().map(|(path, text)| item(path, text)).collect();
+    files.push(item(record::NAME.into(), read(&root.join(record::NAME))?));
+    let path = root.join(format!("{title}-handin.zip"));
+    checkout::write(&path, &archive::zip(&files), false)?;
+    let (path, labs) = (printing::escaped_name(&path), needed.join(", "));
+    printing::to_stdout(format!("hand in {path}: it has your code of {labs}\n"))
+}
+
+/// Returns the first word of the archive's name, and the labs that a part or a lab means.
+fn chosen(handout: &Handout, name: &str) -> Result<(String, Vec<&'static Lab>), String> {
+    let lower = name.to_ascii_lowercase();
+    let tag = lower.strip_prefix("lab").unwrap_or(&lower);
+    let is_it = |part: &&Part| {
+        [part.tag, part.filter(), &part.tag[..1]].iter().any(|is| is.eq_ignore_ascii_case(tag))
+    };
+    let mut labs: Vec<&Lab> = handout.parts().filter(is_it).map(|part| part.lab).collect();
+    labs.dedup();
+    if !labs.is_empty() {
+        return Ok((format!("lab{tag}"), labs));
+    }
+    let lab = handout.edition.lab(name).ok().filter(|lab| handout.labs.contains(lab));
+    lab.map(|lab| (lower.clone(), vec![lab])).ok_or_else(|| {
+        let mut parts: Vec<_> = handout.parts().map(Part::filter).collect();
+        parts.dedup();
+        let name = printing::escaped(name);
+        format!("this workspace has no part `{name}`: choose from {}", parts.join(", "))
+    })
+}
+
+/// Returns the files with which the grader builds, as far as the workspace has them.
+fn as_handed_out(root: &Path, record: &Record, handout: &Handout) -> Result<Vec<Item>, String> {
+    let mut items = Vec::new();
+    for path in record.kit_files().chain([&LOCK.into()]).filter(|path| root.join(path).exists()) {
+        items.push(item(path.clone(), read(&root.join(path))?));
+    }
+    for lab in handout.labs.iter().map(|lab| handout.edition.package(lab)) {
+        let manifest = read(&root.join(originals::of_manifest(&lab)))?;
+        items.push(item(Path::new(&lab).join("Cargo.toml"), manifest));
+        // This stands for the skeleton of a lab that is not handed in.
+        items.push(Item {
+            is_students: true,
+            ..item(Path::new(&lab).join("src/lib.rs"), Vec::new())
+        });
+    }
+    Ok(items)
+}
+
+fn build(workspace: &Workspace, items: &[Item], lab: &str) -> Result<(), String> {
+    let mut packages = workspace.labs()?;
+    packages.retain(|package| package.package == lab);
+    let mut cargo = workspace.build_tests(&packages);
+    let done = cargo.args(["--quiet", "--color=never"]).stdin(Stdio::null()).output();
+    let done = done.map_err(|error| format!("cannot start Cargo: {error}"))?;
+    if done.status.success() {
+        return Ok(());
+    }
+    let messages = String::from_utf8_lossy(&done.stderr);
+    printing::to_stderr(messages.as_bytes());
+    Err(format!(
+        "no archive is written: for the grader, {}",
+        rules::headline(items, lab, &messages)
+    ))
+}
+
+fn item(path: PathBuf, contents: Vec<u8>) -> Item {
+    Item { path, contents, is_students: false, is_program: false }
+}
+
+fn read(path: &Path) -> Result<Vec<u8>, String> {
+    fs::read(path).map_err(|error| failed("read", path, &error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use handout::edition::Edition;
+
+    #[test]
+    fn a_part_has_the_names_of_the_course() {
+        let edition = Edition::of(2024).unwrap();
+        let handout = Handout { edition, labs: edition.choose(&[]).unwrap(), solved: Vec::new() };
+        let labs = |name| {
+            let (title, labs) = chosen(&handout, name)?;
+            Ok::<_, String>(labs.iter().fold(title, |text, lab| text + " " + lab.package))
+        };
+        for (name, expected) in [
+            ("3A", "lab3a raft"),
+            ("lab3a", "lab3a raft"),
+            ("1", "lab1 mapreduce"),
+            ("5A", "lab5a shardctrler shardkv"),
+            ("kvraft", "kvraft kvraft"),
+        ] {
+            assert_eq!(labs(name).unwrap(), expected);
+        }
+        assert!(labs("2A").unwrap_err().contains("no part `2A`: choose from MR, 2, 3A, "));
+    }
+}

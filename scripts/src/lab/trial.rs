@@ -1,0 +1,236 @@
+//! Runs the tests of one submission. Each run has a new process, so that it cannot change the
+//! next one.
+
+use std::collections::VecDeque;
+use std::sync::Mutex;
+use std::thread;
+use std::time::Duration;
+
+use super::bench::{Bench, Built};
+use super::machine::Machine;
+use super::points;
+use super::results::Graded;
+use super::scheme::{Planned, Scheme};
+use crate::dstest::options::Clock;
+use crate::dstest::plan::Seeds;
+use crate::dstest::process::Ended;
+use crate::dstest::results::{Failed, Tally};
+use crate::dstest::runner::{Measured, Purpose, Run, Runner};
+use crate::dstest::stop::Stop;
+use crate::dstest::workspace::Test;
+use crate::dstest::{logs, replay};
+use crate::sandbox::{self, Limits, Sandbox};
+
+/// What a simulated run may use.
+pub(super) const LIMITS: Limits = Limits { cpu: 20, memory: 1 << 10, files: 64, processes: 64 };
+
+/// The CPU seconds of a run in real time. Clients work as fast as they can there, on all cores.
+const REAL_CPU: u64 = 600;
+
+/// The time limit for a run on the wall clock. It ends a run that only waits.
+const TIMEOUT: Duration = Duration::from_secs(180);
+
+/// The number of failures that the results keep for a test.
+const KEPT: usize = 3;
+
+/// The number of bytes at the end of a run's output that a student's report has.
+const DIAGNOSIS: u64 = 4 << 10;
+
+/// What all submissions of a call share.
+pub(super) struct Grader<'a> {
+    pub(super) bench: Bench,
+    pub(super) scheme: Scheme<'a>,
+    pub(super) machine: Machine,
+    /// The sandbox of the runs.
+    pub(super) sandbox: Sandbox,
+    pub(super) stop: Stop,
+}
+
+/// The runs of one submission. An error is a fault of the machine.
+pub(super) struct Trial<'a> {
+    grader: &'a Grader<'a>,
+    built: &'a Built,
+    tests: Vec<(&'a Planned, Mutex<Graded>)>,
+    /// Whether the seeds are those of the scheme, and not 1, 2, 3 and so on.
+    is_student: bool,
+}
+
+/// A finished run, and the end of its output.
+struct Attempt {
+    run: Run,
+    ended: Ended,
+    output: String,
+}
+
+impl<'a> Trial<'a> {
+    pub(super) fn new(
+        grader: &'a Grader<'a>,
+        built: &'a Built,
+        plan: &[&'a Planned],
+        is_student: bool,
+    ) -> Self {
+        let graded = |&planned: &&'a Planned| {
+            let Planned { test, of, .. } = planned;
+            let part = format!("{} {}", grader.bench.name(&test.package), test.last_word());
+            let (tally, hidden) = (Tally::new(test), points::is_hidden(test));
+            (planned, Mutex::new(Graded { of: *of, part, hidden, tally, ..Graded::default() }))
+        };
+        Trial { grader, built, tests: plan.iter().map(graded).collect(), is_student }
+    }
+
+    /// Makes the simulated runs, on all cores. The tests take turns, so that all of them have some
+    /// runs when a time limit ends the grader.
+    pub(super) fn simulate(&self) -> Result<(), String> {
+        let runner = self.runner(Clock::Virtual, true)?;
+        let simulated = self.usable().filter(|(planned, _)| !starts_processes(&planned.test));
+        let queue = Mutex::new(simulated.map(|test| (test, 1)).collect::<VecDeque<_>>());
+        let queue = || queue.lock().expect("no worker panics here");
+        let next = || queue().pop_front();
+        in_parallel(0..self.grader.machine.cores, |_| {
+            while let Some((test, number)) = next() {
+                if self.run(&runner, test, number)? && number < test.0.seeds {
+                    queue().push_back((test, number + 1));
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Makes the runs in real time, beside those of other tests and submissions.
+    pub(super) fn wait(&self) -> Result<(), String> {
+        let runners = [self.runner(Clock::Virtual, false)?, self.runner(Clock::Real, false)?];
+        in_parallel(self.usable(), |test| {
+            let once = starts_processes(&test.0.test).then_some((&runners[0], 1));
+            let real = (1..=test.0.real).map(|number| (&runners[1], number));
+            for (runner, number) in once.into_iter().chain(real) {
+                let _slot = self.grader.machine.waiting.take();
+                self.run(runner, test, number)?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Returns the results, without points.
+    pub(super) fn results(self) -> Vec<Graded> {
+        self.tests
+            .into_iter()
+            .map(|(_, graded)| graded.into_inner().expect("no run panics"))
+            .collect()
+    }
+
+    fn usable(&self) -> impl Iterator<Item = &(&'a Planned, Mutex<Graded>)> {
+        let problems = &self.built.problems;
+        self.tests.iter().filter(|(planned, _)| !problems.contains_key(&planned.test.package))
+    }
+
+    fn runner(&self, clock: Clock, is_simulation: bool) -> Result<Runner, String> {
+        let Grader { bench, sandbox, stop, .. } = self.grader;
+        let runner = Runner::new(clock, Some(TIMEOUT), stop.clone());
+        let mut runner = runner.map_err(|error| format!("cannot create a folder: {error}"))?;
+        let cpu = if is_simulation { sandbox.limits.cpu } else { REAL_CPU };
+        runner.sandbox = Some(Sandbox {
+            limits: Limits { cpu, ..sandbox.limits },
+            is_patient: is_simulation,
+            readable: vec![bench.mount(self.built)],
+            ..sandbox.clone()
+        });
+        Ok(runner)
+    }
+
+    /// Makes a run, unless the test has lost its points. Returns whether it was a simulation.
+    fn run(
+        &self,
+        runner: &Runner,
+        (planned, graded): &(&Planned, Mutex<Graded>),
+        number: u64,
+    ) -> Result<bool, String> {
+        let Grader { bench, scheme, machine, stop, .. } = self.grader;
+        let graded = &mut *graded.lock().expect("no run panics");
+        if scheme.is_lost(planned, &graded.tally) || stop.requested() {
+            return Ok(false);
+        }
+        let test = bench.located(self.built, &planned.test);
+        let seed = if self.is_student { scheme.seed(&test, number) } else { number };
+        let (first, was_busy) = machine.beside(|| attempt(runner, &test, seed));
+        let Some(mut last) = first? else { return Ok(false) };
+        let is_real = runner.clock == Clock::Real || starts_processes(&test);
+        if let Some(doubt) = last.doubt(is_real && was_busy) {
+            graded
+                .notes
+                .push(format!("a run was repeated alone, after this on a busy machine: {doubt}"));
+            let Some(again) = machine.alone(|| attempt(runner, &test, seed))? else {
+                return Ok(false);
+            };
+            last = again;
+        }
+        if let Some(fault) = last.fault() {
+            return Err(format!("{} cannot run: {fault}", test.name()));
+        }
+        let Attempt { mut run, ended, output } = last;
+        let is_simulation = run.measured.as_ref().is_none_or(Measured::is_simulation);
+        graded.tally.process(&ended);
+        graded.tally.run(&run);
+        // The results must not give the secret seeds away.
+        graded.tally.seeds = Default::default();
+        if let Some(failure) = run.failure.as_mut().filter(|_| graded.tally.failures.len() < KEPT) {
+            if failure.message.contains("No space left on device") {
+                let limit = format!("the limit for files is {} MiB: ", LIMITS.files);
+                failure.message.insert_str(0, &limit);
+            }
+            // The run got no variables from the environment.
+            let command = replay::Command::new(runner.clock, &bench.workspace(), None, |_| None);
+            // In the student's workspace, the package has the name of that year.
+            let named = Test { package: bench.name(&test.package), ..test };
+            graded.tally.failure(Failed::new(run, command.line(&named, seed)));
+            graded.diagnosis.get_or_insert(output);
+        }
+        Ok(is_simulation)
+    }
+}
+
+impl Attempt {
+    fn headline(&self) -> Option<&str> {
+        self.run.failure.as_ref().map(|failure| failure.message.lines().next().unwrap_or_default())
+    }
+
+    /// Returns the message of a failure that the machine has caused.
+    fn fault(&self) -> Option<&str> {
+        self.headline().filter(|line| sandbox::is_shortage(line))
+    }
+
+    /// Returns the message of a failure that other work on the machine may have caused.
+    fn doubt(&self, was_disturbed: bool) -> Option<&str> {
+        let is_doubtful = |line: &&str| {
+            was_disturbed && !line.starts_with("not yet implemented")
+                || line.starts_with("timed out after")
+        };
+        self.fault().or(self.headline().filter(is_doubtful))
+    }
+}
+
+/// Makes one run. Returns `None` if the grader has stopped it.
+fn attempt(runner: &Runner, test: &Test, seed: u64) -> Result<Option<Attempt>, String> {
+    let outcome = runner.run(test, Seeds { start: seed, count: 1 }, Purpose::Verbose(0));
+    let outcome = outcome.map_err(|error| format!("{} cannot run: {error}", test.name()))?;
+    let output = logs::end_of(&outcome.output, DIAGNOSIS).unwrap_or_default();
+    let output = String::from_utf8_lossy(&output).into_owned();
+    outcome.discard();
+    let ended = outcome.ended;
+    Ok(outcome.runs.into_iter().next().map(|run| Attempt { run, ended, output }))
+}
+
+/// Returns whether a test runs in real time with both clocks. One run takes many seconds.
+pub(super) fn starts_processes(test: &Test) -> bool {
+    test.last_word() == "MR"
+}
+
+/// Does the work for each item on a thread of its own, and returns the first error.
+fn in_parallel<T: Send>(
+    items: impl Iterator<Item = T>,
+    work: impl Fn(T) -> Result<(), String> + Sync,
+) -> Result<(), String> {
+    thread::scope(|scope| {
+        let threads: Vec<_> = items.map(|item| scope.spawn(|| work(item))).collect();
+        threads.into_iter().try_for_each(|thread| thread.join().expect("no run panics"))
+    })
+}

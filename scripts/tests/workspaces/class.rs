@@ -1,0 +1,120 @@
+//! A class as it arrives, on machines with faults.
+
+use std::fs;
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::Value;
+
+use crate::kit;
+use crate::submissions::{Submissions, lab};
+
+const QUICKLY: [&str; 5] = ["initial_election_2A", "--seeds", "2", "--real", "0"];
+
+fn points(report: &Value) -> Vec<String> {
+    let grades = report["submissions"].as_array().unwrap().iter();
+    grades.map(|grade| format!("{} {}", grade["name"].as_str().unwrap(), grade["points"])).collect()
+}
+
+#[test]
+fn every_entry_gets_a_grade_or_a_reason() {
+    let class = Submissions::new();
+    let (folder, file) = (class.folder(), |name| class.folder().with_file_name(name));
+    class.copy("ann/week 3/labs", "plain/raft");
+    class.write("ann/week 3/labs", "raft/src/debug.log", &"x".repeat(2 << 20));
+    symlink("ann@laptop.1", folder.join("ann/week 3/labs/raft/src/.#raft.rs")).unwrap();
+    let mut tar = Command::new("tar");
+    assert!(tar.args(["czf", "bob.tgz", "ann"]).current_dir(&folder).status().unwrap().success());
+    class.copy("cy", "starter/raft");
+    class.write("", "dan.rar", "Rar!");
+    class.write("__MACOSX", "raft/src/._lib.rs", "");
+    let run = |more: &[&str], json| {
+        let (json, csv) = (file(json), file("grades.csv"));
+        let files = ["--json", json.to_str().unwrap(), "--csv", csv.to_str().unwrap()];
+        let output = lab(&[more, &files].concat(), |_| {});
+        let report = serde_json::from_slice::<Value>(&fs::read(json).unwrap());
+        (output.status.code(), report.unwrap_or_else(|_| panic!("{output:?}")))
+    };
+    let grade = |more: &[&str], json| {
+        run(&[&["grade", "--all", folder.to_str().unwrap()], &QUICKLY[..], more].concat(), json)
+    };
+
+    let (status, first) = grade(&["--shard", "1/2"], "1.json");
+    assert_eq!((status, points(&first).join(", ")), (Some(0), "ann 4.0, cy 0.0".to_owned()));
+    assert_eq!(grade(&["--shard", "2/2"], "2.json").0, Some(1), "dan has no grade");
+    let parts = [file("1.json"), file("2.json")];
+    let (_, all) =
+        run(&["merge", parts[0].to_str().unwrap(), parts[1].to_str().unwrap()], "all.json");
+    assert_eq!(points(&all), ["ann 4.0", "bob 4.0", "cy 0.0"]);
+    let csv = fs::read_to_string(file("grades.csv")).unwrap();
+    assert!(csv.contains("\ndan.rar,,,,\"not graded: it cannot be read: it is no folder"), "{csv}");
+
+    class.copy("cy", "plain/raft");
+    let (_, resumed) = grade(&["--shard", "1/2", "--resume"], "1.json");
+    assert_eq!(points(&resumed), ["ann 4.0", "cy 4.0"]);
+    let first_run = |report: &Value| report["submissions"][0]["wall_s"].as_f64().unwrap() as f32;
+    assert_eq!(first_run(&resumed), first_run(&first), "ann is not graded again");
+}
+
+/// Checks the grader with a script in front of bubblewrap. Returns the status and the messages.
+fn check_with(script: &str) -> (Option<i32>, String) {
+    let folder = tempfile::tempdir().unwrap();
+    let (program, search) = (folder.path().join("bwrap"), std::env::var("PATH").unwrap());
+    fs::write(&program, format!("#!/bin/sh\n{script}\nPATH='{search}' exec bwrap \"$@\"\n"))
+        .unwrap();
+    fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
+    let path = format!("{}:{search}", folder.path().display());
+    let output = lab(&[&["check"], &QUICKLY[..]].concat(), |lab| _ = lab.env("PATH", path));
+    (output.status.code(), String::from_utf8(output.stderr).unwrap())
+}
+
+#[test]
+fn a_broken_sandbox_stops_the_grader_and_an_old_one_works() {
+    let fails_at =
+        |word| format!("case \"$*\" in *{word}*) echo 'bwrap: refused' >&2; exit 1; esac");
+    let (status, messages) = check_with(&fails_at("--size"));
+    assert_eq!(status, Some(0), "{messages}");
+    for word in ["--offline", "--exact"] {
+        let (status, messages) = check_with(&fails_at(word));
+        assert_eq!(status, Some(2), "{messages}");
+        assert!(
+            messages.contains("own solution fails here") && messages.contains("bwrap: refused")
+        );
+    }
+}
+
+#[test]
+fn submit_checks_the_rules_and_writes_what_the_grader_reads() {
+    let class = Submissions::new();
+    let workspace = class.folder().with_file_name("labs");
+    let edition = handout::edition::Edition::of(2023).unwrap();
+    let (labs, solved) = (edition.choose(&["raft".to_owned()]).unwrap(), vec!["raft"]);
+    let handout = handout::contents::Handout { edition, labs, solved };
+    let items = handout.items(kit()).unwrap();
+    items.iter().try_for_each(|item| item.write(&workspace)).unwrap();
+    handout::record::Record::new(&handout, &items, &workspace).unwrap().write(&workspace).unwrap();
+    let edit = |name: &str, change: &dyn Fn(String) -> String| {
+        let path = workspace.join(name);
+        fs::write(&path, change(fs::read_to_string(&path).unwrap())).unwrap();
+    };
+    edit("raft/Cargo.toml", &|text| {
+        text.replace("[dependencies]", "[dependencies]\nrand.workspace = true")
+    });
+    let submit = || lab(&["submit", "2A"], |lab| _ = lab.env("SCRIPTS_WORKSPACE", &workspace));
+    let archive = Path::new("lab2a-handin.zip");
+    for (code, rule) in [
+        ("pub use rand::Rng;\n", "may use only the crates bytes, labrpc, labrt, log, serde\n"),
+        ("pub fn f() { unsafe { std::hint::assert_unchecked(true) } }\n", "must not be unsafe\n"),
+    ] {
+        edit("raft/src/lib.rs", &|text| text + code);
+        let messages = String::from_utf8(submit().stderr).unwrap();
+        assert!(messages.ends_with(rule) && !workspace.join(archive).exists(), "{messages}");
+        edit("raft/src/lib.rs", &|text| text.replace(code, ""));
+    }
+    let output = submit();
+    assert!(output.status.success(), "{output:?}");
+    fs::create_dir_all(class.folder()).unwrap();
+    fs::copy(workspace.join(archive), class.folder().join("ann.zip")).unwrap();
+    assert_eq!(points(&class.grade(&QUICKLY)), ["ann 4.0"]);
+}
