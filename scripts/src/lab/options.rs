@@ -147,6 +147,11 @@ pub(super) struct Rules {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(0..1 << 32))]
     pub(super) real: Option<u64>,
 
+    /// Make the runs in real time with a process for each server, in the labs that can do so. See
+    /// docs/processes.md.
+    #[arg(long)]
+    pub(super) processes: bool,
+
     /// Year of the course, from 2013 on. It sets the labs, their parts and their tests [default:
     /// the year of most submissions, or else 2023].
     #[arg(long, value_name = "YEAR")]
@@ -183,6 +188,7 @@ impl Rules {
             tests,
             seeds,
             real,
+            processes,
             with_solution,
             by_rate,
             fair,
@@ -195,7 +201,7 @@ impl Rules {
         words.extend(seeds.map(|seeds| format!("--seeds={seeds}")));
         words.extend(real.map(|real| format!("--real={real}")));
         words.extend(with_solution.iter().map(|lab| format!("--with-solution={lab}")));
-        let flags = [(by_rate, "--by-rate"), (fair, "--fair")];
+        let flags = [(by_rate, "--by-rate"), (fair, "--fair"), (processes, "--processes")];
         words.extend(
             flags.iter().filter(|(is_set, _)| **is_set).map(|(_, flag)| (*flag).to_owned()),
         );

@@ -47,6 +47,11 @@ pub(super) struct Planned {
 }
 
 impl<'a> Scheme<'a> {
+    /// Returns whether servers are processes in the runs in real time.
+    pub(super) fn has_processes(&self) -> bool {
+        self.rules.processes
+    }
+
     /// Reads the instructor's files.
     pub(super) fn new(rules: &'a Rules, year: u16) -> Result<Self, String> {
         let edition = Edition::of(year)?;
@@ -195,7 +200,8 @@ impl<'a> Scheme<'a> {
 
     /// Returns a text that differs if two calls may give different points for the same runs.
     pub(super) fn description(&self) -> String {
-        format!("{:?}", (self.edition.year, &self.secret, self.by_rate, self.rules.fair))
+        let Rules { fair, processes, .. } = self.rules;
+        format!("{:?}", (self.edition.year, &self.secret, self.by_rate, fair, processes))
     }
 }
 

@@ -27,6 +27,13 @@ pub(super) const LIMITS: Limits = Limits { cpu: 20, memory: 1 << 10, files: 64, 
 /// The CPU seconds of a run in real time. Clients work as fast as they can there, on all cores.
 const REAL_CPU: u64 = 600;
 
+/// The labs whose servers can be processes.
+const WITH_PROCESSES: [&str; 7] =
+    ["raft", "rsm", "kvsrv1", "kvraft", "kvraft1", "shardkv", "shardkv1"];
+
+/// How many times more processes and memory a run may use if its servers are processes.
+const FOR_PROCESSES: u8 = 4;
+
 /// The time limit for a run on the wall clock. It ends a run that only waits.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
@@ -99,9 +106,13 @@ impl<'a> Trial<'a> {
     /// Makes the runs in real time, beside those of other tests and submissions.
     pub(super) fn wait(&self) -> Result<(), String> {
         let runners = [self.runner(Clock::Virtual, false)?, self.runner(Clock::Real, false)?];
+        let processes = self.grader.scheme.has_processes().then(|| self.runner_of_processes());
+        let processes = processes.transpose()?;
         in_parallel(self.usable(), |test| {
             let once = starts_processes(&test.0.test).then_some((&runners[0], 1));
-            let real = (1..=test.0.real).map(|number| (&runners[1], number));
+            let own =
+                processes.as_ref().filter(|_| WITH_PROCESSES.contains(&&*test.0.test.package));
+            let real = (1..=test.0.real).map(|number| (own.unwrap_or(&runners[1]), number));
             for (runner, number) in once.into_iter().chain(real) {
                 let _slot = self.grader.machine.waiting.take();
                 self.run(runner, test, number)?;
@@ -134,6 +145,16 @@ impl<'a> Trial<'a> {
             readable: vec![bench.mount(self.built)],
             ..sandbox.clone()
         });
+        Ok(runner)
+    }
+
+    fn runner_of_processes(&self) -> Result<Runner, String> {
+        let mut runner = self.runner(Clock::Real, false)?;
+        runner.has_processes = true;
+        if let Some(Sandbox { limits, .. }) = &mut runner.sandbox {
+            limits.processes *= usize::from(FOR_PROCESSES);
+            limits.memory *= u64::from(FOR_PROCESSES);
+        }
         Ok(runner)
     }
 
@@ -178,7 +199,8 @@ impl<'a> Trial<'a> {
                 failure.message.insert_str(0, &limit);
             }
             // The run got no variables from the environment.
-            let command = replay::Command::new(runner.clock, &bench.workspace(), None, |_| None);
+            let command = replay::Command::new(runner.clock, &bench.workspace(), None, |_| None)
+                .with_processes(runner.has_processes);
             // In the student's workspace, the package has the name of that year.
             let named = Test { package: bench.name(&test.package), ..test };
             graded.tally.failure(Failed::new(run, command.line(&named, seed)));
