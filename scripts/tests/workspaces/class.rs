@@ -61,8 +61,11 @@ fn every_entry_gets_a_grade_or_a_reason() {
 fn check_with(script: &str) -> (Option<i32>, String) {
     let folder = tempfile::tempdir().unwrap();
     let (program, search) = (folder.path().join("bwrap"), std::env::var("PATH").unwrap());
-    fs::write(&program, format!("#!/bin/sh\n{script}\nPATH='{search}' exec bwrap \"$@\"\n"))
-        .unwrap();
+    fs::write(
+        &program,
+        format!("#!/bin/sh\n{script}\nexec \"$(PATH='{search}' command -v bwrap)\" \"$@\"\n"),
+    )
+    .unwrap();
     fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
     let path = format!("{}:{search}", folder.path().display());
     let output = lab(&[&["check"], &QUICKLY[..]].concat(), |lab| _ = lab.env("PATH", path));
