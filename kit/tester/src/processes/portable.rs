@@ -19,7 +19,7 @@ pub(super) const DESCRIBE: &str = "tester::Node.Describe";
 /// Defines a function that makes a server or a clerk. With `LAB_SERVERS=processes`, its body runs
 /// in a new process, and the caller gets a stand-in. Each argument is an
 /// [`Argument`](crate::processes::Argument), and the result is
-/// [`Portable`](crate::processes::Portable).
+/// [`Portable`].
 ///
 /// ```
 /// # use tester::{Node, Setup};
@@ -55,7 +55,7 @@ macro_rules! portable {
 }
 
 /// Defines a function that always starts a process, and returns the
-/// [`Process`](crate::processes::Process). The body runs in the child, and returns the child's
+/// [`Process`]. The body runs in the child, and returns the child's
 /// services. Most harnesses need only [`portable!`](crate::portable!).
 #[macro_export]
 macro_rules! program {
