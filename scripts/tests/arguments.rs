@@ -67,16 +67,27 @@ fn commands_in_the_pages_have_valid_options() {
 /// `None` if the text is no command with options, or has a placeholder such as `BUNDLE`.
 fn wrong_option(command: &str) -> Option<String> {
     let words = command.split_whitespace();
-    let words: Vec<&str> = words.take_while(|word| !["#", "|", ">", "&&"].contains(word)).collect();
+    let words: Vec<&str> =
+        words.take_while(|word| !["#", "|", "<", ">", "&&"].contains(word)).collect();
+    // `lab cluster` would build the program that reads the options. Its `help` takes none.
+    if let ["lab", "cluster", lab, rest @ ..] = &words[..]
+        && !lab.contains(char::is_uppercase)
+    {
+        let rest = Vec::from_iter(
+            rest.iter().copied().filter(|word| !["--release", "help"].contains(word)),
+        );
+        return wrong_option(&format!("{lab}-cluster {}", rest.join(" ")));
+    }
     let (&name, arguments) = words.split_first()?;
+    let beside = Path::new(env!("CARGO_BIN_EXE_lab")).with_file_name(name);
     let program: &Path = match name {
         "bughunt" => env!("CARGO_BIN_EXE_bughunt").as_ref(),
         "dslogs" => env!("CARGO_BIN_EXE_dslogs").as_ref(),
         "dstest" => env!("CARGO_BIN_EXE_dstest").as_ref(),
         "handbook" => env!("CARGO_BIN_EXE_handbook").as_ref(),
         "lab" => env!("CARGO_BIN_EXE_lab").as_ref(),
-        // This program is from another package. `cargo test --workspace` builds it.
-        "handout" => &Path::new(env!("CARGO_BIN_EXE_lab")).with_file_name("handout"),
+        // These programs are from other packages. `cargo test --workspace` builds them.
+        _ if name == "handout" || name.ends_with("-cluster") => &beside,
         _ => return None,
     };
     let is_placeholder =
@@ -85,7 +96,7 @@ fn wrong_option(command: &str) -> Option<String> {
         return None;
     }
     if !program.exists() {
-        let problem = format!("scripts/{command} needs: cargo build -p {name}");
+        let problem = format!("scripts/{command} needs: cargo build --workspace --all-features");
         assert!(std::env::var_os("CI").is_none(), "{problem}");
         printing::error_line!("warning: not tested: {problem}");
         return None;
