@@ -127,7 +127,7 @@ impl Watch<'_> {
         let outcome = meanwhile();
         let mut clients = Vec::new();
         loop {
-            // A clerk's panic is the cause of a wait in vain, so it comes first.
+            // Report a clerk's panic first: it explains why the wait has timed out.
             while let Ok(result) = results.try_recv() {
                 let panicked = |text| self.cluster.explain(NoResult::Panicked(text), self.limit);
                 clients.push(result.map_err(panicked)?);

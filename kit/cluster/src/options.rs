@@ -154,7 +154,7 @@ pub(crate) struct Load {
     #[arg(long, value_name = "N", default_value = "3", value_parser = seconds)]
     pub(crate) seconds: Duration,
 
-    /// Kill and restart a node, a leader or all nodes so many times. The run lasts until then.
+    /// Kill and restart a node, a leader or all nodes N times. The run ends after the last kill.
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub(crate) kills: u32,
 

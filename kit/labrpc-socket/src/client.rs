@@ -168,7 +168,7 @@ impl Link {
         argument: Payload,
         limit: Option<Duration>,
     ) -> Result<Option<Answer>, CallError> {
-        // Other channels spin before they sleep, which is in vain for a reply from a socket.
+        // Other channels spin before they sleep, which wastes CPU time on a socket's slow reply.
         let (sender, answer) = channel::oneshot();
         let Some(call) = self.register(sender) else { return Ok(None) };
         let frame =
