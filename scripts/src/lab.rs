@@ -4,60 +4,20 @@
 //! $ scripts/lab grade ../alice raft
 //! ```
 //!
-//! `docs/grading.md` is the guide for instructors.
-//!
 //! | file | contents |
 //! |---|---|
 //! | `options` | the command line |
 //! | `cluster` | builds and starts the store of a lab |
 //! | `progress` | the state of each part, and the next step |
 //! | `past_runs` | the results that `cargo test` and dstest have kept |
-//! | `submit` | a student's archive |
-//! | `grade` | checks the grader, and grades the submissions |
-//! | `class` | finds the submissions and their year |
-//! | `submission`, `archive` | read the files of a student |
-//! | `rules` | what a student's code may use |
-//! | `bench` | the workspace with the pristine tests, in which submissions are built |
-//! | `scheme`, `points` | the tests that count, their seeds and their points |
-//! | `trial`, `machine` | the runs of a submission, beside those of others |
-//! | `results` | the JSON file, which can be resumed and merged |
-//! | `report`, `sheet` | the results as text, JUnit XML, a page and CSV |
-//! | `gradescope` | the autograder and its results |
+//! | `grader` | hands in and grades code |
 
-#[cfg(feature = "grade")]
-mod archive;
-#[cfg(feature = "grade")]
-mod bench;
-#[cfg(feature = "grade")]
-mod class;
 mod cluster;
 #[cfg(feature = "grade")]
-mod grade;
-#[cfg(feature = "grade")]
-mod gradescope;
-#[cfg(feature = "grade")]
-mod machine;
+mod grader;
 pub(crate) mod options;
 pub(crate) mod past_runs;
-#[cfg(feature = "grade")]
-mod points;
 mod progress;
-#[cfg(feature = "grade")]
-mod report;
-#[cfg(feature = "grade")]
-mod results;
-#[cfg(feature = "grade")]
-mod rules;
-#[cfg(feature = "grade")]
-mod scheme;
-#[cfg(feature = "grade")]
-mod sheet;
-#[cfg(feature = "grade")]
-mod submission;
-#[cfg(feature = "grade")]
-mod submit;
-#[cfg(feature = "grade")]
-mod trial;
 
 use std::process::ExitCode;
 
@@ -98,15 +58,15 @@ fn run(command: Subcommands) -> Result<Ending, String> {
         #[cfg(not(feature = "dstest"))]
         Subcommands::Explain(_) => hand_over("dstest", "dstest"),
         #[cfg(feature = "grade")]
-        Subcommands::Grade(options) => return grade::run(&options),
+        Subcommands::Grade(options) => return grader::grade(&options),
         #[cfg(feature = "grade")]
-        Subcommands::Check { rules, host } => grade::check(&rules, &host),
+        Subcommands::Check { rules, host } => grader::check(&rules, &host),
         #[cfg(feature = "grade")]
-        Subcommands::Merge { parts, files } => return results::merge(&parts, &files),
+        Subcommands::Merge { parts, files } => return grader::merge(&parts, &files),
         #[cfg(feature = "grade")]
-        Subcommands::Gradescope(options) => gradescope::run(&options),
+        Subcommands::Gradescope(options) => grader::gradescope(&options),
         #[cfg(feature = "grade")]
-        Subcommands::Submit { part } => submit::run(&part),
+        Subcommands::Submit { part } => grader::submit(&part),
         #[cfg(not(feature = "grade"))]
         Subcommands::Submit { .. } => hand_over("grade", "lab-full"),
         #[cfg(not(feature = "grade"))]

@@ -7,10 +7,11 @@ use std::{fmt, fs};
 
 use serde::{Deserialize, Serialize};
 
-use super::options::Files;
-use super::{Ending, report};
+use super::report;
 use crate::dstest::options::parse_shard;
 use crate::dstest::results::Tally;
+use crate::lab::Ending;
+use crate::lab::options::Files;
 use handout::{failed, git};
 
 /// The version of the format of the JSON file.
@@ -229,7 +230,7 @@ impl Results {
 }
 
 /// Runs `lab merge`.
-pub(super) fn merge(paths: &[PathBuf], files: &Files) -> Result<Ending, String> {
+pub(in crate::lab) fn merge(paths: &[PathBuf], files: &Files) -> Result<Ending, String> {
     let mut parts = Vec::new();
     for path in paths {
         let empty =

@@ -12,14 +12,15 @@ use std::time::{Duration, Instant};
 use super::bench::{Bench, Built};
 use super::class::{self, Entry};
 use super::machine::{Machine, Slots};
-use super::options::{Host, Options, Rules};
 use super::results::{self, Fault, Grade, Results};
 use super::scheme::{self, Planned, Scheme};
 use super::submission::Submission;
 use super::trial::{self, Grader, Trial};
-use super::{Ending, gradescope, points, report};
+use super::{gradescope, points, report};
 use crate::dstest::options::parse_shard;
 use crate::dstest::stop::Stop;
+use crate::lab::Ending;
+use crate::lab::options::{Host, Options, Rules};
 use crate::sandbox::{self, Limits, Sandbox};
 use handout::contents::Handout;
 use handout::course::{Lab, USUAL_YEAR};
@@ -28,7 +29,7 @@ use handout::course::{Lab, USUAL_YEAR};
 const OPEN_PER_CORE: usize = 4;
 
 /// Runs `lab check`.
-pub(super) fn check(rules: &Rules, host: &Host) -> Result<(), String> {
+pub(in crate::lab) fn check(rules: &Rules, host: &Host) -> Result<(), String> {
     crate::platform::need_limits()?;
     let kit = crate::root::kit()?;
     let scheme = Scheme::new(rules, rules.year.unwrap_or(USUAL_YEAR))?;
@@ -39,7 +40,7 @@ pub(super) fn check(rules: &Rules, host: &Host) -> Result<(), String> {
 }
 
 /// Runs `lab grade`.
-pub(super) fn run(options: &Options) -> Result<Ending, String> {
+pub(in crate::lab) fn run(options: &Options) -> Result<Ending, String> {
     crate::platform::need_limits()?;
     let Options { folder, rules, host, files, .. } = options;
     let shard = options.shard.as_deref().map(parse_shard).transpose()?;

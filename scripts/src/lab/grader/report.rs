@@ -4,12 +4,12 @@ use std::fmt::Write;
 use std::fs;
 use std::path::Path;
 
-use super::options::Files;
 use super::results::{Fault, Grade, Graded, Results, Row};
 use super::sheet;
 use crate::dstest::junit;
 use crate::dstest::results::Tally;
 use crate::dstest::table::undecided;
+use crate::lab::options::Files;
 use handout::{checkout, failed};
 
 /// The top of the page.
@@ -255,7 +255,7 @@ pub(super) mod tests {
     use crate::dstest::runner::{Failure, Run};
 
     /// A submission with a test that passed, one that failed, and one that did not compile.
-    pub(in crate::lab) fn grade() -> Grade {
+    pub(in crate::lab::grader) fn grade() -> Grade {
         let test = |package: &str, name: &str, points, runs| {
             let part = format!("{package} {}", &name[2..]);
             let (package, test) = (package.to_owned(), format!("a::{name}"));

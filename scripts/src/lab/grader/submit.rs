@@ -14,7 +14,7 @@ use handout::record::{self, Record};
 use handout::{checkout, failed, originals};
 
 /// Runs `lab submit`.
-pub(super) fn run(name: &str) -> Result<(), String> {
+pub(in crate::lab) fn run(name: &str) -> Result<(), String> {
     let root = root::find()?.folder;
     let record = Record::read(&root)?;
     let handout = record.handout()?;

@@ -53,7 +53,7 @@ fn text(cell: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::lab::results::Fault;
+    use crate::lab::grader::results::Fault;
 
     #[test]
     fn names_stay_text() {
@@ -70,7 +70,7 @@ mod tests {
     #[test]
     fn each_part_has_a_column_and_a_fault_has_no_points() {
         let mut results = Results { kit: "1e5".into(), ..Results::default() };
-        results.set("alice & bob", Ok(crate::lab::report::tests::grade()));
+        results.set("alice & bob", Ok(crate::lab::grader::report::tests::grade()));
         results.set("Doe, \"J\"", Err(Fault::Packing("it is empty".into())));
         let expected = "\u{feff}name,points,of,raft 2A,kvraft 3A,notes,kit\n\
             \"Doe, \"\"J\"\"\",,,,,not graded: it is empty,commit 1e5\n\

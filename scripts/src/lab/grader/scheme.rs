@@ -5,12 +5,12 @@ use std::path::Path;
 
 use sha2::{Digest, Sha256};
 
-use super::options::Rules;
 use super::points::{self, Points};
 use super::results::Graded;
 use crate::dstest::names::{self, Years};
 use crate::dstest::results::Tally;
 use crate::dstest::workspace::Test;
+use crate::lab::options::Rules;
 use handout::class::HIDDEN;
 use handout::contents::Handout;
 use handout::course::Lab;

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
-use super::options::Gradescope;
 use super::results::{self, Fault, Graded, Row};
 use super::scheme::Scheme;
 use super::{archive, report};
+use crate::lab::options::Gradescope;
 use handout::class::HIDDEN;
 use handout::contents::Item;
 use handout::course::USUAL_YEAR;
@@ -23,7 +23,7 @@ const RESERVE: u64 = 45;
 const OF_GRADER: u64 = 256;
 
 /// Runs `lab gradescope`.
-pub(super) fn run(options: &Gradescope) -> Result<(), String> {
+pub(in crate::lab) fn run(options: &Gradescope) -> Result<(), String> {
     let Gradescope { file, rules, minutes, memory } = options;
     let kit = crate::root::kit()?;
     if rules.tests.is_empty() {

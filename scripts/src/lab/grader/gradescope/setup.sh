@@ -2,7 +2,7 @@
 # Gradescope runs this script once, as root, when it builds the image. The script builds all that
 # does not depend on a submission, and fails if the kit's own solution does not pass.
 set -euo pipefail
-# shellcheck source=scripts/src/lab/gradescope/common.sh
+# shellcheck source=scripts/src/lab/grader/gradescope/common.sh
 . "${AUTOGRADER:-/autograder}/source/common.sh"
 
 if ! command -v cc || ! command -v git || ! command -v curl; then

@@ -1,0 +1,36 @@
+//! The commands that hand in and grade code. `docs/grading.md` is the guide for instructors.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `submit` | a student's archive |
+//! | `grade` | checks the grader, and grades the submissions |
+//! | `class` | finds the submissions and their year |
+//! | `submission`, `archive` | read the files of a student |
+//! | `rules` | what a student's code may use |
+//! | `bench` | the workspace with the pristine tests, in which submissions are built |
+//! | `scheme`, `points` | the tests that count, their seeds and their points |
+//! | `trial`, `machine` | the runs of a submission, beside those of others |
+//! | `results` | the JSON file, which can be resumed and merged |
+//! | `report`, `sheet` | the results as text, JUnit XML, a page and CSV |
+//! | `gradescope` | the autograder and its results |
+
+mod archive;
+mod bench;
+mod class;
+mod grade;
+mod gradescope;
+mod machine;
+mod points;
+mod report;
+mod results;
+mod rules;
+mod scheme;
+mod sheet;
+mod submission;
+mod submit;
+mod trial;
+
+pub(super) use grade::{check, run as grade};
+pub(super) use gradescope::run as gradescope;
+pub(super) use results::merge;
+pub(super) use submit::run as submit;
