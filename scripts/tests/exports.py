@@ -58,6 +58,7 @@ def check_perfetto(proto):
         tracks = {packet.track_descriptor.uuid for packet in trace.packet if packet.HasField("track_descriptor")}
         assert events and all(event.track_uuid in tracks for event in events)
         # Fields that the schema does not know would be lost without an error.
+        trace.DiscardUnknownFields()
         assert trace.ByteSize() == len(data)
         assert all(event.name for event in events if event.type != event.TYPE_SLICE_END)
         print(f"perfetto: {len(events)} events on {len(tracks)} tracks")
