@@ -1,17 +1,20 @@
 //! `LAB_EDITS`: how a run differs from that of its seed. `lab explain` writes this variable, and
 //! `docs/explain.md` describes it.
 
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use labrt::Variables;
 use labrt::thread::sleep;
 use labrt::time::{self, Duration};
 
+use crate::amounts::Amount;
 use crate::context::Context;
 use crate::options::RunOptions;
 
 /// The message with which a run ends early. It is no failure: the history is checked now.
-pub(crate) const ENDED: &str = "the clients have ended early, as LAB_EDITS demands";
+pub(crate) const ENDED: &str = "the run has ended early, as LAB_EDITS demands";
 
 /// The edits of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -24,6 +27,8 @@ pub(crate) struct Edits {
     pub(crate) skipped: Vec<u64>,
     /// Whether an unreliable network only delays messages.
     pub(crate) is_lossless: bool,
+    /// The largest numbers of servers, clients and operations.
+    pub(crate) limits: BTreeMap<Amount, NonZeroUsize>,
     /// From this time on, no recorded call begins.
     end: Option<Duration>,
     /// The clients that make no calls, if there is an `end`.
@@ -62,6 +67,9 @@ impl Edits {
                 ["fork", at, seed] => edits.forks.push((time(at)?, seed.parse().ok()?)),
                 ["skip", fault] => edits.skipped.push(fault.parse().ok()?),
                 ["lossless"] => edits.is_lossless = true,
+                ["servers", most] => _ = edits.limits.insert(Amount::Servers, most.parse().ok()?),
+                ["clients", most] => _ = edits.limits.insert(Amount::Clients, most.parse().ok()?),
+                ["ops", most] => _ = edits.limits.insert(Amount::Operations, most.parse().ok()?),
                 ["end", at] => edits.end = Some(time(at)?),
                 ["mute", client] => edits.muted.push(client.parse().ok()?),
                 ["stop", at] => edits.stop = Some(time(at)?),

@@ -69,6 +69,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `options` | the options of a test run, from the environment |
+//! | `edits`, `amounts` | how `lab explain` changes a run, and the numbers that it may lower |
 //! | `driver` | runs a `#[test]`, once or for many seeds |
 //! | `early_exit` | fails a process that ends in the middle of a test |
 //! | `attempt` | one run, from the empty context to its outcome |
@@ -121,6 +122,7 @@
 //! have their own harness around a [`Cluster`].
 
 mod allocator;
+mod amounts;
 mod attempt;
 mod between_lines;
 mod bundle;
@@ -173,6 +175,7 @@ mod watchdog;
 mod wiring;
 
 pub use allocator::CountingAllocator;
+pub use amounts::Amount;
 pub use child_test::{ChildOutput, ChildTest};
 pub use clerk::ClerkEnds;
 pub use cluster::{Cluster, ONE_SERVER_RULE};

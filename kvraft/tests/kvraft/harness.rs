@@ -23,7 +23,7 @@
 use kvraft::{Clerk, KvServer};
 use labrpc::ClientEnd;
 use tester::kv::Generic;
-use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup};
+use tester::{Amount, Cluster, Columns, Context, Factory, Net, Node, Setup};
 
 /// Makes the servers of a test. The `Option<usize>` is a size in bytes: if
 /// Raft's log is larger, the servers must trim it. With `None` there is no
@@ -102,5 +102,6 @@ pub(crate) fn harness(
 
 /// Runs the generic test on servers of this kind.
 pub(crate) fn generic(ctx: &Context, make: MakeServer, generic: &Generic) {
-    generic.run(&harness(ctx, make, generic.servers, generic.net, generic.max_raft_state));
+    let servers = Amount::Servers.up_to(generic.servers);
+    generic.run(&harness(ctx, make, servers, generic.net, generic.max_raft_state));
 }

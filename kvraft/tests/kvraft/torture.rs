@@ -2,7 +2,7 @@
 
 use tester::faults::Crashes;
 use tester::kv::{crowd, random_walk};
-use tester::{Context, Net};
+use tester::{Amount, Context, Net};
 
 use crate::harness::{MakeServer, clerk, harness, reference};
 
@@ -25,13 +25,16 @@ tester::lab_test!(
 tester::lab_test!(
     crowd_X,
     "Test: late requests among many clients",
-    |ctx, make| crowd(&harness(ctx, make, 3, Net::Reliable, None)),
+    |ctx, make| crowd(&harness(ctx, make, Amount::Servers.up_to(3), Net::Reliable, None)),
     reference()
 );
 tester::lab_test!(
     sizes_X,
     "Test: many keys, large values, odd texts",
-    |ctx, make| harness(ctx, make, 3, Net::Reliable, Some(20_000)).check_sizes(Crashes::Restart),
+    |ctx, make| {
+        let h = harness(ctx, make, Amount::Servers.up_to(3), Net::Reliable, Some(20_000));
+        h.check_sizes(Crashes::Restart);
+    },
     reference()
 );
 tester::lab_test!(

@@ -85,6 +85,8 @@ pub(crate) struct Measured {
     pub(crate) lab_seconds: f64,
     /// Requests sent.
     pub(crate) rpcs: u64,
+    /// Operations or agreements.
+    pub(crate) ops: u64,
     /// Faults of servers.
     pub(crate) faults: u64,
     /// Checks without a result.
@@ -296,6 +298,7 @@ impl Runner {
                 measured: Some(Measured {
                     lab_seconds: entry.virtual_s,
                     rpcs: entry.rpcs,
+                    ops: entry.ops,
                     faults: entry.faults,
                     unknown: entry.unknown,
                     hash: entry.hash,

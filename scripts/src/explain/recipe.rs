@@ -1,5 +1,6 @@
 //! A seed with edits, and random changes of it. The tester's `edits.rs` reads the edits.
 
+use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -8,6 +9,16 @@ use crate::dstest::workspace::Test;
 
 /// Tests have fewer clients than this, or too many to remove them one by one.
 const CLIENTS: u64 = 20;
+
+/// The edit that removes servers.
+const SERVERS: &str = "servers";
+
+/// The edits that lower a number of a test, each with the limits that the search tries.
+const LIMITS: [(&str, &[u64]); 3] = [
+    (SERVERS, &[1, 1, 1, 1, 2, 3]),
+    ("clients", &[1, 1, 2, 2, 3, 4]),
+    ("ops", &[1, 2, 4, 8, 32, 256]),
+];
 
 /// Everything that determines a run.
 #[derive(Clone, Debug)]
@@ -24,12 +35,19 @@ pub(super) struct Recipe<'a> {
     end: Option<Duration>,
     /// The clients that make no calls.
     muted: Vec<u64>,
+    /// Some of [`LIMITS`], with their values.
+    limits: BTreeMap<&'static str, u64>,
 }
 
 /// Returns a random number below `n`, or 0.
 pub(super) fn below(n: u64) -> u64 {
     // Std's hash maps use random keys, so the hash of an empty input is a random number.
     RandomState::new().build_hasher().finish() % n.max(1)
+}
+
+/// Returns a random earlier time.
+fn before(time: Duration) -> Duration {
+    Duration::from_micros(below(time.as_micros() as u64))
 }
 
 /// Returns a random seed that is short enough to type.
@@ -39,8 +57,8 @@ pub(super) fn any_seed() -> u64 {
 
 impl<'a> Recipe<'a> {
     pub(super) fn new(test: &'a Test, seed: u64) -> Self {
-        let (forks, skipped, muted) = Default::default();
-        Recipe { test, seed, forks, skipped, is_lossless: false, end: None, muted }
+        let (forks, skipped, muted, limits) = Default::default();
+        Recipe { test, seed, forks, skipped, is_lossless: false, end: None, muted, limits }
     }
 
     /// Returns a recipe whose run is the same until this time.
@@ -56,15 +74,42 @@ impl<'a> Recipe<'a> {
         Recipe { end: Some(at), ..self.clone() }
     }
 
-    /// Returns the time at which the clients stop, or else `length`.
+    /// Returns the time at which the clients stop in a run of this length.
     pub(super) fn end_or(&self, length: Duration) -> Duration {
-        self.end.unwrap_or(length)
+        self.end.map_or(length, |end| end.min(length))
+    }
+
+    /// Returns whether the recipe leaves one server in each group.
+    pub(super) fn has_single_servers(&self) -> bool {
+        self.limits.get(SERVERS) == Some(&1)
+    }
+
+    /// Returns a recipe with other limits, whose run had this length. A smaller system may need
+    /// more time for the failure, so its clients may stop later.
+    pub(super) fn resized(&self, length: Duration) -> Self {
+        let mut recipe = match below(2) {
+            0 => self.moved_to(self.test, length),
+            _ => self.forked(before(length)),
+        };
+        recipe.end = self.end.map(|_| self.end_or(length) * (1 << below(3)));
+        recipe.muted.clear();
+        recipe.draw_limits();
+        recipe
+    }
+
+    /// Draws most of the limits again. A limit can also go away.
+    fn draw_limits(&mut self) {
+        for (name, values) in LIMITS.into_iter().filter(|_| below(3) > 0) {
+            match values.get(below(values.len() as u64 + 1) as usize) {
+                Some(&most) => self.limits.insert(name, most),
+                None => self.limits.remove(name),
+            };
+        }
     }
 
     /// Returns a random neighbour of a recipe whose run has this many faults. Its failure is meant
     /// to happen before the time `goal`.
     pub(super) fn changed(&self, goal: Duration, faults: u64) -> Self {
-        let before = |time: Duration| Duration::from_micros(below(time.as_micros() as u64));
         let mut recipe = self.clone();
         recipe.end = self.end.map(|_| goal);
         match below(if self.end.is_some() { 9 } else { 6 }) {
@@ -85,7 +130,12 @@ impl<'a> Recipe<'a> {
     /// Returns a recipe with a new seed, whose clients stop at `goal` if those of this one stop.
     pub(super) fn moved_to(&self, test: &'a Test, goal: Duration) -> Self {
         let (end, is_lossless) = (self.end.map(|_| goal), below(3) == 0);
-        Recipe { end, is_lossless, ..Recipe::new(test, any_seed()) }
+        let limits = self.limits.clone();
+        let mut recipe = Recipe { end, is_lossless, limits, ..Recipe::new(test, any_seed()) };
+        if below(2) == 0 {
+            recipe.draw_limits();
+        }
+        recipe
     }
 
     /// Returns the value of `LAB_EDITS`, with further edits.
@@ -94,9 +144,11 @@ impl<'a> Recipe<'a> {
         let skipped = self.skipped.iter().map(|fault| format!("skip:{fault}"));
         let end = self.end.map(|at| format!("end:{}", at.as_micros()));
         let muted = self.muted.iter().map(|client| format!("mute:{client}"));
+        let limits = self.limits.iter().map(|(name, most)| format!("{name}:{most}"));
         let lossless = self.is_lossless.then(|| "lossless".to_owned());
         let all = forks
             .chain(skipped)
+            .chain(limits)
             .chain(lossless)
             .chain(end)
             .chain(muted)

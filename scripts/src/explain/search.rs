@@ -13,6 +13,12 @@ use crate::dstest::workspace::Test;
 /// One in this many tries uses another test of the lab.
 const ELSEWHERE: u64 = 4;
 
+/// The other tries get this many times the time of those with other limits.
+const RESIZING: u64 = 2;
+
+/// How much longer than a multiple of the best run a try may be.
+const SPARE: Duration = Duration::from_secs(2);
+
 /// The start of a process costs about as much as this many calls.
 const START: u64 = 60;
 
@@ -82,7 +88,8 @@ pub(super) fn failure<'a>(
 /// Returns the same run with the earliest end of the clients after which its history is wrong.
 /// A test may notice a wrong value only much later, or with a check of its own.
 fn earliest_end<'a>(tries: &Tries, original: &Found<'a>, deadline: Instant) -> Option<Found<'a>> {
-    let (mut right, mut wrong, mut best) = (Duration::ZERO, original.time, None);
+    let (mut right, mut wrong, mut best) =
+        (Duration::ZERO, original.recipe.end_or(original.time), None);
     while wrong - right > RESOLUTION.max(wrong / 50) && tries.has_time(deadline) {
         // Short tries are cheap, so approach a late end from below.
         let at = Duration::from_micros((right + wrong).as_micros() as u64 / 2);
@@ -94,9 +101,10 @@ fn earliest_end<'a>(tries: &Tries, original: &Found<'a>, deadline: Instant) -> O
             _ => right = at,
         }
     }
+    // With an end, the tries of other tests check their histories early too.
     let mut whole = original.clone();
-    whole.recipe = original.recipe.ended(original.time);
-    best.or(original.has_wrong_history().then_some(whole))
+    whole.recipe = original.recipe.ended(original.recipe.end_or(original.time + RESOLUTION));
+    best.or(original.has_wrong_result().then_some(whole))
 }
 
 /// Draws the share of the best run's length that a try may have: 1, 1/2, 1/4 and so on. Each share
@@ -123,34 +131,61 @@ pub(super) fn shrink<'a>(
 ) -> Found<'a> {
     let first = earliest_end(tries, original, deadline).unwrap_or_else(|| original.clone());
     let (shared, others) = (Mutex::new(first.clone()), Mutex::new(Vec::from_iter(others)));
+    // A try with other limits is longer than most, so these tries get a share of the time.
+    let [resizing, changing] = [(); 2].map(|()| AtomicU64::new(0));
     tries.repeat(deadline, || {
-        let best = shared.lock().expect(UNPOISONED).clone();
+        let (best, begin) = (shared.lock().expect(UNPOISONED).clone(), Instant::now());
         tries.progress.set_message(format!("{} RPCs instead of {}", best.rpcs, original.rpcs));
-        let other = {
-            let others = others.lock().expect(UNPOISONED);
-            others.get(below(ELSEWHERE * others.len() as u64) as usize).copied()
+        let (found, spent) = match RESIZING * resizing.load(Relaxed) < changing.load(Relaxed) {
+            true => (try_limits(tries, &best, deadline), &resizing),
+            false => (try_change(tries, &best, &others), &changing),
         };
-        let parts = share(best.rpcs);
-        let goal = best.recipe.end_or(best.time) / parts;
-        let recipe = match other {
-            Some(test) => best.recipe.moved_to(test, goal),
-            None => best.recipe.changed(goal, best.faults),
-        };
-        // Calls are not spread evenly, and a run with fewer calls may take longer.
-        let calls = best.rpcs.min(2 * best.rpcs / u64::from(parts));
-        match tries.run_short(&recipe, 2 * best.time + Duration::from_secs(2), calls) {
-            Tried::Failed(found) if found.is_like(&first) => {
-                let mut best = shared.lock().expect(UNPOISONED);
-                if found.cost() < best.cost() {
-                    *best = *found;
-                }
-            }
-            Tried::Useless(_) => others.lock().expect(UNPOISONED).retain(|&t| Some(t) != other),
-            _ => {}
+        spent.fetch_add(begin.elapsed().as_micros() as u64, Relaxed);
+        let mut best = shared.lock().expect(UNPOISONED);
+        if let Some(found) = found.filter(|new| new.is_like(&first) && new.cost() < best.cost()) {
+            *best = found;
         }
         true
     });
     shared.into_inner().expect(UNPOISONED)
+}
+
+/// Tries a run with other numbers of servers, clients and operations, and returns its failure.
+fn try_limits<'a>(tries: &Tries, best: &Found<'a>, deadline: Instant) -> Option<Found<'a>> {
+    let recipe = best.recipe.resized(best.time);
+    let Tried::Failed(found) = tries.run_short(&recipe, 4 * best.time + SPARE, 2 * best.rpcs)
+    else {
+        return None;
+    };
+    let earlier = found.has_wrong_history().then(|| earliest_end(tries, &found, deadline));
+    Some(earlier.flatten().unwrap_or(*found))
+}
+
+/// Tries a neighbour of the best run or another test, and returns its failure. Removes a test
+/// that is of no use.
+fn try_change<'a>(
+    tries: &Tries,
+    best: &Found<'a>,
+    others: &Mutex<Vec<&'a Test>>,
+) -> Option<Found<'a>> {
+    let other = {
+        let others = others.lock().expect(UNPOISONED);
+        others.get(below(ELSEWHERE * others.len() as u64) as usize).copied()
+    };
+    let parts = share(best.rpcs);
+    let goal = best.recipe.end_or(best.time) / parts;
+    let recipe = match other {
+        Some(test) => best.recipe.moved_to(test, goal),
+        None => best.recipe.changed(goal, best.faults),
+    };
+    // Calls are not spread evenly, and a run with fewer calls may take longer.
+    let calls = best.rpcs.min(2 * best.rpcs / u64::from(parts));
+    match tries.run_short(&recipe, 2 * best.time + SPARE, calls) {
+        Tried::Failed(found) => return Some(*found),
+        Tried::Useless(_) => others.lock().expect(UNPOISONED).retain(|&t| Some(t) != other),
+        Tried::Passed => {}
+    }
+    None
 }
 
 /// Narrows the deciding moment down by bisection.

@@ -47,11 +47,19 @@ impl Found<'_> {
         self.shape.contains("history is not linearizable")
     }
 
+    /// Returns whether a client has got a wrong result. A test notices this in the history, or
+    /// knows what a get must return.
+    pub(super) fn has_wrong_result(&self) -> bool {
+        self.has_wrong_history() || self.shape.starts_with("get(")
+    }
+
     /// Returns whether two runs fail in the same way. A message may contain random keys and
     /// values, and a check may have another place in each test.
     pub(super) fn is_like(&self, other: &Found<'_>) -> bool {
         let same_start = self.shape.split(' ').take(2).eq(other.shape.split(' ').take(2));
-        self.shape == other.shape || same_start && self.failure.place == other.failure.place
+        self.shape == other.shape
+            || self.has_wrong_result() && other.has_wrong_result()
+            || same_start && self.failure.place == other.failure.place
     }
 }
 
@@ -171,6 +179,10 @@ impl Tries {
         let Run { measured, failure, .. } = run.clone();
         match (measured.filter(|measured| measured.is_simulation()), failure) {
             (Some(_), None) => Tried::Passed,
+            // Many a Raft does nothing without peers. This would look like any lack of progress.
+            (Some(measured), _) if recipe.has_single_servers() && measured.ops == 0 => {
+                Tried::Passed
+            }
             (Some(measured), Some(failure)) => Tried::Failed(Box::new(Found {
                 recipe: recipe.clone(),
                 failure,

@@ -20,4 +20,6 @@ fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
     assert_eq!([&figures["original"]["rpcs"], &figures["shortest"]["rpcs"]], [500, 7]);
     let page = format!("{}/timeline.html", figures["bundle"].as_str().unwrap());
     assert!(sandbox.read(&page).contains("1.5000 S1 crashes"));
+
+    explain("wrong_get --json out.json").assert(0, &["shortest: 9 RPCs", "clients:"]);
 }

@@ -5,7 +5,7 @@ use labrt::thread::sleep;
 use tester::kv::Client;
 use tester::{Context, Net, SaveAlarm};
 
-use crate::harness::{Harness, KEYS, KvClerk, MakeServer, SERVERS, Table, ms, reference};
+use crate::harness::{Harness, KEYS, KvClerk, MakeServer, Table, ms, reference, servers};
 
 /// Groups delete the shards that they hand over, and delete them from the saved
 /// state too.
@@ -68,7 +68,7 @@ fn delete_while(ctx: &Context, make: MakeServer, disturb: impl Fn(&Harness)) {
     // Each of the three servers may save 6000 bytes and the values of all 30 keys.
     // The test reads three of these keys again and again. Their values may be saved twice,
     // because a server may also save its replies.
-    let most = SERVERS * ((MANY - 3) * LENGTH + 2 * 3 * LENGTH + 6000);
+    let most = servers() * ((MANY - 3) * LENGTH + 2 * 3 * LENGTH + 6000);
     assert!(total <= most, "snapshots and logs keep too much: {total} > {most} bytes");
     table.check(&client);
 }

@@ -9,7 +9,7 @@ use shardkv::{Contents, Group, Shard};
 use tester::Context;
 
 use crate::groups::{group_server, groups_of};
-use crate::harness::{Harness, MakeServer, SERVERS, gid, ms};
+use crate::harness::{Harness, MakeServer, gid, ms, servers};
 use crate::walk::{CLIENTS, GROUPS, walk};
 
 /// How long the groups may take to settle after the last fault.
@@ -36,7 +36,7 @@ fn check_shards(h: &Harness) {
     let config = h.ctrler().config();
     for g in 0..GROUPS {
         let leader = h.state(g).expect("every group has a leader");
-        for i in 0..SERVERS {
+        for i in 0..servers() {
             let state = group_server(&h.group(g).node(i).expect("all are alive")).group();
             assert!(state == leader, "server {i} has {state}, but the leader has {leader}");
         }
@@ -65,7 +65,7 @@ fn restart_without_logs(h: &Harness) {
 fn check_bytes(h: &Harness) {
     for g in 0..GROUPS {
         let state = h.state(g).expect("every group has a leader").snapshot().len();
-        for i in 0..SERVERS {
+        for i in 0..servers() {
             // There are two possible sizes, because a server saves a vote only if it has
             // voted in its term.
             let expected = [state + EMPTY_LOG, state + EMPTY_LOG + VOTE];
@@ -108,7 +108,7 @@ fn check_quiet(h: &Harness) {
     let (calls, bytes) = (h.network().total_count(), saved());
     sleep(Duration::from_secs(SECONDS as u64));
     let made = h.network().total_count() - calls;
-    let per_second = (GROUPS + 1) * (SERVERS - 1) * HEARTBEATS + GROUPS * POLLS;
+    let per_second = (GROUPS + 1) * (servers() - 1) * HEARTBEATS + GROUPS * POLLS;
     assert!(made <= (SECONDS * per_second) as u64, "{made} calls in {SECONDS} s without clients");
     assert_eq!(saved(), bytes, "servers still save something");
 }

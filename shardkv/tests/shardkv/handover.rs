@@ -6,9 +6,9 @@ use labrt::time::Duration;
 use shardctrler::N_SHARDS;
 use tester::clients::Bulk;
 use tester::faults::{Crashes, Faults, Kind, Parties, Walk, one_of};
-use tester::{Context, Net, wait_for_ok};
+use tester::{Amount, Context, Net, wait_for_ok};
 
-use crate::harness::{Harness, KEYS, MakeServer, Mix, SERVERS, Table, gid, ms, reference};
+use crate::harness::{Harness, KEYS, MakeServer, Mix, Table, gid, ms, reference, servers};
 use crate::walk::repetitive_call;
 
 /// How long groups may take to complete a change without a request from a client,
@@ -19,7 +19,8 @@ const IDLE: Duration = Duration::from_secs(10);
 /// servers start again at once, or some time later.
 fn crash(h: &Harness, faults: &Faults, g: usize) {
     let group = h.group(g);
-    let victims = one_of(&[&[][..], group.leader().as_slice(), &[0, 1, 2]]).to_vec();
+    let all = Vec::from_iter(0..group.n());
+    let victims = one_of(&[&[][..], group.leader().as_slice(), &all]).to_vec();
     let ids = Parties::from_iter(victims.into_iter().map(|i| group.server_id(i)));
     if ids != Parties::NONE {
         faults.inject(Kind::Crash.of(ids), ms(one_of(&[0, 0, 0, 300])));
@@ -133,7 +134,7 @@ fn deposed_givers(ctx: &Context, make: MakeServer) {
     h.shutdown_group(1);
     h.ctrler().join(&[1]);
     h.ctrler().leave(&[0]);
-    for _ in 0..2 * SERVERS {
+    for _ in 0..2 * servers() {
         sleep(ms(500));
         if let Some(leader) = h.group(0).leader() {
             h.group(0).disconnect(leader);
@@ -159,7 +160,7 @@ fn kill_ends_retries(ctx: &Context, make: MakeServer) {
     h.shutdown_group(killed);
     wait_for_ok("the threads of the killed servers to end", IDLE, || {
         let mut threads =
-            (0..SERVERS).flat_map(|i| describe_threads_of(h.group(killed).server_id(i)));
+            (0..servers()).flat_map(|i| describe_threads_of(h.group(killed).server_id(i)));
         threads.next().map_or(Ok(()), Err)
     });
 }
@@ -177,9 +178,9 @@ pub(crate) fn one_client(ctx: &Context, make: MakeServer) {
             client.append("2", &token);
             token
         };
-        (0..150).map(append).collect::<String>()
+        (0..Amount::Operations.up_to(150)).map(append).collect::<String>()
     });
-    for step in 0..40 {
+    for step in 0..Amount::Operations.up_to(40) {
         // Key "2" belongs to shard 0.
         h.ctrler().move_shard(0, step % 3);
         sleep(ms(labrt::rng().below(250)));
@@ -190,11 +191,12 @@ pub(crate) fn one_client(ctx: &Context, make: MakeServer) {
 
 /// Groups learn of changes while one server of the controller is down.
 fn controller_minority(ctx: &Context, make: MakeServer) {
+    Amount::Servers.need(3);
     let h = Harness::new(ctx, make, Net::Reliable, None);
     let client = h.ctrler().make_clerk();
     h.ctrler().join(&[0]);
     let mut table = Table::put(&client, KEYS, 20);
-    for down in 0..SERVERS {
+    for down in 0..servers() {
         h.ctrler().cluster().crash(down);
         for (old, new) in [(0, 1), (1, 0)] {
             h.ctrler().join(&[new]);

@@ -48,19 +48,21 @@ use shardctrler::{Clerk as Ctrler, Config, N_SHARDS};
 use tester::kv::Client;
 use tester::sharded::{Change, Groups, Member, names};
 pub(crate) use tester::sharded::{Gid, MakeServer, gid};
-use tester::{Cluster, Columns, Context, Factory, Net};
+use tester::{Amount, Cluster, Columns, Context, Factory, Net};
 
 pub(crate) use load::{Appenders, Mix, Table, call_at_random, until_quiet};
 pub(crate) use nodes::{CtrlerNode, KvClerk, reference};
-
-/// How many servers every group and every controller has.
-pub(crate) const SERVERS: usize = 3;
 
 /// How many keys most tests use: "0", "1", ... Each shard has one of them.
 pub(crate) const KEYS: usize = 10;
 
 /// How many groups the course's tests have.
 const GROUPS: usize = 3;
+
+/// Returns how many servers every group and every controller has.
+pub(crate) fn servers() -> usize {
+    Amount::Servers.up_to(3)
+}
 
 /// A duration in milliseconds.
 pub(crate) const fn ms(milliseconds: u64) -> Duration {
@@ -82,7 +84,7 @@ pub(crate) struct CtrlerHarness {
 impl CtrlerHarness {
     /// Starts a controller whose servers are called `{name}0`, `{name}1`, ...
     fn new(groups: &Groups, name: &str) -> Self {
-        let cluster = Cluster::on(groups.test_network(), name, SERVERS, nodes::ctrler_server);
+        let cluster = Cluster::on(groups.test_network(), name, servers(), nodes::ctrler_server);
         let links = groups.links();
         let admin = Arc::new(Ctrler::new(links.to_all(cluster.names())));
         let clerk = move |ends| nodes::clerk(ends, links.make_end());
@@ -107,7 +109,7 @@ impl CtrlerHarness {
     /// Makes groups join. They receive their shards some time later.
     #[track_caller]
     pub(crate) fn join(&self, groups: &[usize]) {
-        let groups = groups.iter().map(|&g| (gid(g), names(g, SERVERS))).collect();
+        let groups = groups.iter().map(|&g| (gid(g), names(g, servers()))).collect();
         // Ignore the result, because a student's clerk may return nothing. The tests see the change
         // in the next configuration.
         let _ = self.admin.join(&groups);
@@ -194,7 +196,7 @@ impl Harness {
             let max_raft_state = *limit.lock();
             make.make(setup, Member { max_raft_state, ..member })
         });
-        (0..count).for_each(|_| groups.add_group(&make, SERVERS, None, ctrler.cluster().names()));
+        (0..count).for_each(|_| groups.add_group(&make, servers(), None, ctrler.cluster().names()));
         groups.network().set_reliable(net == Net::Reliable);
         Harness { max_raft_state, groups, ctrler }
     }
@@ -221,7 +223,7 @@ impl Harness {
 
     /// Starts all servers of a group again.
     pub(crate) fn start_group(&self, g: usize) {
-        (0..SERVERS).for_each(|i| self.start_server(g, i));
+        (0..servers()).for_each(|i| self.start_server(g, i));
     }
 
     /// Crashes all servers of all groups, and starts them again immediately.

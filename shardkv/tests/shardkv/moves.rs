@@ -3,7 +3,7 @@
 use labrt::channel::unbounded;
 use labrt::thread::sleep;
 use tester::kv::Client;
-use tester::{Context, Net};
+use tester::{Amount, Context, Net};
 
 use crate::harness::{
     CtrlerHarness, Harness, KEYS, KvClerk, MakeServer, Table, ms, reference, until_quiet,
@@ -108,6 +108,7 @@ fn snapshot(ctx: &Context, make: MakeServer, log_factor: usize) {
 }
 
 pub(crate) fn miss_change(ctx: &Context, make: MakeServer) {
+    Amount::Servers.need(3);
     let h = Harness::new(ctx, make, Net::Reliable, Some(1000));
     let client = h.ctrler().make_clerk();
     h.ctrler().join(&[0]);

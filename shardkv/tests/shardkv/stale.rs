@@ -4,9 +4,9 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardkv::Clerk;
 use tester::faults::twins;
-use tester::{Context, Net, SaveAlarm, wait_for};
+use tester::{Amount, Context, Net, SaveAlarm, wait_for};
 
-use crate::harness::{Harness, KEYS, MakeServer, SERVERS, ms, reference, shard_of};
+use crate::harness::{Harness, KEYS, MakeServer, ms, reference, servers, shard_of};
 
 /// How long the test waits for the leader of a group that has just replied.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -15,6 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// clients. Meanwhile the others hand the shards over, and the next owner executes
 /// writes.
 fn deposed_leader(ctx: &Context, make: MakeServer) {
+    Amount::Servers.need(3);
     let h = Harness::new(ctx, make, Net::Reliable, Some(1000));
     h.ctrler().join(&[0]);
     // Each reader first writes a value, because the reply shows it which server is the
@@ -49,15 +50,15 @@ fn deposed_leader(ctx: &Context, make: MakeServer) {
 /// round at its second save, and so on. In some rounds both groups then have
 /// the shard. One client writes at the new owner, and another one asks the old.
 fn interrupted_handovers(ctx: &Context, make: MakeServer) {
-    /// Four commands, which each server of a group saves: the configuration in
+    /// Four commands, which each of a group's three servers saves: the configuration in
     /// both groups, the arrival of the shard, and its deletion.
-    const SAVES: usize = 4 * SERVERS;
+    const SAVES: usize = 4 * 3;
     let saves = SaveAlarm::new();
     let h = Harness::with(ctx, saves.watch(make), Net::Reliable, None, 2);
     h.ctrler().join(&[0, 1]);
     h.ctrler().move_shard(shard_of("2"), 0);
     let open_links =
-        |open| (0..2).for_each(|g| (0..SERVERS).for_each(|i| h.open_links(g, i, open)));
+        |open| (0..2).for_each(|g| (0..servers()).for_each(|i| h.open_links(g, i, open)));
     for round in 1..=SAVES {
         let [mut reader, mut writer] = [(); 2].map(|()| h.ctrler().make_clerk());
         reader.record_as(0);
@@ -81,6 +82,7 @@ fn interrupted_handovers(ctx: &Context, make: MakeServer) {
 /// New clients of two leaders make their first calls at the same time. Each append must take
 /// effect, although the old leader sees a similar request at its index.
 fn two_leaders(ctx: &Context, make: MakeServer) {
+    Amount::Servers.need(3);
     let h = Harness::with(ctx, make, Net::Reliable, None, 1);
     h.ctrler().join(&[0]);
     let (checker, mut keys) = (h.ctrler().make_clerk(), 0..);

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardctrler::N_SHARDS;
-use tester::Helper;
+use tester::{Amount, Helper};
 
 use crate::harness::{Call, Calls, Client, Harness, key, number};
 
@@ -37,7 +37,7 @@ impl Bank {
         h.client().multi_put(&balances);
         let (accounts, stop) = (Arc::new(accounts), Arc::new(AtomicBool::new(false)));
         let (customers, stopped) = (Arc::clone(&accounts), Arc::clone(&stop));
-        let clients = h.spawn(clients, move |_, client| {
+        let clients = h.spawn(Amount::Clients.up_to(clients), move |_, client| {
             let mut changes = BTreeMap::new();
             while !stopped.load(Relaxed) {
                 match labrt::rng().below(6) {

@@ -45,7 +45,7 @@ fn no_progress(ctx: &Context, make: MakeServer) {
     sleep(Duration::from_secs(1));
 
     (0..2).for_each(|g| h.open_links(g, false));
-    client.disconnect(0..3);
+    client.disconnect(0..h.ctrler().n());
     for [a, b] in [one, two].map(pair) {
         client.multi_put(&[(&a, "during"), (&b, "during")]);
     }

@@ -4,7 +4,7 @@ use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use shardctrler::N_SHARDS;
-use tester::{Context, Helper, Net};
+use tester::{Amount, Context, Helper, Net};
 
 use crate::bank::Bank;
 use crate::harness::{Call, Calls, Harness, MakeServer, Shape, gid, key, ms, reference};
@@ -14,7 +14,7 @@ use crate::harness::{Call, Calls, Harness, MakeServer, Shape, gid, key, ms, refe
 fn late_messages(ctx: &Context, make: MakeServer) {
     let h = Harness::joined(ctx, make, Net::Unreliable, Shape::groups(3));
     let bank = Bank::open(&h, 6, ms(20));
-    for round in 0..10 {
+    for round in 0..Amount::Operations.up_to(10) {
         h.late().set([300, 1000][round % 2]);
         h.network()
             .set_latency(Latency::round_trip(ms(1), ms([1, 60][labrt::rng().below(2) as usize])));
@@ -35,7 +35,7 @@ fn moving_shards(ctx: &Context, make: MakeServer) {
     const GROUPS: usize = 3;
     let h = Harness::joined(ctx, make, Net::Unreliable, Shape::groups(GROUPS));
     let bank = Bank::open(&h, 6, ms(40));
-    for _ in 0..60 {
+    for _ in 0..Amount::Operations.up_to(60) {
         let mut rng = labrt::rng();
         h.move_shard(rng.below(N_SHARDS as u64) as usize, rng.below(GROUPS as u64) as usize);
         sleep(ms(rng.below(150)));
@@ -143,7 +143,7 @@ fn cut_off_group(ctx: &Context, make: MakeServer) {
             .collect();
         let begin = Instant::now();
         let client = h.client();
-        for _ in 0..5 {
+        for _ in 0..Amount::Operations.up_to(5) {
             client.multi_put(&Vec::from_iter(free.iter().map(|key| (&**key, "free"))));
         }
         assert!(begin.elapsed() < ms(2000), "a cut off group blocks the others");

@@ -51,7 +51,7 @@ use shardctrler::{Clerk as Ctrler, Config, N_SHARDS};
 use shardtxn::Clerk;
 use tester::sharded::{Change, Gid, Groups, names};
 pub(crate) use tester::sharded::{MakeServer, gid};
-use tester::{Cluster, Columns, Context, Helper, Net};
+use tester::{Amount, Cluster, Columns, Context, Helper, Net};
 
 pub(crate) use calls::{Call, Calls, Client, TxnCalls, functions, number};
 use nodes::CtrlerNode;
@@ -81,8 +81,8 @@ pub(crate) struct Shape {
 
 impl Shape {
     /// Returns a number of groups of three servers, which take snapshots.
-    pub(crate) const fn groups(groups: usize) -> Self {
-        Shape { groups, servers: 3, max_raft_state: Some(1000) }
+    pub(crate) fn groups(groups: usize) -> Self {
+        Shape { groups, servers: Amount::Servers.up_to(3), max_raft_state: Some(1000) }
     }
 }
 

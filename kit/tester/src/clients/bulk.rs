@@ -8,6 +8,7 @@ use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
 use super::values::{Brief, first_difference};
+use crate::amounts::Amount;
 use crate::faults::{Crashes, one_of};
 use crate::node::Node;
 use crate::randstring;
@@ -73,7 +74,8 @@ impl Bulk {
         context.asks_more(RULE);
         context.set_limit(LIMIT);
         let keys = (0..).map(|i| format!("b{i}")).filter(|key| is_wanted(key));
-        let mut pairs = Vec::from_iter(keys.take(KEYS).map(|key| (key, randstring(3))));
+        let keys = keys.take(Amount::Operations.up_to(KEYS));
+        let mut pairs = Vec::from_iter(keys.map(|key| (key, randstring(3))));
         for text in ODD {
             pairs.push((text.to_owned(), randstring(3) + one_of(&ODD)));
             pairs.push((format!("v{text}"), text.to_owned()));
@@ -108,9 +110,9 @@ impl Bulk {
         harness: &Harness<N, C, R>,
         work: fn(&Client<C, R>, &str, &str),
     ) {
-        let pairs = Arc::clone(&self.0);
-        harness.spawn_clients_and_wait(CLIENTS, move |number, client| {
-            let own = pairs.iter().skip(number).step_by(CLIENTS);
+        let (pairs, clients) = (Arc::clone(&self.0), Amount::Clients.up_to(CLIENTS));
+        harness.spawn_clients_and_wait(clients, move |number, client| {
+            let own = pairs.iter().skip(number).step_by(clients);
             own.for_each(|(key, value)| work(client, key, value));
         });
     }
@@ -125,8 +127,12 @@ where
     #[track_caller]
     pub fn check_sizes(&self, crashes: Crashes) {
         let cluster = self.cluster();
-        if cluster.n() == 1 {
-            return Bulk::write(self, |_| true).check(self);
+        if cluster.n() < 3 {
+            let bulk = Bulk::write(self, |_| true);
+            if crashes == Crashes::Restart {
+                self.restart_all();
+            }
+            return bulk.check(self);
         }
         // In some labs a server that is cut off keeps its callers waiting.
         let away = |server: usize, is_away: bool| {

@@ -11,6 +11,7 @@ use super::bulk::ODD;
 use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
+use crate::amounts::Amount;
 use crate::faults::one_of;
 use crate::node::Node;
 
@@ -68,7 +69,7 @@ where
         let load = Load::random();
         let (stop, (finished_tx, finished)) = (Arc::<AtomicBool>::default(), channel::unbounded());
         let mut clients = Vec::new();
-        for number in 0..THREADS {
+        for number in 0..Amount::Clients.up_to(THREADS) {
             let clerks: Vec<_> = (0..CLERKS).map(|_| Arc::new(recorded(number))).collect();
             clients.extend(clerks.iter().cloned());
             let (stopped, finished_tx) = (Arc::clone(&stop), finished_tx.clone());
@@ -115,7 +116,7 @@ where
     pub fn stop(self) {
         self.stop.store(true, Ordering::Relaxed);
         let begin = Instant::now();
-        for _ in 0..THREADS {
+        for _ in 0..Amount::Clients.up_to(THREADS) {
             let left = TIMEOUT.saturating_sub(begin.elapsed());
             let is_done = self.finished.recv_timeout(left).is_ok();
             assert!(is_done, "a client still waits for a reply {TIMEOUT:?} after the last fault");

@@ -7,6 +7,7 @@ use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
 use super::mix::RandomCalls;
+use crate::amounts::Amount;
 use crate::faults::twins;
 use crate::node::Node;
 
@@ -24,11 +25,12 @@ where
     /// shows it if a client gets the reply to another client's request.
     #[track_caller]
     pub fn check_twins(&self) {
+        let keys = 0..Amount::Clients.up_to(KEYS).next_multiple_of(2);
         let mut checker = self.make_clerk(self.all());
         checker.record_as(KEYS);
-        (0..KEYS).for_each(|key| checker.create(&key.to_string(), &format!("<{key}>")));
+        keys.clone().for_each(|key| checker.create(&key.to_string(), &format!("<{key}>")));
         for round in 0..ROUNDS {
-            let mut numbers = 0..KEYS;
+            let mut numbers = keys.clone();
             let clients = twins(self.cluster(), |leader| {
                 let number = numbers.next().expect("there is a key for each client");
                 let mut client = self.make_clerk([leader]);
@@ -42,7 +44,7 @@ where
                 client.connect(self.all());
                 call.join();
             }
-            (0..KEYS).for_each(|key| checker.read(&key.to_string()));
+            keys.clone().for_each(|key| checker.read(&key.to_string()));
         }
     }
 }

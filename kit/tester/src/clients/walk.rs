@@ -9,6 +9,7 @@ use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
 use super::mix::{Mix, RandomCalls};
+use crate::amounts::Amount;
 use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::faults::{Class, Crashes, Faults, Machine, Walk, one_of};
@@ -33,7 +34,7 @@ pub fn random_walk<N: Node, C: Send + Sync + 'static, R: Calls>(
     Client<C, R>: RandomCalls,
 {
     let faults = Faults::new(context);
-    let servers = one_of(&[1, 2, 3, 3, 3, 4, 5, 5, 6, 7]);
+    let servers = Amount::Servers.up_to(one_of(&[1, 2, 3, 3, 3, 4, 5, 5, 6, 7]));
     if servers == 1 {
         context.asks_more(crate::ONE_SERVER_RULE);
     }

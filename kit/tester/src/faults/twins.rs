@@ -3,6 +3,7 @@
 use labrt::thread::sleep;
 use labrt::time::Duration;
 
+use crate::amounts::Amount;
 use crate::cluster::Cluster;
 use crate::node::Node;
 use crate::waiting::wait_for;
@@ -27,7 +28,7 @@ pub fn twins<N: Node, T>(cluster: &Cluster<N>, mut start: impl FnMut(usize) -> T
     let new = wait_for("a leader of the majority", ELECTION, || cluster.leader());
     let has_two = cluster.node(old).is_some_and(|node| node.is_leader());
     cluster.context().cover("two leaders have clients with equal counters", has_two);
-    let pairs = labrt::rng().between(1, 4);
+    let pairs = Amount::Clients.up_to(2 * labrt::rng().between(1, 4) as usize).div_ceil(2);
     let clients = (0..pairs).flat_map(|_| [old, new]).map(&mut start).collect();
     sleep(Duration::from_millis(labrt::rng().between(50, 350)));
     cluster.connect(old);

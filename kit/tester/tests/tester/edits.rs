@@ -6,7 +6,7 @@ use labrpc::Service;
 use labrt::sync::Mutex;
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::{ChildTest, Cluster, Context, Net, Node, test};
+use tester::{Amount, ChildTest, Cluster, Context, Net, Node, test};
 
 #[test]
 fn a_try_stops_without_a_report_and_a_replay_notices_other_code() {
@@ -20,6 +20,21 @@ fn a_try_stops_without_a_report_and_a_replay_notices_other_code() {
     let replayed = run("fork:7:8,hash:1").unwrap();
     replayed.assert_contains(&["the code has changed", "too late", " LAB_EDITS=fork:7:8,hash:1 "]);
     run("fork:7").unwrap().assert_contains(&["LAB_EDITS=\"fork:7\" is not valid"]);
+}
+
+#[test]
+fn limits_lower_numbers_and_end_a_scene_that_needs_more() {
+    let body = |ctx: &Context| {
+        Amount::Servers.need(3);
+        let numbers = [Amount::Servers, Amount::Clients, Amount::Operations].map(|a| a.up_to(5));
+        ctx.fatal(format!("the numbers are {numbers:?}"))
+    };
+    let run = |edits| ChildTest::new().env("LAB_EDITS", edits).run(|| test("Test: small", body));
+    let Some(lowered) = run("servers:3,clients:1,ops:9") else { return };
+    lowered.assert_contains(&["the numbers are [3, 1, 5]"]);
+    run("ops:4").unwrap().assert_contains(&["the numbers are [5, 5, 4]"]);
+    assert!(run("servers:2").unwrap().passed());
+    run("servers:0").unwrap().assert_contains(&["LAB_EDITS=\"servers:0\" is not valid"]);
 }
 
 /// A server whose calls change its state twice, under one lock.

@@ -2,7 +2,7 @@
 
 use labrt::time::Duration;
 use tester::faults::{Kind, one_of};
-use tester::{Context, randstring, wait_for};
+use tester::{Amount, Context, randstring, wait_for};
 
 use super::stage::Stage;
 use crate::harness::{MakeRaft, Proposal, Snapshots, ms, random};
@@ -17,7 +17,7 @@ const CATCH_UP: Duration = Duration::from_secs(60);
 /// A server misses thousands of entries. In some runs it has entries that it must drop.
 pub(crate) fn backlog(ctx: &Context, make: MakeRaft) {
     catch_up(ctx, make, Snapshots::Off, |stage| {
-        for _ in 0..50 {
+        for _ in 0..Amount::Operations.up_to(50) {
             let leader = wait_for("a leader", CATCH_UP, || stage.h.cluster().leader());
             (0..44).for_each(|_| _ = stage.h.submit(leader, &random()));
             stage.h.one(random(), 2, true);
@@ -48,7 +48,8 @@ fn catch_up(ctx: &Context, make: MakeRaft, snapshots: Snapshots, fill: impl FnOn
     let stage = Stage::new(ctx, make, 3, snapshots);
     let (h, away) = (&stage.h, one_of(&[stage.h.check_one_leader(), 0]));
     h.cluster().disconnect(away);
-    (0..labrt::rng().below(200)).for_each(|_| _ = h.submit(away, &random()));
+    let lost = Amount::Operations.up_to(labrt::rng().below(200) as usize);
+    (0..lost).for_each(|_| _ = h.submit(away, &random()));
     h.one(random(), 2, true);
     fill(&stage);
     let last = h.one(random(), 2, true);

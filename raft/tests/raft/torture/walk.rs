@@ -3,14 +3,19 @@
 
 use labrt::thread;
 use tester::faults::{Kind, one_of};
-use tester::{Context, Node};
+use tester::{Amount, Context, Node};
 
 use super::stage::Stage;
 use crate::harness::{MakeRaft, Proposal, Snapshots, ms, random};
 
+/// Draws one of these numbers of servers. The tests of a single server are elsewhere.
+fn servers(usual: &[usize]) -> usize {
+    Amount::Servers.up_to(one_of(usual)).max(2)
+}
+
 /// Walks with a random number of servers.
 pub(crate) fn walk(ctx: &Context, make: MakeRaft, snapshots: Snapshots) {
-    let stage = Stage::new(ctx, make, one_of(&[2, 3, 3, 3, 4, 5, 5, 6, 7]), snapshots);
+    let stage = Stage::new(ctx, make, servers(&[2, 3, 3, 3, 4, 5, 5, 6, 7]), snapshots);
     // If commands are equal, only their terms tell the entries of two leaders apart.
     let small: fn() -> Proposal = || Proposal::Int(one_of(&[1, 2]));
     let command = one_of::<fn() -> Proposal>(&[random, random, random, random, small]);
@@ -21,7 +26,7 @@ pub(crate) fn walk(ctx: &Context, make: MakeRaft, snapshots: Snapshots) {
 /// an unlock and the next lock.
 pub(crate) fn stalls(ctx: &Context, make: MakeRaft) {
     let snapshots = one_of(&[Snapshots::Off, Snapshots::Eager]);
-    let stage = Stage::new(ctx, make, one_of(&[3, 3, 3, 5]), snapshots);
+    let stage = Stage::new(ctx, make, servers(&[3, 3, 3, 5]), snapshots);
     rounds(&stage.favouring(&[Kind::Stall, Kind::Freeze]), 8, 100, random);
 }
 

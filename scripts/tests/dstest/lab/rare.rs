@@ -4,10 +4,14 @@ use std::env::var;
 
 /// Reports a failed run, and writes its bundle.
 fn fail(test: &str, rpcs: u64, hash: u32) {
+    fail_with(&format!("{rpcs} servers lead"), test, rpcs, hash);
+}
+
+fn fail_with(message: &str, test: &str, rpcs: u64, hash: u32) {
     let seed = var("LAB_SEED").unwrap();
     let line = format!(
         r#"{{"test":"{test}","seed":"{seed}","verdict":"failed","virtual_s":2,"cpu_s":0,"rpcs":{rpcs},
-        "panic":"{rpcs} servers lead","place":"a.rs:1:2","hash":"{hash:#018x}"}}"#
+        "panic":"{message}","place":"a.rs:1:2","hash":"{hash:#018x}"}}"#
     );
     std::fs::write(var("LAB_REPORT").unwrap(), line.replace('\n', "") + "\n").unwrap();
     if let Ok(folder) = var("LAB_BUNDLE") {
@@ -22,7 +26,7 @@ fn fail(test: &str, rpcs: u64, hash: u32) {
 }
 
 /// Fails with 500 calls. Of the tries after that, the first aborts, the second hangs, and the
-/// others fail with 7 calls.
+/// others fail with 7 calls. A single server fails sooner, but completes no operation.
 #[test]
 fn shrinks() {
     let edits = var("LAB_EDITS").unwrap();
@@ -35,7 +39,19 @@ fn shrinks() {
     } else if is_first("hung") {
         std::thread::sleep(std::time::Duration::from_secs(1000));
     }
-    fail("shrinks", 7, 2);
+    fail("shrinks", if edits.contains("servers:1") { 3 } else { 7 }, 2);
+}
+
+/// A get is wrong. With fewer clients the history is wrong, and other tries fail in another way.
+#[test]
+fn wrong_get() {
+    let edits = var("LAB_EDITS").unwrap();
+    if edits.contains("clients:") {
+        fail_with("history is not linearizable", "wrong_get", 9, 2);
+    } else if var("LAB_SEED").unwrap() == "0x1" && !edits.contains("fork") {
+        fail_with("get(k): the key is missing", "wrong_get", 500, 1);
+    }
+    fail_with("no leader", "wrong_get", 4, 3);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use labrt::channel::Receiver;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::kv::Client;
-use tester::{Helper, randstring};
+use tester::{Amount, Helper, randstring};
 
 use super::{Harness, KvClerk, ms};
 
@@ -114,7 +114,8 @@ impl Mix {
     ) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let stopped = Arc::clone(&stop);
-        let threads = harness.ctrler().clerks().spawn_clients(n, move |i, client| {
+        let clients = Amount::Clients.up_to(n);
+        let threads = harness.ctrler().clerks().spawn_clients(clients, move |i, client| {
             client.record_as(i);
             while !stopped.load(Ordering::Relaxed) {
                 let key = labrt::rng().below(n as u64).to_string();

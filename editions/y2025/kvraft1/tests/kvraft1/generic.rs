@@ -6,7 +6,7 @@
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::versioned::{Puts, Writers};
-use tester::{Context, Net};
+use tester::{Amount, Context, Net};
 
 use crate::harness::{MakeServer, harness};
 
@@ -77,7 +77,8 @@ impl Generic {
     /// version of the one key must fit the number of puts. After the run, the tester
     /// checks that the history is linearizable.
     pub(crate) fn run(&self, ctx: &Context, make: MakeServer) {
-        let h = harness(ctx, make, self.servers, self.net, self.max_raft_state);
+        let servers = Amount::Servers.up_to(self.servers);
+        let h = harness(ctx, make, servers, self.net, self.max_raft_state);
         let mut client = h.make_clerk(h.all());
         client.record_as(0);
         let keys: Vec<String> = match self.random_keys {

@@ -2,7 +2,7 @@
 
 use tester::faults::Crashes;
 use tester::versioned::{check_unusual_arguments, random_walk};
-use tester::{Context, Net};
+use tester::{Amount, Context, Net};
 
 use crate::harness::{MakeServer, clerk, harness, reference};
 
@@ -34,7 +34,10 @@ tester::lab_test!(
 tester::lab_test!(
     sizes_X,
     "Test: many keys, large values, odd texts",
-    |ctx, make| harness(ctx, make, 3, Net::Reliable, Some(20_000)).check_sizes(Crashes::Restart),
+    |ctx, make| {
+        let h = harness(ctx, make, Amount::Servers.up_to(3), Net::Reliable, Some(20_000));
+        h.check_sizes(Crashes::Restart);
+    },
     reference()
 );
 tester::lab_test!(

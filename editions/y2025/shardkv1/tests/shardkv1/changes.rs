@@ -10,7 +10,7 @@
 //! 3. The tests with many groups check each join and leave. Go ignores their results.
 
 use shardkv1::shardcfg::{GID_1, ShardConfig};
-use tester::{Context, Net};
+use tester::{Amount, Context, Net};
 
 use crate::harness::{GROUPS, Harness, MakeServer, Table, reference};
 
@@ -37,6 +37,7 @@ fn init_query(ctx: &Context, make: MakeServer) {
 }
 
 fn static_one_shard_group(ctx: &Context, make: MakeServer) {
+    Amount::Servers.need(3);
     let h = Harness::with_group_1(ctx, make, Net::Reliable, None);
     let client = h.client(0);
     let table = Table::put(&client);

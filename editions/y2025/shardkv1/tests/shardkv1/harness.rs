@@ -44,7 +44,9 @@ use labrt::thread;
 use labrt::time::Duration;
 use shardkv1::shardcfg::{GID_1, ShardConfig};
 use tester::versioned::{self, Client};
-use tester::{Cluster, Columns, Context, Helper, LateRequests, Links, Net, Node, TestNetwork};
+use tester::{
+    Amount, Cluster, Columns, Context, Helper, LateRequests, Links, Net, Node, TestNetwork,
+};
 
 pub(crate) use controller::{Controller, Stopped, join_or_leave};
 pub(crate) use load::Load;
@@ -54,14 +56,16 @@ pub(crate) use table::Table;
 /// The id of a group.
 pub(crate) type Gid = u64;
 
-/// How many servers a group has.
-const SERVERS: usize = 3;
-
 /// How many groups join in the larger tests.
 pub(crate) const GROUPS: u64 = 8;
 
 /// The group with the server that stores the configurations.
 const STORE: Gid = 0;
+
+/// Returns how many servers a group has.
+fn servers() -> usize {
+    Amount::Servers.up_to(3)
+}
 
 /// A duration in milliseconds.
 pub(crate) const fn ms(milliseconds: u64) -> Duration {
@@ -75,7 +79,7 @@ fn prefix(gid: Gid) -> String {
 
 /// Returns the names of a group's servers.
 pub(crate) fn names(gid: Gid) -> Vec<String> {
-    (0..SERVERS).map(|i| format!("{}{i}", prefix(gid))).collect()
+    (0..servers()).map(|i| format!("{}{i}", prefix(gid))).collect()
 }
 
 /// The servers of a group.
@@ -110,7 +114,7 @@ impl World {
     /// Starts a new group.
     pub(crate) fn start_group(&self, gid: Gid) {
         let (make, max_raft_state) = (self.make.clone(), self.max_raft_state);
-        let group = Cluster::on(&self.test_network, &prefix(gid), SERVERS, move |setup| {
+        let group = Cluster::on(&self.test_network, &prefix(gid), servers(), move |setup| {
             make.make(setup, Member { gid, max_raft_state })
         });
         match &mut *self.groups.lock() {
@@ -134,13 +138,13 @@ impl World {
     /// Crashes all servers of a group.
     pub(crate) fn shut_down(&self, gid: Gid) {
         let group = self.group(gid);
-        (0..SERVERS).for_each(|i| group.crash(i));
+        (0..servers()).for_each(|i| group.crash(i));
     }
 
     /// Starts all servers of a group again.
     pub(crate) fn start(&self, gid: Gid) {
         let group = self.group(gid);
-        (0..SERVERS).for_each(|i| group.start(i));
+        (0..servers()).for_each(|i| group.start(i));
         group.connect_living();
     }
 

@@ -7,8 +7,8 @@ use labrt::channel::{Receiver, unbounded};
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use tester::clients::RandomCalls;
-use tester::randstring;
 use tester::versioned::Client;
+use tester::{Amount, randstring};
 
 use super::{Harness, KvClerk, ms};
 
@@ -31,6 +31,7 @@ pub(crate) struct Load {
 impl Load {
     /// Starts this many clients.
     pub(crate) fn start(h: &Harness, clients: usize) -> Self {
+        let clients = Amount::Clients.up_to(clients);
         let stop = Arc::new(AtomicBool::new(false));
         let (is_over, (stopped_tx, stopped)) = (Arc::clone(&stop), unbounded());
         h.clerks().spawn_clients(clients, move |i, client| {
