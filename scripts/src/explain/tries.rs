@@ -20,6 +20,16 @@ const PATIENCE: Duration = Duration::from_secs(180);
 /// A stop that no test reaches.
 pub(super) const NEVER: Duration = Duration::from_secs(1_000_000);
 
+/// The beginnings of the messages with which the tester refuses a result of a client.
+const WRONG_RESULTS: [&str; 6] = [
+    "get(",
+    "get wrong value",
+    "missing element",
+    "duplicate element",
+    "wrong order for element",
+    "the value before the append",
+];
+
 /// A run that has failed.
 #[derive(Clone, Debug)]
 pub(super) struct Found<'a> {
@@ -48,9 +58,9 @@ impl Found<'_> {
     }
 
     /// Returns whether a client has got a wrong result. A test notices this in the history, or
-    /// knows what a get must return.
+    /// knows what a call must return.
     pub(super) fn has_wrong_result(&self) -> bool {
-        self.has_wrong_history() || self.shape.starts_with("get(")
+        self.has_wrong_history() || WRONG_RESULTS.iter().any(|start| self.shape.starts_with(start))
     }
 
     /// Returns whether two runs fail in the same way. A message may contain random keys and

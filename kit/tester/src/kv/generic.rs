@@ -9,6 +9,7 @@ use labrt::time::Duration;
 use super::appends::{check_clnt_appends, check_concurrent_appends, element};
 use super::calls::{Client, Harness};
 use super::clerk::Clerk;
+use crate::amounts::Amount;
 use crate::clients::ELECTION_TIMEOUT;
 use crate::clients::values::first_difference;
 use crate::context::Helper;
@@ -118,7 +119,8 @@ impl Generic {
     fn iterate<N: Node, C: Clerk>(&self, harness: &Harness<N, C>) -> Vec<Helper<usize>> {
         let stop = Arc::new(AtomicBool::new(false));
         let (stopped, load) = (Arc::clone(&stop), self.clone());
-        let clients = harness.spawn_clients(self.clients, move |number, client| {
+        let count = Amount::Clients.up_to(self.clients);
+        let clients = harness.spawn_clients(count, move |number, client| {
             client.record_as(number);
             Worker { number, client, load: &load, appended: 0, last: String::new() }.work(&stopped)
         });
@@ -168,9 +170,8 @@ impl<C: Clerk> Worker<'_, C> {
         if !self.load.random_keys {
             self.client.put(&self.number.to_string(), "");
         }
-        while !stopped.load(Ordering::Relaxed) {
-            self.step();
-        }
+        let steps = 0..Amount::Operations.up_to(usize::MAX);
+        steps.take_while(|_| !stopped.load(Ordering::Relaxed)).for_each(|_| self.step());
         self.appended
     }
 

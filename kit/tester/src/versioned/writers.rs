@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::calls::{Client, Harness};
 use super::clerk::{Clerk, KvError};
+use crate::amounts::Amount;
 use crate::context::Helper;
 use crate::node::Node;
 
@@ -63,7 +64,7 @@ impl Writers {
     pub fn start<N: Node, C: Clerk>(harness: &Harness<N, C>, n: usize, keys: Vec<String>) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let stopped = Arc::clone(&stop);
-        let threads = harness.spawn_clients(n, move |number, client| {
+        let threads = harness.spawn_clients(Amount::Clients.up_to(n), move |number, client| {
             client.record_as(number);
             let (mut puts, mut versions) = (Puts::default(), BTreeMap::new());
             while !stopped.load(Ordering::Relaxed) {
