@@ -82,6 +82,16 @@ impl Edits {
         Some(edits)
     }
 
+    /// Returns whether a try has left only single servers, and these have completed no operation.
+    /// Its failure does not count: many a Raft does nothing without peers, and that would look
+    /// like any other lack of progress.
+    pub(crate) fn have_stalled(&self, context: &Context) -> bool {
+        self.stop.is_some()
+            && self.limits.get(&Amount::Servers) == Some(&NonZeroUsize::MIN)
+            && context.totals().is_some_and(|totals| totals.peers == 1)
+            && context.ops() == 0
+    }
+
     /// Returns if a client may begin a recorded call. Otherwise ends the run as soon as no
     /// call is in progress, because only then is the history complete.
     pub(crate) fn admit(&self, client: usize, in_progress: &AtomicU64) {

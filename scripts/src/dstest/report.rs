@@ -27,9 +27,6 @@ pub(crate) struct Entry {
     pub(crate) cpu_s: f64,
     /// Requests sent.
     pub(crate) rpcs: u64,
-    /// Operations or agreements.
-    #[serde(default)]
-    pub(crate) ops: u64,
     /// Faults of servers.
     #[serde(default)]
     pub(crate) faults: u64,

@@ -85,8 +85,6 @@ pub(crate) struct Measured {
     pub(crate) lab_seconds: f64,
     /// Requests sent.
     pub(crate) rpcs: u64,
-    /// Operations or agreements.
-    pub(crate) ops: u64,
     /// Faults of servers.
     pub(crate) faults: u64,
     /// Checks without a result.
@@ -298,7 +296,6 @@ impl Runner {
                 measured: Some(Measured {
                     lab_seconds: entry.virtual_s,
                     rpcs: entry.rpcs,
-                    ops: entry.ops,
                     faults: entry.faults,
                     unknown: entry.unknown,
                     hash: entry.hash,

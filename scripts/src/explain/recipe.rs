@@ -10,12 +10,9 @@ use crate::dstest::workspace::Test;
 /// Tests have fewer clients than this, or too many to remove them one by one.
 const CLIENTS: u64 = 20;
 
-/// The edit that removes servers.
-const SERVERS: &str = "servers";
-
 /// The edits that lower a number of a test, each with the limits that the search tries.
 const LIMITS: [(&str, &[u64]); 3] = [
-    (SERVERS, &[1, 1, 1, 1, 2, 3]),
+    ("servers", &[1, 1, 1, 1, 2, 3]),
     ("clients", &[1, 1, 2, 2, 3, 4]),
     ("ops", &[1, 2, 4, 8, 32, 256]),
 ];
@@ -77,11 +74,6 @@ impl<'a> Recipe<'a> {
     /// Returns the time at which the clients stop in a run of this length.
     pub(super) fn end_or(&self, length: Duration) -> Duration {
         self.end.map_or(length, |end| end.min(length))
-    }
-
-    /// Returns whether the recipe leaves one server in each group.
-    pub(super) fn has_single_servers(&self) -> bool {
-        self.limits.get(SERVERS) == Some(&1)
     }
 
     /// Returns a recipe with other limits, whose run had this length. A smaller system may need

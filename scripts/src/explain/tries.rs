@@ -189,10 +189,6 @@ impl Tries {
         let Run { measured, failure, .. } = run.clone();
         match (measured.filter(|measured| measured.is_simulation()), failure) {
             (Some(_), None) => Tried::Passed,
-            // Many a Raft does nothing without peers. This would look like any lack of progress.
-            (Some(measured), _) if recipe.has_single_servers() && measured.ops == 0 => {
-                Tried::Passed
-            }
             (Some(measured), Some(failure)) => Tried::Failed(Box::new(Found {
                 recipe: recipe.clone(),
                 failure,

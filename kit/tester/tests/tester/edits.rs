@@ -63,6 +63,22 @@ impl Node for Doubler {
 }
 
 #[test]
+fn a_try_whose_single_server_does_nothing_is_no_failure() {
+    let body = |ctx: &Context| {
+        let _cluster =
+            Cluster::new(ctx, Amount::Servers.up_to(3), Net::Reliable, |_| Doubler(Arc::default()));
+        (1..Amount::Operations.up_to(2)).for_each(|_| ctx.add_op());
+        ctx.fatal("no progress")
+    };
+    let run = |edits| ChildTest::new().env("LAB_EDITS", edits).run(|| test("Test: alone", body));
+    let Some(idle) = run("stop:1000000,servers:1,ops:1") else { return };
+    assert!(idle.passed(), "{}", idle.stderr);
+    for edits in ["stop:1000000,servers:1", "stop:1000000,servers:2,ops:1", "servers:1,ops:1"] {
+        assert!(!run(edits).unwrap().passed(), "{edits}");
+    }
+}
+
+#[test]
 fn a_lossless_try_gets_all_replies_up_to_its_limit() {
     let body = |ctx: &Context| {
         let cluster = Cluster::new(ctx, 1, Net::Unreliable, |_| Doubler(Arc::default()));

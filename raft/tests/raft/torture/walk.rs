@@ -8,9 +8,10 @@ use tester::{Amount, Context, Node};
 use super::stage::Stage;
 use crate::harness::{MakeRaft, Proposal, Snapshots, ms, random};
 
-/// Draws one of these numbers of servers. The tests of a single server are elsewhere.
+/// Draws one of these numbers of servers. Most mistakes need three, so `lab explain` leaves these.
 fn servers(usual: &[usize]) -> usize {
-    Amount::Servers.up_to(one_of(usual)).max(2)
+    let drawn = one_of(usual);
+    Amount::Servers.up_to(drawn).max(drawn.min(3))
 }
 
 /// Walks with a random number of servers.

@@ -26,7 +26,7 @@ fn fail_with(message: &str, test: &str, rpcs: u64, hash: u32) {
 }
 
 /// Fails with 500 calls. Of the tries after that, the first aborts, the second hangs, and the
-/// others fail with 7 calls. A single server fails sooner, but completes no operation.
+/// others fail with 7 calls.
 #[test]
 fn shrinks() {
     let edits = var("LAB_EDITS").unwrap();
@@ -39,7 +39,7 @@ fn shrinks() {
     } else if is_first("hung") {
         std::thread::sleep(std::time::Duration::from_secs(1000));
     }
-    fail("shrinks", if edits.contains("servers:1") { 3 } else { 7 }, 2);
+    fail("shrinks", 7, 2);
 }
 
 /// A get is wrong. With fewer clients the history is wrong, and other tries fail in another way.
