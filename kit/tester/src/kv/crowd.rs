@@ -1,6 +1,7 @@
 //! Clients that write once, while others use the same few keys.
 
-use labrt::channel::unbounded;
+use labrt::Clock;
+use labrt::channel::{bounded, unbounded};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 
@@ -18,6 +19,10 @@ const CROWD: usize = 1100;
 /// cannot keep up with the retries, their logs grow fast, and so does the CPU time of the run.
 const PATIENCE: Duration = Duration::from_secs(10);
 
+/// How many clients of the crowd wait at a time on the real clock. There the machine's load would
+/// decide whether the servers keep up with the retries of all of them.
+const REAL_WAVE: usize = 50;
+
 /// A few clients use the same keys again and again, while a crowd of other
 /// clients writes once each. Old requests of the few clients can arrive a
 /// second time, and the servers must still recognise them.
@@ -31,8 +36,11 @@ pub fn crowd<N: Node, C: Clerk>(harness: &Harness<N, C>) {
     // With delayed requests, servers could fall behind that keep up in real time.
     labrt::work::set_throttling(false);
     let (replied, replies) = unbounded();
+    let turns = (labrt::clock() == Clock::Real).then(|| bounded(REAL_WAVE));
     let crowd = harness.spawn_clients(CROWD, move |_, client| {
+        turns.iter().for_each(|(take, _)| _ = take.send(()));
         client.put("crowd", "");
+        turns.iter().for_each(|(_, give_back)| _ = give_back.recv());
         // The send fails if the test has failed, because then the receiver is gone.
         let _ = replied.send(());
     });
