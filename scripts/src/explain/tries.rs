@@ -131,8 +131,10 @@ impl Tries {
         calls: u64,
     ) -> Tried<'a> {
         self.progress.set_position(self.count.fetch_add(1, Relaxed) + 1);
-        match self.start(recipe, &[format!("stop:{},calls:{calls}", stop.as_micros())], None) {
-            Tried::Failed(found) if found.time >= stop => Tried::Passed,
+        let limits = format!("stop:{},calls:{}", stop.as_micros(), calls.saturating_add(1));
+        match self.start(recipe, &[limits], None) {
+            // A test may go on after its failure. If a limit ends it, its true length is unknown.
+            Tried::Failed(found) if found.time >= stop || found.rpcs > calls => Tried::Passed,
             tried => tried,
         }
     }

@@ -22,4 +22,5 @@ fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
     assert!(sandbox.read(&page).contains("1.5000 S1 crashes"));
 
     explain("wrong_get --json out.json").assert(0, &["shortest: 9 RPCs", "clients:"]);
+    explain("goes_on").assert(0, &["shortest: 500 RPCs"]);
 }

@@ -54,6 +54,15 @@ fn wrong_get() {
     fail_with("no leader", "wrong_get", 4, 3);
 }
 
+/// Fails early, but goes on: for 500 calls, or for 900 in a changed run.
+#[test]
+fn goes_on() {
+    let edits = var("LAB_EDITS").unwrap();
+    let is_original = var("LAB_SEED").unwrap() == "0x1" && edits.starts_with("st");
+    let limit = edits.split_once("calls:").map_or(u64::MAX, |(_, most)| most.parse().unwrap());
+    fail_with("logs differ", "goes_on", limit.min(if is_original { 500 } else { 900 }), 1);
+}
+
 #[test]
 fn differs() {
     fail("differs", 500, std::process::id());
