@@ -21,6 +21,8 @@ mod grade;
 mod gradescope;
 mod machine;
 mod points;
+#[cfg(test)]
+mod releases;
 mod report;
 mod results;
 mod rules;

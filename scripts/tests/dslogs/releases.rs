@@ -10,8 +10,15 @@ use crate::shown;
 
 /// Each bundle, and the number of its events that are not about timers or the wiring of the
 /// network.
-pub(crate) const BUNDLES: [(&str, usize); 4] =
-    [("74d687e/raft", 96), ("ec1a568/raft", 118), ("ec1a568/history", 10), ("ec1a568/job", 7)];
+pub(crate) const BUNDLES: [(&str, usize); 7] = [
+    ("74d687e/raft", 96),
+    ("ec1a568/raft", 118),
+    ("ec1a568/history", 10),
+    ("ec1a568/job", 7),
+    ("5b7197e4/raft", 201),
+    ("5b7197e4/story", 19),
+    ("5b7197e4/job", 7),
+];
 
 pub(crate) fn folder(bundle: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases").join(bundle)
@@ -54,8 +61,11 @@ fn the_timeline_has_all_files() {
         assert_eq!(data["bundle"], parse(&read(bundle, "bundle.json")), "{bundle}");
         assert_eq!(data["servers"], Value::from_iter(read(bundle, "servers.txt").lines()));
         assert_eq!(data["events"].as_array().map(Vec::len), Some(events), "{bundle}");
-        if bundle.ends_with("history") {
+        if bundle.ends_with("/history") || bundle.ends_with("/story") {
             assert_eq!(data["operations"], parse(&read(bundle, "operations.json")));
+        }
+        if bundle.ends_with("/story") {
+            assert_eq!(data["story"], parse(&read(bundle, "story.json")));
         }
     }
 }
@@ -65,6 +75,7 @@ fn an_entry_is_followed_through_the_trace() {
     for (bundle, times) in [
         ("74d687e/raft", ["0.400160", "0.401132", "0.415665"]),
         ("ec1a568/raft", ["0.400152", "0.401114", "0.415644"]),
+        ("5b7197e4/raft", ["0.400152", "0.401114", "0.415644"]),
     ] {
         let chart = open(bundle, &["--command", "1"]);
         for (time, step) in times.into_iter().zip(["starts", "commits", "applies"]) {
@@ -79,6 +90,9 @@ fn the_traces_are_exported() {
         ("74d687e/raft", "commit index=1 term=1"),
         ("ec1a568/raft", "commit index=1 term=1"),
         ("ec1a568/job", "step=done text=reduce 0"),
+        ("5b7197e4/raft", "commit index=1 term=1"),
+        ("5b7197e4/story", "KVServer.Append"),
+        ("5b7197e4/job", "step=done text=reduce 0"),
     ] {
         for format in ["shiviz", "otlp-json"] {
             let export = open(bundle, &["--export", format]);

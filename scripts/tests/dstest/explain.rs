@@ -1,5 +1,6 @@
 //! `lab explain`, on a package that only pretends to be a lab.
 
+use crate::compare::assert_has_fields;
 use crate::support::{ChildOutput, Sandbox};
 
 #[test]
@@ -18,6 +19,10 @@ fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
     assert!(sandbox.path("aborted").exists() && sandbox.path("hung").exists());
     let figures = sandbox.json("out.json");
     assert_eq!([&figures["original"]["rpcs"], &figures["shortest"]["rpcs"]], [500, 7]);
+    // Only the programs of users read this file.
+    let stored = serde_json::from_str(include_str!("../releases/5b7197e4/explain.json")).unwrap();
+    assert_has_fields(&figures, &stored, "explain");
+    assert_eq!(figures["format"], 1);
     let page = format!("{}/timeline.html", figures["bundle"].as_str().unwrap());
     assert!(sandbox.read(&page).contains("1.5000 S1 crashes"));
 

@@ -6,6 +6,8 @@
 
 #![cfg(unix)]
 
+#[path = "../releases/compare.rs"]
+mod compare;
 mod explain;
 mod files;
 mod names;

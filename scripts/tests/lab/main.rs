@@ -1,6 +1,8 @@
 //! Runs `lab` as a process, on this repository. The tests that grade code are in
 //! `../workspaces`.
 
+#[path = "../releases/compare.rs"]
+mod compare;
 mod progress;
 mod releases;
 mod wrong;

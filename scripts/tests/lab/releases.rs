@@ -1,13 +1,63 @@
 //! `lab` reads what the releases have stored.
 
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::compare::assert_kept;
 use crate::lab;
 
+fn sample(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases").join(name)
+}
+
+fn read(path: impl AsRef<Path>) -> String {
+    fs::read_to_string(path).unwrap()
+}
+
 #[test]
-fn the_grades_of_a_release_become_a_sheet() {
-    let scratch = tempfile::tempdir().unwrap();
-    let csv = scratch.path().join("grades.csv");
-    let stored = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases/ec1a568/grades.json");
-    assert!(lab(&["merge", stored, "--csv", csv.to_str().unwrap()]).status.success());
-    let csv = std::fs::read_to_string(csv).unwrap();
-    assert!(csv.contains("name,points,of,kvsrv 2,notes,kit\nalice,0,10,0,"), "{csv}");
+fn the_grades_of_a_release_are_merged_without_loss() {
+    for (release, status, sheet) in [
+        ("ec1a568", 0, "name,points,of,kvsrv 2,notes,kit\nalice,0,10,0,"),
+        ("5b7197e4", 1, &read(sample("5b7197e4/grades.csv"))),
+    ] {
+        let scratch = tempfile::tempdir().unwrap();
+        let new = |name| scratch.path().join(name);
+        let files = [sample(release).join("grades.json"), new("all.json"), new("all.csv")];
+        let [stored, json, csv] = files.each_ref().map(|file| file.to_str().unwrap());
+        assert_eq!(
+            lab(&["merge", stored, "--json", json, "--csv", csv]).status.code(),
+            Some(status)
+        );
+        assert!(read(csv).contains(sheet), "{}", read(csv));
+        let parse = |file| serde_json::from_str(&read(file)).unwrap();
+        assert_kept(&parse(stored), &parse(json), release);
+    }
+}
+
+#[test]
+fn status_shows_the_results_that_a_release_has_kept() {
+    for (release, year, rows) in [
+        ("ec1a568", 2023, &["raft 2B 0 of 10 1 of 2 "][..]),
+        ("5b7197e4", 2024, &["kvsrv 2 1 of 10 2 of 5 ", "raft 3B 1 of 10 3 of 3 "]),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let (root, target) = (folder.path(), folder.path().join("target"));
+        let record = serde_json::json!({"year": year, "labs": [], "with_solution": [], "kit": {}});
+        fs::write(root.join(".handout.json"), record.to_string()).unwrap();
+        fs::write(root.join("Cargo.toml"), "[workspace]").unwrap();
+        fs::create_dir_all(target.join("lab-runs")).unwrap();
+        let stored = sample(release);
+        let runs = fs::read_dir(stored.join("lab-runs")).into_iter().flatten();
+        for file in runs.map(|file| file.unwrap().path()).chain([stored.join("dstest.json")]) {
+            let text = read(&file).replace("\"/labs\"", &serde_json::to_string(root).unwrap());
+            fs::write(target.join(file.strip_prefix(&stored).unwrap()), text).unwrap();
+        }
+        let mut lab = Command::new(env!("CARGO_BIN_EXE_lab"));
+        lab.arg("status").env("SCRIPTS_WORKSPACE", root).env("CARGO_TARGET_DIR", target);
+        let output = lab.output().unwrap();
+        let status = String::from_utf8_lossy(&output.stdout);
+        let status = Vec::from_iter(status.split_whitespace()).join(" ");
+        assert!(rows.iter().all(|row| status.contains(row)), "{release}: {output:?}");
+    }
 }

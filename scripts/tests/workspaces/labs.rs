@@ -1,26 +1,9 @@
 //! Labs other than Raft: a service that uses the student's Raft, and programs that run in
 //! real time.
 
-use std::mem::discriminant;
-
-use serde_json::Value;
-
+use crate::compare::assert_has_fields;
 use crate::kit;
 use crate::submissions::Submissions;
-
-/// Checks that each field of a stored report still exists, with a value of the same type.
-fn assert_has_fields(report: &Value, stored: &Value, path: &str) {
-    let is_optional = stored.is_null() || report.is_null();
-    let is_same_type = discriminant(report) == discriminant(stored);
-    assert!(is_optional || is_same_type, "{path} is {report}, but was {stored}");
-    for (name, value) in stored.as_object().into_iter().flatten() {
-        assert!(report.get(name).is_some(), "{path}.{name} is missing");
-        assert_has_fields(&report[name], value, &format!("{path}.{name}"));
-    }
-    for (index, item) in stored.as_array().into_iter().flatten().enumerate() {
-        assert_has_fields(&report[index], item, &format!("{path}[{index}]"));
-    }
-}
 
 #[test]
 fn services_and_programs_are_graded() {

@@ -5,6 +5,8 @@
 
 mod bad;
 mod class;
+#[path = "../releases/compare.rs"]
+mod compare;
 mod labs;
 mod raft;
 mod shared_target;
