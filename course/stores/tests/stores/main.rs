@@ -3,4 +3,5 @@
 mod commands;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod disks;
+mod releases;
 mod support;

@@ -1,0 +1,81 @@
+//! The data and the command lines of the releases keep working. Never change a sample or a line.
+//!
+//! `--servers 1 --max-raft-state 800` wrote the samples, so no peer can make up for a journal that
+//! is misread. Each server with keys has a snapshot, and a log after it. In shardkv, g2 has joined
+//! and left; the controller takes no snapshots.
+
+use std::fs::{self, File};
+use std::path::Path;
+
+use crate::support::{KVRAFT, KVRAFT1, SHARDKV, Store};
+
+/// The size of each journal. The samples lack the sectors of zeros at their ends.
+const JOURNAL_SIZE: u64 = 328_704;
+
+fn copy(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        let (from, to) = (entry.path(), to.join(entry.file_name()));
+        if from.is_dir() {
+            copy(&from, &to);
+            continue;
+        }
+        fs::write(&to, fs::read(from).unwrap()).unwrap();
+        if to.ends_with("journal") {
+            File::options().write(true).open(to).unwrap().set_len(JOURNAL_SIZE).unwrap();
+        }
+    }
+}
+
+#[test]
+fn a_cluster_continues_with_the_data_of_a_release() {
+    // Only the logs have the second write of `a`, and `c`. `LONG` has caused the snapshots.
+    for (program, sample, script, expected) in [
+        (KVRAFT, "5b7197e4/kvraft", "get long", "one more\ntwo\nthree\nLONG\n"),
+        (
+            KVRAFT1,
+            "5b7197e4/kvraft1",
+            "get long",
+            "one more (version 2)\ntwo (version 1)\nthree (version 1)\nLONG (version 1)\n",
+        ),
+        (
+            SHARDKV,
+            "5b7197e4/shardkv",
+            "get d\njoin g2\nleave g1\nget e\nget a",
+            "one more\ntwo\nthree\nfour\n\
+             configuration 4: g1 has 0 1 2 3 4; g2 has 5 6 7 8 9\n\
+             configuration 5: g2 has 0 1 2 3 4 5 6 7 8 9\nLONG\none more\n",
+        ),
+    ] {
+        let store = Store::new(program);
+        let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stores/releases");
+        copy(&samples.join(sample), &store.path(""));
+        let output = store.script("", &format!("get a\nget b\nget c\n{script}")).unwrap();
+        assert_eq!(output.replace(&"x".repeat(800), "LONG"), expected, "{sample}");
+    }
+}
+
+const LINES: &str = "\
+start --servers 5 --groups 2 --max-raft-state 0 --timeout 0.5s
+--peers 127.0.0.1:7000,tcp:127.0.0.1:7001 node s0
+get k
+put k -1 3
+append k v
+status
+kill s0 leader
+restart
+partition g1 ctrl-0
+heal
+join g2 g3
+leave g1
+bench --clients 4 --seconds 0.5 --kills 2 --keys 5 --value-size 16 --reads 50 --append
+stop";
+
+#[test]
+fn the_command_lines_of_the_releases_are_accepted() {
+    // With `--help` at the end, the program reads the words before it, and does nothing else.
+    let store = Store::new(SHARDKV);
+    for line in LINES.lines() {
+        assert!(store.ok(&format!("{line} --help")).contains("Usage:"), "{line}");
+    }
+}
