@@ -474,9 +474,14 @@ fn the_command_lines_of_the_releases_work() {
     }
 }
 
-/// The file is the beginning of a `history.edn` from a bundle of ec1a568.
+/// Each file is a `history.edn` from a bundle. The first, of ec1a568, is only the beginning.
 #[test]
 fn the_history_of_a_release_is_read() {
-    let shown = TestDir::new(include_str!("releases/history.edn")).stdout(&["history"], 1);
-    assert!(shown.contains("NOT linearizable: 44 operations in 4 partitions"), "{shown}");
+    for (history, verdict) in [
+        (include_str!("releases/history.edn"), "NOT linearizable: 44 operations in 4 partitions"),
+        (include_str!("releases/5b7197e4.edn"), "NOT linearizable: 2 operations"),
+    ] {
+        let shown = TestDir::new(history).stdout(&["history"], 1);
+        assert!(shown.contains(verdict), "{shown}");
+    }
 }

@@ -1,6 +1,9 @@
 //! `--update` replaces the kit's files and no others.
 
-use crate::support::{Workspace, handout};
+use handout::record::Record;
+use serde_json::{Map, Value};
+
+use crate::support::{Workspace, handout, handout_output};
 
 /// Changes a file of the kit and its record, as if the file came from an older
 /// kit.
@@ -36,18 +39,36 @@ fn an_update_stops_at_a_changed_file_of_the_kit() {
     assert_eq!(workspace.read("kit/tester/src/lib.rs"), "an older text\n", "nothing was changed");
 }
 
-/// The sample is the record of `--year 2024 --lab raft`, with only two of its files.
+/// Each sample is the record of `--year 2024 --lab raft`, with only two of the kit's files. That of
+/// ec1a568 has no format.
 #[test]
-fn a_record_without_a_format_is_read() {
-    let workspace = Workspace::new("--year 2024 --lab raft");
-    workspace.write(".handout.json", include_str!("ec1a568.handout.json"));
-    workspace.write("rustfmt.toml", "# changed\n");
-    let (_, message) = handout(&workspace.root(), "--update");
-    assert!(message.starts_with("error: rustfmt.toml belongs to the kit"), "{message}");
-    workspace.git("checkout rustfmt.toml");
-    assert_eq!(handout(&workspace.root(), "--update"), (Some(0), String::new()));
-    let start = "{\n  \"format\": 1,\n  \"year\": 2024,\n  \"labs\": [\n    \"raft\"\n  ],";
-    assert!(workspace.read(".handout.json").starts_with(start));
+fn the_records_of_the_releases_are_read() {
+    for stored in [include_str!("ec1a568.handout.json"), include_str!("5b7197e4.handout.json")] {
+        let workspace = Workspace::new("--year 2024 --lab raft");
+        workspace.write(".handout.json", stored);
+        Record::read(&workspace.root()).unwrap().write(&workspace.root()).unwrap();
+        let parse = |text: &str| serde_json::from_str::<Map<String, Value>>(text).unwrap();
+        let written = parse(&workspace.read(".handout.json"));
+        parse(stored).iter().for_each(|(name, value)| assert_eq!(&written[name], value, "{name}"));
+
+        workspace.write(".handout.json", stored);
+        workspace.write("rustfmt.toml", "# changed\n");
+        let (_, message) = handout(&workspace.root(), "--update");
+        assert!(message.starts_with("error: rustfmt.toml belongs to the kit"), "{message}");
+        workspace.git("checkout rustfmt.toml");
+        assert_eq!(handout(&workspace.root(), "--update"), (Some(0), String::new()));
+        let start = "{\n  \"format\": 1,\n  \"year\": 2024,\n  \"labs\": [\n    \"raft\"\n  ],";
+        assert!(workspace.read(".handout.json").starts_with(start));
+    }
+}
+
+/// Add to these command lines, but never change one.
+#[test]
+fn the_command_lines_of_the_releases_work() {
+    let workspace = Workspace::new("--year 2024 --lab raft --with-solution raft");
+    workspace.update("--lab kvraft,kvsrv --with-solution kvsrv");
+    assert!(workspace.has("kvraft/src/lib.rs") && workspace.has("kvsrv/src/lib.rs"));
+    assert!(handout_output("--list --year 2020").contains("2020 raft 2A initial_election_2A "));
 }
 
 #[test]

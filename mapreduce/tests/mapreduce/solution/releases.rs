@@ -14,6 +14,8 @@ mrcoordinator missing/5840-mr-1 a b
 mrcoordinator missing/824-mr-1 a
 mrcoordinator missing/a.sock a
 mrcoordinator unix:missing/s a
+mrcoordinator missing/sock123 a
+mrworker wc.so missing/sock123
 mrworker wc missing/s
 mrworker wc indexer
 mrworker ../mrapps/wc.so missing/5840-mr-1
