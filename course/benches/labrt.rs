@@ -42,7 +42,7 @@ fn timed(config: &Config, body: impl FnOnce() + Send + 'static) -> StdDuration {
 
 fn real_locks(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("real");
-    let mutex = parking_lot::Mutex::new(0u64);
+    let mutex = real_parking_lot::Mutex::new(0u64);
     group.bench_function("lock+unlock, parking_lot", |bench| {
         bench.iter(|| *std::hint::black_box(&mutex).lock() += 1);
     });

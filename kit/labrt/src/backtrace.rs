@@ -20,7 +20,8 @@ pub struct Backtrace {
 /// This crate's own files, which are not part of the program.
 const OWN_SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/");
 
-/// The packages that run a test. The code under test is in other packages.
+/// The packages that run a test, apart from those of labstd. The code under test is in other
+/// packages.
 pub const FRAMEWORK: [&str; 7] =
     ["labrpc", "labrpc-socket", "labrt", "porcupine", "printing", "tester", "timeline"];
 
@@ -116,7 +117,8 @@ pub fn is_framework(place: &str) -> bool {
     } else {
         folder.strip_prefix("kit/").unwrap_or(folder)
     };
-    FRAMEWORK.contains(&package)
+    let is_facade = folder.rsplit('/').take(2).any(|name| name.starts_with("labstd"));
+    FRAMEWORK.contains(&package) || is_facade
 }
 
 fn is_absolute(place: &str) -> bool {

@@ -4,12 +4,12 @@
 //! |---|---|
 //! | [`bounded`] | holds a limited number of messages; with capacity 0 a send waits for a receive |
 //! | [`unbounded`] | sending never waits |
-//! | [`after`] | delivers one message after a delay |
+//! | [`after`], [`at`] | delivers one message after a delay, or at a time |
 //! | [`tick`] | delivers a message in every period |
 //! | [`never()`] | never delivers a message |
 //! | [`oneshot()`] | delivers one message, with a delay |
 //!
-//! [`select!`](crate::select) waits for several channels. A channel belongs to
+//! [`select!`](crate::select) and [`Select`] wait for several channels. A channel belongs to
 //! the mode in which it was created and, in virtual mode, to one simulation.
 //! Sending and receiving in another mode or simulation panics.
 
@@ -17,16 +17,20 @@ mod oneshot;
 mod receiver;
 #[doc(hidden)]
 pub mod select;
+mod select_list;
 mod select_macro;
 mod sender;
 mod simulated;
 mod timer;
 
 pub use crossbeam_channel::{
-    RecvError, RecvTimeoutError, SendError, SendTimeoutError, TryRecvError, TrySendError,
+    ReadyTimeoutError, RecvError, RecvTimeoutError, SelectTimeoutError, SendError,
+    SendTimeoutError, TryReadyError, TryRecvError, TrySelectError, TrySendError,
 };
 pub use oneshot::{OneshotReceiver, OneshotSender, oneshot};
 pub use receiver::{IntoIter, Iter, Receiver, TryIter};
+pub use select::SelectedOperation;
+pub use select_list::Select;
 pub use sender::Sender;
 
 use std::sync::Arc;
@@ -96,17 +100,21 @@ fn check_real_mode() {
 /// Returns a receiver that gets one message after `duration`. The message
 /// contains the time at which the message was due.
 pub fn after(duration: Duration) -> Receiver<Instant> {
+    at(Instant::peek() + duration)
+}
+
+/// Returns a receiver that gets the message `when` at that time.
+pub fn at(when: Instant) -> Receiver<Instant> {
     Receiver::new(match sim::current() {
         Some(sim) => {
-            let when = sim.after(duration);
-            ReceiverFlavor::SimTimer(Arc::new(SimTimer::new(
-                sim.id(),
-                Some(when),
-                None,
-                |moment| moment,
-            )))
+            let timer = SimTimer::new(sim.id(), Some(when), None, |moment| moment);
+            ReceiverFlavor::SimTimer(Arc::new(timer))
         }
-        None => ReceiverFlavor::RealTimer(crossbeam_channel::after(duration), Instant::from_std),
+        None => {
+            let after = || crossbeam_channel::after(when.remaining());
+            let timer = when.to_std().map_or_else(after, crossbeam_channel::at);
+            ReceiverFlavor::RealTimer(timer, Instant::from_std)
+        }
     })
 }
 
@@ -117,7 +125,7 @@ pub fn after(duration: Duration) -> Receiver<Instant> {
 pub fn tick(period: Duration) -> Receiver<Instant> {
     Receiver::new(match sim::current() {
         Some(sim) => {
-            let (first, period) = (sim.after(period), sim::nanos(period));
+            let first = Instant::peek() + period;
             let timer = SimTimer::new(sim.id(), Some(first), Some(period), |moment| moment);
             ReceiverFlavor::SimTimer(Arc::new(timer))
         }

@@ -27,6 +27,13 @@ pub struct SeededState {
     keys: [u64; 2],
 }
 
+impl SeededState {
+    /// Draws new keys.
+    pub fn new() -> Self {
+        Self::default()
+    }
+}
+
 impl Default for SeededState {
     fn default() -> Self {
         SeededState { keys: hash_keys() }

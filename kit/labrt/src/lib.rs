@@ -100,11 +100,13 @@
 //!
 //! # Rules for programs
 //!
-//! Use only the threads, locks, channels, clocks and random numbers of this
-//! crate. Those of std or of other crates block a simulation, or make the run
-//! depend on more than the seed. Therefore the workspace's `clippy.toml` bans
-//! them. The same holds for thread-local values: with the default engine, all
-//! threads of a simulation share the values of std's macro, so declare them with
+//! The crate labstd gives the items of this crate the names and signatures of std,
+//! parking_lot, crossbeam-channel and rand. Labs use those names.
+//!
+//! The real threads, locks, channels, clocks and random numbers of these crates block a
+//! simulation, or make the run depend on more than the seed. Therefore the workspace's
+//! `clippy.toml` bans them. The same holds for thread-local values: with the default engine,
+//! all threads of a simulation share the values of std's own macro, but not those of
 //! [`thread_local!`](crate::thread_local!). Runs may share a `static` lock, but a
 //! run must never have to wait for another run to release it.
 //!
@@ -128,9 +130,14 @@
 //! | layer | modules |
 //! |---|---|
 //! | the run | `run`; `hook`, `overflow`, `watchdog` report failures |
-//! | primitives | [`channel`], [`storage`], [`collections`]; [`sync`], [`thread`], [`time`], [`trace`], [`work`], [`stall`], `progress`, `rng` |
+//! | primitives | [`channel`], [`storage`], [`collections`]; [`sync`], [`thread`], [`time`], [`trace`], [`work`], [`stall`], `monitor`, `progress`, `rng` |
 //! | modes | `sim`, `real`, `platform` |
 //! | values | `config`, `environment`, `failure`, `backtrace`, `stats`, `outcome`, `observer`; `trace::{kind, moment, history}`, `rng::generator`, `thread::{exit, life, locals, name}`, `overflow::facts`, `watchdog::heartbeat` |
+
+extern crate real_crossbeam_channel as crossbeam_channel;
+extern crate real_lazy_static as lazy_static;
+extern crate real_parking_lot as parking_lot;
+extern crate real_rand as rand;
 
 pub mod channel;
 pub mod collections;
@@ -149,6 +156,7 @@ mod deprecated;
 mod environment;
 mod failure;
 mod hook;
+mod monitor;
 mod observer;
 mod outcome;
 mod overflow;

@@ -84,7 +84,7 @@ fn process_of_child() -> Option<Arc<Life>> {
 }
 
 /// Runs the body of a thread or a job, and then drops its thread-local values.
-fn with_own_locals<R>(body: impl FnOnce() -> R) -> R {
+pub(crate) fn with_own_locals<R>(body: impl FnOnce() -> R) -> R {
     let _locals = DropLocals(|take| with_locals(take).flatten());
     body()
 }
@@ -164,23 +164,17 @@ pub(crate) fn execute<R: Send + 'static>(
 }
 
 /// Starts a thread in the run of the calling thread.
-pub(crate) fn spawn<T: Send + 'static>(
-    name: Option<String>,
-    body: impl FnOnce() -> T + Send + 'static,
-) -> std::io::Result<std::thread::JoinHandle<T>> {
+pub(crate) fn spawn(
+    builder: std::thread::Builder,
+    job: Job,
+) -> std::io::Result<std::thread::JoinHandle<()>> {
     let (run, server, process) = (current(), server(), process_of_child());
-    let mut builder = std::thread::Builder::new();
-    if let Some(name) = name {
-        builder = builder.name(name);
-    }
-    // With the box, std's large `spawn` is compiled once per result type, not once per closure.
-    let body: Box<dyn FnOnce() -> T + Send> = Box::new(move || {
+    builder.spawn(move || {
         RUN.set(run);
         SERVER.set(server);
         PROCESS.set(process);
-        with_own_locals(body)
-    });
-    builder.spawn(body)
+        with_own_locals(job);
+    })
 }
 
 /// Hands a job to the run's pool.
@@ -204,6 +198,14 @@ pub(crate) fn go(name: ThreadName, job: Job) -> std::io::Result<()> {
 pub(crate) fn sleep(duration: Duration) {
     std::thread::sleep(duration);
     leave_if_over();
+}
+
+/// Whether the calling thread belongs to a run.
+pub(crate) fn is_in_run() -> bool {
+    let is_own = |run: &RefCell<Option<Arc<RealRun>>>| {
+        run.borrow().as_ref().is_some_and(|run| !Arc::ptr_eq(run, &NO_RUN))
+    };
+    RUN.try_with(is_own) == Ok(true)
 }
 
 /// Whether the run of the calling thread is over.

@@ -122,7 +122,7 @@ mod tests {
             });
             let failure = run.result.expect_err("the worker panicked");
             assert_eq!(failure.message, "a broken invariant");
-            assert_eq!(failure.thread, "#1");
+            assert!(failure.thread.ends_with("' #1"), "{}", failure.thread);
         }
     }
 }

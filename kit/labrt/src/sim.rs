@@ -104,6 +104,15 @@ pub(crate) fn current() -> Option<&'static Sim> {
     unsafe { sim.as_ref() }
 }
 
+/// Marks a scheduling point if the caller is in a simulation; see [`Sim::point`].
+#[inline]
+#[track_caller]
+pub(crate) fn point(operation: ThreadOperation) {
+    if let Some(sim) = current() {
+        sim.point(operation);
+    }
+}
+
 /// Makes the calling OS thread a part of `sim`. With null, the thread leaves
 /// its simulation.
 fn enter(sim: *const Sim) {
@@ -272,6 +281,11 @@ impl Sim {
         self.scheduler.borrow().current_serial()
     }
 
+    /// Returns the number that the next thread gets.
+    pub(crate) fn next_serial(&self) -> u32 {
+        self.scheduler.borrow().threads.spawned()
+    }
+
     /// Records that the current thread is in a remote call, and returns the call
     /// that it was in before.
     pub(crate) fn set_call(&self, call: Option<OngoingCall>) -> Option<OngoingCall> {
@@ -303,6 +317,13 @@ impl Sim {
                 drop(scheduler); // Dropping the job may need the scheduler.
                 panic!("{report}");
             }
+        }
+    }
+
+    /// Gives the thread that was just spawned a stack of at least this size.
+    pub(crate) fn set_stack_size(&self, bytes: usize) {
+        if let Some(thread) = self.scheduler.borrow_mut().threads.newest() {
+            thread.stack_size = bytes;
         }
     }
 

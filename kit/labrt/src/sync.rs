@@ -1,24 +1,31 @@
-//! Locks with the API of parking_lot: no poisoning, guards without `unwrap`.
+//! Locks with the API of parking_lot: no poisoning, guards without `unwrap`. Also std's
+//! barrier, and its values that are made once.
 //!
 //! In real mode the locks are those of parking_lot. In virtual mode a thread
 //! that finds a lock taken waits in the simulator. So no simulated thread ever
 //! waits for the parking_lot lock that each of these locks contains.
 
+mod barrier;
 mod condvar;
+mod lazy;
 mod mutex;
-mod peeking;
+mod once;
+pub(crate) mod peeking;
 mod rwlock;
 
+pub use barrier::{Barrier, BarrierWaitResult};
 pub use condvar::{Condvar, WaitTimeoutResult};
+pub use lazy::LazyLock;
 pub use mutex::{Mutex, MutexGuard};
-pub use peeking::if_unlocked;
+pub use once::{Once, OnceLock};
+pub use peeking::{if_unlocked, peek_at};
 pub use rwlock::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use std::panic::Location;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
-use crate::real::activity;
+use crate::real::{self, activity};
 use crate::sim::{self, Awaited, LastUser, Sim, ThreadOperation};
 
 /// The message for `expect` when a guard must hold its lock.
@@ -28,6 +35,33 @@ const HELD: &str = "a guard holds its lock";
 /// thread holds. If the simulation is still running, the simulated thread
 /// releases the lock soon.
 const OUTSIDE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Whether the calling thread unwinds after a panic that the program may survive. Only then
+/// must a lock of std be poisoned. In a run, a panic fails the run, and threads also unwind
+/// without a panic.
+#[inline]
+pub fn poisons() -> bool {
+    std::thread::panicking()
+        && sim::current().is_none()
+        && peeking::time().is_none()
+        && !real::is_in_run()
+}
+
+/// Formats a guard as its value.
+macro_rules! format_as_value {
+    ($guard:ident) => {
+        super::format_as_value!($guard, Debug);
+        super::format_as_value!($guard, Display);
+    };
+    ($guard:ident, $format:ident) => {
+        impl<T: ?Sized + fmt::$format> fmt::$format for $guard<'_, T> {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                (**self).fmt(f)
+            }
+        }
+    };
+}
+use format_as_value;
 
 /// The state of a lock: its holder and, in virtual mode, the number of waiting
 /// threads. Relaxed ordering is enough: only one thread of a simulation runs at
@@ -83,23 +117,61 @@ impl LockState {
         try_lock: impl Fn() -> Option<G>,
     ) -> G {
         loop {
-            // If the lock's holder is outside this simulation, the holder
-            // cannot wake this thread when it releases the lock.
-            assert!(
-                self.simulation.load(Relaxed) == sim.id(),
-                "{} would wait forever, because another simulation or a thread outside all \
-                 simulations holds the lock: tests must not share locks, not even static ones",
-                operation.name()
-            );
+            self.check_holder_is_in(sim, operation);
             self.record_wait(sim, operation);
-            self.waiting.store(self.waiting.load(Relaxed) + 1, Relaxed);
-            sim.wait_for_lock(self.address(), operation);
-            self.waiting.store(self.waiting.load(Relaxed) - 1, Relaxed);
+            self.wait_for_release(sim, operation, None);
             if let Some(guard) = try_lock() {
                 sim.stop_waiting_for_lock(self.address());
                 return guard;
             }
         }
+    }
+
+    /// Takes the lock in either mode, unless the timeout comes first. Reports do not follow
+    /// such a wait to the holder, because it is no part of a deadlock.
+    #[track_caller]
+    fn acquire_within<G>(
+        &self,
+        timeout: Duration,
+        try_lock: impl Fn(&Sim) -> Option<G>,
+        lock_outside: impl FnOnce(Duration) -> Option<G>,
+    ) -> Option<G> {
+        let Some(sim) = sim::current() else {
+            let timeout = if peeking::time().is_some() { Duration::ZERO } else { timeout };
+            return self.try_acquire(|| lock_outside(timeout));
+        };
+        let deadline = sim.after(timeout);
+        sim.point(ThreadOperation::TryLockFor);
+        let mut guard = try_lock(sim);
+        while guard.is_none() && sim.now() < deadline {
+            self.check_holder_is_in(sim, ThreadOperation::TryLockFor);
+            self.wait_for_release(sim, ThreadOperation::TryLockFor, Some(deadline));
+            guard = try_lock(sim);
+        }
+        sim.stop_waiting_for_lock(self.address());
+        let guard = guard?;
+        self.record_holder(sim);
+        Some(guard)
+    }
+
+    /// Panics if the lock's holder is outside this simulation, because that holder cannot
+    /// wake the caller when it releases the lock.
+    #[track_caller]
+    fn check_holder_is_in(&self, sim: &Sim, operation: ThreadOperation) {
+        assert!(
+            self.simulation.load(Relaxed) == sim.id(),
+            "{} would wait forever, because another simulation or a thread outside all \
+             simulations holds the lock: tests must not share locks, not even static ones",
+            operation.name()
+        );
+    }
+
+    /// Blocks until the lock may be free, or until the deadline.
+    #[track_caller]
+    fn wait_for_release(&self, sim: &Sim, operation: ThreadOperation, deadline: Option<u64>) {
+        self.waiting.store(self.waiting.load(Relaxed) + 1, Relaxed);
+        sim.wait_for_lock(self.address(), operation, deadline);
+        self.waiting.store(self.waiting.load(Relaxed) - 1, Relaxed);
     }
 
     /// Takes the lock outside simulations.
@@ -119,6 +191,7 @@ impl LockState {
     ) -> G {
         let guard = match try_lock() {
             Some(guard) => guard,
+            None if peeking::time().is_some() => panic!("its state is locked"),
             None if self.simulation.load(Relaxed) == 0 => {
                 activity::waiting_for_lock(&self.holder, lock)
             }
@@ -131,8 +204,11 @@ impl LockState {
     #[inline]
     #[track_caller]
     fn record_holder_outside(&self) {
-        self.simulation.store(0, Relaxed);
-        self.holder.set(activity::serial(), Location::caller());
+        // A report must not replace the readers that hold the lock with it.
+        if peeking::time().is_none() {
+            self.simulation.store(0, Relaxed);
+            self.holder.set(activity::serial(), Location::caller());
+        }
     }
 
     /// Panics as documented at [`LockState::acquire_outside`].
@@ -144,7 +220,7 @@ impl LockState {
         panic!(
             "cannot take a lock from outside a simulation: a simulated thread holds the \
              lock{place}. If the simulation has failed, that thread never releases the lock; \
-             peek() reads the value without waiting"
+             try_lock() reads the value without waiting"
         );
     }
 
@@ -155,7 +231,7 @@ impl LockState {
         if let Some(sim) = sim {
             sim.point(ThreadOperation::TryLock);
         }
-        let guard = try_lock()?;
+        let guard = peeking::noted(try_lock())?;
         match sim {
             Some(sim) => self.record_holder(sim),
             None => self.record_holder_outside(),

@@ -1,27 +1,32 @@
 //! Threads with the API of std.
 
+mod builder;
 pub(crate) mod exit;
+mod handle;
+mod join;
 pub(crate) mod left_over;
 pub(crate) mod life;
 mod local_key;
 pub(crate) mod locals;
 pub(crate) mod name;
 pub(crate) mod process;
+mod scoped;
 
 use std::io;
 use std::panic::Location;
-use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
-
 use crate::real;
-use crate::sim::{self, Awaited, LastUser, OngoingCall, Sim, ThreadOperation};
-use exit::{Exit, unwind};
+use crate::sim::{self, OngoingCall, Sim, ThreadOperation};
+pub use builder::Builder;
+use exit::unwind;
+pub use handle::{Thread, ThreadId, current, park, park_timeout};
+pub use join::JoinHandle;
 pub use local_key::{AccessError, LocalKey};
 pub use name::ThreadName;
 use process::stop_if_crashed;
 pub use process::{Process, crash, shut_down};
+pub use scoped::{Scope, ScopedJoinHandle, scope};
 
 /// The panic message when the operating system cannot start a thread.
 const STARTS: &str = "the operating system can start a thread";
@@ -190,155 +195,4 @@ pub fn yield_now() {
         Some(sim) => sim.yield_now(ThreadOperation::Yield),
     }
     stop_if_crashed();
-}
-
-/// Starts a thread with a name. Reports contain the name.
-#[derive(Debug, Default)]
-pub struct Builder {
-    name: Option<String>,
-}
-
-impl Builder {
-    /// Creates a builder for a thread without a name.
-    pub fn new() -> Self {
-        Self::default()
-    }
-
-    /// Sets the name of the thread.
-    #[must_use = "call spawn() to start the thread"]
-    pub fn name(mut self, name: impl Into<String>) -> Self {
-        self.name = Some(name.into());
-        self
-    }
-
-    /// Starts the thread.
-    ///
-    /// # Errors
-    ///
-    /// In real mode, if the operating system cannot start a thread.
-    #[track_caller]
-    pub fn spawn<T: Send + 'static>(
-        self,
-        body: impl FnOnce() -> T + Send + 'static,
-    ) -> io::Result<JoinHandle<T>> {
-        let Some(sim) = sim::current() else {
-            let handle = real::spawn(self.name, body)?;
-            return Ok(JoinHandle { flavor: JoinFlavor::Real(handle), unit: left_over::unit });
-        };
-        let packet =
-            Arc::new(Packet { sim: sim.id(), thread: LastUser::new(), result: Mutex::new(None) });
-        let fill = FillOnExit(Arc::clone(&packet));
-        let spawned_at = Location::caller();
-        let job = move || {
-            if let Some(sim) = sim::current() {
-                fill.0.thread.set(sim.current_serial(), spawned_at);
-            }
-            let value = body();
-            *fill.0.result.lock() = Some(Ok(value));
-        };
-        sim.spawn(self.name.unwrap_or_default().into(), Box::new(job), None);
-        Ok(JoinHandle { flavor: JoinFlavor::Sim(packet), unit: left_over::unit })
-    }
-}
-
-/// Holds the result of a simulated thread until the thread is joined.
-struct Packet<T> {
-    sim: u32,
-    /// The thread, for reports about threads that join it.
-    thread: LastUser,
-    result: Mutex<Option<std::thread::Result<T>>>,
-}
-
-impl<T> Packet<T> {
-    fn address(&self) -> usize {
-        std::ptr::from_ref(&self.result).addr()
-    }
-
-    #[track_caller]
-    fn join(&self, sim: &Sim) -> std::thread::Result<T> {
-        assert_eq!(self.sim, sim.id(), "a thread of one simulation was joined in another");
-        sim.point(ThreadOperation::Join);
-        loop {
-            if let Some(result) = self.result.lock().take() {
-                return result;
-            }
-            sim.record_wait(Awaited::new(&self.thread, ThreadOperation::Join));
-            sim.wait_at(self.address(), ThreadOperation::Join, None);
-        }
-    }
-}
-
-/// Makes sure that `join` returns even if the joined thread unwinds.
-struct FillOnExit<T>(Arc<Packet<T>>);
-
-impl<T> Drop for FillOnExit<T> {
-    fn drop(&mut self) {
-        self.0.result.lock().get_or_insert_with(|| Err(Box::new(Exit::new())));
-        if let Some(sim) = sim::current() {
-            sim.wake_all_at(self.0.address());
-        }
-    }
-}
-
-/// A handle for waiting until a thread has ended. Dropping the handle detaches
-/// the thread.
-pub struct JoinHandle<T> {
-    flavor: JoinFlavor<T>,
-    /// Chosen at the start of the thread, because only there `T` is known to be `'static`.
-    unit: fn() -> Option<T>,
-}
-
-enum JoinFlavor<T> {
-    Real(std::thread::JoinHandle<T>),
-    Sim(Arc<Packet<T>>),
-}
-
-impl<T> JoinHandle<T> {
-    /// Waits until the thread has ended and returns its result.
-    ///
-    /// # Errors
-    ///
-    /// If the thread called [`exit()`]. In real mode, also if the thread
-    /// panicked; the panic has then already failed the run. A destructor after the
-    /// end of the run gets no error; see [`run()`](crate::run()).
-    ///
-    /// # Panics
-    ///
-    /// If the caller does not belong to the simulation of the thread.
-    #[track_caller]
-    pub fn join(self) -> std::thread::Result<T> {
-        let result = match self.flavor {
-            JoinFlavor::Real(handle) => {
-                let outside = sim::current().is_none();
-                assert!(outside, "a thread started outside simulations was joined inside one");
-                handle.join()
-            }
-            JoinFlavor::Sim(packet) => {
-                let sim = sim::current();
-                packet.join(sim.expect("a thread of a simulation was joined outside it"))
-            }
-        };
-        stop_if_crashed();
-        result.or_else(|error| left_over::join(error, self.unit))
-    }
-
-    /// Whether the thread has ended.
-    #[track_caller]
-    pub fn is_finished(&self) -> bool {
-        match &self.flavor {
-            JoinFlavor::Real(handle) => handle.is_finished(),
-            JoinFlavor::Sim(packet) => {
-                if let Some(sim) = sim::current() {
-                    sim.point(ThreadOperation::Join);
-                }
-                packet.result.lock().is_some()
-            }
-        }
-    }
-}
-
-impl<T> std::fmt::Debug for JoinHandle<T> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("JoinHandle { .. }")
-    }
 }

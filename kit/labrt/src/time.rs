@@ -7,6 +7,7 @@ use lazy_static::lazy_static;
 pub use std::time::Duration;
 
 use crate::sim::{self, ThreadOperation, nanos};
+use crate::sync::peeking;
 
 lazy_static! {
     /// The moment from which the real clock counts.
@@ -17,10 +18,19 @@ lazy_static! {
 /// the start of the simulation. In real mode it counts the nanoseconds since
 /// the first use of the clock in this process. Instants of different modes or
 /// simulations cannot be compared.
+///
+/// An instant may be before the start, as in `Instant::now() - timeout`. The range is that of
+/// std's instants on Linux. Where std's `+` and `-` panic, these stop at the end of the range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Instant {
-    nanos: u64,
+    nanos: i128,
 }
+
+const NANOS_PER_SECOND: i128 = 1_000_000_000;
+
+/// The first and the last instant. The time between them fits into a [`Duration`].
+const FIRST: Instant = Instant { nanos: i64::MIN as i128 * NANOS_PER_SECOND };
+const LAST: Instant = Instant { nanos: i64::MAX as i128 * NANOS_PER_SECOND };
 
 impl Instant {
     /// Returns the current time. In virtual mode the call itself costs time,
@@ -31,9 +41,9 @@ impl Instant {
         match sim::current() {
             Some(sim) => {
                 sim.point(ThreadOperation::Now);
-                Instant { nanos: sim.now() }
+                Instant::from_nanos(sim.now())
             }
-            None => Instant { nanos: real_nanos() },
+            None => Instant::from_nanos(nanos_outside()),
         }
     }
 
@@ -45,34 +55,87 @@ impl Instant {
 
     /// Returns the time from `earlier` to this instant, or zero if `earlier` is
     /// later.
+    #[inline]
     pub fn duration_since(self, earlier: Instant) -> Duration {
-        Duration::from_nanos(self.nanos.saturating_sub(earlier.nanos))
+        self.checked_duration_since(earlier).unwrap_or_default()
     }
 
-    /// Returns the nanoseconds of the clock at this instant.
+    /// The same as [`duration_since`](Self::duration_since).
+    pub fn saturating_duration_since(self, earlier: Instant) -> Duration {
+        self.duration_since(earlier)
+    }
+
+    /// Returns the time from `earlier` to this instant, or `None` if `earlier` is later.
+    pub fn checked_duration_since(self, earlier: Instant) -> Option<Duration> {
+        let nanos = self.nanos - earlier.nanos;
+        match u64::try_from(nanos) {
+            Ok(nanos) => Some(Duration::from_nanos(nanos)),
+            Err(_) if nanos < 0 => None,
+            // Only such long times need the slow division of 128 bits.
+            Err(_) => Some(Duration::new(
+                (nanos / NANOS_PER_SECOND) as u64,
+                (nanos % NANOS_PER_SECOND) as u32,
+            )),
+        }
+    }
+
+    /// Returns a later instant, or `None` if it is out of range.
+    #[inline]
+    pub fn checked_add(self, duration: Duration) -> Option<Instant> {
+        let later = Instant { nanos: self.nanos + duration.as_nanos() as i128 };
+        (later.nanos <= LAST.nanos).then_some(later)
+    }
+
+    /// Returns an earlier instant, or `None` if it is out of range.
+    #[inline]
+    pub fn checked_sub(self, duration: Duration) -> Option<Instant> {
+        let earlier = Instant { nanos: self.nanos - duration.as_nanos() as i128 };
+        (earlier.nanos >= FIRST.nanos).then_some(earlier)
+    }
+
+    /// Returns the current time, without an operation.
+    pub(crate) fn peek() -> Self {
+        Instant::from_nanos(sim::current().map_or_else(nanos_outside, |sim| sim.now()))
+    }
+
+    /// Returns the time until this instant, without an operation.
+    pub(crate) fn remaining(self) -> Duration {
+        self - Instant::peek()
+    }
+
+    /// Returns this instant as a deadline of the scheduler: `u64::MAX` means never.
     pub(crate) fn nanos(self) -> u64 {
-        self.nanos
+        self.nanos.clamp(0, u64::MAX.into()) as u64
     }
 
     /// Converts an instant of std into an [`Instant`] of real mode.
     pub(crate) fn from_std(moment: std::time::Instant) -> Self {
-        Instant { nanos: moment.duration_since(*PROCESS_START).as_nanos() as u64 }
+        let start = *PROCESS_START;
+        Instant::from_nanos(0) + (moment - start) - (start - moment)
     }
 
+    /// Converts an [`Instant`] of real mode into one of std, if this system's have the range.
+    pub(crate) fn to_std(self) -> Option<std::time::Instant> {
+        let start = Instant::from_nanos(0);
+        PROCESS_START.checked_add(self - start)?.checked_sub(start - self)
+    }
+
+    #[inline]
     pub(crate) fn from_nanos(nanos: u64) -> Self {
-        Instant { nanos }
+        Instant { nanos: nanos.into() }
     }
 }
 
-fn real_nanos() -> u64 {
-    PROCESS_START.elapsed().as_nanos() as u64
+/// Reads the clock outside simulations.
+fn nanos_outside() -> u64 {
+    nanos(peeking::time().unwrap_or_else(|| PROCESS_START.elapsed()))
 }
 
 /// Returns the time of the run's clock without any effect on the run: the call
 /// is not an operation and costs no virtual time. Use it only for logs, traces
 /// and reports: in virtual mode a loop that polls this function never ends.
 pub fn peek() -> Duration {
-    Duration::from_nanos(sim::current().map_or_else(real_nanos, |sim| sim.now()))
+    Duration::from_nanos(Instant::peek().nanos())
 }
 
 /// Returns the CPU time that the calling OS thread has used. This time measures
@@ -93,7 +156,7 @@ impl Add<Duration> for Instant {
     type Output = Instant;
 
     fn add(self, duration: Duration) -> Instant {
-        Instant { nanos: self.nanos.saturating_add(nanos(duration)) }
+        self.checked_add(duration).unwrap_or(LAST)
     }
 }
 
@@ -107,7 +170,7 @@ impl Sub<Duration> for Instant {
     type Output = Instant;
 
     fn sub(self, duration: Duration) -> Instant {
-        Instant { nanos: self.nanos.saturating_sub(nanos(duration)) }
+        self.checked_sub(duration).unwrap_or(FIRST)
     }
 }
 

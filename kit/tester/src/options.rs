@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use labrt::{Clock, Config, Variables};
-use lazy_static::lazy_static;
+use real_lazy_static::lazy_static;
 
 use crate::edits::Edits;
 

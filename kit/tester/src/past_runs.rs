@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use labrt::{Clock, Config};
-use lazy_static::lazy_static;
+use real_lazy_static::lazy_static;
 use serde_json::json;
 
 use crate::options::RunOptions;

@@ -11,7 +11,7 @@
 
 #![expect(clippy::disallowed_types, reason = "labrt's locks end with the simulation")]
 
-use parking_lot::{Mutex, MutexGuard};
+use real_parking_lot::{Mutex, MutexGuard};
 
 /// A value behind a plain lock. A thread that holds the lock makes no labrt
 /// operation.

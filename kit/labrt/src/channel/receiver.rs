@@ -1,6 +1,7 @@
 //! The receiving half of a channel.
 
 use std::fmt;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,6 +11,7 @@ use super::{RecvError, RecvTimeoutError, TryRecvError};
 use crate::sim::{ThreadOperation, Wake};
 use crate::thread::left_over::stop_if_after_end;
 use crate::thread::process::stop_if_crashed;
+use crate::time::Instant;
 
 /// The receiving half of a channel. A clone receives from the same channel.
 /// Each message goes to only one receiver.
@@ -72,6 +74,16 @@ impl<T> Receiver<T> {
         received
     }
 
+    /// Waits for a message, until `deadline` at the latest.
+    ///
+    /// # Errors
+    ///
+    /// As for [`recv_timeout`](Self::recv_timeout).
+    #[track_caller]
+    pub fn recv_deadline(&self, deadline: Instant) -> Result<T, RecvTimeoutError> {
+        self.recv_timeout(deadline.remaining())
+    }
+
     /// Takes a message if there is one, without waiting.
     ///
     /// # Errors
@@ -106,6 +118,36 @@ impl<T> Receiver<T> {
     /// Whether the channel contains no message.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// Whether the channel has no room for a message. With capacity 0 it never has.
+    pub fn is_full(&self) -> bool {
+        self.capacity() == Some(self.len())
+    }
+
+    /// Returns how many messages the channel can hold, or `None` if there is no limit.
+    pub fn capacity(&self) -> Option<usize> {
+        match &self.flavor {
+            ReceiverFlavor::Real(rx) => rx.capacity(),
+            ReceiverFlavor::RealTimer(rx, _) => rx.capacity(),
+            ReceiverFlavor::Sim(channel) => channel.capacity(),
+            ReceiverFlavor::SimTimer(timer) => Some(usize::from(!timer.is_never())),
+        }
+    }
+
+    /// Whether both belong to the same channel.
+    pub fn same_channel(&self, other: &Self) -> bool {
+        match (&self.flavor, &other.flavor) {
+            (ReceiverFlavor::Real(one), ReceiverFlavor::Real(other)) => one.same_channel(other),
+            (ReceiverFlavor::RealTimer(one, _), ReceiverFlavor::RealTimer(other, _)) => {
+                one.same_channel(other)
+            }
+            (ReceiverFlavor::Sim(one), ReceiverFlavor::Sim(other)) => Arc::ptr_eq(one, other),
+            (ReceiverFlavor::SimTimer(one), ReceiverFlavor::SimTimer(other)) => {
+                Arc::ptr_eq(one, other) || (one.is_never() && other.is_never())
+            }
+            _ => false,
+        }
     }
 
     /// Returns an iterator that waits for each message and ends when the
@@ -167,6 +209,9 @@ impl<T> Drop for Receiver<T> {
         }
     }
 }
+
+impl<T> UnwindSafe for Receiver<T> {}
+impl<T> RefUnwindSafe for Receiver<T> {}
 
 impl<T> fmt::Debug for Receiver<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,5 +1,7 @@
 //! The functions and types that [`select!`](crate::select) expands to. They are
-//! hidden, because the macro is the interface.
+//! hidden, because the macro and [`Select`](super::Select) are the interface.
+
+mod wait;
 
 use std::time::Duration;
 
@@ -7,9 +9,11 @@ use super::receiver::ReceiverFlavor;
 use super::sender::SenderFlavor;
 use super::simulated::SendTarget;
 use super::{Receiver, RecvError, SendError, Sender};
-use crate::sim::{self, Sim, ThreadOperation, Ticket, Wake};
+use crate::sim::{Sim, ThreadOperation, Ticket};
 use crate::thread::left_over::stop_if_after_end;
 use crate::thread::process::stop_if_crashed;
+use crate::time::Instant;
+pub(super) use wait::Wait;
 
 /// How long a `select!` waits.
 #[derive(Clone, Copy, Debug)]
@@ -22,6 +26,16 @@ pub enum WaitLimit {
     For(Duration),
 }
 
+/// Which of several ready arms is chosen.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Order {
+    /// All have the same chance.
+    #[default]
+    Random,
+    /// The first one.
+    Biased,
+}
+
 /// One arm of a `select!`.
 pub trait Arm {
     /// The kind of channel, and the id of the simulation in which it was made.
@@ -31,16 +45,19 @@ pub trait Arm {
     /// Adds a wait to the channel's list; `arm` is the position of this arm in
     /// the `select!`.
     fn register(&self, ticket: TicketOf, arm: usize);
+    /// Makes the channel end a wait when it may have become ready. No thread claims this wait.
+    fn watch(&self, ticket: TicketOf);
     /// Removes the wait from the channel's list.
     fn unregister(&self, ticket: TicketOf);
     /// Whether the arm can complete now.
     fn is_ready(&self, sim: SimOf<'_>) -> bool;
     /// The time at which the arm's timer is due, if it has one.
     fn due(&self) -> Option<u64>;
-    /// Makes sure that the chosen arm can still complete. For a send arm,
-    /// reserves the receiver or the buffer slot that will get the value. Returns
+    /// Makes sure that the chosen arm can still complete. Reserves the message, or
+    /// the receiver or the buffer slot that will get the value. Returns
     /// `None` if another thread has taken the message or the slot since this
     /// thread was woken.
+    #[track_caller]
     fn reserve(&self, choice: ChoiceOf<'_>) -> Option<ReservationOf>;
     /// Cancels a reservation that the thread will not use, because the thread
     /// unwinds.
@@ -75,10 +92,10 @@ enum Choice<'a> {
 
 /// The kind of the chosen arm, and what is reserved for it.
 enum Reservation {
-    /// A receive arm that is ready.
+    /// A receive arm, whose channel keeps the value.
     Receive,
-    /// A receive arm whose value has been delivered to this wait.
-    Delivered(Ticket),
+    /// The message of a timer.
+    Time(Instant),
     /// A send arm.
     Send(SendTarget),
 }
@@ -106,6 +123,12 @@ impl<T> Arm for Receiver<T> {
         }
     }
 
+    fn watch(&self, ticket: TicketOf) {
+        if let ReceiverFlavor::Sim(channel) = &self.flavor {
+            channel.watch(ticket.0);
+        }
+    }
+
     fn unregister(&self, ticket: TicketOf) {
         if let ReceiverFlavor::Sim(channel) = &self.flavor {
             channel.unregister(ticket.0);
@@ -130,21 +153,23 @@ impl<T> Arm for Receiver<T> {
     }
 
     fn reserve(&self, choice: ChoiceOf<'_>) -> Option<ReservationOf> {
-        let ReceiverFlavor::Sim(channel) = &self.flavor else {
-            return Some(ReservationOf(Reservation::Receive));
-        };
-        match choice.0 {
-            Choice::Ready(_) => Some(ReservationOf(Reservation::Receive)),
-            Choice::Claimed(own) => {
-                channel.has_delivered(own).then_some(ReservationOf(Reservation::Delivered(own)))
+        let reservation = match (&self.flavor, choice.0) {
+            (ReceiverFlavor::Sim(channel), Choice::Ready(_)) => {
+                channel.reserve_receive(None).then_some(Reservation::Receive)
             }
-        }
+            (ReceiverFlavor::Sim(channel), Choice::Claimed(own)) => {
+                channel.reserve_receive(Some(own)).then_some(Reservation::Receive)
+            }
+            (ReceiverFlavor::SimTimer(timer), Choice::Ready(sim)) => {
+                timer.take_time(sim, sim.now()).map(Reservation::Time)
+            }
+            _ => unreachable!("{MODE_CHECKED}, and no thread claims a timer"),
+        };
+        reservation.map(ReservationOf)
     }
 
     fn cancel(&self, _: ReservationOf) {
-        // There is nothing to cancel: the macro completes a receive arm
-        // immediately after choosing it, so the thread cannot unwind in
-        // between.
+        // The thread has taken the message already. It is dropped with the channel.
     }
 }
 
@@ -166,6 +191,12 @@ impl<T> Arm for Sender<T> {
     fn register(&self, ticket: TicketOf, arm: usize) {
         if let SenderFlavor::Sim(channel) = &self.flavor {
             channel.register_sender(ticket.0, arm);
+        }
+    }
+
+    fn watch(&self, ticket: TicketOf) {
+        if let SenderFlavor::Sim(channel) = &self.flavor {
+            channel.watch(ticket.0);
         }
     }
 
@@ -218,6 +249,10 @@ impl<A: Arm> Arm for &A {
         (**self).register(ticket, arm);
     }
 
+    fn watch(&self, ticket: TicketOf) {
+        (**self).watch(ticket);
+    }
+
     fn unregister(&self, ticket: TicketOf) {
         (**self).unregister(ticket);
     }
@@ -247,6 +282,16 @@ pub trait Arms {
     fn list<'a>(&'a self, arms: &mut Vec<&'a dyn Arm>);
 }
 
+/// Lets the compiler find the receiver in a reference or a smart pointer.
+pub fn receiver<T>(receiver: &Receiver<T>) -> &Receiver<T> {
+    receiver
+}
+
+/// Lets the compiler find the sender in a reference or a smart pointer.
+pub fn sender<T>(sender: &Sender<T>) -> &Sender<T> {
+    sender
+}
+
 impl Arms for () {
     fn list<'a>(&'a self, _: &mut Vec<&'a dyn Arm>) {}
 }
@@ -258,9 +303,11 @@ impl<A: Arm, Rest: Arms> Arms for (&A, Rest) {
     }
 }
 
-/// The chosen arm. The macro completes the arm immediately.
+/// The chosen arm. Complete it with [`recv`](Self::recv) or [`send`](Self::send); dropping it
+/// panics.
+#[must_use = "complete the operation with recv or send"]
 pub struct SelectedOperation<'a> {
-    arm: usize,
+    pub(super) arm: usize,
     /// `None` after the arm is completed.
     chosen: Option<Chosen<'a>>,
 }
@@ -287,13 +334,31 @@ impl Drop for SelectedOperation<'_> {
         }
         assert!(
             crate::thread::panicking(),
-            "the message of a send arm left its select! (by return, break or ?): evaluate the \
-             message before the select!"
+            "a selected operation was not completed; if the message of a send arm left its \
+             select! (by return, break or ?), evaluate the message before the select!"
         );
     }
 }
 
-impl SelectedOperation<'_> {
+impl std::fmt::Debug for SelectedOperation<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("SelectedOperation { .. }")
+    }
+}
+
+const OTHER_CHANNEL: &str = "a selected operation was completed with another channel";
+
+impl<'a> SelectedOperation<'a> {
+    /// Takes what is reserved for the arm of this sender or receiver.
+    #[track_caller]
+    fn complete(&mut self, own: &dyn Arm) -> Chosen<'a> {
+        // In real mode, crossbeam-channel checks this.
+        if let Some(Chosen::Sim(_, arm)) = self.chosen {
+            assert!(std::ptr::addr_eq(arm, own), "{OTHER_CHANNEL}");
+        }
+        self.chosen.take().expect("an arm is completed once")
+    }
+
     /// The position of the chosen arm.
     pub fn index(&self) -> usize {
         self.arm
@@ -302,35 +367,32 @@ impl SelectedOperation<'_> {
     /// Completes a receive arm.
     #[track_caller]
     pub fn recv<T>(mut self, receiver: &Receiver<T>) -> Result<T, RecvError> {
-        let received =
-            match (self.chosen.take().expect("an arm is completed once"), &receiver.flavor) {
-                (Chosen::Real(operation), ReceiverFlavor::Real(rx)) => operation.recv(rx),
-                (Chosen::Real(operation), ReceiverFlavor::RealTimer(rx, make)) => {
-                    operation.recv(rx).map(make)
-                }
-                (Chosen::Sim(Reservation::Receive, _), ReceiverFlavor::Sim(channel)) => {
-                    channel.complete_receive().ok_or(RecvError)
-                }
-                (Chosen::Sim(Reservation::Delivered(own), _), ReceiverFlavor::Sim(channel)) => {
-                    Ok(channel.complete_claimed_receive(own))
-                }
-                (Chosen::Sim(..), ReceiverFlavor::SimTimer(timer)) => {
-                    Ok(timer.take(timer.sim()).expect("the timer was due when its arm was chosen"))
-                }
-                _ => unreachable!("the macro completes the arm that it chose"),
-            };
+        let received = match (self.complete(receiver), &receiver.flavor) {
+            (Chosen::Real(operation), ReceiverFlavor::Real(rx)) => operation.recv(rx),
+            (Chosen::Real(operation), ReceiverFlavor::RealTimer(rx, make)) => {
+                operation.recv(rx).map(make)
+            }
+            (Chosen::Sim(Reservation::Receive, _), ReceiverFlavor::Sim(channel)) => {
+                channel.complete_receive().ok_or(RecvError)
+            }
+            (Chosen::Sim(Reservation::Time(time), _), ReceiverFlavor::SimTimer(timer)) => {
+                Ok((timer.make)(time))
+            }
+            _ => panic!("{OTHER_CHANNEL}"),
+        };
         stop_if_crashed();
         received.inspect_err(|_| stop_if_after_end())
     }
 
     /// Completes a send arm.
+    #[track_caller]
     pub fn send<T>(mut self, sender: &Sender<T>, message: T) -> Result<(), SendError<T>> {
-        match (self.chosen.take().expect("an arm is completed once"), &sender.flavor) {
+        match (self.complete(sender), &sender.flavor) {
             (Chosen::Real(operation), SenderFlavor::Real(tx)) => operation.send(tx, message),
             (Chosen::Sim(Reservation::Send(target), _), SenderFlavor::Sim(channel)) => {
                 channel.complete_send(target, message)
             }
-            _ => unreachable!("the macro completes the arm that it chose"),
+            _ => panic!("{OTHER_CHANNEL}"),
         }
     }
 }
@@ -339,76 +401,15 @@ impl SelectedOperation<'_> {
 /// Returns `None` if the timeout expires first.
 #[track_caller]
 pub fn select<'a>(arms: &[&'a dyn Arm], limit: WaitLimit) -> Option<SelectedOperation<'a>> {
-    let sim = sim::current();
-    for (what, sim_id) in arms.iter().map(|arm| arm.made_in()) {
-        if sim_id != sim.map(Sim::id) {
-            super::panic_wrong_mode(what, sim_id);
-        }
-    }
-    let chosen = match sim {
-        Some(sim) => select_simulated(sim, arms, limit),
-        None => select_real(arms, limit),
-    };
-    // A chosen arm must complete first, because the other side waits for it.
-    if chosen.is_none() {
-        stop_if_crashed();
-    }
-    chosen
+    select_in(Order::Random, arms, limit)
 }
 
-fn select_real<'a>(arms: &[&'a dyn Arm], limit: WaitLimit) -> Option<SelectedOperation<'a>> {
-    let mut select = crossbeam_channel::Select::new();
-    arms.iter().for_each(|arm| arm.add_to(&mut select));
-    let operation = match limit {
-        WaitLimit::Forever => select.select(),
-        WaitLimit::None => select.try_select().ok()?,
-        WaitLimit::For(timeout) => select.select_timeout(timeout).ok()?,
-    };
-    Some(SelectedOperation { arm: operation.index(), chosen: Some(Chosen::Real(operation)) })
-}
-
+/// Like [`select()`], with this order.
 #[track_caller]
-fn select_simulated<'a>(
-    sim: &Sim,
+pub fn select_in<'a>(
+    order: Order,
     arms: &[&'a dyn Arm],
     limit: WaitLimit,
 ) -> Option<SelectedOperation<'a>> {
-    sim.point(ThreadOperation::Select);
-    let give_up = match limit {
-        WaitLimit::Forever => None,
-        WaitLimit::None => Some(sim.now()),
-        WaitLimit::For(timeout) => Some(sim.after(timeout)),
-    };
-    loop {
-        let ready: Vec<usize> =
-            (0..arms.len()).filter(|&arm| arms[arm].is_ready(SimOf(sim))).collect();
-        if !ready.is_empty() {
-            let arm = ready[sim.draw(ready.len())];
-            return chosen(arms, arm, Choice::Ready(sim));
-        }
-        if give_up.is_some_and(|moment| sim.now() >= moment) {
-            return None;
-        }
-        let ticket = sim.open_wait();
-        arms.iter().enumerate().for_each(|(arm, on)| on.register(TicketOf(ticket), arm));
-        let deadline = arms.iter().filter_map(|arm| arm.due()).chain(give_up).min();
-        let wake = sim.block(ticket, ThreadOperation::Select, deadline);
-        // Unregister from all arms. Otherwise the wait list of a channel that
-        // nobody uses would grow with every `select!`.
-        arms.iter().for_each(|arm| arm.unregister(TicketOf(ticket)));
-        if let Wake::Claimed(arm) = wake
-            && let Some(operation) = chosen(arms, arm, Choice::Claimed(ticket))
-        {
-            return Some(operation);
-        }
-    }
-}
-
-fn chosen<'a>(
-    arms: &[&'a dyn Arm],
-    arm: usize,
-    choice: Choice<'_>,
-) -> Option<SelectedOperation<'a>> {
-    let reservation = arms[arm].reserve(ChoiceOf(choice))?.0;
-    Some(SelectedOperation { arm, chosen: Some(Chosen::Sim(reservation, arms[arm])) })
+    Wait { arms, limit, order, operation: ThreadOperation::Select }.select()
 }

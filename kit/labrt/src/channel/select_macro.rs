@@ -37,75 +37,75 @@
 /// * `default(timeout) => body`: runs if no arm becomes ready before the timeout.
 #[macro_export]
 macro_rules! select {
-    ($($arms:tt)+) => { $crate::__select!(@parse [] [Forever] $($arms)+) };
+    ($($arms:tt)+) => { $crate::__select!(@parse Random [] [] $($arms)+) };
 }
 
-/// The implementation of [`select!`]. `@parse` converts the arms into
-/// `{recv ..}`, `{send ..}` and the default; then `@build` creates the code
-/// that chooses an arm.
+/// Like [`select!`], but if several operations are ready, chooses the first one.
+#[macro_export]
+macro_rules! select_biased {
+    ($($arms:tt)+) => { $crate::__select!(@parse Biased [] [] $($arms)+) };
+}
+
+/// The implementation of [`select!`]. `@parse` finds the end of each arm. `@add`
+/// converts it into `{receiver ..}`, `{sender ..}` or the default. Then `@build` creates the
+/// code that chooses an arm.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __select {
-    (@parse [$($arm:tt)*] [$($default:tt)*]
-        recv($channel:expr) -> $result:pat => $body:block, $($rest:tt)*) => {
+    (@parse $order:ident $arms:tt $default:tt
+        $kind:ident $(($($head:tt)*))? $(-> $result:pat)? => $body:block, $($rest:tt)*) => {
         $crate::__select!(
-            @parse [$($arm)* {recv ($channel) ($result) ($body)}] [$($default)*] $($rest)*
+            @add $order $arms $default $kind ($($($head)*)?) ($($result)?) ($body) $($rest)*
         )
     };
-    (@parse [$($arm:tt)*] [$($default:tt)*]
-        recv($channel:expr) -> $result:pat => $body:block $($rest:tt)*) => {
+    (@parse $order:ident $arms:tt $default:tt
+        $kind:ident $(($($head:tt)*))? $(-> $result:pat)? => $body:block $($rest:tt)*) => {
         $crate::__select!(
-            @parse [$($arm)* {recv ($channel) ($result) ($body)}] [$($default)*] $($rest)*
+            @add $order $arms $default $kind ($($($head)*)?) ($($result)?) ($body) $($rest)*
         )
     };
-    (@parse [$($arm:tt)*] [$($default:tt)*]
-        recv($channel:expr) -> $result:pat => $body:expr $(, $($rest:tt)*)?) => {
+    (@parse $order:ident $arms:tt $default:tt
+        $kind:ident $(($($head:tt)*))? $(-> $result:pat)? => $body:expr $(, $($rest:tt)*)?) => {
         $crate::__select!(
-            @parse [$($arm)* {recv ($channel) ($result) ($body)}] [$($default)*] $($($rest)*)?
+            @add $order $arms $default $kind ($($($head)*)?) ($($result)?) ($body) $($($rest)*)?
         )
     };
-    (@parse [$($arm:tt)*] [$($default:tt)*]
-        send($channel:expr, $message:expr) -> $result:pat => $body:block, $($rest:tt)*) => {
+    (@parse $order:ident $arms:tt [$limit:tt $body:tt]) => {
+        $crate::__select!(@build $order $arms $limit $body)
+    };
+    (@parse $order:ident $arms:tt []) => {
         $crate::__select!(
-            @parse [$($arm)* {send ($channel) ($message) ($result) ($body)}]
-            [$($default)*] $($rest)*
+            @build $order $arms (Forever) (unreachable!("select! without a default waits forever"))
         )
     };
-    (@parse [$($arm:tt)*] [$($default:tt)*]
-        send($channel:expr, $message:expr) -> $result:pat => $body:block $($rest:tt)*) => {
+    (@add $order:ident [$($arm:tt)*] $default:tt
+        recv ($channel:expr $(,)?) $result:tt $body:tt $($rest:tt)*) => {
         $crate::__select!(
-            @parse [$($arm)* {send ($channel) ($message) ($result) ($body)}]
-            [$($default)*] $($rest)*
+            @parse $order [$($arm)* {receiver ($channel) $result $body}] $default $($rest)*
         )
     };
-    (@parse [$($arm:tt)*] [$($default:tt)*]
-        send($channel:expr, $message:expr) -> $result:pat => $body:expr $(, $($rest:tt)*)?) => {
+    (@add $order:ident [$($arm:tt)*] $default:tt
+        send ($channel:expr, $message:expr $(,)?) $result:tt $body:tt $($rest:tt)*) => {
         $crate::__select!(
-            @parse [$($arm)* {send ($channel) ($message) ($result) ($body)}]
-            [$($default)*] $($($rest)*)?
+            @parse $order [$($arm)* {sender ($channel) ($message) $result $body}] $default $($rest)*
         )
     };
-    (@parse [$($arm:tt)*] [Forever] default => $body:expr $(,)?) => {
-        $crate::__select!(@build [$($arm)*] (None) ($body))
+    (@add $order:ident $arms:tt [] default () () $body:tt $($rest:tt)*) => {
+        $crate::__select!(@parse $order $arms [(None) $body] $($rest)*)
     };
-    (@parse [$($arm:tt)*] [Forever] default($timeout:expr) => $body:expr $(,)?) => {
-        $crate::__select!(@build [$($arm)*] (For($timeout)) ($body))
-    };
-    (@parse [$($arm:tt)*] [Forever]) => {
-        $crate::__select!(
-            @build [$($arm)*] (Forever)
-            (unreachable!("select! without a default waits forever"))
-        )
+    (@add $order:ident $arms:tt [] default ($timeout:expr $(,)?) () $body:tt $($rest:tt)*) => {
+        $crate::__select!(@parse $order $arms [(For($timeout)) $body] $($rest)*)
     };
     // `match` keeps temporary channels, such as `after(..)`, alive until the
     // chosen arm is complete.
-    (@build [$($arm:tt)*] ($($limit:tt)*) ($default:expr)) => {
+    (@build $order:ident [$($arm:tt)*] ($($limit:tt)*) ($default:expr)) => {
         match $crate::__select!(@channels $($arm)*) {
             channels => {
                 let mut arms = ::std::vec::Vec::new();
                 $crate::channel::select::Arms::list(&channels, &mut arms);
                 let limit = $crate::channel::select::WaitLimit::$($limit)*;
-                match $crate::channel::select::select(&arms, limit) {
+                let order = $crate::channel::select::Order::$order;
+                match $crate::channel::select::select_in(order, &arms, limit) {
                     ::std::option::Option::None => $default,
                     ::std::option::Option::Some(operation) => {
                         $crate::__select!(@complete operation (channels) (0) $($arm)*)
@@ -116,13 +116,13 @@ macro_rules! __select {
     };
     (@channels) => { () };
     (@channels {$kind:ident ($channel:expr) $($parts:tt)*} $($rest:tt)*) => {
-        (&$channel, $crate::__select!(@channels $($rest)*))
+        ($crate::channel::select::$kind(&$channel), $crate::__select!(@channels $($rest)*))
     };
     (@complete $operation:ident ($channels:expr) ($index:expr)) => {
         unreachable!("the select! has no arm {}", $operation.index())
     };
     (@complete $operation:ident ($channels:expr) ($index:expr)
-        {recv ($channel:expr) ($result:pat) ($body:expr)} $($rest:tt)*) => {
+        {receiver ($channel:expr) ($result:pat) ($body:expr)} $($rest:tt)*) => {
         if $operation.index() == $index {
             let $result = $operation.recv($channels.0);
             $body
@@ -131,7 +131,7 @@ macro_rules! __select {
         }
     };
     (@complete $operation:ident ($channels:expr) ($index:expr)
-        {send ($channel:expr) ($message:expr) ($result:pat) ($body:expr)} $($rest:tt)*) => {
+        {sender ($channel:expr) ($message:expr) ($result:pat) ($body:expr)} $($rest:tt)*) => {
         if $operation.index() == $index {
             let $result = $operation.send($channels.0, $message);
             $body

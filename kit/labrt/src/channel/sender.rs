@@ -1,12 +1,14 @@
 //! The sending half of a channel.
 
 use std::fmt;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::simulated::SimChannel;
 use super::{SendError, SendTimeoutError, TrySendError};
 use crate::thread::left_over::misses_threads;
+use crate::time::Instant;
 
 /// The sending half of a channel. A clone sends into the same channel.
 pub struct Sender<T> {
@@ -62,6 +64,16 @@ impl<T> Sender<T> {
         )
     }
 
+    /// Sends a message, waiting until `deadline` at the latest.
+    ///
+    /// # Errors
+    ///
+    /// As for [`send_timeout`](Self::send_timeout).
+    #[track_caller]
+    pub fn send_deadline(&self, message: T, deadline: Instant) -> Result<(), SendTimeoutError<T>> {
+        self.send_timeout(message, deadline.remaining())
+    }
+
     /// Sends a message if that is possible without waiting.
     ///
     /// # Errors
@@ -90,6 +102,28 @@ impl<T> Sender<T> {
     /// Whether the channel contains no message.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// Whether the channel has no room for a message. With capacity 0 it never has.
+    pub fn is_full(&self) -> bool {
+        self.capacity() == Some(self.len())
+    }
+
+    /// Returns how many messages the channel can hold, or `None` if there is no limit.
+    pub fn capacity(&self) -> Option<usize> {
+        match &self.flavor {
+            SenderFlavor::Real(tx) => tx.capacity(),
+            SenderFlavor::Sim(channel) => channel.capacity(),
+        }
+    }
+
+    /// Whether both belong to the same channel.
+    pub fn same_channel(&self, other: &Self) -> bool {
+        match (&self.flavor, &other.flavor) {
+            (SenderFlavor::Real(one), SenderFlavor::Real(other)) => one.same_channel(other),
+            (SenderFlavor::Sim(one), SenderFlavor::Sim(other)) => Arc::ptr_eq(one, other),
+            _ => false,
+        }
     }
 }
 
@@ -120,6 +154,9 @@ impl<T> Drop for Sender<T> {
         }
     }
 }
+
+impl<T> UnwindSafe for Sender<T> {}
+impl<T> RefUnwindSafe for Sender<T> {}
 
 impl<T> fmt::Debug for Sender<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -29,7 +29,7 @@ use std::panic::Location;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use crossbeam_channel::{RecvTimeoutError, SendTimeoutError, TryRecvError, TrySendError};
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use smallvec::SmallVec;
 
 pub(super) use arm::SendTarget;
@@ -75,6 +75,11 @@ struct ChannelState<T> {
     /// Each pair is a claimed `select!` sender and the receiver that waits for its
     /// value.
     promised: Vec<(Ticket, Ticket)>,
+    /// Values for receive arms that were chosen and are not complete yet, with the numbers of
+    /// their threads. `None` means that all senders were gone.
+    selected: SmallVec<[(u32, Option<T>); 1]>,
+    /// Threads that only wait until the channel is ready; see [`SimChannel::change`].
+    watching: Vec<Ticket>,
     /// How many times a waiting thread was served or overtaken.
     served: u64,
     /// The newest sender that got a slot and has not run yet.
@@ -254,6 +259,8 @@ impl<T> SimChannel<T> {
                 sending: Vec::new(),
                 delivered: SmallVec::new(),
                 promised: Vec::new(),
+                selected: SmallVec::new(),
+                watching: Vec::new(),
                 served: 0,
                 admitted: None,
                 refused: Vec::new(),
@@ -279,6 +286,19 @@ impl<T> SimChannel<T> {
     /// may be dropped anywhere.
     fn sim_if_current(&self) -> Option<&'static Sim> {
         sim::current().filter(|sim| sim.id() == self.sim)
+    }
+
+    /// Locks the state for a change that may make the channel ready. Wakes the threads that
+    /// watch the channel, so that they look at it again after the change.
+    #[inline]
+    fn change(&self) -> MutexGuard<'_, ChannelState<T>> {
+        let mut state = self.state.lock();
+        if !state.watching.is_empty()
+            && let Some(sim) = self.sim_if_current()
+        {
+            state.watching.drain(..).for_each(|ticket| _ = sim.wake(ticket));
+        }
+        state
     }
 
     /// Waits until the value is sent, or until the deadline.
@@ -326,7 +346,7 @@ impl<T> SimChannel<T> {
     /// Sends the value, or adds the current thread to the waiting senders and
     /// returns the ticket of its wait.
     fn send_or_register(&self, sim: &Sim, value: T) -> Result<Option<Ticket>, SendTimeoutError<T>> {
-        let mut state = self.state.lock();
+        let mut state = self.change();
         match state.try_send(sim, value) {
             Ok(()) => Ok(None),
             Err(TrySendError::Disconnected(value)) => Err(SendTimeoutError::Disconnected(value)),
@@ -342,7 +362,7 @@ impl<T> SimChannel<T> {
     pub(super) fn try_send(&self, value: T) -> Result<(), TrySendError<T>> {
         let sim = self.sim();
         sim.point(ThreadOperation::TrySend);
-        self.state.lock().try_send(sim, value)
+        self.change().try_send(sim, value)
     }
 
     /// Waits for a value, or until the deadline.
@@ -354,7 +374,7 @@ impl<T> SimChannel<T> {
         loop {
             let ticket;
             {
-                let mut state = self.state.lock();
+                let mut state = self.change();
                 match state.take(sim) {
                     Found::Value(value) => return Ok(value),
                     Found::Disconnected => return Err(RecvTimeoutError::Disconnected),
@@ -389,7 +409,7 @@ impl<T> SimChannel<T> {
         sim.point(ThreadOperation::TryReceive);
         self.record_receiver(sim);
         loop {
-            let found = self.state.lock().take(sim);
+            let found = self.change().take(sim);
             match found {
                 Found::Value(value) => return Ok(value),
                 Found::Promise(own) => match self.await_promise(sim, own) {
@@ -418,6 +438,10 @@ impl<T> SimChannel<T> {
 
     pub(super) fn len(&self) -> usize {
         self.state.lock().buffer.len()
+    }
+
+    pub(super) fn capacity(&self) -> Option<usize> {
+        self.state.lock().capacity
     }
 
     pub(super) fn add_sender(&self) {
@@ -452,7 +476,7 @@ impl<T> SimChannel<T> {
     /// Removes one sender. If it was the last sender, disconnects the
     /// receivers.
     pub(super) fn drop_sender(&self) {
-        let mut state = self.state.lock();
+        let mut state = self.change();
         state.senders -= 1;
         if state.senders == 0
             && let Some(sim) = self.sim_if_current()
@@ -464,7 +488,7 @@ impl<T> SimChannel<T> {
     /// Removes one receiver. If it was the last receiver, disconnects the
     /// senders and drops the messages in the buffer.
     pub(super) fn drop_receiver(&self) {
-        let mut state = self.state.lock();
+        let mut state = self.change();
         state.receivers -= 1;
         if state.receivers > 0 {
             return;

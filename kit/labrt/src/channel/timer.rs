@@ -2,6 +2,8 @@
 //! `tick` and `never`. Such a receiver needs no thread, only the time of its
 //! next message.
 
+use std::time::Duration;
+
 use parking_lot::Mutex;
 
 use super::simulated::simulation_of;
@@ -11,22 +13,24 @@ use crate::time::Instant;
 /// A receiver that becomes ready at a given time.
 pub(super) struct SimTimer<T> {
     sim: u32,
-    /// The time of the next message in virtual nanoseconds; `None` is never.
-    due: Mutex<Option<u64>>,
-    /// Nanoseconds between messages; `None` if there is only one message.
-    period: Option<u64>,
+    /// The time of the next message; `None` is never.
+    due: Mutex<Option<Instant>>,
+    /// The time between messages; `None` if there is only one message.
+    period: Option<Duration>,
+    /// Whether there is no message at all.
+    is_never: bool,
     /// Converts the time into the message.
-    make: fn(Instant) -> T,
+    pub(super) make: fn(Instant) -> T,
 }
 
 impl<T> SimTimer<T> {
     pub(super) fn new(
         sim: u32,
-        due: Option<u64>,
-        period: Option<u64>,
+        due: Option<Instant>,
+        period: Option<Duration>,
         make: fn(Instant) -> T,
     ) -> Self {
-        SimTimer { sim, due: Mutex::new(due), period, make }
+        SimTimer { sim, due: Mutex::new(due), period, is_never: due.is_none(), make }
     }
 
     /// The id of the simulation.
@@ -39,9 +43,13 @@ impl<T> SimTimer<T> {
         simulation_of("timer", self.sim)
     }
 
-    /// The time of the next message.
+    /// The time of the next message, in virtual nanoseconds.
     pub(super) fn due(&self) -> Option<u64> {
-        *self.due.lock()
+        self.due.lock().map(Instant::nanos)
+    }
+
+    pub(super) fn is_never(&self) -> bool {
+        self.is_never
     }
 
     pub(super) fn is_ready(&self, sim: &Sim) -> bool {
@@ -56,10 +64,15 @@ impl<T> SimTimer<T> {
     /// Takes the message if it is due, for a thread that has waited for it from the time
     /// `since` on.
     pub(super) fn take_awaited(&self, sim: &Sim, since: u64) -> Option<T> {
+        self.take_time(sim, since).map(self.make)
+    }
+
+    /// Like [`take_awaited`](Self::take_awaited), but returns the time of the message.
+    pub(super) fn take_time(&self, sim: &Sim, since: u64) -> Option<Instant> {
         let mut due = self.due.lock();
-        let moment = due.filter(|due| *due <= sim.now())?;
+        let moment = due.filter(|due| due.nanos() <= sim.now())?;
         // As in crossbeam-channel, a receiver that comes late delays all later ticks.
-        *due = self.period.map(|period| moment.max(since).saturating_add(period));
-        Some((self.make)(Instant::from_nanos(moment)))
+        *due = self.period.map(|period| moment.max(Instant::from_nanos(since)) + period);
+        Some(moment)
     }
 }

@@ -33,18 +33,30 @@ operations! {
     Yield = "yield_now",
     Sleep = "sleep",
     Join = "JoinHandle::join",
+    Scope = "thread::scope",
+    Park = "thread::park",
+    Unpark = "Thread::unpark",
     Now = "Instant::now",
     Lock = "Mutex::lock",
     TryLock = "try_lock",
+    TryLockFor = "try_lock_for",
+    IsLocked = "is_locked",
     Read = "RwLock::read",
     Write = "RwLock::write",
     Wait = "Condvar::wait",
     Notify = "Condvar::notify",
+    Barrier = "Barrier::wait",
+    CallOnce = "Once::call_once",
+    GetOrInit = "OnceLock::get_or_init",
+    WaitForInit = "OnceLock::wait",
+    Force = "LazyLock::force",
     Send = "Sender::send",
     TrySend = "Sender::try_send",
     Receive = "Receiver::recv",
     TryReceive = "Receiver::try_recv",
     Select = "select!",
+    SelectFromList = "Select::select",
+    Ready = "Select::ready",
     Stall = "a stall of the test",
 }
 
@@ -56,7 +68,8 @@ impl ThreadOperation {
 
     /// Whether a test may [stall](crate::stall) the thread before this operation.
     pub(crate) fn may_stall(self) -> bool {
-        self.may_preempt() || self == ThreadOperation::Select
+        self.may_preempt()
+            || matches!(self, ThreadOperation::Select | ThreadOperation::SelectFromList)
     }
 
     /// Whether the scheduler may preempt the thread at random in this
@@ -66,6 +79,7 @@ impl ThreadOperation {
         matches!(
             self,
             ThreadOperation::Lock
+                | ThreadOperation::TryLockFor
                 | ThreadOperation::Read
                 | ThreadOperation::Write
                 | ThreadOperation::Send

@@ -1,5 +1,6 @@
 //! The simulated threads of one simulation.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -9,7 +10,7 @@ use super::ongoing_call::OngoingCall;
 use super::operation::{CallSite, ThreadOperation};
 use crate::thread::life::Life;
 use crate::thread::locals::Locals;
-use crate::thread::name::ThreadName;
+use crate::thread::name::{ThreadName, after_place};
 
 /// A thread's closure.
 pub(crate) type Job = Box<dyn FnOnce() + Send>;
@@ -88,6 +89,8 @@ pub(crate) struct Thread {
     pub(crate) call: Option<OngoingCall>,
     /// The closure, until the engine starts the thread.
     pub(crate) job: Option<Job>,
+    /// The bytes of stack that the thread has asked for; the engine may give it more.
+    pub(crate) stack_size: usize,
     /// Whether the thread is unwinding because it has panicked, because it has
     /// called `exit`, or because the simulation has ended.
     pub(crate) unwinding: bool,
@@ -107,7 +110,15 @@ impl Thread {
         }
     }
 
-    /// Returns `'name' #number`, or `#number` for a thread without a name. If the
+    /// Returns the name, or the place of the spawn for a thread without a name.
+    pub(crate) fn shown_name(&self) -> Cow<'_, str> {
+        match self.name.as_str() {
+            "" => after_place(self.spawned_at).to_string().into(),
+            name => name.into(),
+        }
+    }
+
+    /// Returns `'name' #number`, with the [`shown_name`](Self::shown_name). If the
     /// thread works for a server, ` of S1` follows.
     pub(crate) fn label(&self) -> String {
         let mut label = String::new();
@@ -118,7 +129,7 @@ impl Thread {
     /// Writes the [`label`](Self::label) without allocating.
     pub(crate) fn write_label(&self, to: &mut impl fmt::Write) -> fmt::Result {
         match self.name.as_str() {
-            "" => write!(to, "#{}", self.serial),
+            "" => write!(to, "'{}' #{}", after_place(self.spawned_at), self.serial),
             name => write!(to, "'{name}' #{}", self.serial),
         }?;
         self.server.map_or(Ok(()), |server| write!(to, " of S{server}"))
@@ -162,6 +173,7 @@ impl ThreadTable {
             waits_for: None,
             call: None,
             job: Some(job),
+            stack_size: 0,
             unwinding: false,
             locals: Locals::new(),
         };
@@ -201,6 +213,11 @@ impl ThreadTable {
     /// crashed processes, so that no report blames them for waiting.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Thread> {
         self.threads.iter().flatten().filter(|thread| !thread.has_crashed())
+    }
+
+    /// Returns the thread that was spawned last, unless it has ended.
+    pub(crate) fn newest(&mut self) -> Option<&mut Thread> {
+        self.threads.iter_mut().flatten().find(|thread| thread.serial + 1 == self.spawned)
     }
 
     /// Returns the slots of the live threads.

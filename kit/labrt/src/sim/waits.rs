@@ -62,14 +62,19 @@ impl Sim {
         !self.scheduler.borrow().wait_lists.is_empty(address)
     }
 
-    /// Blocks the current thread until the lock at this address may be free.
-    /// The thread then calls [`Sim::stop_waiting_for_lock`] if it gets the
-    /// lock, or waits again.
+    /// Blocks the current thread until the lock at this address may be free, or
+    /// until the deadline. The thread then calls [`Sim::stop_waiting_for_lock`], or
+    /// waits again.
     #[track_caller]
-    pub(crate) fn wait_for_lock(&self, address: usize, operation: ThreadOperation) {
+    pub(crate) fn wait_for_lock(
+        &self,
+        address: usize,
+        operation: ThreadOperation,
+        deadline: Option<u64>,
+    ) {
         let ticket = self.open_wait();
         self.scheduler.borrow_mut().wait_lists.add(address, ticket);
-        self.block(ticket, operation, None);
+        self.block(ticket, operation, deadline);
     }
 
     /// Removes the current thread from the wait list of a lock.
@@ -102,24 +107,24 @@ impl Sim {
         self.scheduler.borrow_mut().run_next(slot);
     }
 
-    /// Wakes one thread from the wait list of an address.
-    pub(crate) fn wake_one_at(&self, address: usize) {
+    /// Wakes one thread from the wait list of an address. Returns whether there was one.
+    pub(crate) fn wake_one_at(&self, address: usize) -> bool {
         let mut scheduler = self.scheduler.borrow_mut();
         let scheduler = &mut *scheduler;
         while let Some(ticket) =
             scheduler.wait_lists.take_one(address, &mut scheduler.streams.schedule)
         {
             if scheduler.wake(ticket) {
-                break;
+                return true;
             }
         }
+        false
     }
 
-    /// Wakes all threads on the wait list of an address.
-    pub(crate) fn wake_all_at(&self, address: usize) {
+    /// Wakes all threads on the wait list of an address, and returns their number.
+    pub(crate) fn wake_all_at(&self, address: usize) -> usize {
         let mut scheduler = self.scheduler.borrow_mut();
-        for ticket in scheduler.wait_lists.take_all(address) {
-            scheduler.wake(ticket);
-        }
+        let waiting = scheduler.wait_lists.take_all(address);
+        waiting.into_iter().filter(|&ticket| scheduler.wake(ticket)).count()
     }
 }

@@ -98,6 +98,32 @@ impl Condvar {
         }
     }
 
+    /// Waits like [`Condvar::wait_while`], for at most `timeout`.
+    #[track_caller]
+    pub fn wait_while_for<T: ?Sized>(
+        &self,
+        guard: &mut MutexGuard<'_, T>,
+        condition: impl FnMut(&mut T) -> bool,
+        timeout: Duration,
+    ) -> WaitTimeoutResult {
+        self.wait_while_until(guard, condition, Instant::now() + timeout)
+    }
+
+    /// Waits like [`Condvar::wait_while_for`], until `deadline` at the latest.
+    #[track_caller]
+    pub fn wait_while_until<T: ?Sized>(
+        &self,
+        guard: &mut MutexGuard<'_, T>,
+        mut condition: impl FnMut(&mut T) -> bool,
+        deadline: Instant,
+    ) -> WaitTimeoutResult {
+        let mut result = WaitTimeoutResult { timed_out: false };
+        while !result.timed_out && condition(guard) {
+            result = self.wait_until(guard, deadline);
+        }
+        result
+    }
+
     /// Waits. Returns true if the thread was notified, and false if the
     /// deadline came first.
     #[track_caller]
@@ -122,24 +148,28 @@ impl Condvar {
     /// Wakes one waiting thread, if there is one.
     #[track_caller]
     pub fn notify_one(&self) {
-        match sim::current() {
-            None => _ = self.inner.notify_one(),
-            Some(sim) => {
-                sim.point(ThreadOperation::Notify);
-                sim.wake_one_at(self.address());
-            }
-        }
+        self.wake_one();
     }
 
     /// Wakes all threads that wait now.
     #[track_caller]
     pub fn notify_all(&self) {
-        match sim::current() {
-            None => _ = self.inner.notify_all(),
-            Some(sim) => {
-                sim.point(ThreadOperation::Notify);
-                sim.wake_all_at(self.address());
-            }
-        }
+        self.wake_all();
+    }
+
+    /// Like [`Condvar::notify_one`], but returns whether it has woken a thread.
+    #[track_caller]
+    pub fn wake_one(&self) -> bool {
+        let Some(sim) = sim::current() else { return self.inner.notify_one() };
+        sim.point(ThreadOperation::Notify);
+        sim.wake_one_at(self.address())
+    }
+
+    /// Like [`Condvar::notify_all`], but returns the number of threads that it has woken.
+    #[track_caller]
+    pub fn wake_all(&self) -> usize {
+        let Some(sim) = sim::current() else { return self.inner.notify_all() };
+        sim.point(ThreadOperation::Notify);
+        sim.wake_all_at(self.address())
     }
 }

@@ -8,10 +8,12 @@
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
+use std::time::Duration;
 
 use super::{HELD, LockState, OUTSIDE_TIMEOUT};
 use crate::sim::{self, ThreadOperation};
 use crate::thread::process::stop_if_crashed;
+use crate::time::Instant;
 
 /// A mutual exclusion lock around a value.
 #[derive(Default)]
@@ -60,6 +62,30 @@ impl<T: ?Sized> Mutex<T> {
         Some(MutexGuard { mutex: self, inner: Some(guard) })
     }
 
+    /// Takes the lock if it becomes free within `timeout`.
+    #[track_caller]
+    pub fn try_lock_for(&self, timeout: Duration) -> Option<MutexGuard<'_, T>> {
+        let guard = self.state.acquire_within(
+            timeout,
+            |_| self.inner.try_lock(),
+            |timeout| self.inner.try_lock_for(timeout),
+        )?;
+        Some(MutexGuard { mutex: self, inner: Some(guard) })
+    }
+
+    /// Takes the lock if it becomes free before `deadline`.
+    #[track_caller]
+    pub fn try_lock_until(&self, deadline: Instant) -> Option<MutexGuard<'_, T>> {
+        self.try_lock_for(deadline.remaining())
+    }
+
+    /// Whether a thread holds the lock.
+    #[track_caller]
+    pub fn is_locked(&self) -> bool {
+        sim::point(ThreadOperation::IsLocked);
+        self.inner.is_locked()
+    }
+
     /// Reads the value without waiting and without any effect on the run. Use
     /// it for reports: it also works after a simulation has failed and its
     /// threads have stopped. Returns `None` if a thread holds the lock. `read`
@@ -75,8 +101,15 @@ impl<T: ?Sized> Mutex<T> {
     }
 }
 
+impl<T> From<T> for Mutex<T> {
+    fn from(value: T) -> Self {
+        Self::new(value)
+    }
+}
+
 impl<T: ?Sized + fmt::Debug> fmt::Debug for Mutex<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.peek(|_| ()); // Tells `if_unlocked` if the text lacks the value.
         self.inner.fmt(f)
     }
 }
@@ -92,6 +125,11 @@ pub struct MutexGuard<'a, T: ?Sized> {
 }
 
 impl<'a, T: ?Sized> MutexGuard<'a, T> {
+    /// Returns the mutex of a guard.
+    pub fn mutex(guard: &Self) -> &'a Mutex<T> {
+        guard.mutex
+    }
+
     /// Unlocks the mutex, runs `work`, and locks the mutex again. Other threads may change the
     /// value meanwhile, so check again what you have read before.
     #[track_caller]
@@ -158,8 +196,4 @@ impl<T: ?Sized> Drop for MutexGuard<'_, T> {
     }
 }
 
-impl<T: ?Sized + fmt::Debug> fmt::Debug for MutexGuard<'_, T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        (**self).fmt(f)
-    }
-}
+super::format_as_value!(MutexGuard);

@@ -3,9 +3,11 @@
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::time::Duration;
 
 use super::{HELD, LockState, OUTSIDE_TIMEOUT};
 use crate::sim::{self, Sim, ThreadOperation};
+use crate::time::Instant;
 
 /// A reader-writer lock: at any time, many readers or one writer can hold it.
 ///
@@ -113,6 +115,54 @@ impl<T: ?Sized> RwLock<T> {
         Some(RwLockWriteGuard { lock: self, inner: Some(guard) })
     }
 
+    /// Takes the lock as a reader if that becomes possible within `timeout`.
+    #[track_caller]
+    pub fn try_read_for(&self, timeout: Duration) -> Option<RwLockReadGuard<'_, T>> {
+        let guard = self.state.acquire_within(
+            timeout,
+            |_| self.try_read_after_writers(),
+            |timeout| self.inner.try_read_for(timeout),
+        )?;
+        Some(RwLockReadGuard { lock: self, inner: Some(guard) })
+    }
+
+    /// Takes the lock exclusively if it becomes free within `timeout`.
+    #[track_caller]
+    pub fn try_write_for(&self, timeout: Duration) -> Option<RwLockWriteGuard<'_, T>> {
+        let guard = self.state.acquire_within(
+            timeout,
+            |sim| self.try_write_or_register(sim),
+            |timeout| self.inner.try_write_for(timeout),
+        );
+        if guard.is_none()
+            && let Some(sim) = sim::current()
+        {
+            // Readers may wait behind this writer. Other writers register again.
+            self.writer_waits.store(0, Relaxed);
+            sim.pass_lock_to_all(self.state.address());
+        }
+        Some(RwLockWriteGuard { lock: self, inner: Some(guard?) })
+    }
+
+    /// Takes the lock as a reader if that becomes possible before `deadline`.
+    #[track_caller]
+    pub fn try_read_until(&self, deadline: Instant) -> Option<RwLockReadGuard<'_, T>> {
+        self.try_read_for(deadline.remaining())
+    }
+
+    /// Takes the lock exclusively if it becomes free before `deadline`.
+    #[track_caller]
+    pub fn try_write_until(&self, deadline: Instant) -> Option<RwLockWriteGuard<'_, T>> {
+        self.try_write_for(deadline.remaining())
+    }
+
+    /// Whether a reader or a writer holds the lock.
+    #[track_caller]
+    pub fn is_locked(&self) -> bool {
+        sim::point(ThreadOperation::IsLocked);
+        self.inner.is_locked()
+    }
+
     /// Reads the value like [`Mutex::peek`](super::Mutex::peek). Returns `None`
     /// if a writer holds the lock.
     pub fn peek<R>(&self, read: impl FnOnce(&T) -> R) -> Option<R> {
@@ -126,8 +176,15 @@ impl<T: ?Sized> RwLock<T> {
     }
 }
 
+impl<T> From<T> for RwLock<T> {
+    fn from(value: T) -> Self {
+        Self::new(value)
+    }
+}
+
 impl<T: ?Sized + fmt::Debug> fmt::Debug for RwLock<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.peek(|_| ()); // Tells `if_unlocked` if the text lacks the value.
         self.inner.fmt(f)
     }
 }
@@ -187,3 +244,6 @@ impl<T: ?Sized> Drop for RwLockWriteGuard<'_, T> {
         self.lock.state.wake_all();
     }
 }
+
+super::format_as_value!(RwLockReadGuard);
+super::format_as_value!(RwLockWriteGuard);

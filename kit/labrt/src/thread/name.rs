@@ -1,5 +1,7 @@
 //! Names of threads.
 
+use std::fmt;
+use std::panic::Location;
 use std::sync::Arc;
 
 /// The name of a thread, for reports. Cloning a name is cheap.
@@ -31,4 +33,19 @@ impl From<String> for ThreadName {
     fn from(text: String) -> Self {
         ThreadName::Shared(text.into())
     }
+}
+
+/// Returns what reports call a thread without a name: the file and the line that have started
+/// it, such as `raft.rs:120`. Does not allocate, because a signal handler uses this.
+pub(crate) fn after_place(site: &'static Location<'static>) -> impl fmt::Display {
+    struct Place(&'static Location<'static>);
+
+    impl fmt::Display for Place {
+        fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            let file = self.0.file().rsplit(['/', '\\']).next().unwrap_or_default();
+            write!(f, "{file}:{}", self.0.line())
+        }
+    }
+
+    Place(site)
 }

@@ -4,6 +4,9 @@
 //! ([`modes`]). Real mode uses crossbeam-channel and parking_lot, which define
 //! how the simulator must behave.
 
+extern crate real_crossbeam_channel as crossbeam_channel;
+extern crate real_parking_lot as parking_lot;
+
 mod channels;
 mod child;
 mod cycles;

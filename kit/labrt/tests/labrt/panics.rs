@@ -147,7 +147,8 @@ fn resume_unwind_fails_the_run() {
             bad.join()
         });
         let failure = failed.result.unwrap_err();
-        assert_eq!((failure.message.as_str(), failure.thread.as_str()), ("by hand", "#1"));
+        assert_eq!(failure.message, "by hand");
+        assert!(failure.thread.ends_with("' #1"), "{}", failure.thread);
     }
 }
 

@@ -4,7 +4,9 @@
 //! waits at the channels of all arms. If another thread then claims the waiting
 //! thread at one of the channels, the arm of this channel is chosen. A send arm
 //! evaluates its value only after it was chosen. Meanwhile a [`SendTarget`]
-//! reserves the receiver or the slot of the buffer for the value.
+//! reserves the receiver or the slot of the buffer for the value. A receive arm
+//! takes its value when it is chosen, because other threads may run before the
+//! caller of [`Select`](crate::channel::Select) completes the arm.
 
 use crossbeam_channel::SendError;
 
@@ -44,27 +46,57 @@ impl<T> SimChannel<T> {
     }
 
     pub(in crate::channel) fn register_receiver(&self, ticket: Ticket, arm: usize) {
-        let mut state = self.state.lock();
+        let mut state = self.change();
         let waiter = state.waiter(ticket, arm);
         state.receiving.push(waiter);
     }
 
     pub(in crate::channel) fn register_sender(&self, ticket: Ticket, arm: usize) {
-        let mut state = self.state.lock();
+        let mut state = self.change();
         let waiter = state.waiter(ticket, arm);
         state.sending.push(WaitingSender { waiter, value: None });
     }
 
-    pub(in crate::channel) fn unregister(&self, ticket: Ticket) {
-        self.state.lock().forget_waiter(ticket);
+    pub(in crate::channel) fn watch(&self, ticket: Ticket) {
+        self.state.lock().watching.push(ticket);
     }
 
-    /// Completes a receive arm that was ready when it was chosen.
+    pub(in crate::channel) fn unregister(&self, ticket: Ticket) {
+        let mut state = self.state.lock();
+        state.watching.retain(|&watcher| watcher != ticket);
+        state.forget_waiter(ticket);
+    }
+
+    /// Keeps the value of a chosen receive arm for the current thread. `claimed` is the wait
+    /// to which a sender has delivered the value; without one, the channel must be ready.
+    /// Returns false if another receiver has taken the delivered value.
     #[track_caller]
+    pub(in crate::channel) fn reserve_receive(&self, claimed: Option<Ticket>) -> bool {
+        let value = match claimed {
+            None => self.take_ready(),
+            Some(own) => {
+                let Some(value) = self.state.lock().take_delivered(own) else { return false };
+                self.record_receiver(self.sim());
+                Some(value)
+            }
+        };
+        self.state.lock().selected.push((self.sim().current_serial(), value));
+        true
+    }
+
+    /// Completes a receive arm. Returns `None` if all senders were gone.
     pub(in crate::channel) fn complete_receive(&self) -> Option<T> {
+        let (mut state, own) = (self.state.lock(), self.sim().current_serial());
+        let place = state.selected.iter().rposition(|(thread, _)| *thread == own);
+        state.selected.remove(place.expect("the arm was chosen")).1
+    }
+
+    /// Takes a value from a channel that is ready.
+    #[track_caller]
+    fn take_ready(&self) -> Option<T> {
         let sim = self.sim();
         self.record_receiver(sim);
-        let found = self.state.lock().take(sim);
+        let found = self.change().take(sim);
         match found {
             Found::Value(value) => Some(value),
             // If the sender unwinds before it has sent the value, wait for
@@ -76,20 +108,6 @@ impl<T> SimChannel<T> {
                 Some(value.expect("no other thread has run since the channel was ready"))
             }
         }
-    }
-
-    /// Whether the value that a sender has delivered to this wait is still there.
-    /// Another receiver may have taken it.
-    pub(in crate::channel) fn has_delivered(&self, own: Ticket) -> bool {
-        self.state.lock().delivered.iter().any(|(to, _)| to.ticket == own)
-    }
-
-    /// Completes a receive arm after a sender has claimed the wait and
-    /// delivered the value.
-    #[track_caller]
-    pub(in crate::channel) fn complete_claimed_receive(&self, own: Ticket) -> T {
-        self.record_receiver(self.sim());
-        self.state.lock().take_delivered(own).expect("the value was there when the arm was chosen")
     }
 
     /// Chooses and reserves the target for the value of a ready send arm.
@@ -129,7 +147,7 @@ impl<T> SimChannel<T> {
         value: T,
     ) -> Result<(), SendError<T>> {
         let sim = self.sim();
-        let mut state = self.state.lock();
+        let mut state = self.change();
         match target {
             SendTarget::Disconnected => return Err(SendError(value)),
             SendTarget::Receiver(receiver) => state.deliver(sim, receiver, value),
@@ -161,7 +179,7 @@ impl<T> SimChannel<T> {
     /// that waits for the value.
     pub(in crate::channel) fn cancel_send(&self, target: SendTarget) {
         let Some(sim) = self.sim_if_current() else { return };
-        let mut state = self.state.lock();
+        let mut state = self.change();
         match target {
             SendTarget::Disconnected => {}
             SendTarget::Receiver(receiver) => sim.disclaim(receiver.ticket, receiver.arm),

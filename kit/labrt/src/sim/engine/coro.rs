@@ -41,6 +41,8 @@ struct CoroCarrier {
     identity: Identity,
     /// The address after the end of the stack.
     stack_base: usize,
+    /// Whether the stack has [`STACK_SIZE`].
+    is_reusable: bool,
 }
 
 /// What an overflow report must know about the running thread. This information
@@ -114,14 +116,17 @@ impl CoroEngine {
             return Some(next);
         }
         let carrier = carriers[slot].take().expect("a thread that has just run has a carrier");
-        self.recycle(carrier.coroutine, slot);
+        self.recycle(carrier);
         sim.scheduler.borrow_mut().finish(slot);
         None
     }
 
     /// Creates the coroutine of a thread that has not started.
     fn create(&self, sim: &Sim, slot: Slot) -> CoroCarrier {
-        let stack = self.take_stack(slot);
+        let wanted = sim.scheduler.borrow_mut().threads.get(slot).stack_size;
+        let size = wanted.max(if slot == 0 { BODY_STACK_SIZE } else { STACK_SIZE });
+        let is_reusable = size == STACK_SIZE;
+        let stack = if is_reusable { self.take_stack() } else { new_stack(size) };
         let (guard_page, stack_base) = (stack.limit().get(), stack.base().get());
         let (job, identity) = {
             let mut scheduler = sim.scheduler.borrow_mut();
@@ -140,13 +145,10 @@ impl CoroEngine {
             engine.yielder.set(yielder);
             thread_body(sim, job, first);
         });
-        CoroCarrier { coroutine, yielder: std::ptr::null(), identity, stack_base }
+        CoroCarrier { coroutine, yielder: std::ptr::null(), identity, stack_base, is_reusable }
     }
 
-    fn take_stack(&self, slot: Slot) -> DefaultStack {
-        if slot == 0 {
-            return new_stack(BODY_STACK_SIZE);
-        }
+    fn take_stack(&self) -> DefaultStack {
         let mut stacks = self.stacks.borrow_mut();
         if stacks.is_empty() {
             // Take several stacks at a time, so that the lock of the
@@ -158,9 +160,9 @@ impl CoroEngine {
         stacks.pop().unwrap_or_else(|| new_stack(STACK_SIZE))
     }
 
-    fn recycle(&self, coroutine: Coro, slot: Slot) {
-        let stack = coroutine.into_stack();
-        if slot != 0 {
+    fn recycle(&self, carrier: CoroCarrier) {
+        let stack = carrier.coroutine.into_stack();
+        if carrier.is_reusable {
             self.stacks.borrow_mut().push(stack);
         }
     }

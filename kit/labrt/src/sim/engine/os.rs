@@ -109,7 +109,9 @@ impl OsEngine {
     fn pass(&self, sim: &Sim, slot: Slot, command: Command) {
         let job = sim.scheduler.borrow_mut().threads.get(slot).job.take();
         if let Some(job) = job {
-            let carrier = self.idle.borrow_mut().pop().unwrap_or_else(|| start_carrier(sim));
+            let size = sim.scheduler.borrow_mut().threads.get(slot).stack_size.max(STACK_SIZE);
+            let idle = if size == STACK_SIZE { self.idle.borrow_mut().pop() } else { None };
+            let carrier = idle.unwrap_or_else(|| start_carrier(sim, size));
             *carrier.task.lock() = Some((slot, job));
             let mut carriers = self.carriers.borrow_mut();
             if carriers.len() <= slot {
@@ -158,14 +160,14 @@ impl OsEngine {
     }
 }
 
-fn start_carrier(sim: &Sim) -> OsCarrier {
+fn start_carrier(sim: &Sim, stack_size: usize) -> OsCarrier {
     let baton = Baton::new();
     let task = Arc::new(Mutex::new(None));
     let carrier = OsCarrier { baton: Arc::clone(&baton), task: Arc::clone(&task) };
     let sim = SimPointer(sim);
     thread::Builder::new()
         .name("simulated".into())
-        .stack_size(STACK_SIZE)
+        .stack_size(stack_size)
         .spawn(move || {
             let sim = sim;
             loop {

@@ -10,14 +10,18 @@ const SHORTEST_RUN: u64 = 1_000_000_000;
 
 /// The operations that wait until something happens. A thread that performs them again
 /// and again is not waiting in a loop, but has much to do.
-const WAITS: [ThreadOperation; 7] = [
+const WAITS: [ThreadOperation; 11] = [
     ThreadOperation::Start,
     ThreadOperation::Sleep,
     ThreadOperation::Join,
+    ThreadOperation::Scope,
+    ThreadOperation::Park,
     ThreadOperation::Wait,
+    ThreadOperation::Barrier,
     ThreadOperation::Send,
     ThreadOperation::Receive,
     ThreadOperation::Select,
+    ThreadOperation::SelectFromList,
 ];
 
 /// Returns a warning if the threads were busy for more than half of the virtual

@@ -107,6 +107,9 @@ pub(super) fn advice(holder: &Thread) -> &'static str {
         ThreadOperation::Join => {
             ": release the lock before the join, because the other thread may need the lock"
         }
+        ThreadOperation::Scope => {
+            ": release the lock before the scope ends, because its threads may need the lock"
+        }
         ThreadOperation::Sleep => ": release the lock before the sleep",
         _ => "",
     }

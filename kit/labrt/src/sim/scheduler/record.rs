@@ -62,7 +62,7 @@ impl Scheduler {
     ) {
         let thread = self.threads.get(slot);
         if let Some(record) = &mut self.recorder {
-            let (name, server) = (thread.name.as_str(), thread.server);
+            let (name, server) = (&*thread.shown_name(), thread.server);
             record(&Moment { event, origin, name, server, text });
         }
     }

@@ -1,0 +1,153 @@
+//! Waits until one of several channels is ready, in either mode.
+
+use super::{Arm, Choice, ChoiceOf, Chosen, Order, SelectedOperation, SimOf, TicketOf, WaitLimit};
+use crate::channel::panic_wrong_mode;
+use crate::sim::{self, Sim, ThreadOperation, Ticket, Wake};
+use crate::thread::process::stop_if_crashed;
+
+/// A wait for several channels.
+pub(in crate::channel) struct Wait<'list, 'a> {
+    pub(in crate::channel) arms: &'list [&'a dyn Arm],
+    pub(in crate::channel) limit: WaitLimit,
+    pub(in crate::channel) order: Order,
+    /// The name in reports.
+    pub(in crate::channel) operation: ThreadOperation,
+}
+
+impl<'a> Wait<'_, 'a> {
+    /// Chooses an arm, which the caller must complete.
+    #[track_caller]
+    pub(in crate::channel) fn select(&self) -> Option<SelectedOperation<'a>> {
+        let chosen = match self.simulation() {
+            Some(sim) => self.select_simulated(sim),
+            None => self.select_real(),
+        };
+        // A chosen arm must complete first, because the other side waits for it.
+        if chosen.is_none() {
+            stop_if_crashed();
+        }
+        chosen
+    }
+
+    /// Returns the position of an arm that is ready, and reserves nothing.
+    #[track_caller]
+    pub(in crate::channel) fn ready(&self) -> Option<usize> {
+        let ready = match (self.simulation(), self.limit) {
+            (Some(sim), _) => self.ready_simulated(sim),
+            (None, WaitLimit::Forever) => Some(self.real().ready()),
+            (None, WaitLimit::None) => self.real().try_ready().ok(),
+            (None, WaitLimit::For(timeout)) => self.real().ready_timeout(timeout).ok(),
+        };
+        stop_if_crashed();
+        ready
+    }
+
+    /// Returns the caller's simulation. Panics if a channel does not belong to it.
+    #[track_caller]
+    fn simulation(&self) -> Option<&'static Sim> {
+        let sim = sim::current();
+        for (what, sim_id) in self.arms.iter().map(|arm| arm.made_in()) {
+            if sim_id != sim.map(Sim::id) {
+                panic_wrong_mode(what, sim_id);
+            }
+        }
+        sim
+    }
+
+    fn real(&self) -> crossbeam_channel::Select<'a> {
+        let mut select = match self.order {
+            Order::Random => crossbeam_channel::Select::new(),
+            Order::Biased => crossbeam_channel::Select::new_biased(),
+        };
+        self.arms.iter().for_each(|arm| arm.add_to(&mut select));
+        select
+    }
+
+    fn select_real(&self) -> Option<SelectedOperation<'a>> {
+        let operation = match self.limit {
+            WaitLimit::Forever => self.real().select(),
+            WaitLimit::None => self.real().try_select().ok()?,
+            WaitLimit::For(timeout) => self.real().select_timeout(timeout).ok()?,
+        };
+        Some(SelectedOperation { arm: operation.index(), chosen: Some(Chosen::Real(operation)) })
+    }
+
+    #[track_caller]
+    fn select_simulated(&self, sim: &Sim) -> Option<SelectedOperation<'a>> {
+        let give_up = self.begin(sim);
+        loop {
+            if let Some(arm) = self.choose_ready(sim) {
+                return chosen(self.arms, arm, Choice::Ready(sim));
+            }
+            let (ticket, wake) = self.block(sim, give_up, Arm::register)?;
+            if let Wake::Claimed(arm) = wake
+                && let Some(operation) = chosen(self.arms, arm, Choice::Claimed(ticket))
+            {
+                return Some(operation);
+            }
+        }
+    }
+
+    #[track_caller]
+    fn ready_simulated(&self, sim: &Sim) -> Option<usize> {
+        let give_up = self.begin(sim);
+        loop {
+            if let Some(arm) = self.choose_ready(sim) {
+                return Some(arm);
+            }
+            self.block(sim, give_up, |arm, ticket, _| arm.watch(ticket))?;
+        }
+    }
+
+    /// Marks the scheduling point, and returns the time at which the wait gives up.
+    #[track_caller]
+    fn begin(&self, sim: &Sim) -> Option<u64> {
+        sim.point(self.operation);
+        match self.limit {
+            WaitLimit::Forever => None,
+            WaitLimit::None => Some(sim.now()),
+            WaitLimit::For(timeout) => Some(sim.after(timeout)),
+        }
+    }
+
+    fn choose_ready(&self, sim: &Sim) -> Option<usize> {
+        let mut ready = (0..self.arms.len()).filter(|&arm| self.arms[arm].is_ready(SimOf(sim)));
+        if self.order == Order::Biased {
+            return ready.next();
+        }
+        let ready: Vec<usize> = ready.collect();
+        (!ready.is_empty()).then(|| ready[sim.draw(ready.len())])
+    }
+
+    /// Waits at all channels, to which `join` adds the wait. Returns `None` if it is time to
+    /// give up.
+    #[track_caller]
+    fn block(
+        &self,
+        sim: &Sim,
+        give_up: Option<u64>,
+        join: fn(&(dyn Arm + 'a), TicketOf, usize),
+    ) -> Option<(Ticket, Wake)> {
+        if give_up.is_some_and(|moment| sim.now() >= moment) {
+            return None;
+        }
+        let ticket = sim.open_wait();
+        self.arms.iter().enumerate().for_each(|(arm, &on)| join(on, TicketOf(ticket), arm));
+        let deadline = self.arms.iter().filter_map(|arm| arm.due()).chain(give_up).min();
+        let wake = sim.block(ticket, self.operation, deadline);
+        // Unregister from all arms. Otherwise the wait list of a channel that
+        // nobody uses would grow with every `select!`.
+        self.arms.iter().for_each(|arm| arm.unregister(TicketOf(ticket)));
+        Some((ticket, wake))
+    }
+}
+
+#[track_caller]
+fn chosen<'a>(
+    arms: &[&'a dyn Arm],
+    arm: usize,
+    choice: Choice<'_>,
+) -> Option<SelectedOperation<'a>> {
+    let reservation = arms[arm].reserve(ChoiceOf(choice))?.0;
+    Some(SelectedOperation { arm, chosen: Some(Chosen::Sim(reservation, arms[arm])) })
+}

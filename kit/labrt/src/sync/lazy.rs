@@ -1,0 +1,70 @@
+//! A value that each simulation makes at its first use.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::Deref;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use super::OnceLock;
+use crate::sim::{self, ThreadOperation};
+
+/// Like std's `LazyLock`, but every simulation has a value of its own. Otherwise a `static`
+/// would make a run depend on the runs before it, and parallel tests would wait for each
+/// other's locks. So the closure must be able to run more than once.
+///
+/// All values live as long as the `LazyLock`.
+pub struct LazyLock<T, F = fn() -> T> {
+    make: F,
+    outside: OnceLock<T>,
+    /// By the id of the simulation. No entry is ever removed or replaced.
+    simulated: Mutex<BTreeMap<u32, Arc<OnceLock<T>>>>,
+}
+
+impl<T, F: Fn() -> T> LazyLock<T, F> {
+    /// Creates a value that `make` makes when it is first used.
+    pub const fn new(make: F) -> Self {
+        LazyLock { make, outside: OnceLock::new(), simulated: Mutex::new(BTreeMap::new()) }
+    }
+
+    /// Returns the value, and makes it if necessary.
+    #[track_caller]
+    pub fn force(this: &Self) -> &T {
+        this.cell().get_or_make(ThreadOperation::Force, &this.make)
+    }
+}
+
+impl<T, F> LazyLock<T, F> {
+    /// Returns the cell for the caller's simulation.
+    fn cell(&self) -> &OnceLock<T> {
+        let Some(sim) = sim::current() else { return &self.outside };
+        let mut simulated = self.simulated.lock().unwrap_or_else(PoisonError::into_inner);
+        let cell = Arc::as_ptr(simulated.entry(sim.id()).or_default());
+        // SAFETY: the `Arc` keeps the cell in its place when the map grows, and stays in the map
+        // until `self` is dropped. Nobody gets a mutable reference to the cell before that.
+        unsafe { &*cell }
+    }
+}
+
+impl<T, F: Fn() -> T> Deref for LazyLock<T, F> {
+    type Target = T;
+
+    #[track_caller]
+    fn deref(&self) -> &T {
+        Self::force(self)
+    }
+}
+
+impl<T: Default> Default for LazyLock<T> {
+    fn default() -> Self {
+        Self::new(T::default)
+    }
+}
+
+impl<T: fmt::Debug, F> fmt::Debug for LazyLock<T, F> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.cell().get() {
+            Some(value) => f.debug_tuple("LazyLock").field(value).finish(),
+            None => f.write_str("LazyLock(<uninit>)"),
+        }
+    }
+}

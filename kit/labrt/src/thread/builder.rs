@@ -1,0 +1,94 @@
+//! Starts threads that can be joined.
+
+use std::io;
+use std::panic::Location;
+
+use super::handle::Thread;
+use super::join::JoinHandle;
+use super::name::{ThreadName, after_place};
+use crate::real;
+use crate::sim::{self, Job};
+
+/// Starts a thread with a name, which reports contain. Without one, reports call the thread after
+/// the place of its `spawn`, such as `raft.rs:120`.
+#[derive(Debug, Default)]
+pub struct Builder {
+    name: Option<String>,
+    stack_size: Option<usize>,
+    is_pooled: bool,
+}
+
+impl Builder {
+    /// Creates a builder for a thread without a name.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Sets the name of the thread.
+    #[must_use = "call spawn() to start the thread"]
+    pub fn name(mut self, name: impl Into<String>) -> Self {
+        self.name = Some(name.into());
+        self
+    }
+
+    /// Sets the least size of the stack. Without this, a simulated thread has 256 KiB.
+    #[must_use = "call spawn() to start the thread"]
+    pub fn stack_size(mut self, bytes: usize) -> Self {
+        self.stack_size = Some(bytes);
+        self
+    }
+
+    /// In real mode, lets the thread run on an OS thread of the pool, as a job of
+    /// [`go`](super::go) does. That is much faster for a thread per request. A thread with
+    /// a name or a size of its stack still gets an OS thread of its own.
+    #[must_use = "call spawn() to start the thread"]
+    pub fn pooled(mut self) -> Self {
+        self.is_pooled = true;
+        self
+    }
+
+    /// Starts the thread.
+    ///
+    /// # Errors
+    ///
+    /// In real mode, if the operating system cannot start a thread.
+    #[track_caller]
+    pub fn spawn<T: Send + 'static>(
+        self,
+        body: impl FnOnce() -> T + Send + 'static,
+    ) -> io::Result<JoinHandle<T>> {
+        let name = self.name.as_deref().map(|name| ThreadName::Shared(name.into()));
+        let (mut handle, start) = JoinHandle::new(Thread::of_next(name.clone()));
+        match sim::current() {
+            Some(sim) => {
+                let job = Box::new(move || start.run_simulated(body));
+                sim.spawn(name.unwrap_or(ThreadName::Static("")), job, None);
+                if let Some(bytes) = self.stack_size {
+                    sim.set_stack_size(bytes);
+                }
+            }
+            None => {
+                // With this box, the code around the body is compiled once per result type.
+                let body: Box<dyn FnOnce() -> T + Send> = Box::new(body);
+                handle.os_thread = self.start_real(Box::new(move || start.run_real(body)))?;
+            }
+        }
+        Ok(handle)
+    }
+
+    /// Returns the OS thread of the job, unless it belongs to the pool.
+    #[track_caller]
+    fn start_real(self, job: Job) -> io::Result<Option<std::thread::JoinHandle<()>>> {
+        let is_pooled = self.is_pooled && self.name.is_none() && self.stack_size.is_none();
+        let site = Location::caller();
+        let name = self.name.unwrap_or_else(|| after_place(site).to_string());
+        if is_pooled {
+            return real::go(name.into(), job).map(|()| None);
+        }
+        let mut builder = std::thread::Builder::new().name(name);
+        if let Some(bytes) = self.stack_size {
+            builder = builder.stack_size(bytes);
+        }
+        real::spawn(builder, job).map(Some)
+    }
+}

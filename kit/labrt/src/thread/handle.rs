@@ -1,0 +1,108 @@
+//! The identity of a thread, and parking, with the API of std.
+
+use std::cell::OnceCell;
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+
+use super::name::ThreadName;
+use super::process::stop_if_crashed;
+use crate::monitor::Monitor;
+use crate::sim::{self, Sim, ThreadOperation};
+
+/// The number of a thread. In a simulation it is the number that reports have after `#`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct ThreadId(u64);
+
+/// A handle to a thread, with which others can wake it.
+#[derive(Clone)]
+pub struct Thread(Arc<Shared>);
+
+struct Shared {
+    id: ThreadId,
+    name: Option<ThreadName>,
+    /// Whether [`Thread::unpark`] was called since the thread last parked.
+    has_token: Monitor<bool>,
+}
+
+crate::thread_local! {
+    static CURRENT: OnceCell<Thread> = OnceCell::new();
+}
+
+impl Thread {
+    /// `serial` is the thread's number if it is simulated.
+    fn new(serial: Option<u32>, name: Option<ThreadName>) -> Self {
+        /// Begins above the numbers of simulated threads.
+        static NEXT_REAL: AtomicU64 = AtomicU64::new(1 << 32);
+        let id = ThreadId(serial.map_or_else(|| NEXT_REAL.fetch_add(1, Relaxed), u64::from));
+        Thread(Arc::new(Shared { id, name, has_token: Monitor::new(false) }))
+    }
+
+    /// Returns the handle of the thread that the caller starts next.
+    pub(super) fn of_next(name: Option<ThreadName>) -> Self {
+        Self::new(sim::current().map(Sim::next_serial), name)
+    }
+
+    /// Returns a handle for the calling thread, which no [`Builder`](super::Builder) has started.
+    fn of_caller() -> Self {
+        match sim::current() {
+            Some(sim) => Self::new(Some(sim.current_serial()), None),
+            None => Self::new(None, std::thread::current().name().map(|it| it.to_owned().into())),
+        }
+    }
+
+    /// Makes this the handle of the calling thread.
+    pub(super) fn make_current(&self) {
+        CURRENT.with(|current| _ = current.set(self.clone()));
+    }
+
+    /// Returns the number of the thread.
+    pub fn id(&self) -> ThreadId {
+        self.0.id
+    }
+
+    /// Returns the name that the thread got from [`Builder::name`](super::Builder::name).
+    pub fn name(&self) -> Option<&str> {
+        self.0.name.as_ref().map(ThreadName::as_str)
+    }
+
+    /// Ends the thread's present or next call of [`park`].
+    #[track_caller]
+    pub fn unpark(&self) {
+        sim::point(ThreadOperation::Unpark);
+        self.0.has_token.update(|has_token| *has_token = true);
+    }
+}
+
+impl fmt::Debug for Thread {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut text = f.debug_struct("Thread");
+        text.field("id", &self.id()).field("name", &self.name()).finish_non_exhaustive()
+    }
+}
+
+/// Returns the calling thread.
+pub fn current() -> Thread {
+    let stored = CURRENT.try_with(|current| current.get_or_init(Thread::of_caller).clone());
+    // The destructor of another thread-local value may call this after ours is gone.
+    stored.unwrap_or_else(|_| Thread::of_caller())
+}
+
+/// Blocks until another thread calls [`Thread::unpark`], unless that has happened already.
+#[track_caller]
+pub fn park() {
+    wait_for_token(None);
+}
+
+/// Blocks like [`park`], for at most `timeout`.
+#[track_caller]
+pub fn park_timeout(timeout: Duration) {
+    wait_for_token(Some(timeout));
+}
+
+#[track_caller]
+fn wait_for_token(timeout: Option<Duration>) {
+    current().0.has_token.wait(ThreadOperation::Park, timeout, std::mem::take);
+    stop_if_crashed();
+}

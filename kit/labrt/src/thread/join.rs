@@ -1,0 +1,142 @@
+//! Waits for the end of a thread, and takes its result.
+
+use std::panic::{AssertUnwindSafe, Location, catch_unwind};
+use std::sync::Arc;
+use std::{fmt, thread};
+
+use super::exit::Exit;
+use super::handle::Thread;
+use super::left_over;
+use super::process::stop_if_crashed;
+use crate::monitor::Monitor;
+use crate::real;
+use crate::sim::{self, Awaited, CallSite, LastUser, Sim, ThreadOperation};
+
+/// Holds the result of a thread until the thread is joined.
+struct Packet<T> {
+    /// The simulation of the thread, if it has one.
+    sim: Option<u32>,
+    thread: Thread,
+    /// The thread, for reports about threads that join it.
+    user: LastUser,
+    result: Monitor<Option<thread::Result<T>>>,
+}
+
+impl<T> Packet<T> {
+    #[track_caller]
+    fn join(&self) -> thread::Result<T> {
+        let sim = sim::current();
+        match (self.sim, sim.map(Sim::id)) {
+            (None, Some(_)) => panic!("a thread started outside simulations was joined inside one"),
+            (Some(_), None) => panic!("a thread of a simulation was joined outside it"),
+            (own, other) => {
+                assert_eq!(own, other, "a thread of one simulation was joined in another");
+            }
+        }
+        sim::point(ThreadOperation::Join);
+        loop {
+            if let Some(result) = self.result.with(Option::take) {
+                return result;
+            }
+            match sim {
+                Some(sim) => {
+                    sim.record_wait(Awaited::new(&self.user, ThreadOperation::Join));
+                    sim.wait_at(self.result.address(), ThreadOperation::Join, None);
+                }
+                None => self.result.wait_outside(None, |result| result.is_some()),
+            }
+        }
+    }
+}
+
+/// The new thread's end of a [`JoinHandle`]. Makes sure that `join` returns even if the thread
+/// unwinds, or never starts.
+pub(super) struct Start<T> {
+    packet: Arc<Packet<T>>,
+    spawned_at: CallSite,
+    result: Option<thread::Result<T>>,
+}
+
+impl<T> Start<T> {
+    pub(super) fn run_simulated(mut self, body: impl FnOnce() -> T) {
+        if let Some(sim) = sim::current() {
+            self.packet.user.set(sim.current_serial(), self.spawned_at);
+        }
+        self.packet.thread.make_current();
+        self.result = Some(Ok(body()));
+    }
+
+    pub(super) fn run_real(mut self, body: impl FnOnce() -> T) {
+        self.packet.thread.make_current();
+        // As with std, the thread-local values are dropped before `join` returns.
+        self.result = Some(real::with_own_locals(|| catch_unwind(AssertUnwindSafe(body))));
+    }
+}
+
+impl<T> Drop for Start<T> {
+    fn drop(&mut self) {
+        let result = self.result.take().unwrap_or_else(|| Err(Box::new(Exit::new())));
+        self.packet.result.update(|place| *place = Some(result));
+    }
+}
+
+/// A handle for waiting until a thread has ended. Dropping the handle detaches
+/// the thread.
+pub struct JoinHandle<T> {
+    packet: Arc<Packet<T>>,
+    pub(super) os_thread: Option<thread::JoinHandle<()>>,
+    /// Chosen at the start of the thread, because only there `T` is known to be `'static`.
+    unit: fn() -> Option<T>,
+}
+
+impl<T> JoinHandle<T> {
+    #[track_caller]
+    pub(super) fn new(thread: Thread) -> (Self, Start<T>)
+    where
+        T: 'static,
+    {
+        let sim = sim::current().map(Sim::id);
+        let packet =
+            Arc::new(Packet { sim, thread, user: LastUser::new(), result: Monitor::new(None) });
+        let start =
+            Start { packet: Arc::clone(&packet), spawned_at: Location::caller(), result: None };
+        (JoinHandle { packet, os_thread: None, unit: left_over::unit }, start)
+    }
+
+    /// Waits until the thread has ended and returns its result.
+    ///
+    /// # Errors
+    ///
+    /// If the thread called [`exit()`](super::exit()). In real mode, also if the thread
+    /// panicked; the panic has then already failed the run. A destructor after the
+    /// end of the run gets no error; see [`run()`](crate::run()).
+    ///
+    /// # Panics
+    ///
+    /// If the caller does not belong to the simulation of the thread.
+    #[track_caller]
+    pub fn join(self) -> thread::Result<T> {
+        let result = self.packet.join();
+        let ended = self.os_thread.map_or(Ok(()), thread::JoinHandle::join);
+        stop_if_crashed();
+        ended.and(result).or_else(|error| left_over::join(error, self.unit))
+    }
+
+    /// Whether the thread has ended.
+    #[track_caller]
+    pub fn is_finished(&self) -> bool {
+        sim::point(ThreadOperation::Join);
+        self.packet.result.with(|result| result.is_some())
+    }
+
+    /// Returns the thread.
+    pub fn thread(&self) -> &Thread {
+        &self.packet.thread
+    }
+}
+
+impl<T> fmt::Debug for JoinHandle<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("JoinHandle { .. }")
+    }
+}

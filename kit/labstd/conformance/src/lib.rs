@@ -1,0 +1,43 @@
+//! The tests of labstd. The files in `tests/cases` are ordinary Rust, and run three times:
+//!
+//! | test program | crates | clock |
+//! |---|---|---|
+//! | `with_real_crates` | std, parking_lot, crossbeam-channel, rand 0.10 and 0.8, lazy_static | real |
+//! | `in_real_time` | those of labstd | real |
+//! | `in_simulator` | those of labstd | virtual, with many seeds and both engines |
+//!
+//! So the real crates check the expected values. `in_simulator` also has the tests of what
+//! only a simulation does.
+//!
+//! An item that would use the machine does not compile:
+//!
+//! ```compile_fail,E0425
+//! extern crate labstd as std;
+//! std::thread::sleep_ms(1);
+//! ```
+//!
+//! ```compile_fail,E0432
+//! extern crate labstd as std;
+//! use rand::rngs::SysRng;
+//! ```
+//!
+//! ```compile_fail,E0432
+//! extern crate labstd as std;
+//! use parking_lot::ReentrantMutex;
+//! ```
+//!
+//! Neither does a program that std rejects:
+//!
+//! ```compile_fail,E0277
+//! extern crate labstd as std;
+//! fn share(_: impl Sync) {}
+//! share(std::sync::mpsc::channel::<u8>().1);
+//! ```
+//!
+//! ```compile_fail,E0373
+//! extern crate labstd as std;
+//! std::thread::scope(|scope| {
+//!     let local = 1;
+//!     scope.spawn(|| local + 1);
+//! });
+//! ```

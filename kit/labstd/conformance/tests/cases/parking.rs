@@ -1,0 +1,119 @@
+//! parking_lot.
+
+use std::thread;
+use std::time::Instant;
+
+use parking_lot::{Condvar, Mutex, MutexGuard, Once, RwLock, const_mutex, const_rwlock};
+
+use super::{LONG, SHORT};
+use crate::check;
+
+#[test]
+fn a_guard_can_unlock_for_a_while() {
+    check(|| {
+        let mutex = const_mutex(1);
+        let mut guard = mutex.lock();
+        assert!(mutex.is_locked() && mutex.try_lock().is_none());
+        MutexGuard::unlocked(&mut guard, || *mutex.lock() += 1);
+        assert!(std::ptr::eq(MutexGuard::mutex(&guard), &mutex));
+        assert_eq!(guard.to_string(), "2");
+        drop(guard);
+        assert!(!mutex.is_locked());
+        assert_eq!(format!("{mutex:?}"), "Mutex { data: 2 }");
+    });
+}
+
+#[test]
+fn a_timed_lock_gives_up_or_gets_the_lock() {
+    check(|| {
+        let (mutex, start) = (Mutex::from(1), Instant::now());
+        let guard = mutex.lock();
+        assert!(mutex.try_lock_for(SHORT).is_none());
+        assert!(mutex.try_lock_until(Instant::now() + SHORT).is_none());
+        assert!(start.elapsed() >= 2 * SHORT);
+        thread::scope(|scope| {
+            scope.spawn(|| mutex.try_lock_for(SHORT).is_some());
+            scope.spawn(|| *mutex.lock() += 1);
+            scope.spawn(|| *mutex.try_lock_for(LONG).unwrap() += 1);
+            thread::sleep(SHORT);
+            drop(guard);
+        });
+        assert_eq!(mutex.into_inner(), 3);
+    });
+}
+
+#[test]
+fn readers_go_on_after_a_writer_has_given_up() {
+    check(|| {
+        let lock = const_rwlock(1);
+        let reader = lock.read();
+        thread::scope(|scope| {
+            scope.spawn(|| assert!(lock.try_write_for(2 * SHORT).is_none()));
+            thread::sleep(SHORT);
+            scope.spawn(|| assert_eq!(*lock.read(), 1));
+        });
+        assert!(lock.try_write_until(Instant::now()).is_none() && lock.is_locked());
+        drop(reader);
+        assert!(lock.try_write_for(LONG).is_some());
+    });
+}
+
+#[test]
+fn a_timed_reader_waits_for_the_writer() {
+    check(|| {
+        let lock = RwLock::from(1);
+        let mut writer = lock.write();
+        assert!(lock.try_read_until(Instant::now() + SHORT).is_none());
+        thread::scope(|scope| {
+            scope.spawn(|| assert_eq!(*lock.try_read_for(LONG).unwrap(), 2));
+            thread::sleep(SHORT);
+            *writer = 2;
+            drop(writer);
+        });
+    });
+}
+
+#[test]
+fn a_notification_says_whom_it_has_woken() {
+    check(|| {
+        let (waiting, changed) = (Mutex::new(0), Condvar::new());
+        assert_eq!((changed.notify_one(), changed.notify_all()), (false, 0));
+        thread::scope(|scope| {
+            for _ in 0..3 {
+                scope.spawn(|| {
+                    let mut waiting = waiting.lock();
+                    *waiting += 1;
+                    changed.wait(&mut waiting);
+                });
+            }
+            while *waiting.lock() < 3 {
+                thread::yield_now();
+            }
+            assert_eq!((changed.notify_one(), changed.notify_all()), (true, 2));
+        });
+    });
+}
+
+#[test]
+fn timed_waits_end_by_themselves() {
+    check(|| {
+        let (mutex, never, start) = (Mutex::new(()), Condvar::new(), Instant::now());
+        let mut guard = mutex.lock();
+        assert!(never.wait_for(&mut guard, SHORT).timed_out());
+        assert!(never.wait_until(&mut guard, Instant::now() + SHORT).timed_out());
+        assert!(never.wait_until(&mut guard, start - SHORT).timed_out());
+        assert!(never.wait_while_for(&mut guard, |_| true, SHORT).timed_out());
+        assert!(!never.wait_while_until(&mut guard, |_| false, start).timed_out());
+        assert!(start.elapsed() >= 3 * SHORT);
+    });
+}
+
+#[test]
+fn once_runs_once() {
+    check(|| {
+        let (once, mut calls) = (Once::new(), 0);
+        once.call_once(|| calls += 1);
+        once.call_once(|| calls += 1);
+        assert_eq!(calls, 1);
+    });
+}

@@ -1,0 +1,148 @@
+//! Waits for several channels of crossbeam-channel.
+
+use std::sync::Arc;
+use std::thread;
+use std::time::Instant;
+
+use crossbeam_channel::{
+    ReadyTimeoutError, Receiver, RecvError, Select, TryReadyError, after, bounded, never, select,
+    select_biased, unbounded,
+};
+
+use super::{LONG, SHORT};
+use crate::check;
+
+#[test]
+fn the_macro_takes_any_order_and_any_pointer() {
+    check(|| {
+        let (tx, rx) = unbounded();
+        let (tx, rx, absent) = (Box::new(tx), Arc::new(rx), None::<&Receiver<u8>>);
+        let sent = select! {
+            default(LONG) => false,
+            send(tx, 7) -> result => { result.is_ok() }
+            recv(absent.unwrap_or(&never())) -> _ => false
+        };
+        let received = select! {
+            recv(&rx,) -> message => message.ok(),
+            default() => None,
+        };
+        let timed_out = select! {
+            recv(rx) -> _ => false,
+            default(SHORT) => { true },
+        };
+        assert_eq!((sent, received, timed_out), (true, Some(7), true));
+    });
+}
+
+#[test]
+fn only_a_biased_select_prefers_an_arm() {
+    check(|| {
+        let (tx, rx) = unbounded();
+        (0..300).for_each(|_| tx.send(()).unwrap());
+        let mut list = Select::new_biased();
+        let indexes = [list.recv(&rx), list.recv(&rx)];
+        let mut seconds = [0; 3];
+        for _ in 0..100 {
+            seconds[0] += select! { recv(rx) -> _ => 0, recv(rx) -> _ => 1 };
+            seconds[1] += select_biased! { recv(rx) -> _ => 0, recv(rx) -> _ => 1 };
+            let operation = list.select();
+            seconds[2] += operation.index();
+            operation.recv(&rx).unwrap();
+        }
+        assert!(matches!((indexes, seconds), ([0, 1], [1..100, 0, 0])), "{seconds:?}");
+    });
+}
+
+#[test]
+fn indexes_stay_when_an_operation_is_removed() {
+    check(|| {
+        let (senders, receivers): (Vec<_>, Vec<_>) = (0..3).map(|_| bounded(0)).unzip();
+        for (number, tx) in senders.into_iter().enumerate() {
+            thread::spawn(move || tx.send(number).unwrap());
+        }
+        let mut list = Select::new();
+        receivers.iter().for_each(|rx| _ = list.recv(rx));
+        let mut received = 0;
+        for _ in 0..6 {
+            let operation = list.select_timeout(LONG).unwrap();
+            let index = operation.index();
+            match operation.recv(&receivers[index]) {
+                Ok(number) => received += usize::from(number == index),
+                Err(RecvError) => list.remove(index),
+            }
+        }
+        assert_eq!(received, 3);
+        assert!(list.try_select().is_err());
+        assert!(list.select_deadline(Instant::now() + SHORT).is_err());
+    });
+}
+
+#[test]
+fn a_selected_message_is_kept_while_other_threads_run() {
+    check(|| {
+        let (tx, rx) = unbounded();
+        tx.send(1).unwrap();
+        let mut list = Select::new();
+        list.recv(&rx);
+        let operation = list.select();
+        thread::scope(|scope| {
+            scope.spawn(|| assert!(rx.try_recv().is_err()));
+        });
+        assert_eq!(operation.recv(&rx), Ok(1));
+    });
+}
+
+#[test]
+fn a_list_can_send() {
+    check(|| {
+        let ((tx, rx), timer) = (bounded(0), after(LONG));
+        let receiver = thread::spawn(move || rx.recv());
+        let mut list = Select::new();
+        list.recv(&timer);
+        let send = list.send(&tx);
+        let operation = list.select();
+        assert_eq!((operation.index(), operation.send(&tx, 5)), (send, Ok(())));
+        assert_eq!(receiver.join().unwrap(), Ok(5));
+    });
+}
+
+#[test]
+fn ready_waits_for_a_message_and_takes_nothing() {
+    check(|| {
+        for capacity in [0, 1] {
+            let ((tx, rx), idle) = (bounded(capacity), never::<()>());
+            let mut list = Select::new();
+            list.recv(&idle);
+            let index = list.recv(&rx);
+            assert_eq!(list.try_ready(), Err(TryReadyError));
+            assert_eq!(list.ready_deadline(Instant::now() + SHORT), Err(ReadyTimeoutError));
+            thread::spawn(move || {
+                thread::sleep(SHORT);
+                tx.send(1).unwrap();
+                thread::sleep(SHORT);
+            });
+            assert_eq!((list.ready(), rx.recv()), (index, Ok(1)));
+            assert_eq!((list.ready_timeout(LONG), rx.recv()), (Ok(index), Err(RecvError)));
+        }
+    });
+}
+
+#[test]
+fn ready_waits_for_room() {
+    check(|| {
+        for capacity in [0, 1] {
+            let (tx, rx) = bounded(capacity);
+            (0..capacity).for_each(|_| tx.send(1).unwrap());
+            let receiver = thread::spawn(move || {
+                thread::sleep(SHORT);
+                rx.iter().count()
+            });
+            let mut list = Select::new();
+            let index = list.send(&tx);
+            assert_eq!((list.ready(), tx.send(2)), (index, Ok(())));
+            drop(list);
+            drop(tx);
+            assert_eq!(receiver.join().unwrap(), capacity + 1);
+        }
+    });
+}

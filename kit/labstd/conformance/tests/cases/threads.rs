@@ -1,0 +1,170 @@
+//! `std::thread`.
+
+use std::cell::{Cell, RefCell};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
+use std::sync::{Arc, Barrier, mpsc};
+use std::thread::{self, Builder, JoinHandle};
+use std::time::Instant;
+
+use super::SHORT;
+use crate::check;
+
+#[test]
+fn join_returns_the_result() {
+    check(|| {
+        let (tx, rx) = mpsc::channel();
+        let worker: JoinHandle<u8> = thread::spawn(move || rx.recv().unwrap());
+        assert!(!worker.is_finished());
+        tx.send(7).unwrap();
+        while !worker.is_finished() {
+            thread::yield_now();
+        }
+        assert_eq!(worker.join().unwrap(), 7);
+        assert!(!thread::panicking());
+        assert!(thread::available_parallelism().unwrap().get() >= 1);
+    });
+}
+
+#[test]
+fn a_thread_knows_its_name_and_id() {
+    check(|| {
+        let named = Builder::new().name("applier".into()).spawn(thread::current).unwrap();
+        let unnamed = thread::spawn(thread::current);
+        let ids = [named.thread().id(), unnamed.thread().id()];
+        let [named, unnamed] = [named, unnamed].map(|handle| handle.join().unwrap());
+        assert_eq!([named.name(), unnamed.name()], [Some("applier"), None]);
+        assert_eq!([named.id(), unnamed.id()], ids);
+        assert_ne!(ids[0], ids[1]);
+        assert!(!ids.contains(&thread::current().id()));
+        assert_eq!(thread::current().id(), thread::current().id());
+    });
+}
+
+#[test]
+fn a_thread_gets_the_stack_that_it_asks_for() {
+    check(|| {
+        let large = || std::hint::black_box(&mut [1_u8; 3 << 20]).len();
+        let worker = Builder::new().stack_size(16 << 20).spawn(large).unwrap();
+        assert_eq!(worker.join().unwrap(), 3 << 20);
+    });
+}
+
+#[test]
+fn unpark_ends_a_present_or_a_later_park() {
+    check(|| {
+        thread::current().unpark();
+        thread::park();
+        let is_set = Arc::new(AtomicBool::new(false));
+        let seen = Arc::clone(&is_set);
+        let parked = thread::spawn(move || {
+            while !seen.load(SeqCst) {
+                thread::park();
+            }
+        });
+        thread::sleep(SHORT);
+        is_set.store(true, SeqCst);
+        parked.thread().unpark();
+        parked.join().unwrap();
+    });
+}
+
+#[test]
+fn park_timeout_returns_without_an_unpark() {
+    check(|| {
+        let (start, mut parks) = (Instant::now(), 0);
+        while start.elapsed() < SHORT {
+            thread::park_timeout(SHORT);
+            parks += 1;
+        }
+        assert!(parks < 10, "{parks} parks have not waited");
+    });
+}
+
+#[test]
+fn a_scope_waits_for_all_its_threads() {
+    check(|| {
+        let (mut numbers, nested) = ([1, 2, 3], AtomicUsize::new(0));
+        let joined = thread::scope(|scope| {
+            for number in &mut numbers {
+                scope.spawn(|| {
+                    thread::sleep(SHORT);
+                    *number *= 10;
+                    scope.spawn(|| nested.fetch_add(1, SeqCst));
+                });
+            }
+            let named = Builder::new().name("scoped".to_owned()).spawn_scoped(scope, || &nested);
+            let named = named.unwrap();
+            assert_eq!(named.thread().name(), Some("scoped"));
+            named.join().unwrap()
+        });
+        assert_eq!((numbers, joined.load(SeqCst)), ([10, 20, 30], 3));
+    });
+}
+
+#[test]
+fn a_scope_drops_results_that_nobody_joins() {
+    check(|| {
+        let shared = Arc::new(());
+        thread::scope(|scope| {
+            scope.spawn(|| Arc::clone(&shared));
+        });
+        assert_eq!(Arc::strong_count(&shared), 1);
+    });
+}
+
+#[test]
+fn a_barrier_has_one_leader_in_each_round() {
+    check(|| {
+        let (barrier, arrived, leaders) =
+            (Barrier::new(3), AtomicUsize::new(0), AtomicUsize::new(0));
+        thread::scope(|scope| {
+            for _ in 0..3 {
+                scope.spawn(|| {
+                    for round in 1..=4 {
+                        arrived.fetch_add(1, SeqCst);
+                        leaders.fetch_add(barrier.wait().is_leader().into(), SeqCst);
+                        assert!(arrived.load(SeqCst) >= 3 * round);
+                    }
+                });
+            }
+        });
+        assert_eq!(leaders.into_inner(), 4);
+        assert!(Barrier::new(0).wait().is_leader());
+    });
+}
+
+#[test]
+fn a_spinning_thread_lets_others_run() {
+    check(|| {
+        let is_set = AtomicBool::new(false);
+        thread::scope(|scope| {
+            scope.spawn(|| is_set.store(true, SeqCst));
+            while !is_set.load(SeqCst) {
+                std::hint::spin_loop();
+            }
+        });
+        assert!(is_set.into_inner());
+    });
+}
+
+#[test]
+fn every_thread_has_its_own_locals_and_drops_them() {
+    check(|| {
+        thread_local!(static BARE: Cell<u8> = const { Cell::new(0) });
+        std::thread_local! {
+            static KEPT: RefCell<Vec<Arc<()>>> = RefCell::default();
+        }
+        let shared = Arc::new(());
+        BARE.set(1);
+        for _ in 0..2 {
+            let own = Arc::clone(&shared);
+            let worker = thread::spawn(|| {
+                KEPT.with_borrow_mut(|kept| kept.push(own));
+                (BARE.replace(2), KEPT.with_borrow(Vec::len))
+            });
+            assert_eq!(worker.join().unwrap(), (0, 1));
+            assert_eq!(Arc::strong_count(&shared), 1);
+        }
+        assert_eq!(BARE.get(), 1);
+    });
+}

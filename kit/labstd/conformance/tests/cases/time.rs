@@ -1,0 +1,60 @@
+//! `std::time`.
+
+use std::thread;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use super::SHORT;
+use crate::check;
+
+#[test]
+fn an_instant_can_be_before_the_start() {
+    check(|| {
+        let (now, second) = (Instant::now(), Duration::from_secs(1));
+        let before = now - second;
+        assert!(before < now && before.elapsed() >= second);
+        assert_eq!((now - before, before + second), (second, now));
+        assert_eq!(now.checked_sub(second), Some(before));
+    });
+}
+
+#[test]
+fn differences_are_never_negative() {
+    check(|| {
+        let now = Instant::now();
+        let later = now + SHORT;
+        assert_eq!(now.duration_since(later), Duration::ZERO);
+        assert_eq!(now.saturating_duration_since(later), Duration::ZERO);
+        assert_eq!(now.checked_duration_since(later), None);
+        assert_eq!(now.checked_duration_since(now), Some(Duration::ZERO));
+        assert_eq!(later.checked_duration_since(now), Some(SHORT));
+    });
+}
+
+#[test]
+fn checked_arithmetic_finds_the_end_of_the_range() {
+    check(|| {
+        let (now, ages) = (Instant::now(), Duration::new(1 << 40, 7));
+        assert_eq!((now.checked_add(Duration::MAX), now.checked_sub(Duration::MAX)), (None, None));
+        assert_eq!(now.checked_add(ages).unwrap() - now, ages);
+    });
+}
+
+#[test]
+fn both_clocks_advance_in_a_sleep() {
+    check(|| {
+        let (instant, date) = (Instant::now(), SystemTime::now());
+        thread::sleep(2 * SHORT);
+        assert!(instant.elapsed() >= 2 * SHORT && date.elapsed().unwrap() >= SHORT);
+    });
+}
+
+#[test]
+fn a_date_is_after_2025() {
+    check(|| {
+        let now = SystemTime::now();
+        assert!(now.duration_since(UNIX_EPOCH).unwrap().as_secs() >= 55 * 365 * 86_400);
+        assert_eq!(now.duration_since(now + SHORT).unwrap_err().duration(), SHORT);
+        assert_eq!(now.checked_sub(SHORT), Some(now - SHORT));
+        assert_eq!(SystemTime::UNIX_EPOCH.checked_add(Duration::MAX), None);
+    });
+}

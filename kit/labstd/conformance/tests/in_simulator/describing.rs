@@ -1,0 +1,77 @@
+//! A report may read a server with ordinary code, and the run does not notice.
+
+use std::collections::HashSet;
+use std::sync::{Arc, Mutex, RwLock};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use labrt::sync::{if_unlocked, peek_at};
+use labrt::{Config, Observer};
+
+use crate::simulate;
+
+#[derive(Default)]
+struct Server {
+    count: Mutex<u32>,
+    table: RwLock<()>,
+}
+
+impl Server {
+    fn work(&self) -> String {
+        thread::scope(|scope| {
+            for _ in 0..3 {
+                scope.spawn(|| {
+                    let _reader = self.table.read().unwrap();
+                    let mut count = self.count.lock().unwrap();
+                    thread::sleep(Duration::from_millis(rand::random_range(1..9)));
+                    *count += 1;
+                });
+                scope.spawn(|| drop(self.table.write()));
+            }
+        });
+        format!("{:?}", (0..20).collect::<HashSet<u8>>())
+    }
+
+    fn describe(&self) -> String {
+        let _no_effect =
+            (self.table.try_read(), Instant::now(), HashSet::from([rand::random::<u8>()]));
+        self.count.try_lock().map_or("locked".to_owned(), |count| count.to_string())
+    }
+}
+
+#[test]
+fn describing_between_all_steps_changes_nothing() {
+    for seed in 0..20 {
+        let (server, seen) = (Arc::new(Server::default()), Arc::new(Mutex::new(Vec::new())));
+        let (described, states) = (Arc::clone(&server), Arc::clone(&seen));
+        let recorder: labrt::trace::Recorder = Box::new(move |_| {
+            let note = || {
+                let state = if_unlocked(|| described.describe());
+                states.lock().unwrap().push(state);
+            };
+            peek_at(Duration::ZERO, note).unwrap();
+        });
+        let observer = Observer { recorder: Some(recorder), ..Observer::default() };
+        let config = Config { seed, ..Config::default() };
+        let observed = labrt::run_observed(&config, observer, move || server.work());
+        let plain = simulate(seed, || Server::default().work());
+        assert_eq!((observed.result, observed.stats.hash), (plain.result, plain.stats.hash));
+        let seen = seen.lock().unwrap();
+        assert!(seen.contains(&None) && seen.contains(&Some("3".to_owned())), "{seen:?}");
+        assert!(!seen.contains(&Some("locked".to_owned())));
+    }
+}
+
+#[test]
+fn the_clock_stands_and_no_lock_is_awaited() {
+    let run = simulate(0, || {
+        let (start, free, held) = (Instant::now(), Mutex::new(1), Mutex::new(2));
+        let _guard = held.lock().unwrap();
+        let later = labrt::time::peek() + Duration::from_secs(5);
+        assert_eq!(peek_at(later, || start.elapsed().as_secs()), Ok(5));
+        let both = || *free.lock().unwrap() + *held.lock().unwrap();
+        assert_eq!(peek_at(later, both), Err("its state is locked".to_owned()));
+        assert!(!free.is_poisoned());
+    });
+    assert_eq!(run.result, Ok(()));
+}

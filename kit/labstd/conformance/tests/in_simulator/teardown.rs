@@ -1,0 +1,96 @@
+//! The end of a run unwinds threads in the middle of their work.
+
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::Duration;
+
+use crate::{SEEDS, simulate};
+
+type Order = Arc<Mutex<Vec<&'static str>>>;
+
+/// Adds its name to the list when it is dropped.
+struct Noted(Order, &'static str);
+
+impl Drop for Noted {
+    fn drop(&mut self) {
+        self.0.lock().unwrap().push(self.1);
+    }
+}
+
+/// Ends a run while one thread owns a value, and a scoped thread borrows it.
+fn order_of_drops(seed: u64, owner: fn(), body: fn()) -> Vec<&'static str> {
+    let order = Order::default();
+    let owned = Noted(Arc::clone(&order), "owner");
+    let run = simulate(seed, move || {
+        thread::spawn(move || {
+            let borrower = Noted(Arc::clone(&owned.0), "borrower");
+            thread::scope(|scope| {
+                scope.spawn(|| {
+                    let _kept = (borrower, &owned);
+                    thread::park();
+                });
+                owner();
+            });
+        });
+        body();
+    });
+    assert_eq!((run.result, run.stats.leaked), (Ok(()), 0));
+    order.lock().unwrap().clone()
+}
+
+#[test]
+fn a_scope_outlives_its_threads() {
+    let sleep = || thread::sleep(Duration::from_secs(1));
+    for seed in 0..SEEDS {
+        // The owner waits for the scope, is still in its body, or has exited.
+        for owner in [|| (), thread::park, || labrt::thread::exit()] {
+            assert_eq!(order_of_drops(seed, owner, sleep), ["borrower", "owner"]);
+            // With some seeds, the borrower or even the owner has not started.
+            let order = order_of_drops(seed, owner, thread::yield_now);
+            assert!(order == ["borrower", "owner"] || order == ["owner"], "{order:?}");
+        }
+    }
+}
+
+#[test]
+fn a_scope_is_leaked_with_a_thread_that_cannot_end() {
+    struct Stuck;
+
+    impl Drop for Stuck {
+        fn drop(&mut self) {
+            thread::park();
+        }
+    }
+
+    let order = Order::default();
+    let owned = Noted(Arc::clone(&order), "owner");
+    let run = simulate(0, || {
+        thread::spawn(move || {
+            thread::scope(|scope| {
+                scope.spawn(|| {
+                    let _kept = (Stuck, &owned);
+                    thread::park();
+                });
+            });
+        });
+        thread::sleep(Duration::from_secs(1));
+    });
+    assert_eq!((run.stats.leaked, order.lock().unwrap().len()), (2, 0));
+}
+
+#[test]
+fn an_unwound_thread_poisons_no_lock() {
+    for clock in [labrt::Clock::Virtual, labrt::Clock::Real] {
+        let run = labrt::run(&labrt::Config { clock, ..labrt::Config::default() }, || {
+            let mutex = Mutex::new(());
+            thread::scope(|scope| {
+                scope.spawn(|| {
+                    let _guard = mutex.lock().unwrap();
+                    labrt::thread::exit();
+                });
+            });
+            mutex.is_poisoned()
+        });
+        assert_eq!(run.result, Ok(false));
+    }
+}

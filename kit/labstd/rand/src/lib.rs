@@ -1,0 +1,84 @@
+//! What a lab gets under the name `rand`: the crate rand 0.10, whose [`rng()`] draws from the
+//! seed of the run. It also has the names of the versions 0.8 and 0.9.
+//!
+//! These versions give one name to different traits. So here [`Rng`], [`RngExt`] and [`RngCore`]
+//! are one trait with all their methods, and so are the traits for slices in [`seq`]. Where one
+//! path has two signatures, as `SeedableRng::from_rng` has, it is that of 0.10.
+//!
+//! The generator of the operating system is missing, so code that uses it does not compile.
+
+pub mod distributions;
+mod generator;
+pub mod seq;
+
+use distr::uniform::{SampleRange, SampleUniform};
+use distr::{Distribution, StandardUniform};
+use rngs::ThreadRng;
+
+pub use generator::{Rng, Rng as RngCore, Rng as RngExt, SeedableRng};
+pub use real_rand::{CryptoRng, Fill, RngReader, TryCryptoRng, TryRng, distr, rand_core};
+
+pub use rng as thread_rng;
+
+/// The generators.
+pub mod rngs {
+    pub use crate::generator::ThreadRng;
+    pub use real_rand::rngs::{SmallRng, StdRng, Xoshiro128PlusPlus, Xoshiro256PlusPlus};
+}
+
+/// The most common items.
+pub mod prelude {
+    pub use crate::distr::Distribution;
+    pub use crate::rngs::{SmallRng, StdRng, ThreadRng};
+    pub use crate::seq::{IndexedMutRandom, IndexedRandom, IteratorRandom, SliceRandom};
+    pub use crate::{CryptoRng, Rng, RngCore, RngExt, SeedableRng, random, thread_rng};
+}
+
+/// Returns a handle to the random numbers of the run.
+pub fn rng() -> ThreadRng {
+    ThreadRng::default()
+}
+
+/// Returns a generator whose seed is a random number of the run.
+pub fn make_rng<R: SeedableRng>() -> R {
+    R::from_entropy()
+}
+
+/// Returns a random value.
+pub fn random<T>() -> T
+where
+    StandardUniform: Distribution<T>,
+{
+    rng().random()
+}
+
+/// Returns an endless iterator of random values.
+pub fn random_iter<T>() -> distr::Iter<StandardUniform, ThreadRng, T>
+where
+    StandardUniform: Distribution<T>,
+{
+    rng().random_iter()
+}
+
+/// Returns a value of the range. Panics if the range is empty.
+#[track_caller]
+pub fn random_range<T: SampleUniform, R: SampleRange<T>>(range: R) -> T {
+    rng().random_range(range)
+}
+
+/// Returns true with the probability `p`.
+#[track_caller]
+pub fn random_bool(p: f64) -> bool {
+    rng().random_bool(p)
+}
+
+/// Returns true with the probability `numerator / denominator`.
+#[track_caller]
+pub fn random_ratio(numerator: u32, denominator: u32) -> bool {
+    rng().random_ratio(numerator, denominator)
+}
+
+/// Fills a slice with random values.
+pub fn fill<T: Fill>(dest: &mut [T]) {
+    rng().fill(dest);
+}

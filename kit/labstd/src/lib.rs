@@ -1,0 +1,76 @@
+//! Rust's standard library, with threads, locks, channels and clocks that run in the simulator.
+//!
+//! One line at the top of a crate makes the compiler take every path `std::..` of that crate,
+//! and the macro `thread_local!`, from here:
+//!
+//! ```
+//! #[macro_use]
+//! extern crate labstd as std;
+//!
+//! use std::time::{Duration, Instant};
+//!
+//! fn main() {
+//!     let run = labrt::run(&labrt::Config::default(), || {
+//!         let start = Instant::now();
+//!         std::thread::sleep(Duration::from_secs(300)); // takes no real time
+//!         start.elapsed()
+//!     });
+//!     assert_eq!(run.result.unwrap().as_secs(), 300);
+//! }
+//! ```
+//!
+//! Outside a simulation, the same items use the threads and the clock of the machine. The
+//! packages beside this one do the same for parking_lot, crossbeam-channel, rand and
+//! lazy_static. A manifest gives them the names of those crates.
+//!
+//! # What differs from std
+//!
+//! [`sync`], [`thread`] and [`time`] list their items one by one. So an item that the simulator
+//! lacks does not compile, even if a later Rust adds it.
+//!
+//! | item | difference |
+//! |---|---|
+//! | [`sync::Mutex`], [`sync::RwLock`] | In a test they are never poisoned, because a panic fails the run. `let _ = mutex.lock()` compiles: the compiler's check knows only its own guards. |
+//! | [`sync::LazyLock`] | Each simulation makes its own value, so the closure must be `Fn`. |
+//! | [`sync::atomic`] | They are std's, so the simulator does not switch threads there. A loop that waits for one needs [`hint::spin_loop`], a yield or a sleep. |
+//! | [`time::Instant`] | Methods take `self`, not `&self`. `+` and `-` stop at the end of the range instead of panicking. |
+//! | [`time::SystemTime`] | Each simulation begins on 1 January 2026. The date of a file needs `.into()`. |
+//! | [`collections::HashMap`], [`collections::HashSet`] | Their order comes from the seed. They dereference to std's types. |
+//! | [`thread::available_parallelism`] | It is 4 in a simulation. |
+//!
+//! Files, sockets, processes and the environment are those of the machine. Other crates use the
+//! real std.
+//!
+//! # Why a line, and not a dependency named `std`
+//!
+//! Such a dependency would change existing code without a word, and would reach the tests of a
+//! package too. The compiler would also stop suggesting imports such as `std::sync::Arc`.
+
+pub use ::std::*;
+
+pub mod collections;
+pub mod sync;
+pub mod thread;
+pub mod time;
+
+pub use labrt::thread_local;
+
+/// `std::hash`, whose random keys come from the seed.
+pub mod hash {
+    pub use ::std::hash::*;
+    pub use labrt::collections::SeededState as RandomState;
+}
+
+/// `std::hint`.
+pub mod hint {
+    pub use ::std::hint::*;
+
+    /// Tells that the caller waits in a loop. In a simulation, lets other threads run.
+    #[track_caller]
+    pub fn spin_loop() {
+        match labrt::clock() {
+            labrt::Clock::Virtual => labrt::thread::yield_now(),
+            labrt::Clock::Real => ::std::hint::spin_loop(),
+        }
+    }
+}

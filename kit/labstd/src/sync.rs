@@ -1,0 +1,11 @@
+//! `std::sync` on the locks and channels of labrt.
+
+mod condvar;
+mod locks;
+pub mod mpsc;
+mod poison;
+
+pub use condvar::{Condvar, WaitTimeoutResult};
+pub use labrt::sync::{Barrier, BarrierWaitResult, LazyLock, Once, OnceLock};
+pub use locks::{Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
+pub use std::sync::{Arc, LockResult, PoisonError, TryLockError, TryLockResult, Weak, atomic};
