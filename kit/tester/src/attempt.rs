@@ -174,7 +174,8 @@ fn outcome(
     } else {
         run.notes.iter().for_each(|note| context.warn(note));
     }
-    let descriptions = if failed { context.descriptions() } else { Vec::new() };
+    let end = (options.config.clock == Clock::Virtual).then_some(run.stats.lab_time);
+    let descriptions = if failed { context.descriptions(end) } else { Vec::new() };
     let attachments = context.take_attachments();
     let attachments = if failed && keeps_files {
         let files = attachments.into_iter().map(|(name, contents)| (name, contents()));

@@ -438,7 +438,9 @@ fn describe_servers<N: Node>(
             None => text.push_str(" raft_state=? snapshot=? (a save is in progress)"),
         }
         let node = nodes.with(|nodes| nodes[i].clone());
-        if let Some(description) = node.as_ref().and_then(|node| node.describe()) {
+        // One server that cannot describe itself must not hide the others.
+        let description = labrt::catch_panic(|| node.as_ref()?.describe());
+        if let Some(description) = description.unwrap_or_else(|why| Some(format!("({why})"))) {
             text.push_str(&format!(" {}", shorten(&description)));
         }
         // Do not drop this reference. It may be the last one, and the server's destructor

@@ -1,7 +1,7 @@
 //! The context of a running test: failures, counters, helpers, final actions.
 
 use std::fmt;
-use std::panic::{AssertUnwindSafe, Location, catch_unwind};
+use std::panic::Location;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -344,7 +344,7 @@ impl Context {
     }
 
     /// Adds a text to the failure report. The tester calls `description` after
-    /// the run, so `description` must not use locks or channels of labrt.
+    /// the run, so `description` must not wait: read a locked value with `try_lock`.
     pub fn describe(&self, description: impl Fn() -> String + Send + Sync + 'static) {
         self.0.descriptions.with(|descriptions| descriptions.push(Box::new(description)));
     }
@@ -468,13 +468,17 @@ impl Context {
         self.0.failure.get()
     }
 
-    /// The texts added by [`describe`](Self::describe).
-    pub(crate) fn descriptions(&self) -> Vec<String> {
+    /// The texts added by [`describe`](Self::describe). `end` is the time at which a simulated
+    /// run has stopped.
+    pub(crate) fn descriptions(&self, end: Option<Duration>) -> Vec<String> {
         let descriptions = self.0.descriptions.with(std::mem::take);
         let text = |description: &Description| {
             // Catch panics, because a description that panics must not prevent the report.
-            catch_unwind(AssertUnwindSafe(description))
-                .unwrap_or_else(|_| "a description of the test's state panicked".into())
+            let text = match end {
+                Some(end) => labrt::sync::peek_at(end, description),
+                None => labrt::catch_panic(description),
+            };
+            text.unwrap_or_else(|why| format!("a description of the test's state panicked: {why}"))
         };
         descriptions.iter().map(text).collect()
     }

@@ -42,11 +42,11 @@ pub trait Node: Send + Sync + 'static {
     /// Describes the server's state for the failure report, in one line of
     /// `key=value` pairs.
     ///
-    /// The tester calls this method after the run. If the run failed, its
-    /// threads have stopped in the middle of their work, and may hold locks. So
-    /// this method must not wait. Read a locked value with
-    /// [`Mutex::peek`](labrt::sync::Mutex::peek), and say in the description if
-    /// the lock is held.
+    /// The tester calls this method after the run, and `lab explain` between its
+    /// steps. Threads have then stopped in the middle of their work, and may hold
+    /// locks. So this method must not wait. Read a locked value with `try_lock`,
+    /// and say in the description if the lock is held. Nothing that this method does
+    /// with locks or the clock has an effect on a simulated run.
     fn describe(&self) -> Option<String> {
         None
     }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use labrt::sync::{if_unlocked, peek_at};
 use labrt::time::Duration;
 use labrt::trace::{Declared, Event, Moment, Origin, Recorder};
 
@@ -22,12 +23,13 @@ pub(crate) fn recorder(context: Context, from: Duration, mut record: Recorder) -
     let mut running: Option<(u32, String, usize)> = None;
     Box::new(move |moment| {
         let Moment { event, origin, name, server, .. } = *moment;
-        if Duration::from_nanos(event.nanos) < from {
+        let now = Duration::from_nanos(event.nanos);
+        if now < from {
             return record(moment);
         }
         // Only the thread that has run until now can have changed a state.
         if let Some((thread, name, peer)) = &running
-            && let Some(Some(text)) = labrt::sync::if_unlocked(|| context.state_of(*peer))
+            && let Ok(Some(Some(text))) = peek_at(now, || if_unlocked(|| context.state_of(*peer)))
             && states.get(peer) != Some(&text)
         {
             let (thread, numbers) = (*thread, State { peer: *peer }.numbers());
