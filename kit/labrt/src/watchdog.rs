@@ -59,16 +59,17 @@ enum Stuck {
 
 impl Stuck {
     fn text(self, limit: Duration) -> String {
+        const REMEDY: &str = "which stops all simulated threads: its crate needs the line \
+            `extern crate labstd as std;`, or must not wait";
         match self {
-            Stuck::Sleeping => "sleeps in real time, which stops all simulated threads: use \
-                 labrt::thread::sleep instead of std's"
-                .into(),
+            Stuck::Sleeping => format!("sleeps in real time, {REMEDY}"),
             Stuck::Blocked => format!(
                 "has been blocked in the kernel for {limit:?} by a real sleep, lock, receive or \
-                 read, which stops all simulated threads: use labrt's instead"
+                 read, {REMEDY}"
             ),
             Stuck::Computing => format!(
-                "is computing in a loop without any operation of labrt, for {limit:?} of CPU time"
+                "is computing in a loop without any lock, channel, sleep or clock of the \
+                 simulator, for {limit:?} of CPU time"
             ),
         }
     }

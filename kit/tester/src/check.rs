@@ -62,7 +62,7 @@ fn first_difference(one: &[Event], other: &[Event]) -> String {
             None => writeln!(text, "  {name:6} ends here"),
         };
     }
-    text.push_str("  usual reason: a lock, clock, generator or hash map that is not labrt's");
+    text.push_str("  usual reason: a static, or a real lock, clock, generator or hash map");
     text
 }
 

@@ -5,19 +5,17 @@ use std::fmt::Write;
 use labrt::{Backtrace, Clock, Failure};
 
 use crate::outcome::Outcome;
-use crate::slips;
+use crate::slips::{self, Slips};
 
 /// Returns the failure report: the failure and what explains it, the state of the
 /// servers, the debug lines, and the command that repeats the run. The first lines
 /// should be enough to know the cause.
 pub(crate) fn text(outcome: &Outcome, failure: &Failure) -> String {
     let is_virtual = outcome.options.config.clock == Clock::Virtual;
-    with_slips(outcome, failure, if is_virtual { slips::describe() } else { Vec::new() })
+    with_slips(outcome, failure, if is_virtual { slips::find() } else { Slips::default() })
 }
 
-/// Returns the report. `slips` are lines about items of std in the code under test. They
-/// may have nothing to do with the failure, so they follow all lines about it.
-fn with_slips(outcome: &Outcome, failure: &Failure, slips: Vec<String>) -> String {
+fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
     let Outcome { test, options, .. } = outcome;
     let seconds = failure.time.as_secs_f64();
     let mut text = format!("--- FAIL: {} ({}) at {seconds:.3} s", test.path, test.title);
@@ -28,11 +26,12 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Vec<String>) -> Strin
         .location
         .as_ref()
         .map(|location| format!("at {location}") + &callers.collect::<String>());
-    let lines = std::iter::once(first)
+    let lines = (slips.of_machine.iter().flat_map(|slip| slip.lines()))
+        .chain([first])
         .chain(outcome.run.notes.iter().flat_map(|note| note.lines()))
         .chain(details.lines())
         .chain(location.as_deref())
-        .chain(slips.iter().map(String::as_str))
+        .chain(slips.of_habit.iter().flat_map(|slip| slip.lines()))
         .chain(outcome.descriptions.iter().flat_map(|description| description.lines()));
     for line in lines {
         let _ = writeln!(text, "    {line}");
@@ -123,11 +122,15 @@ mod tests {
         };
         outcome.run.callers = vec!["a.rs:3".to_owned()];
         outcome.run.notes = vec!["a lock".to_owned()];
-        let text = with_slips(&outcome, &failure, vec!["a.rs:10 uses std".to_owned()]);
+        let slips = Slips {
+            of_machine: vec!["a.rs:10 uses std".to_owned()],
+            of_habit: vec!["a static".to_owned()],
+        };
+        let text = with_slips(&outcome, &failure, slips);
         for part in [
             "--- FAIL: election::x_2A (Test (2A): x) at 5.000 s in thread main",
-            "    no leader\n    a lock\n    at tests/some.rs:7:9, called at a.rs:3\n    a.rs:10 uses std\n    \
-             servers=3 alive=[0]\n",
+            "main\n    a.rs:10 uses std\n    no leader\n    a lock\n    at tests/some.rs:7:9, called at \
+             a.rs:3\n    a static\n    servers=3 alive=[0]\n",
             "000123 VOTE S1 votes\n",
             "seed 0x2a; to run it again:\n",
             "LAB_SEED=0x2a",

@@ -83,7 +83,7 @@
 //! | `output` | the course's output lines |
 //! | `between_lines` | prints between two lines of libtest, and not into one |
 //! | `failure_report` | the text that a failed test prints |
-//! | `slips` | items of std that the code under test uses in place of labrt's |
+//! | `slips` | what the code under test does outside the simulation |
 //! | `report` | the JSON lines and the summary for tools |
 //! | `bundle` | the folder that explains a failed run |
 //! | `recording` | repeats a failed run for its bundle |

@@ -133,7 +133,7 @@ caught!(
     basic_agree,
     broken(Mistake::Spins),
     SEEDS,
-    "is computing in a loop without any operation of labrt",
+    "is computing in a loop without any lock, channel, sleep or clock",
     "tests/raft/broken.rs:"
 );
 caught!(
@@ -141,7 +141,7 @@ caught!(
     basic_agree,
     broken(Mistake::SleepsOnRealClock),
     SEEDS,
-    "use labrt::thread::sleep instead of std's",
+    "its crate needs the line `extern crate labstd as std;`",
     "tests/raft/broken.rs:"
 );
 caught!(

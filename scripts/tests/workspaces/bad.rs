@@ -31,7 +31,11 @@ const BAD: [(&str, &str, &str); 15] = [
         "the run ended without a result",
     ),
     ("include", "let _ = include_str!(\"KIT/raft/src/raft.rs\");", "raft does not compile"),
-    ("loop", "loop { std::hint::spin_loop(); }", "in a loop without any operation of labrt"),
+    (
+        "loop",
+        "loop { std::hint::black_box(()); }",
+        "in a loop without any lock, channel, sleep or clock",
+    ),
     (
         "memory",
         "let mut all = Vec::new(); loop { all.push(vec![1u8; 1 << 20]); }",

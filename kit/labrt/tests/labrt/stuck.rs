@@ -40,7 +40,7 @@ fn is_reported(name: &str, action_name: &str, action: fn(), how: &str) {
 }
 
 const SLEEPS: &str =
-    "sleeps in real time, which stops all simulated threads: use labrt::thread::sleep";
+    "sleeps in real time, which stops all simulated threads: its crate needs the line";
 
 const BLOCKED: &str = "has been blocked in the kernel for 1s";
 
@@ -121,7 +121,7 @@ fn a_loop_without_operations_is_reported() {
         "a_loop_without_operations_is_reported",
         "computes",
         computes,
-        "is computing in a loop without any operation of labrt, for 1s of CPU time",
+        "without any lock, channel, sleep or clock of the simulator, for 1s of CPU time",
     );
 }
 

@@ -1,0 +1,153 @@
+//! Finds items that use the threads, the clock or the chance of the machine.
+
+use std::collections::BTreeMap;
+
+use proc_macro2::TokenStream;
+
+use super::packages::Dependency;
+use super::{Source, paths};
+
+/// The line that gives a crate labstd's items under the name `std`.
+const LINE: &str = "#[macro_use] extern crate labstd as std;";
+
+/// If a file contains this text, its author has allowed such items.
+const ALLOWED: &str = "clippy::disallowed_";
+
+/// The items of std that labstd replaces, by their modules.
+const OF_STD: [(&str, &str); 6] = [
+    (
+        "std::thread",
+        "* Builder available_parallelism current panicking park park_timeout scope sleep spawn yield_now",
+    ),
+    ("std::sync", "* Barrier Condvar LazyLock Mutex Once OnceLock RwLock mpsc"),
+    ("std::time", "* Instant SystemTime"),
+    ("std::collections", "HashMap HashSet hash_map::HashMap hash_map::RandomState"),
+    ("std::hash", "RandomState"),
+    ("std::hint", "spin_loop"),
+];
+
+/// The ways to write the macro for thread-local values.
+const THREAD_LOCAL: [&str; 2] = ["std::thread_local", "thread_local"];
+
+/// The packages for which labstd has a replacement.
+const REPLACED: [&str; 4] = ["crossbeam-channel", "lazy_static", "parking_lot", "rand"];
+
+/// Packages that have no replacement, and what a lab uses instead.
+const OTHERS: [(&str, &str); 7] = [
+    ("async-std", "std::thread"),
+    ("crossbeam", "crossbeam-channel and std::thread"),
+    ("fastrand", "rand"),
+    ("flume", "crossbeam-channel"),
+    ("rayon", "std::thread"),
+    ("threadpool", "std::thread"),
+    ("tokio", "std::thread"),
+];
+
+/// The items of rand that draw from the machine. The others only compute.
+const OF_RAND: &str = "* fill make_rng prelude random random_bool random_iter random_range \
+    random_ratio rng rngs::OsRng rngs::SysRng rngs::ThreadRng thread_rng";
+
+/// Describes what a crate takes from the machine, with the remedy: one slip for std, and one
+/// for each other crate. The first source is the root of the crate.
+pub(super) fn find(
+    sources: &[Source],
+    manifest: &str,
+    dependencies: &BTreeMap<String, Dependency>,
+) -> Vec<String> {
+    let Some(root) = sources.first() else { return Vec::new() };
+    let line = Line::of(&root.tokens);
+    // The first slip for each remedy.
+    let mut slips = BTreeMap::new();
+    for source in sources.iter().filter(|source| !source.text.contains(ALLOWED)) {
+        for (number, path) in paths::find(source.tokens.clone()) {
+            let remedy = if line.misses(&path) {
+                Some(line.remedy(&root.name, manifest, dependencies))
+            } else {
+                let (name, item) = path.split_once("::").unwrap_or((&path, ""));
+                dependencies.get(name).and_then(|it| remedy(&it.package, item, manifest))
+            };
+            if let Some(remedy) = remedy {
+                slips
+                    .entry(remedy)
+                    .or_insert_with(|| format!("{}:{number} uses the real {path}", source.name));
+            }
+        }
+    }
+    let describe = |(remedy, slip)| format!("{slip}, which the simulator cannot see\n  {remedy}");
+    slips.into_iter().map(describe).collect()
+}
+
+/// Whether a crate has the [`LINE`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Line {
+    Whole,
+    WithoutMacros,
+    Missing,
+}
+
+impl Line {
+    fn of(root: &TokenStream) -> Self {
+        let words: Vec<String> = root.clone().into_iter().map(|token| token.to_string()).collect();
+        let wanted = ["extern", "crate", "labstd", "as", "std"];
+        let Some(start) = words.windows(wanted.len()).position(|words| words == wanted) else {
+            return Line::Missing;
+        };
+        let mut attributes = words[..start].rchunks(2).take_while(|pair| pair[0] == "#");
+        match attributes.any(|pair| pair[1].contains("macro_use")) {
+            true => Line::Whole,
+            false => Line::WithoutMacros,
+        }
+    }
+
+    /// Whether this path means an item of the real std.
+    fn misses(self, path: &str) -> bool {
+        let is_of = |(module, items): &(&str, &str)| {
+            let item = path.strip_prefix(module).and_then(|rest| rest.strip_prefix("::"));
+            item.is_some_and(|item| is_listed(item, items))
+        };
+        match self {
+            Line::Whole => false,
+            Line::WithoutMacros => path == THREAD_LOCAL[1],
+            Line::Missing => THREAD_LOCAL.contains(&path) || OF_STD.iter().any(is_of),
+        }
+    }
+
+    fn remedy(
+        self,
+        root: &str,
+        manifest: &str,
+        dependencies: &BTreeMap<String, Dependency>,
+    ) -> String {
+        match (self, dependencies.contains_key("labstd")) {
+            (Line::WithoutMacros, _) => format!("write the whole line `{LINE}` in {root}"),
+            (_, true) => format!("add the line `{LINE}` to {root}, above its modules"),
+            (_, false) => {
+                format!("add the line `{LINE}` to {root}, and the dependency labstd to {manifest}")
+            }
+        }
+    }
+}
+
+/// Says what to do, if this item of a dependency uses the machine.
+fn remedy(package: &str, item: &str, manifest: &str) -> Option<String> {
+    let is_seeded_by_machine = item.ends_with("::from_entropy") || item.ends_with("::from_os_rng");
+    if package == "rand" && !is_listed(item, OF_RAND) && !is_seeded_by_machine {
+        return None;
+    }
+    if REPLACED.contains(&package) {
+        let replacement = format!("labstd-{}", package.replace('_', "-"));
+        return Some(format!(
+            "in {manifest}, write `{package}.workspace = true`; outside the course's workspaces, \
+             take the package {replacement} under that name"
+        ));
+    }
+    let (_, instead) = OTHERS.iter().find(|(name, _)| *name == package)?;
+    Some(format!("use {instead} instead of {package}"))
+}
+
+/// Whether a path is one of these items, or a part of one.
+fn is_listed(path: &str, items: &str) -> bool {
+    items.split(' ').any(|item| {
+        path.strip_prefix(item).is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
+    })
+}

@@ -1,0 +1,117 @@
+//! The packages under test: their folders, their files and their dependencies.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use toml::de::{DeTable, DeValue};
+
+pub(super) fn read(file: &Path) -> String {
+    fs::read_to_string(file).unwrap_or_default()
+}
+
+/// Parses TOML. Cargo and clippy report a broken file, so here it is only empty.
+fn parse(text: &str) -> DeValue<'_> {
+    DeValue::Table(DeTable::parse(text).map(toml::Spanned::into_inner).unwrap_or_default())
+}
+
+/// Returns the value below these keys.
+fn get<'a, 'i>(value: &'a DeValue<'i>, keys: &[&str]) -> Option<&'a DeValue<'i>> {
+    keys.iter().try_fold(value, |value, key| Some(value.get(*key)?.get_ref()))
+}
+
+/// Returns the folder of the workspace to which a package belongs.
+pub(super) fn workspace_of(package: &Path) -> &Path {
+    let is_root =
+        |folder: &&Path| parse(&read(&folder.join("Cargo.toml"))).get("workspace").is_some();
+    package.ancestors().find(is_root).unwrap_or(package)
+}
+
+/// A dependency of a package.
+pub(super) struct Dependency {
+    /// The name of its package. The code may call the crate otherwise.
+    pub(super) package: String,
+    folder: Option<PathBuf>,
+}
+
+/// Returns the dependencies of a package and of its tests, by the names of their crates.
+pub(super) fn dependencies(package: &Path, workspace: &Path) -> BTreeMap<String, Dependency> {
+    let root = read(&workspace.join("Cargo.toml"));
+    let root = parse(&root);
+    let manifest = read(&package.join("Cargo.toml"));
+    let manifest = parse(&manifest);
+    let tables = ["dependencies", "dev-dependencies"];
+    let tables = tables.iter().filter_map(|table| get(&manifest, &[table])?.as_table());
+    let mut dependencies = BTreeMap::new();
+    for (key, own) in tables.flat_map(|table| table.iter()) {
+        let key: &str = key.get_ref();
+        let (base, source) = match own.get_ref().get("workspace") {
+            Some(_) => (workspace, get(&root, &["workspace", "dependencies", key])),
+            None => (package, Some(own.get_ref())),
+        };
+        let text = |field| get(source?, &[field])?.as_str();
+        let dependency = Dependency {
+            package: text("package").unwrap_or(key).to_owned(),
+            folder: text("path").and_then(|path| base.join(path).canonicalize().ok()),
+        };
+        dependencies.insert(key.replace('-', "_"), dependency);
+    }
+    dependencies
+}
+
+/// Returns the folder of a package, and the folders of the packages that it depends on by
+/// a path, except those of the framework.
+pub(crate) fn with_dependencies(package: &Path, workspace: &Path) -> Vec<PathBuf> {
+    let mut packages = vec![package.to_owned()];
+    let mut next = 0;
+    while let Some(package) = packages.get(next).cloned() {
+        next += 1;
+        for Dependency { package, folder } in dependencies(&package, workspace).into_values() {
+            let is_framework =
+                labrt::FRAMEWORK.contains(&&*package) || package.starts_with("labstd");
+            let new = folder.filter(|folder| !is_framework && !packages.contains(folder));
+            packages.extend(new);
+        }
+    }
+    packages
+}
+
+/// Returns the Rust files below a folder, in order.
+pub(super) fn sources(folder: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        let path = entry.path();
+        if path.is_dir() {
+            files.extend(sources(&path));
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            files.push(path);
+        }
+    }
+    files.sort();
+    files
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn dependencies_are_found_by_their_paths() {
+        let folder = tempfile::tempdir().expect("the system can create a folder");
+        let root = folder.path().canonicalize().expect("the folder exists");
+        let manifests = [
+            ("", "[workspace.dependencies]\nrsm.path = 'old/rsm'\nlabrt.path = 'labrt'"),
+            ("kv", "[dependencies]\nrsm.workspace = true\nlabrt.workspace = true\nlog = '0.4'"),
+            ("old/rsm", "[dependencies.raft]\npath = '../../mine'\n[features]\nunused = []"),
+            ("mine", "[dev-dependencies]\nkv = { path = '../kv' }"),
+            ("labrt", ""),
+            ("unused", ""),
+        ];
+        for (package, manifest) in manifests {
+            fs::create_dir_all(root.join(package)).expect("there is room");
+            fs::write(root.join(package).join("Cargo.toml"), manifest).expect("there is room");
+        }
+        let expected = ["kv", "old/rsm", "mine"].map(|package| root.join(package));
+        assert_eq!(with_dependencies(&root.join("kv"), &root), expected);
+    }
+}
