@@ -1,7 +1,28 @@
 //! The servers of one test: how they start, crash and save.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `node` | the trait of a server under test |
+//! | `factory` | the factory that makes servers under test |
+//! | `test_network` | the network that several clusters can share |
+//! | `wiring` | which servers can reach each other |
+//! | `status` | which servers are alive and connected |
+//! | [`processes`] | servers as processes |
+//! | `events` | the injected faults as events of the trace |
+//! | `clerk` | the client ends that connect a clerk to the servers |
+//! | `links` | client ends that a server makes from the names of other servers |
 
+pub(crate) mod clerk;
 mod connections;
+pub(crate) mod events;
+pub(crate) mod factory;
 mod leaks;
+pub(crate) mod links;
+pub(crate) mod node;
+pub mod processes;
+pub(crate) mod status;
+pub(crate) mod test_network;
+pub(crate) mod wiring;
 
 use std::sync::{Arc, Weak};
 
@@ -11,18 +32,17 @@ use labrt::storage::Persister;
 use labrt::thread;
 use labrt::trace;
 
-use crate::clerk::ClerkEnds;
-use crate::context::Context;
-use crate::description::shorten;
-use crate::events;
-use crate::fault_log::{Incident, IncidentKind};
+use crate::cluster::clerk::ClerkEnds;
+use crate::cluster::node::{Node, Setup, Watch, watch};
+use crate::cluster::status::Status;
+use crate::cluster::test_network::TestNetwork;
+use crate::cluster::wiring::{Net, Wiring};
+use crate::faults::fault_log::{Incident, IncidentKind};
 use crate::faults::{Kind, Machine};
-use crate::node::{Node, Setup, Watch, watch};
-use crate::outcome::Totals;
-use crate::shared::Shared;
-use crate::status::Status;
-use crate::test_network::TestNetwork;
-use crate::wiring::{Net, Wiring};
+use crate::report::description::shorten;
+use crate::run::context::Context;
+use crate::run::outcome::Totals;
+use crate::run::shared::Shared;
 use leaks::{WatchedObject, wait_until_freed};
 
 /// What a test with a cluster of one replica [asks for](Context::asks_more).

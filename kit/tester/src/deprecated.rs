@@ -7,7 +7,7 @@ use labrt::time::{Duration, Instant};
 
 use crate::clients::{Calls, Harness};
 use crate::faults::Faults;
-use crate::shared::Shared;
+use crate::run::shared::Shared;
 use crate::{CheckResult, Cluster, Context, CrashPoint, Machine, Node, Setup, TestNetwork};
 
 #[doc(hidden)]
@@ -64,7 +64,7 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Deref for Harness<N, C, R> {
 #[doc(hidden)]
 #[deprecated = "use `CountingAllocator::settled_bytes`"]
 pub fn kept_log_bytes() -> usize {
-    crate::logging::kept_log_bytes()
+    crate::report::logging::kept_log_bytes()
 }
 
 /// The machines of a cluster's servers.

@@ -42,7 +42,9 @@
 //! To add a kind, add it to `kinds`, and give it its effect in `link`, `machine` or `threads`.
 //! Every walk then injects it, unless the lab has excluded the kind's [`Class`].
 
+pub(crate) mod coverage;
 mod fault;
+pub(crate) mod fault_log;
 mod held;
 mod kinds;
 mod late;
@@ -71,9 +73,9 @@ pub use self::machine::{CrashPoint, Machine, Save};
 pub use self::save_alarm::SaveAlarm;
 pub use self::twins::twins;
 pub use self::walk::{Crashes, Walk};
-use crate::context::Context;
-use crate::coverage::Coverage;
-use crate::shared::Shared;
+use crate::faults::coverage::Coverage;
+use crate::run::context::Context;
+use crate::run::shared::Shared;
 use held::{Held, Trigger};
 use link::Link;
 

@@ -153,7 +153,7 @@ mod windows {
     };
 
     use super::{Child, Command, File, Path, io};
-    use crate::shared::Shared;
+    use crate::run::shared::Shared;
 
     // Servers as processes need Unix. A test says so before it calls these functions.
 

@@ -174,8 +174,9 @@ mod tests {
     /// The tester has a test that writes the same sample.
     #[test]
     fn the_lines_of_the_tester_are_read() {
-        let sample =
-            fs::read_to_string(handout::kit().unwrap().join("kit/tester/src/past_runs.jsonl"));
+        let sample = fs::read_to_string(
+            handout::kit().unwrap().join("kit/tester/src/report/past_runs.jsonl"),
+        );
         let (sample, build) = (sample.unwrap(), tempfile::tempdir().unwrap());
         fs::create_dir(build.path().join("lab-runs")).unwrap();
         fs::write(build.path().join("lab-runs/1.jsonl"), format!("{sample}{}", &sample[..90]))

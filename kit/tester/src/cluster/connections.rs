@@ -3,10 +3,10 @@
 use labrt::trace;
 
 use super::Cluster;
-use crate::events;
-use crate::fault_log::IncidentKind;
+use crate::cluster::events;
+use crate::cluster::node::Node;
 use crate::faults::Kind;
-use crate::node::Node;
+use crate::faults::fault_log::IncidentKind;
 
 impl<N: Node> Cluster<N> {
     /// Connects every living server.

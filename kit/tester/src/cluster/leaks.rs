@@ -3,9 +3,9 @@
 use labrt::thread;
 use labrt::time::{Duration, Instant};
 
-use crate::context::{Context, OnLeak};
-use crate::node::Watch;
-use crate::shared::Shared;
+use crate::cluster::node::Watch;
+use crate::run::context::{Context, OnLeak};
+use crate::run::shared::Shared;
 
 /// How long the tester waits at the end of a test until all killed servers are
 /// freed, on the run's clock. A thread of a killed server may still wait for a

@@ -9,7 +9,7 @@ use labrt::time::Duration;
 use super::Faults;
 use super::fault::{Fault, below, one_of};
 use super::kinds::Kind;
-use crate::shared::Shared;
+use crate::run::shared::Shared;
 
 /// The calls of one method on one link: the link's number, and the method.
 pub(super) type Stream = (u64, String);

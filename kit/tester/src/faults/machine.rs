@@ -14,7 +14,7 @@ use labrt::time::Duration;
 
 use super::held::Trigger;
 use super::{Faults, Kind};
-use crate::shared::Shared;
+use crate::run::shared::Shared;
 
 /// A crash at one of the next saves of a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,8 +8,8 @@ use labrt::channel::{Receiver, Sender, bounded};
 use labrt::storage::{Change, SaveObserver};
 use labrt::time::Duration;
 
-use crate::factory::Factory;
-use crate::node::Setup;
+use crate::cluster::factory::Factory;
+use crate::cluster::node::Setup;
 
 /// Counts the saves of one or several servers. Clones share one counter.
 #[derive(Clone)]

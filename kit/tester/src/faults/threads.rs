@@ -9,7 +9,7 @@ use labrt::time::{self, Duration};
 
 use super::{Active, Faults, Kind};
 use crate::processes;
-use crate::shared::Shared;
+use crate::run::shared::Shared;
 
 /// A fault stalls threads at one in this many places.
 const STALLED: u64 = 4;

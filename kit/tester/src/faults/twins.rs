@@ -3,10 +3,10 @@
 use labrt::thread::sleep;
 use labrt::time::Duration;
 
-use crate::amounts::Amount;
 use crate::cluster::Cluster;
-use crate::node::Node;
-use crate::waiting::wait_for;
+use crate::cluster::node::Node;
+use crate::run::amounts::Amount;
+use crate::run::waiting::wait_for;
 
 /// How long servers without faults may take to elect a leader.
 const ELECTION: Duration = Duration::from_secs(10);

@@ -12,11 +12,11 @@ use super::kinds::Scope;
 use super::situations::{Seen, View};
 use super::{Active, Class, Fault, Faults, Kind, Parties};
 use crate::cluster::Cluster;
-use crate::context::Context;
-use crate::fault_log::{FAULTS, Incident, IncidentKind};
-use crate::node::Node;
-use crate::options::RunOptions;
+use crate::cluster::node::Node;
+use crate::faults::fault_log::{FAULTS, Incident, IncidentKind};
 use crate::processes;
+use crate::run::context::Context;
+use crate::run::options::RunOptions;
 
 /// The interval at which a walk looks at the servers.
 const LOOK: Duration = Duration::from_millis(10);

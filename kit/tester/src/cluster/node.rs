@@ -1,0 +1,168 @@
+//! The trait of a server under test.
+
+use std::any::Any;
+use std::sync::{Arc, Weak};
+
+use labrpc::{ClientEnd, Service};
+use labrt::storage::Persister;
+
+/// A weak reference that shows whether an object is still alive.
+pub type Watch = Weak<dyn Any + Send + Sync>;
+
+/// Watches the object that `shared` holds.
+pub fn watch<T: Any + Send + Sync>(shared: &Arc<T>) -> Watch {
+    let watch: Weak<T> = Arc::downgrade(shared);
+    watch
+}
+
+/// One server of a cluster. A lab's tests implement this trait on a newtype, usually
+/// with [`node!`](crate::cluster::node!).
+///
+/// The cluster holds no lock while it calls these methods. So a server under
+/// test that blocks in a method does not block the harness.
+pub trait Node: Send + Sync + 'static {
+    /// The services that other servers and clerks call on this server.
+    fn services(&self) -> Vec<Service>;
+
+    /// Stops the server permanently. Returns immediately; the server's threads
+    /// end soon after.
+    fn kill(&self);
+
+    /// Returns whether the server believes that it is the leader now.
+    fn is_leader(&self) -> bool;
+
+    /// The objects that must be freed after the server is killed. Usually this
+    /// is the lab's own server object. A mistake in the lab can keep this
+    /// object alive forever, for example in a timer or a thread. The cluster
+    /// always watches the node itself.
+    fn watch(&self) -> Vec<Watch> {
+        Vec::new()
+    }
+
+    /// Describes the server's state for the failure report, in one line of
+    /// `key=value` pairs.
+    ///
+    /// The tester calls this method after the run, and `lab explain` between its
+    /// steps. Threads have then stopped in the middle of their work, and may hold
+    /// locks. So this method must not wait. Read a locked value with `try_lock`,
+    /// and say in the description if the lock is held. Nothing that this method does
+    /// with locks or the clock has an effect on a simulated run.
+    fn describe(&self) -> Option<String> {
+        None
+    }
+}
+
+/// Defines a newtype of an `Arc` of a server, and implements [`Node`] for it with the
+/// server's own methods of the same names.
+///
+/// ```
+/// # use std::sync::Arc;
+/// # use labrpc::Service;
+/// struct PingServer;
+///
+/// impl PingServer {
+///     fn services(&self) -> Vec<Service> {
+///         vec![Service::new("Ping").method("Ping", |(): ()| ())]
+///     }
+/// }
+///
+/// tester::node! {
+///     /// A server of the cluster.
+///     struct PingNode(PingServer) without kill, is_leader;
+/// }
+///
+/// let node = PingNode(Arc::new(PingServer));
+/// assert_eq!(tester::Node::services(&node).len(), 1);
+/// ```
+///
+/// The server needs the methods `services`, `kill` and `is_leader`. After `without`,
+/// list those that it does not need: `kill` then does nothing, and `is_leader` is
+/// always false. The method `describe() -> String` is always optional.
+#[macro_export]
+macro_rules! node {
+    ($(#[$doc:meta])* $vis:vis struct $node:ident($server:ty) $(without $($missing:ident),+)?;) => {
+        $(#[$doc])*
+        $vis struct $node(std::sync::Arc<$server>);
+
+        const _: () = {
+            /// If the server's own `impl` block has a method of the same name, Rust calls that
+            /// method instead.
+            #[allow(dead_code, reason = "the methods of the server take precedence")]
+            trait Optional {
+                fn describe(&self) -> String {
+                    String::new()
+                }
+
+                $($($crate::node!(@default $missing);)+)?
+            }
+
+            impl Optional for $server {}
+
+            impl $crate::Node for $node {
+                fn services(&self) -> Vec<labrpc::Service> {
+                    self.0.services()
+                }
+
+                fn kill(&self) {
+                    self.0.kill();
+                }
+
+                fn is_leader(&self) -> bool {
+                    self.0.is_leader()
+                }
+
+                fn watch(&self) -> Vec<$crate::Watch> {
+                    vec![$crate::watch(&self.0)]
+                }
+
+                fn describe(&self) -> Option<String> {
+                    Some(self.0.describe()).filter(|description| !description.is_empty())
+                }
+            }
+        };
+    };
+    (@default kill) => {
+        fn kill(&self) {}
+    };
+    (@default is_leader) => {
+        fn is_leader(&self) -> bool {
+            false
+        }
+    };
+}
+
+impl<N: Node + ?Sized> Node for Box<N> {
+    fn services(&self) -> Vec<Service> {
+        N::services(self)
+    }
+
+    fn kill(&self) {
+        N::kill(self);
+    }
+
+    fn is_leader(&self) -> bool {
+        N::is_leader(self)
+    }
+
+    fn watch(&self) -> Vec<Watch> {
+        N::watch(self)
+    }
+
+    fn describe(&self) -> Option<String> {
+        N::describe(self)
+    }
+}
+
+/// The data that the cluster passes to a server when the server starts.
+#[derive(Debug)]
+pub struct Setup {
+    /// One end to each server, in order; `ends[me]` leads to the server itself.
+    pub ends: Vec<ClientEnd>,
+    /// This server's index in `ends`.
+    pub me: usize,
+    /// The server's stable storage, with the data that earlier incarnations
+    /// saved.
+    pub persister: Arc<Persister>,
+    /// The number of starts of this server, including this start: 1, 2, ...
+    pub incarnation: u64,
+}

@@ -1,0 +1,95 @@
+//! Prints between two lines of libtest, and not into one.
+//!
+//! libtest's main thread writes `test a ... `, `ok` and the end of the line separately, and
+//! holds no lock in between. But it never sleeps in between. So if it sleeps, and another
+//! thread then takes the lock of the standard output, libtest stays between two lines.
+//!
+//! Only Linux tells whether a thread sleeps. On other systems the text is printed at once.
+
+#![expect(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "waits for libtest, which is outside all runs"
+)]
+
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::time::Duration;
+
+use crate::platform::OsThread;
+use crate::run::shared::Turn;
+
+/// How long a text waits for libtest. A stuck thread may never release the standard output,
+/// and the report about this thread must appear.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// The time between two looks at libtest's thread.
+const POLL: Duration = Duration::from_micros(200);
+
+/// One text waits at a time. Otherwise libtest could sleep in the middle of a line, because
+/// it waits for the lock that the other text has taken.
+static PRINTING: Turn = Turn::new();
+
+/// Prints whole lines to the standard error, past libtest's capture.
+pub(crate) fn print(lines: impl AsRef<[u8]>) {
+    let _turn = PRINTING.wait();
+    let _pause = pause(OsThread::main(), PATIENCE);
+    printing::to_stderr(lines);
+}
+
+/// Waits until a thread sleeps, and then keeps the standard output locked until the result
+/// is dropped.
+fn pause(thread: OsThread, patience: Duration) -> Option<Sender<()>> {
+    let ((paused, on_pause), (pause, on_end)) = (mpsc::channel(), mpsc::channel());
+    // The lock has no timeout, so another thread waits for it.
+    let holder = move || {
+        while let Some(before) = thread.sleep() {
+            if before.is_asleep {
+                let _stdout = std::io::stdout().lock();
+                if thread.sleep() == Some(before) {
+                    let _ = paused.send(());
+                    let _ = on_end.recv();
+                    return;
+                }
+            }
+            if on_end.recv_timeout(POLL) == Err(RecvTimeoutError::Disconnected) {
+                return;
+            }
+        }
+    };
+    std::thread::Builder::new().spawn(holder).ok()?;
+    on_pause.recv_timeout(patience).ok().map(|()| pause)
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+
+    use super::*;
+
+    #[test]
+    fn a_text_waits_until_the_writer_of_a_line_sleeps() {
+        static IS_IN_LINE: AtomicBool = AtomicBool::new(true);
+        let ((named, on_name), (_alive, on_end)) = (mpsc::channel(), mpsc::channel::<()>());
+        std::thread::spawn(move || {
+            named.send(OsThread::current()).expect("the test waits");
+            let begin = std::time::Instant::now();
+            while begin.elapsed() < Duration::from_millis(50) {}
+            IS_IN_LINE.store(false, SeqCst);
+            let _ = on_end.recv();
+        });
+        let writer = on_name.recv().expect("the writer starts");
+        assert!(pause(writer, Duration::from_secs(60)).is_some());
+        assert!(!IS_IN_LINE.load(SeqCst));
+    }
+
+    #[test]
+    fn a_text_appears_although_a_thread_keeps_the_standard_output() {
+        let Some(output) = crate::ChildTest::new().run(|| {
+            let _stdout = std::io::stdout().lock();
+            print("the report\n");
+        }) else {
+            return;
+        };
+        assert_eq!(output.stderr, "the report\n");
+    }
+}

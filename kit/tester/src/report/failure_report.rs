@@ -1,0 +1,143 @@
+//! The text that a failed test prints.
+
+use std::fmt::Write;
+
+use labrt::{Backtrace, Clock, Failure};
+
+use crate::report::slips::{self, Slips};
+use crate::run::outcome::Outcome;
+
+/// Returns the failure report: the failure and what explains it, the state of the
+/// servers, the debug lines, and the command that repeats the run. The first lines
+/// should be enough to know the cause.
+pub(crate) fn text(outcome: &Outcome, failure: &Failure) -> String {
+    let is_virtual = outcome.options.config.clock == Clock::Virtual;
+    with_slips(outcome, failure, if is_virtual { slips::find() } else { Slips::default() })
+}
+
+fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
+    let Outcome { test, options, .. } = outcome;
+    let seconds = failure.time.as_secs_f64();
+    let mut text = format!("--- FAIL: {} ({}) at {seconds:.3} s", test.path, test.title);
+    let _ = writeln!(text, " in thread {}", failure.thread);
+    let (first, details) = failure.message.split_once('\n').unwrap_or((&failure.message, ""));
+    let callers = outcome.run.callers.iter().map(|line| format!(", called at {line}"));
+    let location = failure
+        .location
+        .as_ref()
+        .map(|location| format!("at {location}") + &callers.collect::<String>());
+    let lines = (slips.of_machine.iter().flat_map(|slip| slip.lines()))
+        .chain([first])
+        .chain(outcome.run.notes.iter().flat_map(|note| note.lines()))
+        .chain(details.lines())
+        .chain(location.as_deref())
+        .chain(slips.of_habit.iter().flat_map(|slip| slip.lines()))
+        .chain(outcome.descriptions.iter().flat_map(|description| description.lines()));
+    for line in lines {
+        let _ = writeln!(text, "    {line}");
+    }
+    if options.config.backtrace {
+        outcome.run.backtraces.iter().for_each(|backtrace| text.push_str(&calls(backtrace)));
+    }
+    text.push_str(&outcome.log);
+    let _ = match options.config.clock {
+        Clock::Virtual => writeln!(text, "seed {:#x}; to run it again:", options.config.seed),
+        Clock::Real => writeln!(text, "a real-time run cannot be repeated exactly; to try again:"),
+    };
+    let _ = writeln!(text, "    {}", outcome.replay_line());
+    if let Some(line) = test.explain_line(options) {
+        let _ = writeln!(text, "to find a shorter run and see its steps:\n    {line}");
+    }
+    if !options.config.backtrace {
+        text.push_str("LAB_BACKTRACE=1 adds the calls of all threads\n");
+    }
+    text
+}
+
+/// Returns the line that replaces the report if a run ended at a `todo!`. The line
+/// names what the student writes next, and the front page of the crate. Returns
+/// `None` if the run failed for another reason.
+pub(crate) fn todo_line(outcome: &Outcome, failure: &Failure) -> Option<String> {
+    let mut line = format!("TODO {}: {}", outcome.test.path, failure.todo()?);
+    // Some tests run programs. A message that comes from such a program already contains
+    // the place of the `todo!`.
+    let has_place = line.contains("/src/");
+    if !has_place && let Some((place, _column)) = failure.location.as_deref()?.rsplit_once(':') {
+        let _ = write!(line, " ({place})");
+        if let Some((package, _)) = place.split_once("/src/") {
+            let _ = write!(line, "; read the front page of {package}/src/lib.rs");
+        }
+    }
+    Some(line + "\n")
+}
+
+/// Returns the line that replaces the report if the test cannot run with processes.
+pub(crate) fn refusal_line(outcome: &Outcome, failure: &Failure) -> Option<String> {
+    let is_refused = failure.message.starts_with(crate::processes::REFUSAL);
+    is_refused.then(|| format!("NOT RUN {}: {}\n", outcome.test.path, failure.message))
+}
+
+/// Formats the backtrace of a thread.
+pub(crate) fn calls(backtrace: &Backtrace) -> String {
+    format!("backtrace of {}:\n{}", backtrace.thread, backtrace.frames)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use labrt::time::Duration;
+
+    #[test]
+    fn todo_is_one_line_with_its_place_and_the_front_page() {
+        let mut failure = Failure {
+            message: "not yet implemented: 2A: start an election".to_owned(),
+            location: Some("raft/src/raft.rs:140:9".to_owned()),
+            thread: "'ticker' #1".to_owned(),
+            time: Duration::ZERO,
+        };
+        let outcome = Outcome::example(Err(failure.clone()));
+        let line = "TODO election::x_2A: 2A: start an election (raft/src/raft.rs:140); \
+                    read the front page of raft/src/lib.rs\n";
+        assert_eq!(todo_line(&outcome, &failure).as_deref(), Some(line));
+        let (_, message) = line.trim_end().split_once(": ").expect("the name comes first");
+        failure.message = format!("not yet implemented: {message}");
+        failure.location = Some("raft/tests/programs.rs:7:9".to_owned());
+        assert_eq!(todo_line(&outcome, &failure).as_deref(), Some(line), "of another process");
+        failure.message = "no leader".to_owned();
+        assert_eq!(todo_line(&outcome, &failure), None);
+    }
+
+    #[test]
+    fn text_has_failure_servers_log_and_replay_command() {
+        let failure = Failure {
+            message: "no leader".to_owned(),
+            location: Some("tests/some.rs:7:9".to_owned()),
+            thread: "main".to_owned(),
+            time: Duration::from_secs(5),
+        };
+        let mut outcome = Outcome {
+            descriptions: vec!["servers=3 alive=[0]".to_owned()],
+            log: "000123 VOTE S1 votes\n".to_owned(),
+            ..Outcome::example(Err(failure.clone()))
+        };
+        outcome.run.callers = vec!["a.rs:3".to_owned()];
+        outcome.run.notes = vec!["a lock".to_owned()];
+        let slips = Slips {
+            of_machine: vec!["a.rs:10 uses std".to_owned()],
+            of_habit: vec!["a static".to_owned()],
+        };
+        let text = with_slips(&outcome, &failure, slips);
+        for part in [
+            "--- FAIL: election::x_2A (Test (2A): x) at 5.000 s in thread main",
+            "main\n    a.rs:10 uses std\n    no leader\n    a lock\n    at tests/some.rs:7:9, called at \
+             a.rs:3\n    a static\n    servers=3 alive=[0]\n",
+            "000123 VOTE S1 votes\n",
+            "seed 0x2a; to run it again:\n",
+            "LAB_SEED=0x2a",
+            " -p raft election::x_2A -- --exact --nocapture\n",
+            "cargo lab explain raft:x_2A --seed 0x2a\n",
+        ] {
+            assert!(text.contains(part), "{part:?} is missing in:\n{text}");
+        }
+    }
+}

@@ -1,0 +1,333 @@
+//! Debug lines in the format that `dslogs` reads.
+//!
+//! `VERBOSE=1` shows the records of the crate `log` down to the level `debug`.
+//! `VERBOSE=2` also shows the level `trace`.
+//!
+//! ```text
+//! 012345 VOTE S1 gives S2 its vote in T3
+//! ```
+//!
+//! A line has the time in tenths of milliseconds since the start of the run,
+//! the topic (the target of the record), and the message, which begins with the
+//! server.
+//!
+//! The lines of a passing test are not shown, as in libtest. With `--nocapture`
+//! all lines are written immediately. Tests with debug lines run one at a time.
+//! So they can share one buffer, and their lines never mix. Logging makes no
+//! labrt operation and draws no random number, so it does not change a run.
+//!
+//! A process has one logger. If a test has installed its own before the first run,
+//! that logger gets the lines, and keeps its level.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::io::{self, Write};
+
+use env_logger::{Builder, Logger, Target};
+use labrt::Clock;
+use labrt::time::Duration;
+use log::{Level, LevelFilter, Log, Metadata, Record};
+
+use crate::report::between_lines;
+use crate::report::bundle::Tail;
+use crate::run::options::RunOptions;
+use crate::run::shared::Shared;
+
+/// Whether the process has the tester's logger; `None` until the tester tries to install it.
+static INSTALLED: Shared<Option<bool>> = Shared::new(None);
+
+/// Lines of the running test that are not written yet.
+static LINES: Shared<Vec<u8>> = Shared::new(Vec::new());
+
+/// The clock's time at the start of the run. In virtual time it is zero.
+static START: Shared<Duration> = Shared::new(Duration::ZERO);
+
+/// The log of the run that is being recorded.
+static RECORDED: Shared<Option<Tail>> = Shared::new(None);
+
+/// The last lines of a real-time run, at all levels, for its bundle.
+static TAIL: Shared<VecDeque<u8>> = Shared::new(VecDeque::new());
+
+/// The topics of the lines that the code under test has written.
+static LAB_TOPICS: Shared<BTreeSet<String>> = Shared::new(BTreeSet::new());
+
+/// Returns whether the code under test writes debug lines of this topic, such as `LEAD`.
+/// If it does not, the test writes lines about what it sees from outside. Also returns true
+/// if nobody reads debug lines.
+pub fn lab_logs(topic: &str) -> bool {
+    !log::log_enabled!(log::Level::Debug) || LAB_TOPICS.with(|topics| topics.contains(topic))
+}
+
+/// Remembers the topic if the line comes from the code under test.
+fn remember_topic(record: &Record<'_>) {
+    let file = printing::with_slashes(record.file().unwrap_or_default());
+    if (file.contains("/src/") || file.starts_with("src/")) && !labrt::is_framework(&file) {
+        LAB_TOPICS.with(|topics| {
+            if !topics.contains(record.target()) {
+                topics.insert(record.target().to_owned());
+            }
+        });
+    }
+}
+
+/// The number of bytes of debug lines that a real-time run keeps.
+const TAIL_BYTES: usize = 8 << 20;
+
+/// Returns the topic of a record: its target, if that is a word in capitals. For the path
+/// of a module, the level decides. Then `TRCE` has only lines of the level `trace`,
+/// which dslogs hides at a terminal.
+fn topic<'a>(record: &Record<'a>) -> &'a str {
+    let target = record.target();
+    let is_capital = |byte: u8| byte.is_ascii_uppercase() || byte.is_ascii_digit();
+    if target.bytes().next().is_some_and(is_capital)
+        && target.bytes().all(|byte| is_capital(byte) || byte == b'_' || byte == b'-')
+    {
+        return target;
+    }
+    match record.level() {
+        Level::Error => "ERRO",
+        Level::Warn => "WARN",
+        Level::Info | Level::Debug => "INFO",
+        Level::Trace => "TRCE",
+    }
+}
+
+/// Returns the message of a record. If the message does not begin with a server,
+/// adds the server that the thread works for, so that dslogs can show the line in
+/// the server's column. The lines of the test belong to no server.
+fn message(record: &Record<'_>) -> String {
+    let message = record.args().to_string();
+    let rest = message.strip_prefix('S').unwrap_or_default();
+    let names_a_server = rest.starts_with(|first: char| first.is_ascii_digit());
+    match labrt::thread::server() {
+        Some(server) if !names_a_server && topic(record) != "TEST" => {
+            format!("S{server} {message}")
+        }
+        _ => message,
+    }
+}
+
+/// Returns the time since the start of the run. Reading the time does not affect
+/// the run.
+fn since_start() -> Duration {
+    labrt::time::peek().saturating_sub(START.get())
+}
+
+/// env_logger writes the lines to show into this. Each write is one line.
+struct LineSink {
+    immediately: bool,
+}
+
+impl Write for LineSink {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.immediately {
+            printing::to_stderr(bytes);
+        } else {
+            LINES.with(|lines| lines.extend_from_slice(bytes));
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// env_logger writes the lines for a bundle into this.
+struct Kept;
+
+impl Write for Kept {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if labrt::replaying() {
+            RECORDED.with(|recorded| recorded.as_mut().map(|log| log.add(bytes)));
+        } else {
+            TAIL.with(|tail| {
+                let excess = (tail.len() + bytes.len()).saturating_sub(TAIL_BYTES);
+                tail.drain(..excess.min(tail.len()));
+                tail.extend(bytes);
+            });
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// The logger of the process. It keeps the lines of a replay for the bundle,
+/// and shows all other lines. The lowest level of the kept lines can differ
+/// from the lowest level of the shown lines.
+struct Dispatcher {
+    shown: Logger,
+    kept: Logger,
+    /// Whether to keep the lines of every run, not only those of replays.
+    keeps_all: bool,
+}
+
+impl Log for Dispatcher {
+    fn enabled(&self, _: &Metadata<'_>) -> bool {
+        true
+    }
+
+    fn log(&self, record: &Record<'_>) {
+        remember_topic(record);
+        let replaying = labrt::replaying();
+        if replaying || self.keeps_all {
+            self.kept.log(record);
+        }
+        if !replaying {
+            self.shown.log(record);
+        }
+    }
+
+    fn flush(&self) {}
+}
+
+/// Returns whether debug lines are written immediately.
+pub(crate) fn streams(options: &RunOptions) -> bool {
+    let uncaptured = || {
+        std::env::args().any(|argument| argument == "--nocapture" || argument == "--no-capture")
+            || std::env::var_os("RUST_TEST_NOCAPTURE").is_some()
+    };
+    options.verbose > 0 && uncaptured()
+}
+
+/// Installs the logger, once per process and only if the options ask for lines.
+pub(crate) fn install(options: &RunOptions) {
+    if options.verbose > 0 || options.bundle.is_some() {
+        INSTALLED.with(|installed| _ = installed.get_or_insert_with(|| try_install(options)));
+    }
+}
+
+/// Installs the logger. Returns false if the process has one already.
+fn try_install(options: &RunOptions) -> bool {
+    let logger = Dispatcher {
+        shown: logger(level(options), LineSink { immediately: streams(options) }),
+        kept: logger(LevelFilter::Trace, Kept),
+        keeps_all: keeps_all(options),
+    };
+    if log::set_boxed_logger(Box::new(logger)).is_err() {
+        between_lines::print(
+            "warning: the test has its own logger, so VERBOSE shows no debug lines, and the \
+             log.txt of a bundle is empty\n",
+        );
+        return false;
+    }
+    log::set_max_level(usual_level(options));
+    true
+}
+
+/// Sets the lowest level of lines to format, unless the logger is the test's own.
+fn set_level(level: LevelFilter) {
+    if INSTALLED.get() == Some(true) {
+        log::set_max_level(level);
+    }
+}
+
+/// Returns the lowest level of lines to show.
+fn level(options: &RunOptions) -> LevelFilter {
+    match options.verbose {
+        0 => LevelFilter::Off,
+        1 => LevelFilter::Debug,
+        _ => LevelFilter::Trace,
+    }
+}
+
+/// Returns whether every run keeps its lines for a bundle. This is necessary in
+/// real time, because there a failed run cannot be repeated.
+fn keeps_all(options: &RunOptions) -> bool {
+    options.bundle.is_some() && options.config.clock == Clock::Real
+}
+
+/// Returns the lowest level of lines to format while no run is recorded.
+fn usual_level(options: &RunOptions) -> LevelFilter {
+    if keeps_all(options) { LevelFilter::Trace } else { level(options) }
+}
+
+/// Creates a logger that writes in the format of dslogs.
+fn logger(level: LevelFilter, sink: impl Write + Send + 'static) -> Logger {
+    let mut builder = Builder::new();
+    builder.filter_level(level).target(Target::Pipe(Box::new(sink))).format(|out, record| {
+        let tenths = since_start().as_micros() / 100;
+        writeln!(out, "{tenths:06} {} {}", topic(record), message(record))
+    });
+    builder.build()
+}
+
+/// Starts to write the lines of a replay, at all levels, to this file.
+pub(crate) fn record(log: Tail) -> Recording {
+    RECORDED.with(|recorded| *recorded = Some(log));
+    set_level(LevelFilter::Trace);
+    Recording(())
+}
+
+/// A log that is being recorded.
+pub(crate) struct Recording(());
+
+impl Recording {
+    /// Completes the file.
+    pub(crate) fn finish(&self) -> io::Result<()> {
+        RECORDED.with(Option::take).map_or(Ok(()), |mut log| log.finish())
+    }
+}
+
+impl Drop for Recording {
+    fn drop(&mut self) {
+        set_level(usual_level(RunOptions::from_env()));
+    }
+}
+
+/// Takes the last lines of the real-time run that has just ended.
+pub(crate) fn tail() -> Vec<u8> {
+    TAIL.with(std::mem::take).into()
+}
+
+/// Begins a run, and drops the lines of the previous run.
+pub(crate) fn start(options: &RunOptions) {
+    LINES.with(Vec::clear);
+    if options.config.clock == Clock::Real {
+        TAIL.with(VecDeque::clear);
+        START.with(|start| *start = labrt::time::peek());
+    }
+}
+
+/// The memory in bytes of the debug lines that are kept for a failure. A test
+/// that measures memory must subtract these bytes.
+pub(crate) fn kept_log_bytes() -> usize {
+    LINES.with(|lines| lines.capacity()) + TAIL.with(|tail| tail.capacity())
+}
+
+/// Takes the lines of the run that has just ended.
+pub(crate) fn take() -> String {
+    String::from_utf8_lossy(&LINES.with(std::mem::take)).into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn topics_are_targets_or_levels() {
+        let of = |target, level| {
+            topic(&Record::builder().target(target).level(level).build()).to_owned()
+        };
+        assert_eq!(of("LOG2", Level::Debug), "LOG2");
+        assert_eq!(of("PRE_VOTE", Level::Debug), "PRE_VOTE");
+        assert_eq!(of("raft::log", Level::Debug), "INFO");
+        assert_eq!(of("raft::log", Level::Trace), "TRCE");
+        assert_eq!(of("raft::log", Level::Warn), "WARN");
+    }
+
+    #[test]
+    fn a_message_begins_with_the_server_of_its_thread() {
+        let of = |target, text: &str| {
+            labrt::thread::on_behalf_of(Some(2), || {
+                message(&Record::builder().target(target).args(format_args!("{text}")).build())
+            })
+        };
+        assert_eq!(of("INFO", "votes"), "S2 votes");
+        assert_eq!(of("raft::log", "Starts"), "S2 Starts");
+        assert_eq!(of("INFO", "S1 votes"), "S1 votes");
+        assert_eq!(of("TEST", "the network is reliable"), "the network is reliable");
+    }
+}

@@ -1,0 +1,203 @@
+//! Keeps the results of `cargo test` for `lab status`, which reads them in
+//! `scripts/src/lab/past_runs.rs`.
+//!
+//! Each test of each binary has a file in the folder `lab-runs` of Cargo's build folder, with a
+//! line of JSON for each batch. The results only inform the student, so no error fails a test.
+
+#![expect(clippy::disallowed_types, clippy::disallowed_methods, reason = "files have real times")]
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use labrt::{Clock, Config};
+use real_lazy_static::lazy_static;
+use serde_json::json;
+
+use crate::report::slips;
+use crate::run::options::RunOptions;
+use crate::run::outcome::Outcome;
+use crate::run::shared::Shared;
+
+/// The sums of the batches that have not ended, by the path of their test.
+static SUMS: Shared<BTreeMap<String, Sum>> = Shared::new(BTreeMap::new());
+
+lazy_static! {
+    static ref BUILD: Option<Build> = Build::of_this_process();
+}
+
+#[derive(Default)]
+struct Sum {
+    runs: u64,
+    unknown: u64,
+    virtual_s: f64,
+    rpcs: u64,
+}
+
+/// The test binary that runs.
+struct Build {
+    binary: PathBuf,
+    workspace: PathBuf,
+    /// The folder for the results.
+    folder: PathBuf,
+    /// The binary contains all changes of the labs before this time.
+    began: SystemTime,
+}
+
+/// Counts a run. The last run of a batch writes the batch's line.
+pub(crate) fn add(outcome: &Outcome) {
+    if !counts(RunOptions::from_env()) {
+        return;
+    }
+    let ended = SUMS.with(|sums| {
+        let sum = sums.entry(outcome.test.path.clone()).or_default();
+        sum.runs += 1;
+        sum.unknown += outcome.unknown;
+        sum.virtual_s += outcome.taken.unwrap_or(outcome.run.stats.lab_time).as_secs_f64();
+        sum.rpcs += outcome.totals.unwrap_or_default().rpcs;
+        let is_last = sum.runs == outcome.options.runs || outcome.failure().is_some();
+        is_last.then(|| std::mem::take(sum))
+    });
+    if let (Some(sum), Some(build)) = (ended, &*BUILD) {
+        let _ = build.write(outcome, &sum);
+    }
+}
+
+/// Returns whether runs with these options count. dstest, which reads `LAB_REPORT`, keeps its
+/// own results. In real time, or with another limit, correct code may fail.
+fn counts(options: &RunOptions) -> bool {
+    let Config { clock, limit, .. } = options.config;
+    options.report.is_none() && clock == Clock::Virtual && limit == Config::default().limit
+}
+
+impl Build {
+    fn of_this_process() -> Option<Self> {
+        let binary = std::env::current_exe().ok()?;
+        let package = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR")?);
+        let workspace = package.ancestors().find(|folder| folder.join("Cargo.lock").exists())?;
+        // Cargo keeps this file at the top of its build folder, for all profiles and targets.
+        let top = binary.ancestors().find(|folder| folder.join(".rustc_info.json").exists())?;
+        let now = SystemTime::now();
+        let labs = slips::with_dependencies(&package, workspace);
+        let began = before_missed_change(binary.parent()?, workspace, &labs).unwrap_or(now);
+        Some(Build { folder: top.join("lab-runs"), workspace: workspace.to_owned(), binary, began })
+    }
+
+    fn write(&self, last: &Outcome, sum: &Sum) -> std::io::Result<()> {
+        let failure = last.failure().map(|failure| {
+            json!({
+                "seed": format!("{:#x}", last.options.config.seed),
+                "message": failure.message.lines().next().unwrap_or_default(),
+                "place": failure.location,
+                "replay": last.replay_line(),
+            })
+        });
+        let line = json!({
+            "began": self.began,
+            "workspace": self.workspace.to_string_lossy(),
+            "package": last.test.package,
+            "test": last.test.path,
+            "runs": sum.runs,
+            "failed": u64::from(failure.is_some()),
+            "unknown": sum.unknown,
+            "virtual_s": { "mean": sum.virtual_s / sum.runs as f64 },
+            "rpcs": { "mean": sum.rpcs as f64 / sum.runs as f64 },
+            "failures": failure.as_slice(),
+        });
+        let mut name = DefaultHasher::new();
+        (&self.workspace, &self.binary, &last.test.path).hash(&mut name);
+        let path = self.folder.join(format!("{:016x}.jsonl", name.finish()));
+        if modified(&path) < modified(&self.binary) {
+            // The results of an earlier build would only make the file grow.
+            let _ = fs::remove_file(&path);
+        }
+        fs::create_dir_all(&self.folder)?;
+        File::options()
+            .create(true)
+            .append(true)
+            .open(path)?
+            .write_all(format!("{line}\n").as_bytes())
+    }
+}
+
+/// If the student has changed one of these labs after the compiler read it, for example during
+/// the build, returns when the compiler read it. At that time the compiler lists the sources of
+/// `libNAME-HASH.rlib` in `NAME-HASH.d`, in the folder `built`.
+fn before_missed_change(built: &Path, workspace: &Path, labs: &[PathBuf]) -> Option<SystemTime> {
+    let files = fs::read_dir(built).ok()?.flatten();
+    let files: Vec<String> = files.filter_map(|file| file.file_name().into_string().ok()).collect();
+    let missed = |lab: &PathBuf| {
+        let start = format!("{}-", lab.file_name()?.to_str()?.replace('-', "_"));
+        let libraries =
+            files.iter().filter_map(|file| file.strip_prefix("lib")?.strip_suffix(".rlib"));
+        let lists = libraries.filter(|name| name.starts_with(&start));
+        let list =
+            lists.map(|name| built.join(format!("{name}.d"))).max_by_key(|list| modified(list))?;
+        let (read, text) = (modified(&list)?, fs::read_to_string(&list).ok()?);
+        let mut sources = text.lines().filter_map(|line| line.strip_suffix(':'));
+        sources.any(|source| modified(&workspace.join(source)) > Some(read)).then_some(read)
+    };
+    labs.iter().filter_map(missed).min()
+}
+
+fn modified(path: &Path) -> Option<SystemTime> {
+    path.metadata().ok()?.modified().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    #[test]
+    fn a_change_during_the_build_is_noticed() {
+        let folder = tempfile::tempdir().expect("the system can create a folder");
+        let root = folder.path();
+        let at = |seconds| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
+        let write = |name: &str, text: &str, seconds| {
+            fs::write(root.join(name), text).expect("there is room");
+            let file = File::options().append(true).open(root.join(name));
+            file.and_then(|file| file.set_modified(at(seconds))).expect("the file exists");
+        };
+        let missed = || before_missed_change(root, root, &[root.join("my-raft")]);
+        write("lib.rs", "", 10);
+        write("unused.rs", "", 99);
+        write("my_raft-1.d", "libmy_raft-1.rlib: lib.rs\n\nlib.rs:\n", 20);
+        write("libmy_raft-1.rlib", "", 30);
+        assert_eq!(missed(), None);
+        write("lib.rs", "", 25);
+        // An editor has checked the new code, but has built no library.
+        write("my_raft-2.d", "lib.rs:\n", 26);
+        assert_eq!(missed(), Some(at(20)));
+    }
+
+    /// `lab status` has a test that reads the same sample.
+    #[test]
+    fn a_batch_is_a_line_of_the_sample() {
+        let folder = tempfile::tempdir().expect("the system can create a folder");
+        let build = Build {
+            binary: "raft-1".into(),
+            workspace: "/labs".into(),
+            folder: folder.path().to_owned(),
+            began: SystemTime::UNIX_EPOCH,
+        };
+        let failure = labrt::Failure {
+            message: "no leader\nall are candidates".to_owned(),
+            location: Some("a.rs:1:2".to_owned()),
+            thread: "main".to_owned(),
+            time: Duration::ZERO,
+        };
+        let sum = Sum { runs: 4, unknown: 1, virtual_s: 10.0, rpcs: 200 };
+        build.write(&Outcome::example(Err(failure)), &sum).expect("there is room");
+        let file = fs::read_dir(&folder).unwrap().next().expect("the test has a file").unwrap();
+        let parse = |text: &str| serde_json::from_str::<serde_json::Value>(text).unwrap();
+        let mut line = parse(&fs::read_to_string(file.path()).unwrap());
+        let replay = line["failures"][0]["replay"].take();
+        assert!(replay.as_str().unwrap().contains("0x2a"), "{replay}");
+        line["failures"][0]["replay"] = "cargo test".into();
+        assert_eq!(line, parse(include_str!("past_runs.jsonl")));
+    }
+}

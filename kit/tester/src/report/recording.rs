@@ -1,0 +1,146 @@
+//! Writes the bundle of a failed run.
+//!
+//! In virtual time, the bundle costs nothing until a run fails. The tester then
+//! repeats the run and records everything. In real time the bundle has only
+//! what the run itself collected. If there is an error here, the bundle may be
+//! missing, but the failure report is always printed.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use labrt::Clock;
+
+use crate::report::bundle::{self, Draft, TraceLog};
+use crate::report::{between_lines, failure_report, logging};
+use crate::run::attempt::{StuckReporter, Test, run_once};
+use crate::run::outcome::Outcome;
+use crate::run::shared::Turn;
+
+/// The path of a bundle, and the result of pointing `latest` to it.
+type Written = (PathBuf, io::Result<()>);
+
+/// Runs are recorded one at a time, because they share one log.
+static RECORDING: Turn = Turn::new();
+
+/// If `LAB_BUNDLE` is set, writes the bundle of a failed run. Prints the path of
+/// the bundle, or the reason why there is no bundle.
+pub(crate) fn keep(test: &Test, failed: &Outcome) {
+    let Some(folder) = &failed.options.bundle else { return };
+    let _turn = RECORDING.wait();
+    // Ignore VERBOSE, because the bundle's log.txt has all debug lines anyway.
+    let mut failed = failed.clone();
+    failed.options.verbose = 0;
+    let kept = Draft::new(folder, &failed).and_then(|draft| match failed.options.config.clock {
+        Clock::Virtual => record(draft, test, &failed),
+        Clock::Real => {
+            draft.write(timeline::bundle::LOG, logging::tail())?;
+            write(&draft, &failed, &failed, None)
+        }
+    });
+    print(folder, kept);
+}
+
+/// Prints the paths of a bundle and of its page, or the error.
+fn print(folder: &Path, kept: io::Result<Written>) {
+    between_lines::print(match kept {
+        Ok((path, Ok(()))) => {
+            let page = path.join("history.html");
+            let page = page.exists().then(|| format!("page {}\n", page.display()));
+            format!("bundle {}\n{}", path.display(), page.unwrap_or_default())
+        }
+        Ok((path, Err(error))) => format!(
+            "bundle {}\nLAB_BUNDLE={}: could not update `latest`: {error}\n",
+            path.display(),
+            folder.display()
+        ),
+        Err(error) => format!("LAB_BUNDLE={}: no bundle: {error}\n", folder.display()),
+    });
+}
+
+/// Repeats a failed virtual-time run, records everything and writes the bundle.
+fn record(draft: Draft, test: &Test, failed: &Outcome) -> io::Result<Written> {
+    let mut options = failed.options.clone();
+    // Record backtraces too: they do not change the run.
+    options.config.backtrace = true;
+    let folder = options.bundle.clone().expect("`keep` checked that LAB_BUNDLE is set");
+    let trace = TraceLog::new(&draft)?;
+    let log = logging::record(draft.log()?);
+    let recorder = trace.recorder();
+    let failed = failed.clone();
+    let finish = Arc::new(move |again: &Outcome| {
+        trace.finish()?;
+        log.finish()?;
+        let warning = difference(&failed, again);
+        if let Some(warning) = warning {
+            between_lines::print(format!("warning: {warning}\n"));
+        }
+        write(&draft, &failed, again, warning)
+    });
+    let on_stuck: StuckReporter = {
+        let finish = Arc::clone(&finish);
+        Box::new(move |again| print(&folder, finish(&again)))
+    };
+    finish(&run_once(test, &options, Arc::default(), Some(recorder), Some(on_stuck)))
+}
+
+/// Describes how the recorded run differs from the run that failed.
+fn difference(failed: &Outcome, again: &Outcome) -> Option<&'static str> {
+    if again.failure().is_none() {
+        Some(
+            "the recorded run of the same seed passes; \
+             run the test with LAB_CHECK=1 to find out why",
+        )
+    } else if !have_same_cause(again, failed) {
+        Some(
+            "the recorded run of the same seed fails differently; \
+             run the test with LAB_CHECK=1 to find out why",
+        )
+    } else if again.run.stats.hash != failed.run.stats.hash {
+        Some(
+            "the recorded run of the same seed has another trace; \
+             run the test with LAB_CHECK=1 to find out why",
+        )
+    } else {
+        None
+    }
+}
+
+/// Whether both runs failed in the same way. The report of a stuck thread names the line
+/// that the thread had reached, which may differ, so only the first line of the report counts.
+fn have_same_cause(one: &Outcome, other: &Outcome) -> bool {
+    fn stuck(run: &Outcome) -> Option<&str> {
+        run.failure()?.message.lines().next().filter(|line| line.starts_with("stuck: "))
+    }
+    one.failure() == other.failure() || (stuck(one).is_some() && stuck(one) == stuck(other))
+}
+
+/// Writes the remaining files, and moves the bundle to its final path. The
+/// backtraces, descriptions and attachments come from the run `again`. All other
+/// data comes from the run `failed`.
+fn write(
+    draft: &Draft,
+    failed: &Outcome,
+    again: &Outcome,
+    warning: Option<&str>,
+) -> io::Result<Written> {
+    let failure = failed.failure().expect("only a failed run has a bundle");
+    let mut report = failure_report::text(failed, failure);
+    let mut threads = String::new();
+    for backtrace in &again.run.backtraces {
+        let text = if backtrace.panicked { &mut report } else { &mut threads };
+        text.push_str(&failure_report::calls(backtrace));
+    }
+    draft.write(timeline::bundle::FAILURE, report)?;
+    if failed.options.config.clock == Clock::Virtual {
+        draft.write("threads.txt", threads)?;
+    }
+    let servers: String = again.descriptions.iter().map(|text| format!("{text}\n")).collect();
+    draft.write(timeline::bundle::SERVERS, servers)?;
+    for (name, contents) in &again.attachments {
+        draft.write(name, contents)?;
+    }
+    bundle::write_facts(draft, failed, failure, warning)?;
+    draft.write_timeline()?;
+    draft.finish()
+}

@@ -1,0 +1,126 @@
+//! Finds code that compiles, but that a simulated server must not have.
+
+use std::collections::BTreeSet;
+
+use proc_macro2::{Delimiter, TokenStream, TokenTree};
+
+use super::Source;
+use super::paths::is_punct;
+
+/// The types whose value can change behind a shared reference, apart from the atomics.
+const CHANGING: [&str; 8] =
+    ["Mutex", "RwLock", "OnceLock", "OnceCell", "UnsafeCell", "Sender", "SyncSender", "Receiver"];
+
+/// The methods that return the guard of a lock.
+const LOCKING: [&str; 3] = ["lock", "read", "write"];
+
+/// Describes the statics whose value can change, and the guards that are dropped at once.
+pub(super) fn find(sources: &[Source]) -> Vec<String> {
+    let mut items = Vec::new();
+    for source in sources {
+        statements(source.tokens.clone(), &mut |tokens| {
+            items.push((&source.name, tokens.to_vec()));
+        });
+    }
+    let changing = changing_types(items.iter().map(|(_, tokens)| &tokens[..]));
+    let describe = |(file, tokens): &(&String, Vec<TokenTree>)| {
+        let (token, text) = shared_static(tokens, &changing).or_else(|| dropped_guard(tokens))?;
+        Some(format!("{file}:{}: {text}", token.span().start().line))
+    };
+    items.iter().filter_map(describe).collect()
+}
+
+/// Calls `visit` with the tokens up to each `;` or block, at any depth. Skips `thread_local!`,
+/// whose statics belong to one thread.
+fn statements(tokens: TokenStream, visit: &mut impl FnMut(&[TokenTree])) {
+    let is_block = |token: &TokenTree| matches!(token, TokenTree::Group(group) if group.delimiter() == Delimiter::Brace);
+    let tokens: Vec<TokenTree> = tokens.into_iter().collect();
+    for statement in tokens.split_inclusive(|token| is_punct(token, ';') || is_block(token)) {
+        if after(statement, "thread_local").is_some() {
+            continue;
+        }
+        visit(statement);
+        for token in statement {
+            if let TokenTree::Group(group) = token {
+                statements(group.stream(), visit);
+            }
+        }
+    }
+}
+
+/// Returns the tokens after a keyword. The lifetime `'static` is not one.
+fn after<'a>(tokens: &'a [TokenTree], keyword: &str) -> Option<&'a [TokenTree]> {
+    let is_at = |&place: &usize| {
+        is_word(&tokens[place], keyword) && (place == 0 || !is_punct(&tokens[place - 1], '\''))
+    };
+    (0..tokens.len()).find(is_at).map(|place| &tokens[place + 1..])
+}
+
+fn is_word(token: &TokenTree, word: &str) -> bool {
+    matches!(token, TokenTree::Ident(ident) if ident == word)
+}
+
+/// Returns [`CHANGING`], and the types of the program that contain such a type.
+fn changing_types<'a>(statements: impl Iterator<Item = &'a [TokenTree]>) -> BTreeSet<String> {
+    let definition = |tokens| {
+        ["struct", "enum", "type"].iter().find_map(|word| after(tokens, word))?.split_first()
+    };
+    let definitions: Vec<_> = statements.filter_map(definition).collect();
+    let mut changing = BTreeSet::from(CHANGING.map(str::to_owned));
+    while let Some((name, _)) = definitions
+        .iter()
+        .find(|(name, rest)| !changing.contains(&name.to_string()) && can_change(rest, &changing))
+    {
+        changing.insert(name.to_string());
+    }
+    changing
+}
+
+fn can_change(tokens: &[TokenTree], changing: &BTreeSet<String>) -> bool {
+    tokens.iter().any(|token| match token {
+        TokenTree::Group(group) => can_change(&Vec::from_iter(group.stream()), changing),
+        TokenTree::Ident(name) => {
+            let name = name.to_string();
+            name.starts_with("Atomic") || changing.contains(&name)
+        }
+        TokenTree::Punct(_) | TokenTree::Literal(_) => false,
+    })
+}
+
+/// Describes a static whose value can change.
+fn shared_static<'a>(
+    statement: &'a [TokenTree],
+    changing: &BTreeSet<String>,
+) -> Option<(&'a TokenTree, String)> {
+    let declaration = after(statement, "static")?.split(|token| is_punct(token, '=')).next()?;
+    let colon = declaration.iter().position(|token| is_punct(token, ':'))?;
+    let (head, kind) = declaration.split_at(colon);
+    let name = head.last()?;
+    if after(head, "mut").is_none() && !can_change(kind, changing) {
+        return None;
+    }
+    let is_of_one_run = after(head, "ref").is_some() || after(kind, "LazyLock").is_some();
+    let harm = match is_of_one_run {
+        true => "all servers share it, and it survives their crashes",
+        false => "all servers and all runs share it, so a seed may not repeat its run",
+    };
+    let remedy = "keep such state in a server, and draw ids at random";
+    Some((name, format!("the static {name} can change, but {harm}\n  {remedy}")))
+}
+
+/// Describes `let _ = mutex.lock();`. The compiler rejects this only for the real std's guards.
+fn dropped_guard(statement: &[TokenTree]) -> Option<(&TokenTree, String)> {
+    let [pattern, _equals, value @ .., _semicolon] = after(statement, "let")? else { return None };
+    let value = match value {
+        [rest @ .., _dot, method, _] if is_word(method, "unwrap") || is_word(method, "expect") => {
+            rest
+        }
+        _ => value,
+    };
+    let [.., dot, method, TokenTree::Group(arguments)] = value else { return None };
+    let locks = is_punct(dot, '.')
+        && LOCKING.iter().any(|name| is_word(method, name))
+        && arguments.stream().is_empty();
+    let text = format!("`let _ = ...{method}()` releases the lock at once: write `let _guard =`");
+    (is_word(pattern, "_") && locks).then_some((pattern, text))
+}

@@ -1,0 +1,234 @@
+//! One run of a test, from the empty context to its outcome.
+
+use std::sync::Arc;
+
+use labrt::time::Duration;
+use labrt::trace::Recorder;
+use labrt::{Clock, Config, Failure, Observer, Run};
+
+use crate::faults::fault_log;
+use crate::processes;
+use crate::report::output::TestLines;
+use crate::report::{logging, states};
+use crate::run::context::{Context, OnLeak};
+use crate::run::edits::{ENDED, Edits};
+use crate::run::name::TestName;
+use crate::run::options::RunOptions;
+use crate::run::outcome::Outcome;
+use crate::run::progress::Progress;
+use crate::run::{check, post_run, watchdog};
+
+/// A test: its name, its body and its progress.
+#[derive(Clone)]
+pub(crate) struct Test {
+    pub(crate) name: TestName,
+    pub(crate) body: Arc<dyn Fn(&Context) + Send + Sync>,
+    /// Whether the body starts processes or opens sockets itself.
+    pub(crate) has_own_processes: bool,
+    pub(crate) progress: Progress,
+}
+
+/// Reports a run that cannot end, for example because a thread is stuck. The
+/// process ends after the report.
+pub(crate) type StuckReporter = Box<dyn FnOnce(Outcome) + Send>;
+
+/// Runs a test once. If `LAB_CHECK` is set, runs the test a second time,
+/// without output, and compares the two runs. If the run failed, a further run may
+/// explain the failure.
+pub(crate) fn attempt(
+    test: &Test,
+    options: &RunOptions,
+    lines: &Arc<TestLines>,
+    on_stuck: StuckReporter,
+) -> Outcome {
+    let mut outcome = run_once(test, options, Arc::clone(lines), None, Some(on_stuck));
+    if options.check && options.config.clock == Clock::Virtual {
+        let again = |options| run_once(test, options, Arc::default(), None, None);
+        if !check::same(&outcome, &again(options)) {
+            // Run the test twice more, and keep the events. The first two runs did not keep
+            // them, because events need much memory.
+            let mut options = options.clone();
+            options.config.keep_events = true;
+            let [one, other] = [(); 2].map(|()| again(&options));
+            outcome.run.result = Err(check::difference(&one, &other));
+        }
+    }
+    if RunOptions::edits().stop.is_none() {
+        explain(test, &mut outcome);
+    }
+    outcome
+}
+
+/// If a repeated run can explain a failure better, repeats the run and takes over the
+/// explanations.
+fn explain(test: &Test, outcome: &mut Outcome) {
+    if outcome.replay_explains && outcome.options.config.clock == Clock::Virtual {
+        let recorder: Recorder = Box::new(|_| ());
+        let again = run_once(test, &outcome.options, Arc::default(), Some(recorder), None);
+        if again.failure() == outcome.failure() {
+            outcome.run.notes = again.run.notes;
+        }
+    }
+}
+
+/// Runs a test once. If there is a recorder, this run repeats an earlier run.
+/// The tester has already reported the earlier run, so panics print nothing
+/// now.
+pub(crate) fn run_once(
+    test: &Test,
+    options: &RunOptions,
+    lines: Arc<TestLines>,
+    recorder: Option<Recorder>,
+    on_stuck: Option<StuckReporter>,
+) -> Outcome {
+    let context = Context::new(lines);
+    if test.name.is_of_course() {
+        context.on_leak().with(|on_leak| *on_leak = OnLeak::Warn);
+    }
+    let body = simulation(test, options.config.seed, &context);
+    logging::start(options);
+    let replay = recorder.is_some();
+    let is_real = options.config.clock == Clock::Real;
+    let limits = context.clone();
+    let finish = {
+        let (context, name, options) = (context, test.name.clone(), options.clone());
+        let keeps_files = replay || (is_real && options.bundle.is_some());
+        move |run| outcome(&context, name, options, run, keeps_files)
+    };
+    let run = if is_real {
+        // The bundle needs backtraces. This run must record them now, because a
+        // real-time run cannot be repeated.
+        let backtrace = options.config.backtrace || options.bundle.is_some();
+        let config = Config { backtrace, ..options.config.clone() };
+        let mut run = watchdog::run(move || limits.limit(), &config, body);
+        processes::blame(&mut run);
+        run
+    } else {
+        let on_stuck = on_stuck.map(|report| -> labrt::OnStuck {
+            let finish = finish.clone();
+            Box::new(move |run| report(finish(run)))
+        });
+        let Edits { stop, states, .. } = *RunOptions::edits();
+        if stop.is_some() {
+            labrt::fork::skip_callers();
+        }
+        let recorder = recorder.map(|recorder| match states {
+            Some(from) => states::recorder(limits, from, recorder),
+            None => recorder,
+        });
+        let limit = options.config.limit.min(stop.unwrap_or(Duration::MAX));
+        let config = Config { limit, ..options.config.clone() };
+        labrt::run_observed(&config, Observer { recorder, on_stuck, replay }, body)
+    };
+    let outcome = finish(run);
+    if is_real {
+        // Not earlier, because a failure report describes the servers.
+        processes::end();
+    }
+    outcome
+}
+
+/// The code of a run inside the simulation: the test's body and the final
+/// actions.
+fn simulation(test: &Test, seed: u64, context: &Context) -> impl FnOnce() + Send + use<> {
+    let (context, Test { name, body, has_own_processes, progress }) =
+        (context.clone(), test.clone());
+    move || {
+        labrt::fork::set(&RunOptions::edits().forks);
+        progress.follow(seed, &context);
+        context.begin();
+        match processes::are_on() {
+            true => processes::run(&name.path, has_own_processes, &context, &*body),
+            false => body(&context),
+        }
+        context.check();
+        let taken = context.body_returned();
+        let limit = context.limit();
+        if taken > limit {
+            context.fatal(format!("test took longer than {} seconds", limit.as_secs()));
+        }
+        context.finish();
+        context.check();
+    }
+}
+
+/// Runs the post-run checks and collects the outcome of the run.
+fn outcome(
+    context: &Context,
+    test: TestName,
+    options: RunOptions,
+    mut run: Run<()>,
+    keeps_files: bool,
+) -> Outcome {
+    if run.result.as_ref().is_err_and(|failure| failure.message == ENDED) {
+        (run.result, run.notes, run.backtraces) = (Ok(()), Vec::new(), Vec::new());
+    }
+    run.result = earlier(context.failure(), run.result.err()).map_or(Ok(()), Err);
+    if RunOptions::edits().have_stalled(context) {
+        run.result = Ok(());
+    }
+    let mut unknown = 0;
+    if run.result.is_ok() {
+        unknown = post_run::run_all(context.take_checks(), &mut run, |line| context.print(line));
+    }
+    let failed = run.result.is_err();
+    if failed {
+        run.notes.splice(..0, context.take_explanations());
+    } else {
+        run.notes.iter().for_each(|note| context.warn(note));
+    }
+    let end = (options.config.clock == Clock::Virtual).then_some(run.stats.lab_time);
+    let descriptions = if failed { context.descriptions(end) } else { Vec::new() };
+    let attachments = context.take_attachments();
+    let attachments = if failed && keeps_files {
+        let files = attachments.into_iter().map(|(name, contents)| (name, contents()));
+        files.filter(|(_, contents)| !contents.is_empty()).collect()
+    } else {
+        Vec::new()
+    };
+    Outcome {
+        test,
+        options,
+        totals: context.totals(),
+        ops: context.ops(),
+        faults: context.incidents().with(|all| fault_log::count_faults(all)),
+        unknown,
+        warnings: context.warnings(),
+        covered: context.coverage().get(),
+        replay_explains: failed && context.replay_explains(),
+        taken: context.taken(),
+        passed_line: context.passed_line(context.taken().unwrap_or(run.stats.lab_time)),
+        descriptions,
+        attachments,
+        log: logging::take(),
+        run,
+    }
+}
+
+/// Returns the earlier of two failures of one run.
+fn earlier(one: Option<Failure>, other: Option<Failure>) -> Option<Failure> {
+    match (one, other) {
+        (Some(one), Some(other)) if other.time < one.time => Some(other),
+        (one, other) => one.or(other),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn earlier_failure_counts() {
+        let failure = |message: &str, seconds| Failure {
+            message: message.to_owned(),
+            location: None,
+            thread: "main".to_owned(),
+            time: Duration::from_secs(seconds),
+        };
+        let (one, two) = (failure("one", 1), failure("two", 2));
+        assert_eq!(earlier(Some(two.clone()), Some(one.clone())), Some(one.clone()));
+        assert_eq!(earlier(Some(one.clone()), Some(two)), Some(one.clone()));
+        assert_eq!(earlier(None, Some(one.clone())), Some(one));
+        assert_eq!(earlier(None, None), None);
+    }
+}

@@ -1,0 +1,514 @@
+//! The context of a running test: failures, counters, helpers, final actions.
+
+use std::fmt;
+use std::panic::Location;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use labrt::Failure;
+use labrt::thread::{Builder, JoinHandle, Process};
+use labrt::time::{Duration, Instant};
+
+use crate::faults::Faults;
+use crate::faults::coverage::Coverage;
+use crate::faults::fault_log::{Incident, IncidentKind, nanos};
+use crate::report::output::{Columns, TestLines, passed_line};
+use crate::run::options::RunOptions;
+use crate::run::outcome::Totals;
+use crate::run::post_run::{CheckResult, PostRunCheck};
+use crate::run::shared::Shared;
+use crate::run::watchdog::TEST_LIMIT;
+
+/// Describes a part of the test for the failure report.
+type Description = Box<dyn Fn() -> String + Send + Sync>;
+
+/// Describes a server, if it belongs to a certain cluster and is alive.
+type StateOf = Box<dyn Fn(usize) -> Option<String> + Send + Sync>;
+
+/// Reads the counts of a cluster.
+type Counter = Box<dyn Fn() -> Totals + Send + Sync>;
+
+/// An action for the end of the run, after the body has returned.
+type FinalAction = Box<dyn FnOnce() + Send>;
+
+/// Makes the contents of a file for the failure bundle.
+pub(crate) type Contents = Box<dyn FnOnce() -> Vec<u8> + Send>;
+
+/// The moment at which a part of the test began. The next `Passed` line covers
+/// this part.
+#[derive(Clone, Copy, Debug, Default)]
+struct Mark {
+    /// The time from the start of the test to the start of this part.
+    at: Duration,
+    /// The counts at the start of this part.
+    totals: Totals,
+    /// The number of operations at the start of this part.
+    ops: u64,
+}
+
+/// What the end of a run does if a killed server is not freed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum OnLeak {
+    #[default]
+    Fail,
+    /// The course's tests do not demand that a killed server ends its threads.
+    Warn,
+    /// The run has its warning, so it need not wait for further servers.
+    Ignore,
+}
+
+/// The data that a run collects. The driver reads it after the run.
+#[derive(Default)]
+struct RunState {
+    lines: Arc<TestLines>,
+    begin: Shared<Option<Instant>>,
+    taken: Shared<Option<Duration>>,
+    /// The limit for the time of the body, if the test has set one.
+    limit: Shared<Option<Duration>>,
+    failure: Shared<Option<Failure>>,
+    counters: Shared<Vec<Counter>>,
+    states: Shared<Vec<StateOf>>,
+    ops: Arc<AtomicU64>,
+    /// The latest result of [`Context::history_time`].
+    history_time: Shared<i64>,
+    columns: Shared<Columns>,
+    mark: Shared<Mark>,
+    incidents: Arc<Shared<Vec<Incident>>>,
+    descriptions: Shared<Vec<Description>>,
+    final_actions: Shared<Vec<FinalAction>>,
+    checks: Shared<Vec<PostRunCheck>>,
+    attachments: Shared<Vec<(String, Contents)>>,
+    warnings: AtomicU64,
+    explanations: Shared<Vec<String>>,
+    replay_explains: AtomicBool,
+    on_leak: Shared<OnLeak>,
+    faults: Shared<Option<Faults>>,
+    coverage: Coverage,
+}
+
+/// A handle on the running test. Clones refer to the same test.
+#[derive(Clone)]
+pub struct Context(Arc<RunState>);
+
+impl Context {
+    /// Creates the context of a run that has not begun.
+    pub(crate) fn new(lines: Arc<TestLines>) -> Self {
+        Context(Arc::new(RunState { lines, ..RunState::default() }))
+    }
+
+    /// Starts the clock of the test.
+    pub(crate) fn begin(&self) {
+        let now = Instant::now();
+        let earlier = self.0.begin.with(|begin| begin.replace(now));
+        assert!(earlier.is_none(), "a context belongs to one run");
+        labrt::set_test_limit(Some(self.limit()));
+        labrt::work::set_throttling(true);
+    }
+
+    /// Records that the body has returned. Returns the time that the body took.
+    pub(crate) fn body_returned(&self) -> Duration {
+        let taken = self.elapsed();
+        self.0.taken.with(|slot| slot.replace(taken));
+        // The time of the final actions does not count for the test.
+        labrt::set_test_limit(None);
+        taken
+    }
+
+    /// The time that the body took, if it has returned.
+    pub(crate) fn taken(&self) -> Option<Duration> {
+        self.0.taken.get()
+    }
+
+    /// Sets the time limit of this test. Only a test of the course that takes longer
+    /// than 120 seconds needs this.
+    pub fn set_limit(&self, limit: Duration) {
+        self.0.limit.with(|slot| *slot = Some(limit));
+        labrt::set_test_limit(Some(limit));
+    }
+
+    /// The time limit of this test.
+    pub(crate) fn limit(&self) -> Duration {
+        self.0.limit.get().unwrap_or(TEST_LIMIT)
+    }
+
+    /// The time since the test began.
+    pub fn elapsed(&self) -> Duration {
+        self.0.begin.get().map_or(Duration::ZERO, Instant::elapsed)
+    }
+
+    /// Returns the time of a call or a return for a history, in nanoseconds of the
+    /// run's clock. Has no effect on the run.
+    ///
+    /// Each result is larger than the one before, by a nanosecond if the clock has not
+    /// moved. The checker takes equal times for concurrent, so with the clock alone a
+    /// read could miss a write that has just returned.
+    pub fn history_time(&self) -> i64 {
+        self.0.history_time.with(|latest| {
+            *latest = nanos(labrt::time::peek()).max(*latest + 1);
+            *latest
+        })
+    }
+
+    /// Lets the test fail, but does not end the calling thread. Call this in
+    /// threads that must continue, for example because a server waits for them.
+    /// Only the first failure counts. The test's own thread panics at its next
+    /// [`check`](Self::check).
+    #[track_caller]
+    pub fn fail(&self, message: impl Into<String>) {
+        let failure = Failure {
+            message: message.into(),
+            location: Some(Location::caller().to_string()),
+            thread: labrt::thread::label(),
+            time: self.elapsed(),
+        };
+        self.0.failure.with(|first| first.get_or_insert(failure).time);
+    }
+
+    /// Panics if [`fail`](Self::fail) has recorded a failure. Every helper
+    /// function that waits or polls calls this.
+    ///
+    /// # Panics
+    ///
+    /// If the test has failed.
+    #[track_caller]
+    pub fn check(&self) {
+        if let Some(failure) = self.failure() {
+            panic!("{}", failure.message);
+        }
+    }
+
+    /// Fails the test and ends the calling thread.
+    ///
+    /// # Panics
+    ///
+    /// Always, with this message.
+    #[track_caller]
+    pub fn fatal(&self, message: impl fmt::Display) -> ! {
+        panic!("{message}")
+    }
+
+    /// Prints a line between the title and the `Passed` line.
+    pub fn print(&self, line: &str) {
+        self.0.lines.add(line);
+    }
+
+    /// Prints a warning between the title and the `Passed` line. The summary of a
+    /// batch counts the warnings.
+    pub fn warn(&self, warning: &str) {
+        self.0.warnings.fetch_add(1, Ordering::Relaxed);
+        self.print(&format!("warning: {warning}"));
+    }
+
+    /// The number of warnings so far.
+    pub(crate) fn warnings(&self) -> u64 {
+        self.0.warnings.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn on_leak(&self) -> &Shared<OnLeak> {
+        &self.0.on_leak
+    }
+
+    /// Sets the columns of the test's `Passed` lines.
+    pub fn set_columns(&self, columns: Columns) {
+        self.0.columns.with(|slot| *slot = columns);
+    }
+
+    /// Makes the next `Passed` line cover only what happens after this call.
+    pub fn count_from_here(&self) {
+        let totals = self.totals().unwrap_or_default();
+        let mark = Mark { at: self.elapsed(), totals, ops: self.ops() };
+        self.0.mark.with(|slot| *slot = mark);
+    }
+
+    /// Ends one part of the test and begins the next part. Prints the `Passed`
+    /// line of the part that ends, and the title of the next part.
+    pub fn next_part(&self, title: &str) {
+        self.check();
+        self.print(&self.passed_line(self.elapsed()));
+        self.count_from_here();
+        self.print(&format!("{title} ..."));
+    }
+
+    /// Returns the `Passed` line of the current part. `taken` is the time since
+    /// the test began.
+    pub(crate) fn passed_line(&self, taken: Duration) -> String {
+        let mark = self.0.mark.get();
+        let since = |totals: Totals| Totals {
+            peers: totals.peers,
+            servers: totals.servers,
+            rpcs: totals.rpcs - mark.totals.rpcs,
+            bytes: totals.bytes - mark.totals.bytes,
+        };
+        passed_line(
+            self.0.columns.get(),
+            taken.saturating_sub(mark.at),
+            self.totals().map(since),
+            self.ops() - mark.ops,
+        )
+    }
+
+    /// Adds an incident to the fault log.
+    pub(crate) fn note(&self, incident: Incident) {
+        self.0.incidents.with(|incidents| incidents.push(incident));
+    }
+
+    /// Runs a step of the test, and returns its result. The page of the history shows
+    /// the step on a lane of this name. A lane has one step at a time.
+    pub fn step<T>(&self, lane: &str, text: impl Into<String>, run: impl FnOnce() -> T) -> T {
+        self.note(Incident::now(IncidentKind::Begin(lane.to_owned(), text.into())));
+        let result = run();
+        self.note(Incident::now(IncidentKind::End(lane.to_owned())));
+        result
+    }
+
+    /// Returns the fault log. The log does not refer to the test. So if an
+    /// object of the test holds the log, there is no reference cycle.
+    pub(crate) fn incidents(&self) -> Arc<Shared<Vec<Incident>>> {
+        Arc::clone(&self.0.incidents)
+    }
+
+    /// Returns the faults of the test, if it has created them.
+    pub fn faults(&self) -> Option<Faults> {
+        self.0.faults.get()
+    }
+
+    pub(crate) fn set_faults(&self, faults: Faults) {
+        let earlier = self.0.faults.with(|slot| slot.replace(faults));
+        assert!(earlier.is_none(), "a test creates its faults once");
+    }
+
+    /// Notes that the test has looked for a situation, and whether it has found it.
+    /// `dstest --coverage` prints in how many runs it has happened.
+    pub fn cover(&self, situation: &'static str, happened: bool) {
+        self.0.coverage.situation(situation, happened);
+    }
+
+    pub(crate) fn coverage(&self) -> &Coverage {
+        &self.0.coverage
+    }
+
+    /// Counts one finished operation, or agreement, for the `Passed` line.
+    pub fn add_op(&self) {
+        self.0.ops.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// If the count of operations is lower than `ops`, sets it to `ops`. Use
+    /// this in tests whose operations have numbers.
+    pub fn raise_ops(&self, ops: u64) {
+        self.0.ops.fetch_max(ops, Ordering::Relaxed);
+    }
+
+    /// Starts a named thread of the test. A panic in this thread fails the test.
+    ///
+    /// # Panics
+    ///
+    /// If the system cannot start a thread.
+    #[track_caller]
+    pub fn spawn<T: Send + 'static>(
+        &self,
+        name: impl Into<String>,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Helper<T> {
+        // In a process of its own, so that the end of another helper excuses none of its panics.
+        let handle = Builder::new().name(name.into()).spawn(|| Process::new().run(work));
+        Helper(handle.expect("the system can start a thread"))
+    }
+
+    /// Adds a line that explains a failure. If the run fails, the report shows the line
+    /// immediately below the message of the failure. A line that was already added is
+    /// ignored.
+    pub fn explain(&self, line: impl Into<String>) {
+        let line = line.into();
+        self.0.explanations.with(|lines| {
+            if !lines.contains(&line) {
+                lines.push(line);
+            }
+        });
+    }
+
+    /// Asks the tester to repeat the run if it fails in virtual time, and to take the
+    /// explanations from the repeated run. There [`labrt::replaying`] returns true. A test
+    /// uses this for explanations that would cost too much in runs that pass.
+    pub fn explain_in_replay(&self) {
+        self.0.replay_explains.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether a repeated run has better explanations.
+    pub(crate) fn replay_explains(&self) -> bool {
+        self.0.replay_explains.load(Ordering::Relaxed)
+    }
+
+    /// Takes the lines added by [`explain`](Self::explain).
+    pub(crate) fn take_explanations(&self) -> Vec<String> {
+        self.0.explanations.with(std::mem::take)
+    }
+
+    /// Adds a text to the failure report. The tester calls `description` after
+    /// the run, so `description` must not wait: read a locked value with `try_lock`.
+    pub fn describe(&self, description: impl Fn() -> String + Send + Sync + 'static) {
+        self.0.descriptions.with(|descriptions| descriptions.push(Box::new(description)));
+    }
+
+    /// Makes the failure report say that this test asks for more than the course does.
+    /// `rule` is one of the rules in the lab's chapter of the handbook.
+    pub fn asks_more(&self, rule: &'static str) {
+        self.describe(move || format!("note: this test asks for more than the course: {rule}"));
+    }
+
+    /// Adds an action that runs inside the simulation after the body has
+    /// returned without a failure. The time of the action does not count for the
+    /// test.
+    pub fn at_end(&self, action: impl FnOnce() + Send + 'static) {
+        self.0.final_actions.with(|actions| actions.push(Box::new(action)));
+    }
+
+    /// Adds a check that runs after the run, if the run had no failure. The
+    /// check runs on the test's own thread, outside the simulation. The time of
+    /// the check does not count for the test. Use this for checks that need
+    /// much CPU time but no servers, such as the check of a history. The check
+    /// can fail the run. The result of the check must depend only on what the
+    /// run recorded. Then the same seed always gives the same result. The check
+    /// must not use locks or channels of labrt.
+    ///
+    /// The check may [`print`](Self::print), [`describe`](Self::describe) and
+    /// [`attach`](Self::attach).
+    #[track_caller]
+    pub fn post_run_check(&self, check: impl FnOnce() -> CheckResult + Send + 'static) {
+        let check = PostRunCheck::new(check, Location::caller());
+        self.0.checks.with(|all| all.push(check));
+    }
+
+    /// Takes the checks added by [`post_run_check`](Self::post_run_check).
+    pub(crate) fn take_checks(&self) -> Vec<PostRunCheck> {
+        self.0.checks.with(std::mem::take)
+    }
+
+    /// Adds a file to the failure bundle (`LAB_BUNDLE`). If the run leaves a
+    /// bundle, the tester calls `contents` after the run. So `contents` must not
+    /// use locks or channels of labrt. An attached file replaces an earlier file
+    /// of the same name. The bundle leaves out empty files.
+    ///
+    /// # Panics
+    ///
+    /// If the name is empty, starts with a dot, or contains `/` or `\`.
+    pub fn attach(
+        &self,
+        name: impl Into<String>,
+        contents: impl FnOnce() -> Vec<u8> + Send + 'static,
+    ) {
+        let name = name.into();
+        let is_plain = !name.is_empty() && !name.starts_with('.') && !name.contains(['/', '\\']);
+        assert!(
+            is_plain,
+            "invalid attachment name {name:?}: use a file name without / or a leading dot"
+        );
+        self.0.attachments.with(|all| all.push((name, Box::new(contents))));
+    }
+
+    /// Takes the files added by [`attach`](Self::attach).
+    pub(crate) fn take_attachments(&self) -> Vec<(String, Contents)> {
+        self.0.attachments.with(std::mem::take)
+    }
+
+    /// Returns whether this run leaves a bundle if it fails. The bundle then
+    /// contains the attached files, so the test need not save them elsewhere.
+    pub fn keeps_bundle(&self) -> bool {
+        RunOptions::from_env().bundle.is_some()
+    }
+
+    /// Runs the actions added by [`at_end`](Self::at_end).
+    pub(crate) fn finish(&self) {
+        // The context outlives the run, but the channels of the faults must not.
+        drop(self.0.faults.with(Option::take));
+        for action in self.0.final_actions.with(std::mem::take) {
+            action();
+        }
+    }
+
+    /// Adds a counter. The tester reads the counter after the run, even if the
+    /// run failed.
+    pub(crate) fn count_by(&self, read: impl Fn() -> Totals + Send + Sync + 'static) {
+        self.0.counters.with(|counters| counters.push(Box::new(read)));
+    }
+
+    /// Adds the servers of a cluster to [`state_of`](Self::state_of).
+    pub(crate) fn read_states_by(&self, read: StateOf) {
+        self.0.states.with(|states| states.push(read));
+    }
+
+    /// Returns the description of the server with this id.
+    pub(crate) fn state_of(&self, server: usize) -> Option<String> {
+        self.0.states.with(|states| states.iter().find_map(|read| read(server)))
+    }
+
+    /// Returns the sum of all counters, or `None` if the test has no clusters.
+    pub(crate) fn totals(&self) -> Option<Totals> {
+        let counts: Vec<Totals> =
+            self.0.counters.with(|counters| counters.iter().map(|read| read()).collect());
+        counts.into_iter().reduce(|sum, next| Totals {
+            peers: sum.peers.max(next.peers),
+            servers: sum.servers + next.servers,
+            rpcs: sum.rpcs + next.rpcs,
+            bytes: sum.bytes + next.bytes,
+        })
+    }
+
+    /// The number of operations counted so far.
+    pub(crate) fn ops(&self) -> u64 {
+        self.0.ops.load(Ordering::Relaxed)
+    }
+
+    /// Returns the counter behind [`ops`](Self::ops).
+    pub(crate) fn op_counter(&self) -> Arc<AtomicU64> {
+        Arc::clone(&self.0.ops)
+    }
+
+    /// The first failure recorded by [`fail`](Self::fail).
+    pub(crate) fn failure(&self) -> Option<Failure> {
+        self.0.failure.get()
+    }
+
+    /// The texts added by [`describe`](Self::describe). `end` is the time at which a simulated
+    /// run has stopped.
+    pub(crate) fn descriptions(&self, end: Option<Duration>) -> Vec<String> {
+        let descriptions = self.0.descriptions.with(std::mem::take);
+        let text = |description: &Description| {
+            // Catch panics, because a description that panics must not prevent the report.
+            let text = match end {
+                Some(end) => labrt::sync::peek_at(end, description),
+                None => labrt::catch_panic(description),
+            };
+            text.unwrap_or_else(|why| format!("a description of the test's state panicked: {why}"))
+        };
+        descriptions.iter().map(text).collect()
+    }
+}
+
+impl fmt::Debug for Context {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Context").field("ops", &self.ops()).finish_non_exhaustive()
+    }
+}
+
+/// A helper thread of a test.
+#[derive(Debug)]
+pub struct Helper<T>(JoinHandle<T>);
+
+impl<T> Helper<T> {
+    /// Returns whether the thread has ended.
+    #[track_caller]
+    pub fn is_finished(&self) -> bool {
+        self.0.is_finished()
+    }
+
+    /// Waits for the thread to end and returns its result. If the thread
+    /// panicked, the calling thread panics too.
+    pub fn join(self) -> T {
+        self.0.join().unwrap_or_else(|payload| match labrt::clock() {
+            // A panic in a simulated thread ends the simulation. The simulation still
+            // runs, so the thread did not panic: it called `exit`.
+            labrt::Clock::Virtual => labrt::thread::exit(),
+            labrt::Clock::Real => std::panic::resume_unwind(payload),
+        })
+    }
+}

@@ -1,0 +1,184 @@
+//! Runs a `#[test]`: once, or as a batch of many seeds.
+
+use std::sync::Arc;
+
+use labrt::{Clock, Failure};
+
+use crate::processes;
+use crate::report::lines::{self, Summary};
+use crate::report::output::{self, TestLines, When};
+use crate::report::{between_lines, bundle, failure_report, logging, recording};
+use crate::run::attempt::{StuckReporter, Test, attempt};
+use crate::run::context::Context;
+use crate::run::early_exit::RunningTest;
+use crate::run::name::TestName;
+use crate::run::options::RunOptions;
+use crate::run::outcome::Outcome;
+use crate::run::progress::{self, Progress};
+use crate::run::shared::Turn;
+
+/// The lock of tests that must not run in parallel. There are three kinds of
+/// such tests: tests in real time, because other tests would disturb their
+/// timing; tests with debug lines, because all tests share one buffer for these
+/// lines; and tests that measure the memory of the process.
+static ALONE: Turn = Turn::new();
+
+/// Runs a test. Every `#[test]` of a lab calls this.
+///
+/// `title` is the course's title, for example `Test (2A): initial election`. The
+/// body must be a closure made in the test function, because the type of the
+/// closure contains the test's name. The environment chooses the clock, the seed
+/// and the number of runs, see [`RunOptions`].
+///
+/// # Panics
+///
+/// If the test failed. Before the panic, this function writes the failure
+/// report.
+pub fn test(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
+    let options = RunOptions::from_env();
+    run(title, body, options, must_be_alone(options), false);
+}
+
+/// Runs a test as [`test()`] does, but not in parallel with other tests that
+/// must run alone: tests that use `test_alone`, and tests in real time. Use
+/// this for tests that measure the process.
+///
+/// # Panics
+///
+/// As for [`test()`].
+pub fn test_alone(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
+    run(title, body, RunOptions::from_env(), true, false);
+}
+
+/// Runs a test as [`test()`] does, but always under the real clock, whatever the
+/// value of `LAB_CLOCK`. Use this for tests that start processes or open
+/// sockets. These tests run one at a time.
+///
+/// # Panics
+///
+/// As for [`test()`].
+pub fn test_in_real_time(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
+    // A real-time run cannot be repeated, so there is nothing to compare.
+    let mut options = RunOptions { check: false, ..RunOptions::from_env().clone() };
+    options.config.clock = Clock::Real;
+    run(title, body, &options, true, true);
+}
+
+/// Runs a test as [`test()`] does, but always in virtual time, whatever the
+/// value of `LAB_CLOCK`. Use this for tests that measure virtual time, and for
+/// tests whose every step must depend only on the seed.
+///
+/// # Panics
+///
+/// As for [`test()`].
+pub fn test_in_virtual_time(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
+    let environment = RunOptions::from_env();
+    let mut options = environment.clone();
+    options.config.clock = Clock::Virtual;
+    // With LAB_CLOCK=real this test runs alone too, so that it takes no CPU time from the
+    // real-time tests.
+    run(title, body, &options, must_be_alone(environment), false);
+}
+
+/// Returns whether the tests run one at a time in this environment.
+fn must_be_alone(environment: &RunOptions) -> bool {
+    environment.config.clock == Clock::Real || environment.verbose > 0
+}
+
+fn run<F: Fn(&Context) + Send + Sync + 'static>(
+    title: &str,
+    body: F,
+    options: &RunOptions,
+    alone: bool,
+    has_own_processes: bool,
+) {
+    processes::serve_if_child();
+    let name = TestName::of::<F>(title);
+    if options.config.clock == Clock::Real && !RunOptions::edits().text.is_empty() {
+        printing::to_stderr("error: the test runs in real time, so it cannot be repeated\n");
+        crate::run::early_exit::end_process(2);
+    }
+    let test =
+        Test { name, body: Arc::new(body), has_own_processes, progress: Progress::default() };
+    logging::install(options);
+    lines::open(options);
+    bundle::prepare(options);
+    output::header(&RunOptions::from_env().config);
+    let _turn = alone.then(|| ALONE.wait());
+    let _running = RunningTest::new(&test.name);
+    let interval = progress::interval(options.config.clock);
+    let _showing = test.progress.show(test.name.path.clone(), interval, between_lines::print);
+    let failure = if options.runs > 1 { batch(&test, options) } else { single(&test, options) };
+    if let Some(failure) = failure {
+        // Do not use `panic!`, which would print the message of the failure report again.
+        std::panic::resume_unwind(Box::new(format!("{title}: {}", failure.message)));
+    }
+}
+
+/// Runs the test once and prints the course's lines.
+fn single(test: &Test, options: &RunOptions) -> Option<Failure> {
+    let immediately = options.config.clock == Clock::Real || logging::streams(options);
+    let when = if immediately { When::Immediately } else { When::AtEnd };
+    let lines = Arc::new(TestLines::new(when));
+    lines.add(&format!("{} ...", test.name.title));
+    let outcome = attempt(test, options, &lines, when_stuck(test, &lines));
+    if outcome.failure().is_none() {
+        lines.add(&outcome.passed_line);
+        lines.flush();
+    }
+    report_outcome(test, &lines, &outcome);
+    outcome.run.result.err()
+}
+
+/// Runs many seeds, up to the first failure. Prints a summary instead of the
+/// course's lines.
+fn batch(test: &Test, options: &RunOptions) -> Option<Failure> {
+    let mut summary = Summary::default();
+    let mut failure = None;
+    for run in 0..options.runs {
+        let mut options = options.clone();
+        options.config.seed = options.config.seed.wrapping_add(run);
+        let lines = Arc::default();
+        let outcome = attempt(test, &options, &lines, when_stuck(test, &lines));
+        summary.add(&outcome);
+        report_outcome(test, &lines, &outcome);
+        failure = outcome.run.result.err();
+        if failure.is_some() {
+            break;
+        }
+    }
+    between_lines::print(summary.line(&test.name));
+    failure
+}
+
+/// Reports a run: adds a line to `LAB_REPORT`. If the run failed, also prints
+/// the failure report and writes a bundle.
+fn report_outcome(test: &Test, lines: &TestLines, outcome: &Outcome) {
+    let edits = RunOptions::edits();
+    if edits.hash.is_some_and(|hash| hash != outcome.run.stats.hash as u32) {
+        between_lines::print(
+            "note: the code has changed, so this is not the run that `lab explain` has found\n",
+        );
+    }
+    if let Some(failure) = outcome.failure().filter(|_| edits.stop.is_none()) {
+        let title = lines.take();
+        let refusal = failure_report::refusal_line(outcome, failure);
+        let line = refusal.or_else(|| failure_report::todo_line(outcome, failure));
+        let text = || title + &failure_report::text(outcome, failure);
+        between_lines::print(line.unwrap_or_else(text));
+    }
+    lines::append(outcome);
+    if edits.text.is_empty() {
+        crate::report::past_runs::add(outcome);
+    }
+    if outcome.failure().is_some() {
+        recording::keep(test, outcome);
+    }
+}
+
+/// Returns the function that reports a run that cannot end. The report is the
+/// same as for a run that ended.
+fn when_stuck(test: &Test, lines: &Arc<TestLines>) -> StuckReporter {
+    let (test, lines) = (test.clone(), Arc::clone(lines));
+    Box::new(move |outcome| report_outcome(&test, &lines, &outcome))
+}

@@ -1,0 +1,73 @@
+//! Fails a test process that ends in the middle of a test.
+//!
+//! If a server calls `std::process::exit(0)`, the process ends with status 0 before
+//! libtest can print a result. `cargo test` would then count all tests as passed.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use crate::platform;
+use crate::run::name::TestName;
+use crate::run::shared::Shared;
+
+/// The exit status of a process that ended too early. It is also libtest's status after a
+/// failed test.
+const FAILED: i32 = 101;
+
+/// The paths of the tests that are running.
+static RUNNING: Shared<Vec<String>> = Shared::new(Vec::new());
+
+/// Whether the tester itself ends the process. It has then printed an error.
+static ENDED_BY_TESTER: AtomicBool = AtomicBool::new(false);
+
+/// A running test.
+#[derive(Debug)]
+pub(crate) struct RunningTest(String);
+
+/// Whether a test has started, and [`check`] is registered.
+static REGISTERED: AtomicBool = AtomicBool::new(false);
+
+/// Whether this process has started a test of a lab.
+pub(crate) fn has_run_a_test() -> bool {
+    REGISTERED.load(Ordering::Relaxed)
+}
+
+impl RunningTest {
+    /// Marks a test as running until this value is dropped.
+    pub(crate) fn new(name: &TestName) -> Self {
+        if !REGISTERED.swap(true, Ordering::Relaxed) {
+            platform::on_exit(check);
+        }
+        RUNNING.with(|running| running.push(name.path.clone()));
+        RunningTest(name.path.clone())
+    }
+}
+
+impl Drop for RunningTest {
+    fn drop(&mut self) {
+        RUNNING.with(|running| {
+            let position = running.iter().position(|path| *path == self.0);
+            running.swap_remove(position.expect("`new` has added the test"));
+        });
+    }
+}
+
+/// Ends the process after an error that the tester has printed.
+pub(crate) fn end_process(status: i32) -> ! {
+    ENDED_BY_TESTER.store(true, Ordering::Relaxed);
+    std::process::exit(status)
+}
+
+/// The system calls this function when the process ends.
+extern "C" fn check() {
+    // A thread that holds the lock now is in a test, and may never release it.
+    let running = RUNNING.try_get().unwrap_or_else(|| vec!["a test".to_owned()]);
+    if running.is_empty() || ENDED_BY_TESTER.load(Ordering::Relaxed) {
+        return;
+    }
+    let text = format!(
+        "--- FAIL: the process ended during {}\n    \
+         a test or a server must not call std::process::exit\n",
+        running.join(", ")
+    );
+    platform::exit_at_once(&text, FAILED);
+}

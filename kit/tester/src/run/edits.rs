@@ -1,0 +1,109 @@
+//! `LAB_EDITS`: how a run differs from that of its seed. `lab explain` writes this variable, and
+//! `docs/explain.md` describes it.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use labrt::Variables;
+use labrt::thread::sleep;
+use labrt::time::{self, Duration};
+
+use crate::run::amounts::Amount;
+use crate::run::context::Context;
+use crate::run::options::RunOptions;
+
+/// The message with which a run ends early. It is no failure: the history is checked now.
+pub(crate) const ENDED: &str = "the run has ended early, as LAB_EDITS demands";
+
+/// The edits of a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Edits {
+    /// The value of the variable.
+    pub(crate) text: String,
+    /// See [`labrt::fork`].
+    pub(crate) forks: Vec<(Duration, u64)>,
+    /// The numbers of the faults that a walk leaves out.
+    pub(crate) skipped: Vec<u64>,
+    /// Whether an unreliable network only delays messages.
+    pub(crate) is_lossless: bool,
+    /// The largest numbers of servers, clients and operations.
+    pub(crate) limits: BTreeMap<Amount, NonZeroUsize>,
+    /// From this time on, no recorded call begins.
+    end: Option<Duration>,
+    /// The clients that make no calls, if there is an `end`.
+    muted: Vec<u64>,
+    /// The run is a try of a search. It stops at this time, and prints no report.
+    pub(crate) stop: Option<Duration>,
+    /// The run is a try, and stops after this many calls.
+    pub(crate) calls: Option<u64>,
+    /// From this time on, the trace has the states of the servers.
+    pub(crate) states: Option<Duration>,
+    /// The end of the hash that the run had when the search found it.
+    pub(crate) hash: Option<u32>,
+}
+
+impl Context {
+    /// Returns whether the clients should begin no more calls, because `lab explain` wants to
+    /// know if the history is already wrong. Ask this in a test that records its history
+    /// itself. Has no effect on the run.
+    pub fn ends_early(&self) -> bool {
+        RunOptions::edits().end.is_some_and(|end| time::peek() >= end)
+    }
+}
+
+impl Edits {
+    /// Reads the variable.
+    pub(crate) fn read(variables: &mut Variables) -> Result<Self, String> {
+        let edits = variables.read("LAB_EDITS", "what `lab explain` has printed", Self::parse)?;
+        Ok(edits.unwrap_or_default())
+    }
+
+    fn parse(text: &str) -> Option<Self> {
+        let time = |text: &str| text.parse().ok().map(Duration::from_micros);
+        let mut edits = Edits { text: text.to_owned(), ..Edits::default() };
+        for edit in text.split_terminator(',') {
+            match Vec::from_iter(edit.split(':'))[..] {
+                ["fork", at, seed] => edits.forks.push((time(at)?, seed.parse().ok()?)),
+                ["skip", fault] => edits.skipped.push(fault.parse().ok()?),
+                ["lossless"] => edits.is_lossless = true,
+                ["servers", most] => _ = edits.limits.insert(Amount::Servers, most.parse().ok()?),
+                ["clients", most] => _ = edits.limits.insert(Amount::Clients, most.parse().ok()?),
+                ["ops", most] => _ = edits.limits.insert(Amount::Operations, most.parse().ok()?),
+                ["end", at] => edits.end = Some(time(at)?),
+                ["mute", client] => edits.muted.push(client.parse().ok()?),
+                ["stop", at] => edits.stop = Some(time(at)?),
+                ["calls", most] => edits.calls = Some(most.parse().ok()?),
+                ["states", at] => edits.states = Some(time(at)?),
+                ["hash", hash] => edits.hash = Some(u32::from_str_radix(hash, 16).ok()?),
+                _ => return None,
+            }
+        }
+        Some(edits)
+    }
+
+    /// Returns whether a try has left only single servers, and these have completed no operation.
+    /// Its failure does not count: many a Raft does nothing without peers, and that would look
+    /// like any other lack of progress.
+    pub(crate) fn have_stalled(&self, context: &Context) -> bool {
+        self.stop.is_some()
+            && self.limits.get(&Amount::Servers) == Some(&NonZeroUsize::MIN)
+            && context.totals().is_some_and(|totals| totals.peers == 1)
+            && context.ops() == 0
+    }
+
+    /// Returns if a client may begin a recorded call. Otherwise ends the run as soon as no
+    /// call is in progress, because only then is the history complete.
+    pub(crate) fn admit(&self, client: usize, in_progress: &AtomicU64) {
+        let Some(end) = self.end else { return };
+        if self.muted.contains(&(client as u64)) {
+            sleep(end.saturating_sub(time::peek()));
+        }
+        if time::peek() >= end {
+            while in_progress.load(Relaxed) > 0 {
+                sleep(Duration::from_millis(1));
+            }
+            panic!("{ENDED}");
+        }
+    }
+}

@@ -1,0 +1,273 @@
+//! Says which filter was meant if a filter selects no test of a lab.
+//!
+//! `cargo test -p raft 2a` runs no test, and still succeeds. libtest does not let the
+//! tester look at the filter, so the tester registers a function that the system calls
+//! when the process ends. If no test has run, this function compares the filter with the
+//! names of the tests. The filter may come from the course's handout: see [`go_names`].
+
+mod go_names;
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::process::Command;
+
+use crate::run::early_exit;
+
+/// The least similarity, from 0 to 1, of a name that may be meant.
+const SIMILAR: f64 = 0.6;
+
+/// The tag of the tests that the course does not have.
+const TORTURE: &str = "X";
+
+/// The options of libtest that take a value.
+const WITH_VALUE: [&str; 5] =
+    ["--color", "--format", "--logfile", "--shuffle-seed", "--test-threads"];
+
+/// The options with which a run without tests may be intended.
+const INTENDED: [&str; 5] = ["--exact", "--help", "--ignored", "--list", "--skip"];
+
+/// Runs before `main` of every program that contains the tester.
+#[ctor::ctor(unsafe)]
+fn register() {
+    // SAFETY: `check` does not unwind, and the process never unloads its code.
+    unsafe { libc::atexit(check) };
+}
+
+/// The system calls this function when the process ends.
+extern "C" fn check() {
+    if early_exit::has_run_a_test() {
+        return;
+    }
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
+    let Some(filter) = only_filter(&arguments).filter(|_| is_test_of(&package)) else { return };
+    let mut tests = tests_of_lab();
+    if tests.iter().any(|test| test.contains(filter)) || is_in_another_binary(filter) {
+        return;
+    }
+    tests.extend(tests_of_other_binaries(Path::new("tests"), &package, &tests));
+    if let Some(hint) = hint(filter, &tests) {
+        printing::to_stderr(format!("{package}: no test matches {filter}; {hint}\n"));
+    }
+}
+
+/// Returns the filter if the arguments of libtest contain exactly one.
+fn only_filter(arguments: &[String]) -> Option<&str> {
+    let mut filters = Vec::new();
+    let mut arguments = arguments.iter().map(String::as_str);
+    while let Some(argument) = arguments.next() {
+        if INTENDED.iter().any(|option| argument.starts_with(option)) {
+            return None;
+        } else if WITH_VALUE.contains(&argument) {
+            arguments.next();
+        } else if !argument.starts_with('-') {
+            filters.push(argument);
+        }
+    }
+    let is_name = |filter: &str| filter.chars().all(|c| c.is_alphanumeric() || "_:".contains(c));
+    match filters[..] {
+        [filter] if is_name(filter) => Some(filter),
+        _ => None,
+    }
+}
+
+/// Whether this program has the name of the package, as the tests of a lab and the
+/// package's unit tests have.
+fn is_test_of(package: &str) -> bool {
+    let program = std::env::current_exe().unwrap_or_default();
+    let name = program.file_stem().unwrap_or_default().to_string_lossy();
+    name.rsplit_once('-').is_some_and(|(name, _hash)| name.replace('_', "-") == package)
+}
+
+/// Returns the tests of this program, without unit tests. These are in modules with the name
+/// `tests`.
+fn tests_of_lab() -> Vec<String> {
+    let program = std::env::current_exe().unwrap_or_default();
+    let Ok(output) = Command::new(program).arg("--list").output() else {
+        return Vec::new();
+    };
+    let lines = String::from_utf8_lossy(&output.stdout);
+    let tests = lines.lines().filter_map(|line| line.strip_suffix(": test"));
+    tests.filter(|test| !test.split("::").any(|part| part == "tests")).map(str::to_owned).collect()
+}
+
+/// Returns the texts of all files in a folder and its subfolders.
+fn sources(path: &Path) -> Vec<String> {
+    match std::fs::read_dir(path) {
+        Ok(entries) => entries.flatten().flat_map(|entry| sources(&entry.path())).collect(),
+        Err(_) => std::fs::read_to_string(path).into_iter().collect(),
+    }
+}
+
+/// Whether the name may belong to a test that the package has in another program, such as
+/// its unit tests: whether it is in the sources. Tags and names in Go are there anyway.
+fn is_in_another_binary(filter: &str) -> bool {
+    let name = leaf(filter);
+    let is_in = |folder| sources(Path::new(folder)).iter().any(|text| text.contains(name));
+    !is_tag(&name.to_uppercase()) && !go_names::is_go_name(name) && (is_in("src") || is_in("tests"))
+}
+
+/// Returns the tests that a lab has in other programs, such as its tests of memory: the words
+/// in their sources that end in a tag of this program.
+fn tests_of_other_binaries(folder: &Path, package: &str, tests: &[String]) -> BTreeSet<String> {
+    let programs = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let others = programs.filter(|program| program.file_name() != package);
+    let texts: Vec<String> = others.flat_map(|program| sources(&program.path())).collect();
+    let words =
+        texts.iter().flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && c != '_'));
+    let is_new_test = |word: &&str| {
+        word.starts_with(char::is_lowercase)
+            && tag(word).is_some_and(|last| tests.iter().any(|test| tag(test) == Some(last)))
+            && tests.iter().all(|test| leaf(test) != *word)
+    };
+    words.filter(is_new_test).map(str::to_owned).collect()
+}
+
+/// Returns the name of a test without its modules.
+fn leaf(test: &str) -> &str {
+    test.rsplit("::").next().unwrap_or(test)
+}
+
+/// Returns the tag at the end of a test's name, such as `2A`.
+fn tag(test: &str) -> Option<&str> {
+    test.rsplit_once('_').map(|(_, tag)| tag).filter(|tag| is_tag(tag))
+}
+
+/// Whether a word looks like a part of a lab, such as `2A` or `MR`.
+fn is_tag(word: &str) -> bool {
+    word.len() <= 2 && word.chars().all(|c| c.is_ascii_digit() || c.is_ascii_uppercase())
+}
+
+/// Names the filter that was probably meant. Returns `None` if the tests are not those of
+/// a lab.
+fn hint(filter: &str, tests: &[String]) -> Option<String> {
+    let tags: BTreeSet<&str> = tests.iter().filter_map(|test| tag(test)).collect();
+    let all_tags = tags.iter().copied().collect::<Vec<_>>().join(", ");
+    if tags.is_empty() {
+        return None;
+    }
+    let upper = filter.to_uppercase();
+    if let Some(tag) = tags.get(upper.as_str()) {
+        return Some(format!("did you mean {tag}? Filters are case-sensitive"));
+    }
+    if is_tag(&upper) && !go_names::is_go_name(filter) {
+        let same_letter = tags.iter().find(|tag| tag.len() == 2 && tag[1..] == upper[1..]);
+        let meant =
+            same_letter.map(|tag| format!("; {upper} may be {tag} here")).unwrap_or_default();
+        return Some(format!(
+            "the years of the course number the labs differently{meant}. This lab has {all_tags}"
+        ));
+    }
+    let meant = go_names::select(filter, tests);
+    if !meant.is_empty() {
+        return Some(format!("did you mean {}?", go_names::arguments(&meant, tests)));
+    }
+    let wanted = go_names::letters(filter);
+    let similarity = |test: &str| {
+        let without_tag = test.rsplit_once('_').map_or("", |(name, _)| name);
+        let to = |name| strsim::normalized_levenshtein(&go_names::letters(name), &wanted);
+        to(test).max(to(without_tag))
+    };
+    let nearest = tests.iter().map(|test| (similarity(test), test));
+    let nearest = nearest.max_by(|(one, _), (other, _)| one.total_cmp(other));
+    Some(match nearest {
+        Some((similarity, test)) if similarity >= SIMILAR => format!("did you mean {test}?"),
+        _ => format!("the tests of this lab end with {all_tags}"),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn hint_for(filter: &str) -> Option<String> {
+        let tests =
+            ["election::initial_election_2A", "agreement::basic_agree_2B", "torture::walk_X"];
+        hint(filter, &tests.map(str::to_owned))
+    }
+
+    #[test]
+    fn the_nearest_filter_is_named() {
+        let part_of_hint = [
+            ("2a", "did you mean 2A? Filters are case-sensitive"),
+            ("3B", "3B may be 2B here. This lab has 2A, 2B, X"),
+            ("basic_agreement", "did you mean agreement::basic_agree_2B?"),
+            ("election::initial_election_2a", "did you mean election::initial_election_2A?"),
+            ("snapshots", "the tests of this lab end with 2A, 2B, X"),
+        ];
+        for (filter, part) in part_of_hint {
+            let hint = hint_for(filter).expect("the tests have tags");
+            assert!(hint.contains(part), "{filter}: {hint}");
+        }
+        assert_eq!(hint("2a", &["log::tests::keeps_order".to_owned()]), None, "unit tests");
+    }
+
+    #[test]
+    fn filters_of_the_handouts_are_translated() {
+        let raft = "a::figure_8_2C a::figure_8_unreliable_2C a::persist_1_2C b::rpc_bytes_2B \
+                    b::follower_failure_2B c::figure_8_2025 d::figure_8_crashes_X";
+        let shards = "a::partition_controller_join_5C a::partition_recovery_reliable_clerks_5C \
+                      b::static_one_shard_group_5A b::join_basic_5A c::partitions_X";
+        let lock = "a::reliable_put_2 a::unreliable_net_2 b::one_client_reliable_2";
+        let service = "a::basic_4B a::speed_4B a::speed_4C";
+        let disks = "test4_basic_5 test4_move_5 test5_disk_use_5";
+        for (tests, filter, meant) in [
+            (raft, "TestFigure82C", "a::figure_8_2C"),
+            (raft, "TestFigure83C", "a::figure_8_2C"),
+            (raft, "figure_8_3C", "a::figure_8_2C"),
+            (raft, "Figure8Unreliable3C", "a::figure_8_unreliable_2C"),
+            (raft, "Unreliable3C", "a::figure_8_unreliable_2C"),
+            (raft, "TestPersist13C", "a::persist_1_2C"),
+            (raft, "RPCBytes", "b::rpc_bytes_2B"),
+            (raft, "For2023TestFollowerFailure2B", "b::follower_failure_2B"),
+            (raft, "TestFigure8", "the filters -- a::figure_8_2C a::figure_8_unreliable_2C"),
+            (shards, "Partition", "partition"),
+            (shards, "TestJoin", "b::join_basic_5A"),
+            // The handout of 2026 has this typo.
+            (shards, "TestStatiOneShardGroup5A", "b::static_one_shard_group_5A"),
+            (lock, "Reliable", "the filters -- a::reliable_put_2 b::one_client_reliable_2"),
+            (lock, "TestUnreliableNet", "a::unreliable_net_2"),
+            (service, "TestSpeed3B", "a::speed_4B"),
+            (service, "TestBasic3A", "a::basic_4B"),
+            (disks, "Test4", "test4"),
+            (disks, "Test5DiskUse", "test5_disk_use_5"),
+            ("a::wc_MR a::indexer_MR", "Wc", "a::wc_MR"),
+        ] {
+            let tests: Vec<String> = tests.split(' ').map(str::to_owned).collect();
+            assert_eq!(hint(filter, &tests), Some(format!("did you mean {meant}?")), "{filter}");
+        }
+    }
+
+    #[test]
+    fn a_go_name_in_the_sources_is_no_test() {
+        // Both words are in this file.
+        assert!(is_in_another_binary("partition"));
+        assert!(!is_in_another_binary("Partition"));
+    }
+
+    #[test]
+    fn tests_of_other_programs_are_found() {
+        let folder = tempfile::tempdir().unwrap();
+        for (program, text) in [
+            ("kvsrv", "fn unreliable_2() {}"),
+            ("memory", "lab_test!(mem_get_2, step_1, LIMIT_2); // unlike basic_2"),
+        ] {
+            std::fs::create_dir(folder.path().join(program)).unwrap();
+            std::fs::write(folder.path().join(program).join("main.rs"), text).unwrap();
+        }
+        let found = tests_of_other_binaries(folder.path(), "kvsrv", &["a::basic_2".to_owned()]);
+        assert_eq!(Vec::from_iter(found), ["mem_get_2"]);
+    }
+
+    #[test]
+    fn only_a_single_filter_counts() {
+        let filter = |line: &str| {
+            let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
+            only_filter(&arguments).map(str::to_owned)
+        };
+        assert_eq!(filter("2a --nocapture --test-threads 1").as_deref(), Some("2a"));
+        for silent in ["", "2a 2b", "2a --exact", "--list 2a", "2a --skip 2b", "a/b"] {
+            assert_eq!(filter(silent), None, "{silent}");
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! The name of a test, and the command that repeats it.
+
+use std::path::Path;
+
+use labrt::Clock;
+
+use crate::run::options::RunOptions;
+
+/// Identifies a test: its package, its libtest path and its title.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct TestName {
+    /// The Cargo package.
+    pub(crate) package: String,
+    /// The path inside the test binary, for example `persistence::figure_8_2C`.
+    pub(crate) path: String,
+    /// The course's title, for example `Test (2C): Figure 8`.
+    pub(crate) title: String,
+}
+
+impl TestName {
+    /// Returns the name of the running test, whose body is of type `F`. libtest
+    /// names the thread after the test. If all tests share the main thread, the
+    /// name comes from the type `F`. The body is a closure, and its type
+    /// contains the name of the test function.
+    pub(crate) fn of<F>(title: &str) -> Self {
+        let mut name =
+            Self::parse(std::any::type_name::<F>(), std::env::var("CARGO_PKG_NAME").ok(), title);
+        if let Some(path) = std::thread::current().name().filter(|path| *path != "main") {
+            path.clone_into(&mut name.path);
+        }
+        name
+    }
+
+    /// Creates a name from the path of a closure's type. `package` is the value
+    /// of `CARGO_PKG_NAME`, which Cargo sets for the processes that it starts.
+    /// If there is no such value, the name of the binary's crate is used as the
+    /// package.
+    fn parse(type_name: &str, package: Option<String>, title: &str) -> Self {
+        let path = type_name.split("::{{closure}}").next().unwrap_or(type_name);
+        let (binary, path) = path.split_once("::").unwrap_or((path, path));
+        TestName {
+            package: package.unwrap_or_else(|| binary.replace('_', "-")),
+            path: path.to_owned(),
+            title: title.to_owned(),
+        }
+    }
+
+    /// Returns the last part of the path. Names of bundles begin with it.
+    pub(crate) fn leaf(&self) -> &str {
+        self.path.rsplit("::").next().unwrap_or(&self.path)
+    }
+
+    /// Whether the name ends in the tag of a course's test, such as `2A`, `MR` or `2025`.
+    pub(crate) fn is_of_course(&self) -> bool {
+        let is_tag = |word: &str| {
+            !word.is_empty() && word.bytes().all(|c| c.is_ascii_digit() || c.is_ascii_uppercase())
+        };
+        self.leaf().rsplit_once('_').is_some_and(|(_, word)| is_tag(word) && word != "X")
+    }
+
+    /// Returns the command that runs only this test, with the variables of one
+    /// run.
+    pub(crate) fn replay_line(&self, options: &RunOptions) -> String {
+        let program = std::env::current_exe().unwrap_or_default();
+        let knows_package = std::env::var_os("CARGO_PKG_NAME").is_some();
+        let command = self.command(&program, knows_package);
+        printing::Shell::HERE.line(options.replay_vars().split(' '), &command)
+    }
+
+    /// Returns the command that explains a failure, if `lab explain` knows this test and run.
+    pub(crate) fn explain_line(&self, options: &RunOptions) -> Option<String> {
+        let is_of_lab =
+            (self.is_of_course() || self.path.ends_with("_X")) && !self.package.ends_with("-tests");
+        let is_plain =
+            options.config.clock == Clock::Virtual && RunOptions::edits().text.is_empty();
+        let (package, test, seed) = (&self.package, self.leaf(), options.config.seed);
+        let command = format!("cargo lab explain {package}:{test} --seed {seed:#x}");
+        let variables = options.config.replay_vars();
+        let others = variables.split(' ').filter(|variable| !variable.starts_with("LAB_SEED="));
+        (is_of_lab && is_plain).then(|| printing::Shell::HERE.line(others, &command))
+    }
+
+    /// Returns the command that runs this test of a test binary.
+    fn command(&self, program: &Path, knows_package: bool) -> String {
+        let Self { package, path, .. } = self;
+        if !knows_package {
+            // The name of the binary does not tell the package: several packages compile the
+            // tests of Raft, each with another Raft.
+            let program = printing::shell_quoted(program.as_os_str().as_encoded_bytes());
+            return format!("{program} {path} --exact --nocapture");
+        }
+        // Keep the profile, because it decides whether an arithmetic
+        // overflow panics.
+        let profile = if cfg!(debug_assertions) { "" } else { " --release" };
+        // A package such as `starter-tests` has the tests of many labs, and Cargo may run
+        // them only if the command names the binary.
+        let file = program.file_stem().unwrap_or_default().to_string_lossy();
+        let binary = file.rsplit_once('-').filter(|_| package.ends_with("-tests"));
+        let binary = binary.map(|(name, _hash)| format!(" --test {}", name.replace('_', "-")));
+        let binary = binary.unwrap_or_default();
+        format!("cargo test{profile} -p {package}{binary} {path} -- --exact --nocapture")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn path_omits_crate_and_closure() {
+        let name = TestName::parse("raft::persistence::figure_8_2C::{{closure}}", None, "");
+        assert_eq!(name.path, "persistence::figure_8_2C");
+        assert_eq!(name.package, "raft");
+    }
+
+    #[test]
+    fn the_last_word_tells_a_test_of_the_course() {
+        let is_of_course = |path| TestName::parse(path, None, "").is_of_course();
+        for path in
+            ["a::b::figure_8_2C", "a::basic_2", "a::wc_MR", "a::b_L1", "a::b_2025", "a::b_T"]
+        {
+            assert!(is_of_course(path), "{path}");
+        }
+        for path in ["a::figure_8_X", "a::leaks_a_thread", "a::part_2A::mine", "a::b_"] {
+            assert!(!is_of_course(path), "{path}");
+        }
+    }
+
+    #[test]
+    fn package_from_cargo_replaces_the_crate_name() {
+        let name = TestName::parse("it::basic", Some("labrpc".to_owned()), "Test: basic");
+        assert_eq!([name.package, name.path, name.title], ["labrpc", "basic", "Test: basic"]);
+    }
+
+    #[test]
+    fn replay_runs_the_code_that_has_failed() {
+        let command = |package: Option<&str>, program: &str| {
+            let name = TestName::parse("raft::a::x_2A", package.map(str::to_owned), "");
+            name.command(Path::new(program), package.is_some()).replace(" --release", "")
+        };
+        assert_eq!(
+            command(Some("raft"), "/deps/raft-12ab"),
+            "cargo test -p raft a::x_2A -- --exact --nocapture"
+        );
+        assert_eq!(
+            command(Some("starter-tests"), "/deps/kvsrv_memory-12ab"),
+            "cargo test -p starter-tests --test kvsrv-memory a::x_2A -- --exact --nocapture"
+        );
+        assert_eq!(
+            command(None, "/my deps/raft-12ab"),
+            "'/my deps/raft-12ab' a::x_2A --exact --nocapture"
+        );
+    }
+}

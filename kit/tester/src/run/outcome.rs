@@ -1,0 +1,105 @@
+//! The outcome of a run. Every report is made from an outcome.
+
+use labrt::{Failure, Run};
+
+use crate::faults::coverage::Covered;
+use crate::run::name::TestName;
+use crate::run::options::RunOptions;
+
+/// The counts of all clusters of a test.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Totals {
+    /// Servers of the largest cluster.
+    pub(crate) peers: usize,
+    /// Servers of all clusters.
+    pub(crate) servers: usize,
+    /// The number of requests sent, including lost requests.
+    pub(crate) rpcs: u64,
+    /// The number of bytes of requests and of delivered replies.
+    pub(crate) bytes: u64,
+}
+
+/// The outcome of a run of a test.
+#[derive(Clone, Debug)]
+pub(crate) struct Outcome {
+    /// The test.
+    pub(crate) test: TestName,
+    /// The options of the run, with the seed of this run.
+    pub(crate) options: RunOptions,
+    /// The failure, times, trace and backtraces.
+    pub(crate) run: Run<()>,
+    /// The counts of the clusters, or `None` if there were no clusters.
+    pub(crate) totals: Option<Totals>,
+    /// The number of operations or agreements.
+    pub(crate) ops: u64,
+    /// The number of crashes, cuts and other faults of servers.
+    pub(crate) faults: u64,
+    /// The number of post-run checks that gave up without a result.
+    pub(crate) unknown: u64,
+    /// The number of warnings about the run.
+    pub(crate) warnings: u64,
+    /// The faults and situations of the run.
+    pub(crate) covered: Covered,
+    /// Whether a repeated run can explain the failure better.
+    pub(crate) replay_explains: bool,
+    /// The line that is printed if the run passed.
+    pub(crate) passed_line: String,
+    /// How long the test took without the wait for killed servers, if it got that far.
+    pub(crate) taken: Option<std::time::Duration>,
+    /// The state of the servers and of other parts, if the run failed.
+    pub(crate) descriptions: Vec<String>,
+    /// Files for the bundle: names and contents.
+    pub(crate) attachments: Vec<(String, Vec<u8>)>,
+    /// Debug lines that are not written yet.
+    pub(crate) log: String,
+}
+
+impl Outcome {
+    /// Returns the failure of the run, or `None` if the run passed.
+    pub(crate) fn failure(&self) -> Option<&Failure> {
+        self.run.result.as_ref().err()
+    }
+
+    /// The command that repeats this run.
+    pub(crate) fn replay_line(&self) -> String {
+        self.test.replay_line(&self.options)
+    }
+}
+
+#[cfg(test)]
+impl Outcome {
+    /// Creates the outcome of a run of the test `election::x_2A` with seed 0x2a
+    /// and this result. All other fields are empty.
+    pub(crate) fn example(result: Result<(), Failure>) -> Self {
+        let mut options = RunOptions::default();
+        options.config.seed = 0x2a;
+        Outcome {
+            test: TestName {
+                package: "raft".to_owned(),
+                path: "election::x_2A".to_owned(),
+                title: "Test (2A): x".to_owned(),
+            },
+            options,
+            run: Run {
+                result,
+                callers: Vec::new(),
+                notes: Vec::new(),
+                stats: labrt::Stats::default(),
+                events: Vec::new(),
+                backtraces: Vec::new(),
+            },
+            totals: None,
+            ops: 0,
+            faults: 0,
+            unknown: 0,
+            warnings: 0,
+            covered: Covered::default(),
+            replay_explains: false,
+            taken: None,
+            passed_line: "  ... Passed".to_owned(),
+            descriptions: Vec::new(),
+            attachments: Vec::new(),
+            log: String::new(),
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Shows the progress of a test that runs for long.
+//!
+//! A thread outside the run prints the lines. It only reads counters, so it has no effect
+//! on the run.
+
+#![expect(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "watches a run from outside, on the real clock"
+)]
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::time::{Duration, Instant};
+
+use labrt::{Clock, RemoteClock};
+
+use crate::run::context::Context;
+use crate::run::shared::Shared;
+
+/// Returns the real time between two lines. On the real clock, many tests of the course
+/// rightly take half a minute.
+pub(crate) fn interval(clock: Clock) -> Duration {
+    Duration::from_secs(if clock == Clock::Virtual { 10 } else { 60 })
+}
+
+/// The latest run of a test. Clones refer to the same test.
+#[derive(Clone, Default)]
+pub(crate) struct Progress(Arc<Shared<Option<LatestRun>>>);
+
+struct LatestRun {
+    seed: u64,
+    /// Not the whole context, which must be freed with its run.
+    ops: Arc<AtomicU64>,
+    /// `None` in real time.
+    clock: Option<RemoteClock>,
+}
+
+impl Progress {
+    /// Follows the run of the caller from now on.
+    pub(crate) fn follow(&self, seed: u64, context: &Context) {
+        let run = LatestRun { seed, ops: context.op_counter(), clock: RemoteClock::of_this_run() };
+        self.0.with(|latest| *latest = Some(run));
+    }
+
+    /// Calls `print` with a line after each interval, until the result is dropped.
+    pub(crate) fn show(
+        &self,
+        test: String,
+        interval: Duration,
+        print: impl Fn(String) + Send + 'static,
+    ) -> Sender<()> {
+        let ((showing, end), progress, begin) = (channel(), self.clone(), Instant::now());
+        // If the system cannot start a thread, the test still works without the lines.
+        let _ = std::thread::Builder::new().spawn(move || {
+            while end.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
+                if let Some(state) = progress.0.with(|run| run.as_ref().map(LatestRun::state)) {
+                    let seconds = begin.elapsed().as_secs();
+                    print(format!("still running after {seconds} s: {test}, {state}\n"));
+                }
+            }
+        });
+        showing
+    }
+}
+
+impl LatestRun {
+    fn state(&self) -> String {
+        let (seed, ops) = (self.seed, self.ops.load(Ordering::Relaxed));
+        let Some(clock) = &self.clock else { return format!("{ops} operations") };
+        let time = clock.read().as_secs_f64();
+        format!("seed {seed:#x}, virtual time {time:.1} s, {ops} operations")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn line_names_the_seed_the_virtual_time_and_the_operations() {
+        let (progress, context) = (Progress::default(), Context::new(Arc::default()));
+        let followed = progress.clone();
+        let run = labrt::run(&labrt::Config::default(), move || {
+            followed.follow(42, &context);
+            context.raise_ops(7);
+            labrt::thread::sleep(Duration::from_secs(23));
+        });
+        assert_eq!(run.result, Ok(()));
+        let (printed, lines) = channel();
+        let print = move |line| _ = printed.send(line);
+        let showing = progress.show("a::b".to_owned(), Duration::from_millis(1), print);
+        let line = lines.recv().expect("the thread prints");
+        let end = " s: a::b, seed 0x2a, virtual time 23.0 s, 7 operations\n";
+        assert!(line.starts_with("still running after ") && line.ends_with(end), "{line}");
+        drop(showing);
+        // This loop ends when the thread has ended.
+        lines.iter().for_each(drop);
+    }
+}

@@ -1,0 +1,14 @@
+//! What the tests of similar labs share. No other part of the tester knows kinds of labs.
+//!
+//! | file | contents |
+//! |---|---|
+//! | [`clients`] | the clients of a test, and the history of their calls |
+//! | [`kv`] | shared tests and checks of the key/value labs of 2018 to 2024 |
+//! | [`versioned`] | the same for the labs of 2025 and 2026, whose keys have versions |
+//! | [`sharded`] | groups of servers that hand shards over, for the sharded labs |
+
+pub mod clients;
+pub mod kv;
+mod portable;
+pub mod sharded;
+pub mod versioned;

@@ -1,0 +1,152 @@
+//! Many keys, large values, and texts that are not plain words.
+
+use std::sync::Arc;
+
+use labrt::time::Duration;
+
+use super::client::Client;
+use super::harness::Harness;
+use super::history::Calls;
+use super::values::{Brief, first_difference};
+use crate::cluster::node::Node;
+use crate::faults::{Crashes, one_of};
+use crate::randstring;
+use crate::run::amounts::Amount;
+
+/// Texts that break a program which joins, splits, trims or cuts strings, or which takes an
+/// empty string for no string.
+pub(super) const ODD: [&str; 14] = [
+    "",
+    " ",
+    "a",
+    "a ",
+    "a b",
+    "a,b",
+    "a:b",
+    "a=b;",
+    "a|b",
+    "a\nb",
+    "a\0b",
+    "\"a\\",
+    "../a",
+    "é世🦀",
+];
+
+/// The number of small keys.
+const KEYS: usize = 2100;
+
+/// The sizes of the large values. They do not fit into 16 and into 20 bits.
+const LARGE: [usize; 2] = [70_000, 1_100_000];
+
+/// The number of clients that share the work.
+const CLIENTS: usize = 20;
+
+/// The time limit. A service may execute one operation after the other, each in 30 ms.
+const LIMIT: Duration = Duration::from_secs(280);
+
+/// What a test with a [`Bulk`] [asks for](crate::Context::asks_more).
+const RULE: &str = "keys and values are any strings, of any size and in any number";
+
+/// The calls with which a test stores data in any kind of service.
+pub trait Store: Send + Sync + 'static {
+    /// Creates a key that no client has written.
+    fn create(&self, key: &str, value: &str);
+
+    /// Returns the value of a key, or `None` if the service says that there is no such key.
+    fn fetch(&self, key: &str) -> Option<String>;
+}
+
+/// The data that a test has stored: thousands of keys, more than a megabyte, and odd texts.
+#[must_use = "check the data later"]
+pub struct Bulk(Arc<Vec<(String, String)>>);
+
+impl Bulk {
+    /// Stores the data. `is_wanted` chooses the small keys, for example those of one shard.
+    #[track_caller]
+    pub fn write<N: Node, C: Send + Sync + 'static, R: Calls>(
+        harness: &Harness<N, C, R>,
+        is_wanted: impl Fn(&str) -> bool,
+    ) -> Self
+    where
+        Client<C, R>: Store,
+    {
+        let context = harness.cluster().context();
+        context.asks_more(RULE);
+        context.set_limit(LIMIT);
+        let keys = (0..).map(|i| format!("b{i}")).filter(|key| is_wanted(key));
+        let keys = keys.take(Amount::Operations.up_to(KEYS));
+        let mut pairs = Vec::from_iter(keys.map(|key| (key, randstring(3))));
+        for text in ODD {
+            pairs.push((text.to_owned(), randstring(3) + one_of(&ODD)));
+            pairs.push((format!("v{text}"), text.to_owned()));
+        }
+        pairs.push(("é".repeat(200), "é".repeat(200)));
+        // The large values come last, because many servers copy their whole log for each call.
+        let large = |size: usize| (format!("b{size} bytes"), randstring(20).repeat(size / 20));
+        pairs.extend(LARGE.map(large));
+        let bulk = Bulk(Arc::new(pairs));
+        bulk.share(harness, |client, key, value| client.create(key, value));
+        context.cover("a service holds thousands of keys and a megabyte", true);
+        bulk
+    }
+
+    /// Fails unless all keys have their values.
+    #[track_caller]
+    pub fn check<N: Node, C: Send + Sync + 'static, R: Calls>(self, harness: &Harness<N, C, R>)
+    where
+        Client<C, R>: Store,
+    {
+        self.share(harness, |client, key, value| match client.fetch(key) {
+            Some(found) if found == value => {}
+            Some(found) => panic!("get({}): {}", Brief(key), first_difference(value, &found)),
+            None => panic!("get({}): the key is missing; expected {}", Brief(key), Brief(value)),
+        });
+    }
+
+    /// Lets clients do some work for each pair.
+    #[track_caller]
+    fn share<N: Node, C: Send + Sync + 'static, R: Calls>(
+        &self,
+        harness: &Harness<N, C, R>,
+        work: fn(&Client<C, R>, &str, &str),
+    ) {
+        let (pairs, clients) = (Arc::clone(&self.0), Amount::Clients.up_to(CLIENTS));
+        harness.spawn_clients_and_wait(clients, move |number, client| {
+            let own = pairs.iter().skip(number).step_by(clients);
+            own.for_each(|(key, value)| work(client, key, value));
+        });
+    }
+}
+
+impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R>
+where
+    Client<C, R>: Store,
+{
+    /// Stores a [`Bulk`] while one of three servers is away. Then this server must catch up,
+    /// because another one goes away. If servers may restart, they all do so in between.
+    #[track_caller]
+    pub fn check_sizes(&self, crashes: Crashes) {
+        let cluster = self.cluster();
+        if cluster.n() < 3 {
+            let bulk = Bulk::write(self, |_| true);
+            if crashes == Crashes::Restart {
+                self.restart_all();
+            }
+            return bulk.check(self);
+        }
+        // In some labs a server that is cut off keeps its callers waiting.
+        let away = |server: usize, is_away: bool| {
+            cluster.set_deaf(server, is_away);
+            if is_away { cluster.disconnect(server) } else { cluster.connect(server) }
+        };
+        away(0, true);
+        let bulk = Bulk::write(self, |_| true);
+        away(0, false);
+        labrt::thread::sleep(Duration::from_secs(2));
+        if crashes == Crashes::Restart {
+            self.restart_all();
+        }
+        away(1, true);
+        bulk.check(self);
+    }
+}

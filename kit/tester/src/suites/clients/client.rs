@@ -1,0 +1,81 @@
+//! A clerk with its own connections. The tester counts and records its calls.
+
+use std::fmt;
+use std::sync::Arc;
+
+use labrt::thread;
+
+use super::history::{Calls, History, RecordedCall};
+use super::verdict;
+use crate::cluster::clerk::ClerkEnds;
+use crate::run::context::Context;
+
+/// A clerk and its connections.
+///
+/// The calls of a client count as operations of the test. After
+/// [`record_as`](Self::record_as), the test's history also records the client's
+/// calls.
+pub struct Client<C, R: Calls> {
+    clerk: C,
+    ends: ClerkEnds,
+    context: Context,
+    history: Arc<History<R>>,
+    /// The client's number in the history, if its calls are recorded.
+    number: Option<usize>,
+}
+
+impl<C, R: Calls> Client<C, R> {
+    /// Creates a client whose clerk uses these ends.
+    pub(super) fn new(
+        clerk: C,
+        ends: ClerkEnds,
+        context: Context,
+        history: Arc<History<R>>,
+    ) -> Self {
+        Client { clerk, ends, context, history, number: None }
+    }
+
+    /// Starts to record this client's calls in the history of the test, as the
+    /// calls of client `number`.
+    pub fn record_as(&mut self, number: usize) {
+        self.number = Some(number);
+        verdict::check_at_end(&self.context, &self.history);
+    }
+
+    /// Logs the start of a call, and begins to record the call.
+    pub fn begin(&self, what: fmt::Arguments<'_>) -> RecordedCall<'_, R> {
+        log::debug!(target: "CLNT", "{} calls {what}", thread::label());
+        RecordedCall::begin(&self.context, self.number.map(|number| (&*self.history, number)))
+    }
+
+    /// Logs and counts a call that has returned with `reply`.
+    pub fn done(&self, reply: &dyn fmt::Display) {
+        log::debug!(target: "CLNT", "{} receives {reply}", thread::label());
+        self.context.add_op();
+    }
+
+    /// The test that the client belongs to.
+    pub(crate) fn context(&self) -> &Context {
+        &self.context
+    }
+
+    /// The clerk itself, for calls that are neither counted nor recorded.
+    pub fn clerk(&self) -> &C {
+        &self.clerk
+    }
+
+    /// Enables calls to these servers.
+    pub fn connect(&self, servers: impl IntoIterator<Item = usize>) {
+        self.ends.connect(servers);
+    }
+
+    /// Disables calls to these servers.
+    pub fn disconnect(&self, servers: impl IntoIterator<Item = usize>) {
+        self.ends.disconnect(servers);
+    }
+
+    /// Removes the clerk from the network.
+    pub fn delete(self) {
+        self.ends.delete();
+    }
+}

@@ -1,0 +1,185 @@
+//! A cluster of servers and its clerks.
+
+use std::sync::Arc;
+
+use labrpc::{ClientEnd, Name, Network};
+
+use super::client::Client;
+use super::history::{Calls, History};
+use super::partitioner::{ELECTION_TIMEOUT, Partitioner};
+use crate::cluster::Cluster;
+use crate::cluster::clerk::ClerkEnds;
+use crate::cluster::node::Node;
+use crate::faults::LateRequests;
+use crate::run::context::{Context, Helper};
+
+/// A cluster of servers, with a factory for its clerks.
+pub struct Harness<N: Node, C, R: Calls> {
+    cluster: Cluster<N>,
+    clerks: Arc<ClerkFactory<C, R>>,
+    /// How many times longer than `max_raft_state` a log may be.
+    log_factor: usize,
+}
+
+/// Makes clients. All threads of a test share the factory, but the cluster
+/// belongs to the test's own thread.
+struct ClerkFactory<C, R: Calls> {
+    context: Context,
+    network: Network,
+    servers: Vec<Name>,
+    make: Box<dyn Fn(Vec<ClientEnd>) -> C + Send + Sync>,
+    history: Arc<History<R>>,
+}
+
+impl<C, R: Calls> ClerkFactory<C, R> {
+    /// Makes a clerk that can reach the servers `to`. The clerk gets its ends in
+    /// random order, so that it cannot know which end leads to which server.
+    fn make_clerk(&self, to: impl IntoIterator<Item = usize>) -> Client<C, R> {
+        self.make_clerk_behind(to, ClientEnd::clone)
+    }
+
+    /// Makes a clerk as [`make_clerk`](Self::make_clerk) does, but the clerk gets
+    /// the ends that `wrap` returns.
+    fn make_clerk_behind(
+        &self,
+        to: impl IntoIterator<Item = usize>,
+        wrap: impl Fn(&ClientEnd) -> ClientEnd,
+    ) -> Client<C, R> {
+        let ends = ClerkEnds::new(&self.network, &self.servers);
+        let mut shuffled: Vec<ClientEnd> = ends.ends().iter().map(wrap).collect();
+        labrt::rng().shuffle(&mut shuffled);
+        // The constructor may make calls, which a minority of the servers cannot answer.
+        let (all, to) = (0..self.servers.len(), Vec::from_iter(to));
+        ends.connect(all.clone());
+        let clerk = (self.make)(shuffled);
+        ends.disconnect(all.filter(|server| !to.contains(server)));
+        Client::new(clerk, ends, self.context.clone(), Arc::clone(&self.history))
+    }
+}
+
+impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
+    /// Creates a harness around a cluster. `make` makes a clerk from its ends.
+    pub fn new(
+        cluster: Cluster<N>,
+        make: impl Fn(Vec<ClientEnd>) -> C + Send + Sync + 'static,
+    ) -> Self {
+        let clerks = Arc::new(ClerkFactory {
+            context: cluster.context().clone(),
+            network: cluster.network().clone(),
+            servers: cluster.names().to_vec(),
+            make: Box::new(make),
+            history: History::new(),
+        });
+        Harness { cluster, clerks, log_factor: 8 }
+    }
+
+    /// The cluster, to crash, disconnect and partition its servers.
+    pub fn cluster(&self) -> &Cluster<N> {
+        &self.cluster
+    }
+
+    /// The indices of all servers.
+    pub fn all(&self) -> std::ops::Range<usize> {
+        0..self.cluster.n()
+    }
+
+    /// Makes a clerk that can reach the servers `to`. Its constructor can reach all servers.
+    pub fn make_clerk(&self, to: impl IntoIterator<Item = usize>) -> Client<C, R> {
+        self.clerks.make_clerk(to)
+    }
+
+    /// Makes a clerk that can reach all servers. Its messages can be late, and
+    /// its requests can arrive again.
+    pub(super) fn make_late_clerk(&self) -> Client<C, R> {
+        let late =
+            if R::KNOWS_REPEATS { LateRequests::default() } else { LateRequests::in_order() };
+        late.set(250);
+        late.delay_replies(25);
+        self.clerks.make_clerk_behind(self.all(), |end| late.wrap(end))
+    }
+
+    /// Starts `n` threads, each with a clerk that can reach all servers. A
+    /// thread deletes its clerk when `work` returns.
+    #[track_caller]
+    pub fn spawn_clients<T: Send + 'static>(
+        &self,
+        n: usize,
+        work: impl Fn(usize, &mut Client<C, R>) -> T + Send + Sync + 'static,
+    ) -> Vec<Helper<T>> {
+        let work = Arc::new(work);
+        let spawn = |i: usize| {
+            let (clerks, work) = (Arc::clone(&self.clerks), Arc::clone(&work));
+            self.cluster.context().spawn(format!("client {i}"), move || {
+                let mut client = clerks.make_clerk(0..clerks.servers.len());
+                let done = work(i, &mut client);
+                client.delete();
+                done
+            })
+        };
+        (0..n).map(spawn).collect()
+    }
+
+    /// Runs `n` threads, each with a clerk. Waits for all threads and returns
+    /// their results in order.
+    #[track_caller]
+    pub fn spawn_clients_and_wait<T: Send + 'static>(
+        &self,
+        n: usize,
+        work: impl Fn(usize, &mut Client<C, R>) -> T + Send + Sync + 'static,
+    ) -> Vec<T> {
+        self.spawn_clients(n, work).into_iter().map(Helper::join).collect()
+    }
+
+    /// Starts a thread that partitions the servers at random, about once a
+    /// second.
+    #[track_caller]
+    pub fn start_partitioner(&self) -> Partitioner {
+        Partitioner::start(self.cluster.context(), self.cluster.wiring())
+    }
+
+    /// Returns a majority and a minority. The minority contains the leader, or
+    /// server 0 if there is no leader.
+    pub fn partition_from_leader(&self) -> (Vec<usize>, Vec<usize>) {
+        self.cluster.make_partition(self.cluster.leader().unwrap_or(0))
+    }
+
+    /// Replaces the factor 8 of [`check_log_size`](Self::check_log_size).
+    #[must_use]
+    pub fn with_log_factor(self, log_factor: usize) -> Self {
+        Harness { log_factor, ..self }
+    }
+
+    /// Fails the test if the log of a server is longer than 8 times
+    /// `max_raft_state`, the size in bytes above which a server must trim its
+    /// log.
+    #[track_caller]
+    pub fn check_log_size(&self, max_raft_state: usize) {
+        let (size, factor) = (self.cluster.log_size(), self.log_factor);
+        if size > factor * max_raft_state {
+            let text = format!("logs were not trimmed ({size} > {factor}*{max_raft_state})");
+            self.cluster.context().fatal(text);
+        }
+    }
+
+    /// Fails the test if a server has saved a snapshot of more than `limit`
+    /// bytes.
+    #[track_caller]
+    pub fn check_snapshot_size(&self, limit: usize) {
+        let size = self.cluster.snapshot_size();
+        if size > limit {
+            self.cluster.context().fatal(format!("snapshot too large ({size} > {limit})"));
+        }
+    }
+
+    /// Crashes all servers. A second later, starts and connects all servers.
+    pub fn restart_all(&self) {
+        for i in self.all() {
+            self.cluster.crash(i);
+        }
+        labrt::thread::sleep(ELECTION_TIMEOUT);
+        for i in self.all() {
+            self.cluster.start(i);
+        }
+        self.cluster.connect_living();
+    }
+}

@@ -1,0 +1,115 @@
+//! The history of a test: the calls of its recorded clients.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use porcupine::{Limits, Operation, Verdict};
+
+use super::page::{CheckedPage, Frame};
+use crate::run::context::Context;
+use crate::run::options::RunOptions;
+use crate::run::shared::Shared;
+
+/// The calls to one kind of service: what a history records about them, and how
+/// to check the history.
+///
+/// A value of the type holds what the operations of one history share.
+pub trait Calls: Default + Send + 'static {
+    /// The input of an operation.
+    type Input: Send;
+    /// The output of an operation.
+    type Output: Send;
+
+    /// Whether a server knows that a request has arrived again, so that both copies
+    /// get the same reply. If not, tests repeat a request only after its first copy.
+    const KNOWS_REPEATS: bool;
+
+    /// Returns the history in the format that the program `porcupine` reads, if there
+    /// is one for this kind of service.
+    fn log(_history: &[Operation<Self::Input, Self::Output>]) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// Checks whether the history is linearizable.
+    fn check(history: &[Operation<Self::Input, Self::Output>], limits: Limits) -> Verdict;
+
+    /// Checks the history and returns the HTML page that shows it.
+    fn page(
+        history: &[Operation<Self::Input, Self::Output>],
+        limits: Limits,
+        frame: &Frame,
+    ) -> CheckedPage;
+}
+
+/// The recorded calls of a test, in the order of their returns.
+///
+/// The second field counts the calls in progress.
+pub(crate) struct History<R: Calls>(Shared<Record<R>>, AtomicU64);
+
+struct Record<R: Calls> {
+    operations: Vec<Operation<R::Input, R::Output>>,
+    calls: R,
+    /// Whether [`History::mark_checked`] was called.
+    is_checked: bool,
+}
+
+// Implemented by hand, because `derive` would require `R::Input: Default`.
+impl<R: Calls> Default for Record<R> {
+    fn default() -> Self {
+        Record { operations: Vec::new(), calls: R::default(), is_checked: false }
+    }
+}
+
+/// A client's call that has not returned yet.
+pub struct RecordedCall<'a, R: Calls> {
+    /// The history and the client's number in the history, if the call is
+    /// recorded.
+    target: Option<(&'a History<R>, usize)>,
+    context: &'a Context,
+    /// The time of the call in the history.
+    call: i64,
+}
+
+impl<'a, R: Calls> RecordedCall<'a, R> {
+    /// Begins a call now.
+    pub(super) fn begin(context: &'a Context, target: Option<(&'a History<R>, usize)>) -> Self {
+        if let Some((History(_, in_progress), client)) = target {
+            RunOptions::edits().admit(client, in_progress);
+            in_progress.fetch_add(1, Relaxed);
+        }
+        RecordedCall { target, context, call: context.history_time() }
+    }
+
+    /// Records a call that returns now. `describe` returns its input and output.
+    pub fn end(self, describe: impl FnOnce(&mut R) -> (R::Input, R::Output)) {
+        let Some((history, client)) = self.target else { return };
+        let (call, ret) = (self.call, self.context.history_time());
+        history.1.fetch_sub(1, Relaxed);
+        history.0.with(|record| {
+            let (input, output) = describe(&mut record.calls);
+            record.operations.push(Operation { client, input, call, output, ret });
+        });
+    }
+}
+
+impl<R: Calls> History<R> {
+    /// Creates an empty history.
+    pub(crate) fn new() -> Arc<Self> {
+        Arc::new(History(Shared::new(Record::default()), 0.into()))
+    }
+
+    /// Returns `true` only at the first call. Register a check of the history
+    /// only if this returns `true`, so that the history is checked once.
+    pub(super) fn mark_checked(&self) -> bool {
+        !self.0.with(|record| std::mem::replace(&mut record.is_checked, true))
+    }
+
+    /// Calls `read` with the recorded calls. Use this only after the run,
+    /// because `read` may take long and runs while the history is locked.
+    pub(super) fn with_operations<T>(
+        &self,
+        read: impl FnOnce(&[Operation<R::Input, R::Output>]) -> T,
+    ) -> T {
+        self.0.with(|record| read(&record.operations))
+    }
+}

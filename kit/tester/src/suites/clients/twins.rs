@@ -1,0 +1,50 @@
+//! New clients of two leaders, whose requests look alike.
+
+use std::sync::Arc;
+
+use super::bulk::Store;
+use super::client::Client;
+use super::harness::Harness;
+use super::history::Calls;
+use super::mix::RandomCalls;
+use crate::cluster::node::Node;
+use crate::faults::twins;
+use crate::run::amounts::Amount;
+
+/// The number of keys, which is the largest number of clients in a round.
+const KEYS: usize = 8;
+
+/// The number of rounds.
+const ROUNDS: usize = 5;
+
+impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R>
+where
+    Client<C, R>: RandomCalls + Store,
+{
+    /// Makes rounds of [`twins`]. Each client has a key with a value of its own, so the history
+    /// shows it if a client gets the reply to another client's request.
+    #[track_caller]
+    pub fn check_twins(&self) {
+        let keys = 0..Amount::Clients.up_to(KEYS).next_multiple_of(2);
+        let mut checker = self.make_clerk(self.all());
+        checker.record_as(KEYS);
+        keys.clone().for_each(|key| checker.create(&key.to_string(), &format!("<{key}>")));
+        for round in 0..ROUNDS {
+            let mut numbers = keys.clone();
+            let clients = twins(self.cluster(), |leader| {
+                let number = numbers.next().expect("there is a key for each client");
+                let mut client = self.make_clerk([leader]);
+                client.record_as(number);
+                let client = Arc::new(client);
+                let (caller, text) = (Arc::clone(&client), format!("<{number} {round}>"));
+                let call = move || caller.read_or_write(&number.to_string(), &text);
+                (client, self.cluster().context().spawn(format!("client {number}"), call))
+            });
+            for (client, call) in clients {
+                client.connect(self.all());
+                call.join();
+            }
+            keys.clone().for_each(|key| checker.read(&key.to_string()));
+        }
+    }
+}

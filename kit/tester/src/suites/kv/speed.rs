@@ -1,0 +1,39 @@
+//! Checks that sequential operations are fast enough.
+
+use labrt::time::Duration;
+
+use super::appends::{check_clnt_appends, element};
+use super::calls::Harness;
+use super::clerk::Clerk;
+use crate::cluster::node::Node;
+use crate::run::stopwatch::Stopwatch;
+
+/// The number of operations.
+const OPERATIONS: usize = 1000;
+
+/// The time limit per operation. With this limit, a server must execute at
+/// least three operations in each heartbeat interval of 100 ms.
+const PER_OPERATION: Duration = Duration::from_nanos(100_000_000 / 3);
+
+/// One client appends 1,000 times, in at most 33.33 s. In virtual time the run
+/// may also use at most 33.33 s of CPU time for this.
+///
+/// # Panics
+///
+/// If this takes longer, or an element is lost.
+#[track_caller]
+pub fn speed<N: Node, C: Clerk>(harness: &Harness<N, C>) {
+    let client = harness.make_clerk(harness.all());
+    let clerk = client.clerk();
+    // Wait for a first reply, so that the time of the election is not measured.
+    clerk.get("x");
+
+    let stopwatch = Stopwatch::start();
+    for j in 0..OPERATIONS {
+        clerk.append("x", &element(0, j));
+    }
+    let taken = stopwatch.stop();
+
+    check_clnt_appends(0, &clerk.get("x"), OPERATIONS);
+    taken.assert_at_most(PER_OPERATION * OPERATIONS as u32, OPERATIONS);
+}

@@ -1,0 +1,61 @@
+//! The shard master of a lab, as the tests use it.
+
+use labrpc::ClientEnd;
+
+use crate::cluster::node::{Node, Setup};
+use crate::sharded::Gid;
+
+/// A clerk of the shard master.
+pub trait Admin: Send + Sync {
+    /// Adds a group with these servers.
+    fn join(&self, gid: Gid, servers: &[String]);
+
+    /// Removes a group.
+    fn leave(&self, gid: Gid);
+
+    /// Gives a shard to a group.
+    fn move_shard(&self, shard: usize, gid: Gid);
+}
+
+/// Makes the servers and the clerks of a shard master; see
+/// [`shard_master!`](crate::shard_master!).
+#[derive(Clone, Copy, Debug)]
+pub struct Master {
+    /// Makes a server.
+    pub make_server: fn(Setup) -> Box<dyn Node>,
+    /// Makes a clerk from its ends to the servers.
+    pub make_admin: fn(Vec<ClientEnd>) -> Box<dyn Admin>,
+}
+
+/// Returns the [`Master`] with these types of server and
+/// clerk. The server has the function `make(ends, me)`. The clerk has the function
+/// `new(ends)`, and the methods of [`Admin`].
+#[macro_export]
+macro_rules! shard_master {
+    ($server:ty, $clerk:ty) => {{
+        $crate::node! {
+            struct MasterNode($server) without is_leader;
+        }
+
+        struct MasterClerk($clerk);
+
+        impl $crate::sharded::y2015::Admin for MasterClerk {
+            fn join(&self, gid: u64, servers: &[String]) {
+                self.0.join(gid, servers);
+            }
+
+            fn leave(&self, gid: u64) {
+                self.0.leave(gid);
+            }
+
+            fn move_shard(&self, shard: usize, gid: u64) {
+                self.0.move_shard(shard, gid);
+            }
+        }
+
+        $crate::sharded::y2015::Master {
+            make_server: |setup| Box::new(MasterNode(<$server>::make(setup.ends, setup.me))),
+            make_admin: |ends| Box::new(MasterClerk(<$clerk>::new(ends))),
+        }
+    }};
+}

@@ -1,0 +1,47 @@
+//! Shared tests and checks of the key/value labs of 2025 and 2026.
+//!
+//! In these labs every key has a version: the number of puts since the key was
+//! created. A put names the version that it expects, and fails if the key has
+//! another version. So a repeated put does no harm, and the servers need not
+//! remember their clients. The cost is an unclear answer: if a client has
+//! repeated a put and the key has another version, the client cannot know whether
+//! its own put was the one that changed the version. The clerk then returns
+//! [`KvError::Maybe`].
+//!
+//! A lab provides a [`Cluster`](crate::Cluster) of its servers and a function that
+//! makes its clerks. A [`Harness`] combines the two, as in [`kv`](crate::kv).
+//!
+//! Ported from the packages `kvtest1` and `models1` of MIT 6.5840, 2025 and 2026.
+//! There are two differences:
+//!
+//! 1. The checker also compares the versions and the errors. In Go it accepts any
+//!    version in the reply to a get.
+//! 2. After a put that succeeded, the next version must have exactly the value of
+//!    that put. In Go one of its two fields is enough.
+
+mod arguments;
+mod calls;
+mod clerk;
+mod writers;
+
+use labrpc::ClientEnd;
+
+pub use self::arguments::check_unusual_arguments;
+pub use self::calls::{Client, Harness, VersionedCalls};
+pub use self::clerk::{Clerk, KvError};
+pub use self::writers::{Puts, Writers};
+use crate::clients;
+use crate::cluster::node::{Node, Setup};
+use crate::faults::Machine;
+use crate::run::context::Context;
+
+/// The [random walk](clients::random_walk) of these labs.
+#[track_caller]
+pub fn random_walk<N: Node, C: Clerk>(
+    context: &Context,
+    rounds: usize,
+    make_server: impl Fn(Setup, std::sync::Arc<Machine>) -> N + Send + Sync + 'static,
+    make_clerk: impl Fn(Vec<ClientEnd>) -> C + Send + Sync + 'static,
+) {
+    clients::random_walk::<N, C, VersionedCalls>(context, rounds, make_server, make_clerk);
+}

@@ -1,0 +1,109 @@
+//! Clients that put in a closed loop.
+
+use std::collections::BTreeMap;
+use std::ops::{Add, AddAssign};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use super::calls::{Client, Harness};
+use super::clerk::{Clerk, KvError};
+use crate::cluster::node::Node;
+use crate::run::amounts::Amount;
+use crate::run::context::Helper;
+
+/// The numbers of puts of some clients, by result.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Puts {
+    /// Puts that succeeded.
+    pub ok: u64,
+    /// Puts that returned [`KvError::Maybe`].
+    pub maybe: u64,
+}
+
+impl Add for Puts {
+    type Output = Puts;
+
+    fn add(self, other: Puts) -> Puts {
+        Puts { ok: self.ok + other.ok, maybe: self.maybe + other.maybe }
+    }
+}
+
+impl AddAssign for Puts {
+    fn add_assign(&mut self, other: Puts) {
+        *self = *self + other;
+    }
+}
+
+impl Puts {
+    /// Fails the test unless the version of the key fits these puts, which must be
+    /// all puts to this key. If `is_exact`, no put may have an unclear result. This
+    /// is the case if no message was lost.
+    #[track_caller]
+    pub fn check<C: Clerk>(self, client: &Client<C>, key: &str, is_exact: bool) {
+        let version = client.get(key).map_or(0, |(_, version)| version);
+        let Puts { ok, maybe } = self;
+        let most = if is_exact { ok } else { ok + maybe };
+        assert!(
+            (ok..=most).contains(&version),
+            "{key:?} has version {version} after {ok} puts that succeeded and {maybe} that may have"
+        );
+    }
+}
+
+/// Clients that put and read as fast as they can, until they are stopped.
+#[must_use = "the clients run until `stop` is called"]
+pub struct Writers {
+    stop: Arc<AtomicBool>,
+    threads: Vec<Helper<Puts>>,
+}
+
+impl Writers {
+    /// Starts `n` clients. For each put, a client picks one of the keys at random.
+    /// The history records the calls.
+    #[track_caller]
+    pub fn start<N: Node, C: Clerk>(harness: &Harness<N, C>, n: usize, keys: Vec<String>) -> Self {
+        let stop = Arc::new(AtomicBool::new(false));
+        let stopped = Arc::clone(&stop);
+        let threads = harness.spawn_clients(Amount::Clients.up_to(n), move |number, client| {
+            client.record_as(number);
+            let (mut puts, mut versions) = (Puts::default(), BTreeMap::new());
+            while !stopped.load(Ordering::Relaxed) {
+                let key = &keys[labrt::rng().below(keys.len() as u64) as usize];
+                let version = versions.entry(key).or_insert(0);
+                puts += put_once(client, number, key, version);
+            }
+            puts
+        });
+        Writers { stop, threads }
+    }
+
+    /// Stops the clients and waits for them. Returns their puts.
+    pub fn stop(self) -> Puts {
+        self.stop.store(true, Ordering::Relaxed);
+        self.threads.into_iter().map(Helper::join).fold(Puts::default(), Puts::add)
+    }
+}
+
+/// Puts until a put has succeeded, or may have. `version` is the version that the
+/// client has last seen. Reads the key after each put.
+#[track_caller]
+fn put_once<C: Clerk>(client: &Client<C>, number: usize, key: &str, version: &mut u64) -> Puts {
+    loop {
+        let value = format!("client {number}, version {version}");
+        let result = client.put(key, &value, *version);
+        if result == Err(KvError::NoKey) {
+            panic!("put({key:?}, .., {version}): {}", KvError::NoKey);
+        }
+        let (found, now) = client.get(key).unwrap_or_else(|error| panic!("get({key:?}): {error}"));
+        assert!(
+            result != Ok(()) || now != *version + 1 || found == value,
+            "{key:?} has the value {found:?} at version {now}, but this client has put {value:?}"
+        );
+        *version = now;
+        match result {
+            Ok(()) => return Puts { ok: 1, maybe: 0 },
+            Err(KvError::Maybe) => return Puts { ok: 0, maybe: 1 },
+            Err(_) => {}
+        }
+    }
+}
