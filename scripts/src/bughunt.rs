@@ -16,8 +16,6 @@
 //! | file | contents |
 //! |---|---|
 //! | `options` | the command line |
-//! | `catalogue` | the patches and their headers |
-//! | `cause` | the causes of bugs, and those that failure reports name |
 //! | `tree` | a copy of the workspace |
 //! | `queue` | which copy gets which bug |
 //! | `hunt` | the hunt for one bug |
@@ -26,8 +24,6 @@
 //! | `stories` | `--explain`, which measures `lab explain` |
 //! | `play` | `--play` and `--reveal` |
 
-pub(crate) mod catalogue;
-mod cause;
 mod check;
 mod hunt;
 mod options;
@@ -36,7 +32,7 @@ mod queue;
 mod refresh;
 mod stories;
 mod table;
-pub(crate) mod tree;
+mod tree;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -46,12 +42,11 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::dstest::options::Clock;
-use crate::dstest::runner::Runner;
-use crate::dstest::stop::Stop;
-use crate::dstest::table::counted;
-use crate::dstest::workspace::Workspace;
-use catalogue::{Bug, Kind};
+use crate::catalogue::{self, Bug, Kind};
+use crate::runner::stop::Stop;
+use crate::runner::workspace::Workspace;
+use crate::runner::{Clock, Runner};
+use crate::wording::counted;
 use handout::git;
 use hunt::{Finding, Hunter};
 use options::Options;

@@ -5,7 +5,7 @@ use std::fs::{self, File, FileTimes};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use crate::dstest::workspace::Workspace;
+use crate::runner::workspace::Workspace;
 use handout::git;
 
 /// The subfolders that Cargo needs to reuse a finished build. They are in the folder of a

@@ -29,28 +29,15 @@
 //!
 //! # Source files
 //!
+//! The files that other commands also use are in `runner`. These are dstest's own:
+//!
 //! | file | contents |
 //! |---|---|
 //! | `options` | the command line |
-//! | `names` | finds the tests for the names that a user writes |
-//! | `workspace` | Cargo, test binaries and their tests |
-//! | `packages` | which packages to build for these names |
 //! | `plan` | which runs come next |
-//! | `process` | a child process that can be killed with all its descendants |
-//! | `report` | the lines of `LAB_REPORT` |
-//! | `libtest` | the output of Rust's test harness, for tests without a report |
-//! | `runner` | one process, from its environment to its runs |
-//! | `replay` | repeats a failed run |
-//! | `logs` | the folder of logs and bundles |
-//! | `lock` | one batch at a time in a folder |
 //! | `batch` | the workers |
-//! | `stop` | Ctrl-C, and other reasons to end early |
-//! | `statistics` | mean, deviation, interval |
-//! | `results` | the results of a batch, and the JSON file |
-//! | `origin` | which runs a result counts, so that `merge` counts none twice |
-//! | `coverage` | which faults and situations the runs had |
 //! | `latest` | keeps the results of each test for `lab status` |
-//! | `screen`, `paint`, `table`, `junit` | the output |
+//! | `screen`, `paint`, `table` | the output |
 //!
 //! # Not supported
 //!
@@ -60,48 +47,32 @@
 //! (`LAB_PREEMPT`).
 
 mod batch;
-mod coverage;
-pub(crate) mod junit;
 mod latest;
-mod libtest;
-pub(crate) mod lock;
-pub(crate) mod logs;
-pub(crate) mod names;
-pub(crate) mod options;
-mod origin;
-mod packages;
+mod options;
 mod paint;
-pub(crate) mod plan;
-pub(crate) mod process;
-pub(crate) mod replay;
-mod report;
-pub(crate) mod results;
-pub(crate) mod runner;
+mod plan;
 mod screen;
-mod statistics;
-pub(crate) mod stop;
-pub(crate) mod table;
-pub(crate) mod workspace;
+mod table;
 
 use std::hash::{BuildHasher, Hasher, RandomState};
-use std::io::IsTerminal;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::SystemTime;
 
 use batch::Batch;
-use lock::Lock;
-use logs::Folder;
-use names::Years;
-use options::{Clock, Options, Subcommands};
+use options::{Options, Subcommands};
 use paint::Paint;
 use printing::escaped_name;
-use results::Results;
-use runner::Runner;
-use stop::Stop;
-use workspace::{Metadata, Test, Workspace};
 
-use crate::root;
+use crate::runner::lock::Lock;
+use crate::runner::logs::Folder;
+use crate::runner::names::{self, Years};
+use crate::runner::results::Results;
+use crate::runner::stop::Stop;
+use crate::runner::workspace::{Test, Workspace};
+use crate::runner::{Clock, Runner, coverage, junit, packages, replay};
+use crate::wording::counted;
+use crate::{files, root};
 
 /// The exit status if a test failed, or if the user interrupted the batch.
 const FAILED: u8 = 1;
@@ -150,7 +121,7 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode, String> {
     let began = SystemTime::now();
     let years = Years::new(metadata.year(), options.year);
     let is_release = |count| options.is_release(count);
-    let tests = build(&options.tests, years, &mut workspace, &metadata, is_release)?;
+    let tests = packages::build(&options.tests, years, &mut workspace, &metadata, is_release)?;
     let tests = names::select(&options.tests, years, &tests)?;
     files.check()?;
     let stop =
@@ -177,23 +148,6 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode, String> {
     }
 }
 
-/// Builds the labs of the tests that the user names, and returns all tests of these labs.
-/// `is_release` chooses the profile for a number of tests.
-pub(crate) fn build(
-    names: &[String],
-    years: Years,
-    workspace: &mut Workspace,
-    metadata: &Metadata,
-    is_release: impl Fn(u64) -> bool,
-) -> Result<Vec<Test>, String> {
-    let (labs, count) = packages::choose(names, years, metadata)?;
-    workspace.release = is_release(count);
-    if !std::io::stderr().is_terminal() {
-        printing::error_line!("building the tests; the first time takes a few minutes");
-    }
-    workspace.tests(&labs)
-}
-
 /// Returns the first seed of each test.
 fn starts(options: &Options, tests: &[Test]) -> Vec<u64> {
     // Std's hash maps use random keys, so the hash of an empty input is already a
@@ -206,11 +160,11 @@ fn announce(options: &Options, tests: &[Test]) {
     let shard = options.shard.map(|shard| format!(", shard {}/{}", shard.index, shard.of));
     printing::error_line!(
         "{} x {}{}, {} clock, {}",
-        table::counted(tests.len() as u64, "test"),
-        table::counted(options.iter, "run"),
+        counted(tests.len() as u64, "test"),
+        counted(options.iter, "run"),
         shard.unwrap_or_default(),
         options.clock().name(),
-        table::counted(options.workers(), "worker"),
+        counted(options.workers(), "worker"),
     );
 }
 
@@ -231,7 +185,7 @@ fn merge(
             Some(joined) => {
                 let twice = joined.merge(results).map_err(|error| named(&error))?;
                 if twice > 0 {
-                    let runs = table::counted(twice, "run");
+                    let runs = counted(twice, "run");
                     let note = format!("an earlier file also has {runs} of it; each counts once");
                     printing::error_line!("{}", named(&note));
                 }
@@ -270,36 +224,23 @@ fn finish(results: &Results, files: &Files, interrupted: bool) -> Result<ExitCod
 }
 
 /// The result files that the user requests.
-pub(crate) struct Files {
-    pub(crate) json: Option<PathBuf>,
-    pub(crate) junit: Option<PathBuf>,
+struct Files {
+    json: Option<PathBuf>,
+    junit: Option<PathBuf>,
 }
 
 impl Files {
     /// Checks before the batch that the files can be written.
-    pub(crate) fn check(&self) -> Result<(), String> {
-        for path in [&self.json, &self.junit].into_iter().flatten() {
-            let opened = std::fs::OpenOptions::new().create(true).append(true).open(path);
-            opened.map_err(|error| unwritable(path, &error))?;
-        }
-        Ok(())
+    fn check(&self) -> Result<(), String> {
+        files::check(self.json.as_deref())?;
+        files::check(self.junit.as_deref())
     }
 
     /// Writes both files. Returns the error of the first file that could not be
     /// written.
     fn write(&self, results: &Results) -> Result<(), String> {
-        let json = write(self.json.as_deref(), || results.to_json());
-        let junit = write(self.junit.as_deref(), || junit::to_xml(results));
+        let json = files::write(self.json.as_deref(), || results.to_json());
+        let junit = files::write(self.junit.as_deref(), || junit::to_xml(results));
         json.and(junit)
     }
-}
-
-/// Writes a file, if there is a path.
-pub(crate) fn write(path: Option<&Path>, text: impl FnOnce() -> String) -> Result<(), String> {
-    let Some(path) = path else { return Ok(()) };
-    std::fs::write(path, text()).map_err(|error| unwritable(path, &error))
-}
-
-fn unwritable(path: &Path, error: &std::io::Error) -> String {
-    format!("{} cannot be written: {error}", escaped_name(path))
 }

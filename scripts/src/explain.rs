@@ -4,6 +4,8 @@
 //! $ scripts/lab explain figure_8_2C --seed 0x2a
 //! ```
 //!
+//! `dstest explain` and `bughunt --explain` call this module too, so it is not a part of `lab`.
+//!
 //! `docs/explain.md` is the guide. Each try is a process of its own, so a try that hangs or
 //! aborts does not end the search.
 //!
@@ -30,11 +32,11 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::dstest::names::Years;
-use crate::dstest::options::Clock;
-use crate::dstest::workspace::{Test, Workspace};
-use crate::dstest::{self, Files, replay};
-use crate::lab::options::Explain;
+use crate::files;
+use crate::runner::names::{self, Years};
+use crate::runner::workspace::{Test, Workspace};
+use crate::runner::{Clock, packages, replay};
+use crate::shared_options::Explain;
 use search::Decision;
 use tries::{Found, Tries};
 
@@ -57,16 +59,15 @@ pub(crate) fn run(options: &Explain) -> Result<(), String> {
     let metadata = workspace.metadata()?;
     let years = Years::new(metadata.year(), None);
     let names = std::slice::from_ref(&options.test);
-    let all = dstest::build(names, years, &mut workspace, &metadata, |_| options.release)?;
-    let named = dstest::names::select(names, years, &all)?;
-    let files = Files { json: options.json.clone(), junit: None };
-    files.check()?;
+    let all = packages::build(names, years, &mut workspace, &metadata, |_| options.release)?;
+    let named = names::select(names, years, &all)?;
+    files::check(options.json.as_deref())?;
     let manifest = (!root.is_here).then_some(&workspace.manifest);
     let replay =
         replay::Command::new(Clock::Virtual, &workspace, manifest, |name| std::env::var(name).ok());
 
     let Explanation { text, figures } = explain(options, &named, &all, years, &replay)?;
-    dstest::write(files.json.as_deref(), || format!("{figures:#}\n"))?;
+    files::write(options.json.as_deref(), || format!("{figures:#}\n"))?;
     printing::to_stdout(printing::escaped_lines(&text).as_bytes())
 }
 
@@ -93,7 +94,7 @@ pub(crate) fn explain(
     tries.expect(&original);
     let begin = Instant::now();
     let package = &original.recipe.test.package;
-    let others = dstest::names::select(&[format!("{package}:everything")], years, all);
+    let others = names::select(&[format!("{package}:everything")], years, all);
     let others = others.unwrap_or_default();
     let best = search::shrink(&tries, &original, &others, begin + time.mul_f64(SHRINKING));
     let decision = search::decision(&tries, &best, begin + time.mul_f64(DECIDING));

@@ -9,14 +9,14 @@
 //! | `options` | the command line |
 //! | `cluster` | builds and starts the store of a lab |
 //! | `progress` | the state of each part, and the next step |
-//! | `past_runs` | the results that `cargo test` and dstest have kept |
 //! | `grader` | hands in and grades code |
+//!
+//! Other commands also use `explain` and `past_runs`, so these modules are next to this one.
 
 mod cluster;
 #[cfg(feature = "grade")]
 mod grader;
-pub(crate) mod options;
-pub(crate) mod past_runs;
+mod options;
 mod progress;
 
 use std::process::ExitCode;

@@ -1,28 +1,40 @@
-//! The tools for the labs; each program is a module.
+//! The tools for the labs. Each public module is a command, and the commands share the private
+//! modules.
 
 #![cfg_attr(not(feature = "grade"), allow(dead_code, reason = "the other features use the rest"))]
 
 #[cfg(feature = "dstest")]
 pub mod bughunt;
-mod cargo;
-#[cfg(feature = "dstest")]
-mod copies;
 #[cfg(feature = "dslogs")]
 pub mod dslogs;
 #[cfg(feature = "dstest")]
 pub mod dstest;
 #[cfg(feature = "dstest")]
-mod explain;
-mod go_times;
-#[cfg(feature = "dstest")]
 pub mod handbook;
 #[cfg(feature = "lab")]
 pub mod lab;
+#[cfg(feature = "dstest")]
+pub mod test_mr;
+
+mod cargo;
+#[cfg(feature = "dstest")]
+mod catalogue;
+#[cfg(feature = "dstest")]
+mod copies;
+#[cfg(feature = "dstest")]
+mod explain;
+#[cfg(feature = "dstest")]
+mod files;
+mod go_times;
+#[cfg(feature = "lab")]
+mod past_runs;
 #[cfg(feature = "dstest")]
 mod platform;
 #[cfg(feature = "lab")]
 mod root;
 #[cfg(feature = "dstest")]
-mod sandbox;
+mod runner;
+#[cfg(feature = "lab")]
+mod shared_options;
 #[cfg(feature = "dstest")]
-pub mod test_mr;
+mod wording;

@@ -21,9 +21,9 @@ use std::path::PathBuf;
 use std::process::{Command, ExitCode, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::dstest::process::Process;
-use crate::dstest::stop::Stop;
-use crate::dstest::workspace::{Test, Workspace};
+use crate::runner::process::Process;
+use crate::runner::stop::Stop;
+use crate::runner::workspace::{Test, Workspace};
 use handout::edition::OTHER;
 
 /// The lab's package.

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use super::catalogue::{self, Bug};
 use super::options::Options;
 use super::tree::Tree;
 use super::unless_interrupted;
-use crate::dstest::stop::Stop;
-use crate::dstest::table::counted;
-use crate::dstest::workspace::Workspace;
+use crate::catalogue::{self, Bug};
+use crate::runner::stop::Stop;
+use crate::runner::workspace::Workspace;
+use crate::wording::counted;
 use handout::git;
 
 /// Checks that each patch applies to the working tree, without changing a file.

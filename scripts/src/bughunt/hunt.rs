@@ -3,15 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use super::catalogue::Bug;
-use super::cause;
 use super::tree::Tree;
 use super::unless_interrupted;
-use crate::dstest::logs;
-use crate::dstest::names;
-use crate::dstest::plan::Seeds;
-use crate::dstest::runner::{Measured, Purpose, Run, Runner};
-use crate::dstest::workspace::Test;
+use crate::catalogue::Bug;
+use crate::catalogue::cause;
+use crate::runner::workspace::Test;
+use crate::runner::{Measured, Purpose, Run, Runner, Seeds, logs, names};
 
 /// A group of tests.
 struct Suite {

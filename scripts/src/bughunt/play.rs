@@ -6,7 +6,7 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use super::catalogue::{self, Bug, Kind};
+use crate::catalogue::{self, Bug, Kind};
 use crate::copies;
 use handout::{failed, git};
 

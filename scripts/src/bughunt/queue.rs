@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use super::catalogue::Bug;
+use crate::catalogue::Bug;
 
 /// The bugs that no copy has taken yet.
 #[derive(Debug, Default)]

@@ -10,10 +10,10 @@
 use std::path::Path;
 use std::process::ExitCode;
 
-use super::catalogue::Bug;
 use super::tree::Tree;
 use super::{ESCAPED, unless_interrupted};
-use crate::dstest::stop::Stop;
+use crate::catalogue::Bug;
+use crate::runner::stop::Stop;
 use handout::{failed, git};
 
 /// Commits the copied files. The options replace settings that the user may have made in

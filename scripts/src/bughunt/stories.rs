@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::catalogue::{self, Bug, Kind};
 use super::hunt::Hunter;
 use super::options::Options;
 use super::tree::Tree;
 use super::{runner, unless_interrupted};
-use crate::dstest::names::Years;
-use crate::dstest::options::Clock;
-use crate::dstest::stop::Stop;
-use crate::dstest::workspace::{PLAIN, Workspace};
-use crate::dstest::{self, replay};
+use crate::catalogue::{self, Bug, Kind};
 use crate::explain::{Explanation, explain};
-use crate::lab::options::Explain;
+use crate::files;
+use crate::runner::names::Years;
+use crate::runner::stop::Stop;
+use crate::runner::workspace::{PLAIN, Workspace};
+use crate::runner::{Clock, replay};
+use crate::shared_options::Explain;
 
 const HEAD: &str = "| bug | RPCs | faults | virtual s | tries |\n|---|---|---|---|---|\n";
 
@@ -71,7 +71,7 @@ fn cells(
     let replay = replay::Command::new(Clock::Virtual, workspace, None, |_| None);
     let Explanation { text, figures } =
         explain(&options, &named, &all, Years::new(None, None), &replay)?;
-    dstest::write(Some(&options.output.join("output.txt")), || {
+    files::write(Some(&options.output.join("output.txt")), || {
         printing::escaped_lines(&text).into()
     })?;
     let cell = |field, digits| {

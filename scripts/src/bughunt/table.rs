@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use comfy_table::{ContentArrangement, Table, presets};
 
-use super::catalogue::{Bug, Kind};
 use super::hunt::{Caught, ENOUGH_SEEDS, Finding, Verdict};
-use crate::dstest::table::counted;
+use crate::catalogue::{Bug, Kind};
+use crate::wording::counted;
 use handout::failed;
 
 /// The lines before and after the table in a document.

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
-use super::catalogue::Bug;
+use crate::catalogue::Bug;
 use crate::copies;
-use crate::dstest::workspace::Workspace;
+use crate::runner::workspace::Workspace;
 use handout::{failed, git};
 
 /// A copy of the workspace in a temporary folder. Dropping this value removes the folder.

@@ -9,15 +9,14 @@ use std::time::{Duration, Instant};
 
 use printing::{escaped, escaped_name};
 
-use super::logs::Folder;
-use super::options::{Clock, Options};
+use super::options::Options;
 use super::paint::Paint;
-use super::plan::{Chunk, Next, Plan, Rules, Seeds};
-use super::replay;
-use super::results::{Failed, Results, Signature};
-use super::runner::{Outcome, Purpose, Run, Runner};
+use super::plan::{Chunk, Next, Plan, Rules};
 use super::screen::{Left, Screen};
-use super::workspace::Test;
+use crate::runner::logs::Folder;
+use crate::runner::results::{Failed, Results, Signature};
+use crate::runner::workspace::Test;
+use crate::runner::{Clock, Outcome, Purpose, Run, Runner, Seeds, replay};
 
 /// The interval at which an idle worker checks for a signal. A signal does not wake the
 /// worker.

@@ -5,9 +5,9 @@ use std::time::SystemTime;
 
 use serde::{Deserialize, Serialize};
 
-use super::results::{Results, Tally};
-use super::workspace::Test;
-use crate::lab::past_runs::OF_DSTEST;
+use crate::past_runs::OF_DSTEST;
+use crate::runner::results::{Results, Tally};
+use crate::runner::workspace::Test;
 
 /// The results of a test in one batch.
 #[derive(Debug, Serialize, Deserialize)]
@@ -60,8 +60,8 @@ pub(super) fn save(root: &Path, target: &Path, began: SystemTime, tests: &[Test]
 mod tests {
     use super::*;
     use crate::cargo::Folders;
-    use crate::dstest::options::Clock;
-    use crate::lab::past_runs::{Total, read};
+    use crate::past_runs::{Total, read};
+    use crate::runner::Clock;
 
     fn save_runs(root: &str, target: &Path, test: &Test, runs: u64) {
         let tests = std::slice::from_ref(test);

@@ -5,10 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{ArgAction, Parser, Subcommand};
-use serde::{Deserialize, Serialize};
 
-use super::logs;
-use crate::lab::options::{Explain, parse_seed};
+use crate::runner::{Clock, logs};
+use crate::shared_options::{Explain, Shard, parse_seed, parse_shard};
 
 /// Returns the first year that `--year` accepts.
 fn first_year() -> i64 {
@@ -200,34 +199,6 @@ pub(crate) struct Options {
     pub(crate) manifest_path: Option<PathBuf>,
 }
 
-/// The clock of the tests.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Clock {
-    /// The seeded simulator.
-    Virtual,
-    /// Real threads and real time.
-    Real,
-}
-
-impl Clock {
-    /// Returns the value for `LAB_CLOCK`.
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Clock::Virtual => "virtual",
-            Clock::Real => "real",
-        }
-    }
-}
-
-/// One part of the seeds. The parts are numbered from 1: this is part `index` of `of`
-/// parts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Shard {
-    pub(crate) index: u64,
-    pub(crate) of: u64,
-}
-
 impl Options {
     /// Returns the clock of the tests.
     pub(crate) fn clock(&self) -> Clock {
@@ -264,14 +235,6 @@ impl Options {
 
 fn positive() -> clap::builder::RangedU64ValueParser {
     clap::value_parser!(u64).range(1..)
-}
-
-pub(crate) fn parse_shard(text: &str) -> Result<Shard, String> {
-    let numbers = text
-        .split_once('/')
-        .and_then(|(index, of)| Some(Shard { index: index.parse().ok()?, of: of.parse().ok()? }));
-    let fits = |shard: &Shard| (1..=shard.of).contains(&shard.index);
-    numbers.filter(fits).ok_or_else(|| "expected I/N with I from 1 to N, such as 2/8".to_owned())
 }
 
 /// Reads the command line. If it is wrong, ends the process with status 2.

@@ -4,10 +4,11 @@ use comfy_table::{Cell, CellAlignment, Color, Table, presets};
 use indicatif::HumanCount;
 use printing::{escaped, escaped_name};
 
-use super::options::Clock;
 use super::paint::Paint;
-use super::results::{Failed, Group, Results, Tally};
-use super::statistics::Moments;
+use crate::runner::Clock;
+use crate::runner::results::{Failed, Group, Results, Tally, undecided};
+use crate::runner::statistics::Moments;
+use crate::wording::counted;
 
 /// The largest number of groups to print. The JSON file has all failures.
 const GROUPS: usize = 20;
@@ -166,18 +167,6 @@ pub(crate) fn summary(results: &Results) -> String {
     line
 }
 
-/// Returns a note if checks of these tests gave up. The runs count as passed, although their
-/// histories may be wrong, so every report of a result must include this note.
-pub(crate) fn undecided<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> Option<String> {
-    let unknown = tests.into_iter().map(|tally| tally.unknown).fold(0, u64::saturating_add);
-    (unknown > 0).then(|| format!("{} could not be decided", counted(unknown, "check")))
-}
-
-/// Returns a number of things: `1 run`, `28,000 runs`.
-pub(crate) fn counted(number: u64, thing: &str) -> String {
-    format!("{} {thing}{}", HumanCount(number), if number == 1 { "" } else { "s" })
-}
-
 /// Returns a time in a suitable unit.
 fn time(seconds: f64) -> String {
     match seconds {
@@ -225,8 +214,8 @@ fn describe(group: &Group, paint: Paint) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dstest::runner::{Failure, Measured, Run};
-    use crate::dstest::workspace::Test;
+    use crate::runner::workspace::Test;
+    use crate::runner::{Failure, Measured, Run};
 
     fn results() -> Results {
         let names = ["a::initial_election_2A", "a::not_run_2A", "a::many_elections_2A"];

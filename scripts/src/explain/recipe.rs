@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::dstest::workspace::Test;
+use crate::runner::workspace::Test;
 
 /// Tests have fewer clients than this, or too many to remove them one by one.
 const CLIENTS: u64 = 20;

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::recipe::{Recipe, any_seed, below};
 use super::tries::{Found, NEVER, Tried, Tries};
-use crate::dstest::workspace::Test;
+use crate::runner::workspace::Test;
 
 /// One in this many tries uses another test of the lab.
 const ELSEWHERE: u64 = 4;

@@ -16,7 +16,8 @@ use super::search::{Decision, RESOLUTION, Risk};
 use super::steps::{self, Step, Steps};
 use super::tries::Found;
 use super::words::{cut, string_at};
-use crate::dstest::{self, table::counted};
+use crate::files;
+use crate::wording::counted;
 
 /// The largest number of steps in the terminal.
 const SHOWN: usize = 40;
@@ -169,7 +170,7 @@ impl Story {
 
     /// Writes the story into the bundle, and makes its page again.
     pub(super) fn add_to_bundle(&self, risks: &[Risk]) -> Result<(), String> {
-        let write = |name, text| dstest::write(Some(&self.bundle.join(name)), || text);
+        let write = |name, text| files::write(Some(&self.bundle.join(name)), || text);
         write("story.txt", self.steps(true))?;
         let deciding = self.is_narrow().then_some(self.moment);
         let story = json!({"deciding": deciding, "risks": risks, "steps": self.passages(false)});

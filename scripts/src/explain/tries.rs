@@ -7,12 +7,9 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::recipe::Recipe;
-use crate::dstest::logs;
-use crate::dstest::options::Clock;
-use crate::dstest::plan::Seeds;
-use crate::dstest::results::Failed;
-use crate::dstest::runner::{Failure, Purpose, Run, Runner};
-use crate::dstest::stop::Stop;
+use crate::runner::results::Failed;
+use crate::runner::stop::Stop;
+use crate::runner::{Clock, Failure, Purpose, Run, Runner, Seeds, logs};
 
 /// The time limit of a process whose usual time is unknown.
 const PATIENCE: Duration = Duration::from_secs(180);

@@ -11,11 +11,11 @@ use std::process::{Command, Stdio};
 use std::time::SystemTime;
 
 use super::chapter::Place;
-use crate::bughunt::catalogue::{self, Bug};
+use crate::catalogue::{self, Bug};
 use crate::copies;
-use crate::dstest::lock::Lock;
-use crate::dstest::workspace::Workspace;
 use crate::root::OF_LAUNCHER;
+use crate::runner::lock::Lock;
+use crate::runner::workspace::Workspace;
 use handout::contents::Handout;
 use handout::sync::{self, TARGET};
 use handout::{failed, git};

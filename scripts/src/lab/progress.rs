@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use super::past_runs::{self, Batch, Total};
+use crate::past_runs::{self, Batch, Total};
 use crate::{cargo, go_times, root};
 use handout::contents::Handout;
 use handout::course::{Entry, Lab, USUAL_YEAR};
@@ -243,7 +243,7 @@ fn next_step(parts: &[Part]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::lab::past_runs::Failure;
+    use crate::past_runs::Failure;
     use std::time::Duration;
 
     /// The result of a batch with one run of a test.

@@ -119,7 +119,7 @@ pub(crate) fn killed_by(signal: i32) -> ExitStatus {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dstest::process::Process;
+    use crate::runner::process::Process;
 
     #[test]
     fn children_are_counted() {

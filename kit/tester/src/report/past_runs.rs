@@ -1,5 +1,5 @@
 //! Keeps the results of `cargo test` for `lab status`, which reads them in
-//! `scripts/src/lab/past_runs.rs`.
+//! `scripts/src/past_runs.rs`.
 //!
 //! Each test of each binary has a file in the folder `lab-runs` of Cargo's build folder, with a
 //! line of JSON for each batch. The results only inform the student, so no error fails a test.

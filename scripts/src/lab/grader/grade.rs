@@ -17,11 +17,11 @@ use super::scheme::{self, Planned, Scheme};
 use super::submission::Submission;
 use super::trial::{self, Grader, Trial};
 use super::{gradescope, points, report};
-use crate::dstest::options::parse_shard;
-use crate::dstest::stop::Stop;
 use crate::lab::Ending;
 use crate::lab::options::{Host, Options, Rules};
-use crate::sandbox::{self, Limits, Sandbox};
+use crate::runner::sandbox::{self, Limits, Sandbox};
+use crate::runner::stop::Stop;
+use crate::shared_options::parse_shard;
 use handout::contents::Handout;
 use handout::course::{Lab, USUAL_YEAR};
 

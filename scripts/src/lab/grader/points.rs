@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::dstest::workspace::Test;
+use crate::runner::workspace::Test;
 use handout::course::{Entry, Lab, Part, leaf, split};
 use handout::edition::Edition;
 use handout::failed;

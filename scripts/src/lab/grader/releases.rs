@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::points::Points;
 use super::submission::Submission;
-use crate::dstest::workspace::Test;
+use crate::runner::workspace::Test;
 use handout::edition::Edition;
 
 fn sample(name: &str) -> PathBuf {

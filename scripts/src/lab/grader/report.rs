@@ -6,10 +6,9 @@ use std::path::Path;
 
 use super::results::{Fault, Grade, Graded, Results, Row};
 use super::sheet;
-use crate::dstest::junit;
-use crate::dstest::results::Tally;
-use crate::dstest::table::undecided;
 use crate::lab::options::Files;
+use crate::runner::junit;
+use crate::runner::results::{Tally, undecided};
 use handout::{checkout, failed};
 
 /// The top of the page.
@@ -251,8 +250,8 @@ pub(super) mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::dstest::results::Failed;
-    use crate::dstest::runner::{Failure, Run};
+    use crate::runner::results::Failed;
+    use crate::runner::{Failure, Run};
 
     /// A submission with a test that passed, one that failed, and one that did not compile.
     pub(in crate::lab::grader) fn grade() -> Grade {

@@ -8,10 +8,10 @@ use std::{fmt, fs};
 use serde::{Deserialize, Serialize};
 
 use super::report;
-use crate::dstest::options::parse_shard;
-use crate::dstest::results::Tally;
 use crate::lab::Ending;
 use crate::lab::options::Files;
+use crate::runner::results::Tally;
+use crate::shared_options::parse_shard;
 use handout::{failed, git};
 
 /// The version of the format of the JSON file.

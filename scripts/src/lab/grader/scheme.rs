@@ -7,10 +7,10 @@ use sha2::{Digest, Sha256};
 
 use super::points::{self, Points};
 use super::results::Graded;
-use crate::dstest::names::{self, Years};
-use crate::dstest::results::Tally;
-use crate::dstest::workspace::Test;
 use crate::lab::options::Rules;
+use crate::runner::names::{self, Years};
+use crate::runner::results::Tally;
+use crate::runner::workspace::Test;
 use handout::class::HIDDEN;
 use handout::contents::Handout;
 use handout::course::Lab;

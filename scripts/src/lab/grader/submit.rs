@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use super::submission::Submission;
 use super::{archive, rules};
-use crate::dstest::workspace::Workspace;
+use crate::runner::workspace::Workspace;
 use crate::{cargo, root};
 use handout::contents::{Handout, Item, LOCK};
 use handout::course::{Lab, Part};

@@ -11,15 +11,12 @@ use super::machine::Machine;
 use super::points;
 use super::results::Graded;
 use super::scheme::{Planned, Scheme};
-use crate::dstest::options::Clock;
-use crate::dstest::plan::Seeds;
-use crate::dstest::process::Ended;
-use crate::dstest::results::{Failed, Tally};
-use crate::dstest::runner::{Measured, Purpose, Run, Runner};
-use crate::dstest::stop::Stop;
-use crate::dstest::workspace::Test;
-use crate::dstest::{logs, replay};
-use crate::sandbox::{self, Limits, Sandbox};
+use crate::runner::process::Ended;
+use crate::runner::results::{Failed, Tally};
+use crate::runner::sandbox::{self, Limits, Sandbox};
+use crate::runner::stop::Stop;
+use crate::runner::workspace::Test;
+use crate::runner::{Clock, Measured, Purpose, Run, Runner, Seeds, logs, replay};
 
 /// What a simulated run may use.
 pub(super) const LIMITS: Limits = Limits { cpu: 20, memory: 1 << 10, files: 64, processes: 64 };

@@ -9,13 +9,13 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::coverage::Coverage;
-use super::options::Clock;
 use super::origin::Numbers;
 use super::process::Ended;
-use super::runner::{Failure, Run};
 use super::statistics::{Moments, wilson};
 use super::workspace::Test;
+use super::{Clock, Failure, Run};
 use crate::go_times;
+use crate::wording::counted;
 
 /// The version of the file format.
 const FORMAT: u32 = 1;
@@ -324,6 +324,13 @@ impl Tally {
     pub(crate) fn go_seconds(&self) -> Option<f64> {
         go_times::go_seconds(&self.package, self.name())
     }
+}
+
+/// Returns a note if checks of these tests gave up. The runs count as passed, although their
+/// histories may be wrong, so every report of a result must include this note.
+pub(crate) fn undecided<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> Option<String> {
+    let unknown = tests.into_iter().map(|tally| tally.unknown).fold(0, u64::saturating_add);
+    (unknown > 0).then(|| format!("{} could not be decided", counted(unknown, "check")))
 }
 
 /// The error for a file with impossible figures.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::options::Clock;
+use super::Clock;
 use super::results::{Tally, Usage};
 
 impl Tally {

@@ -13,7 +13,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::dstest::process::Process;
+use super::process::Process;
 use crate::platform::{self, Limit};
 
 /// The program that isolates other programs.

@@ -5,10 +5,8 @@ use std::path::{Path, PathBuf};
 
 use printing::{Shell, shell_quoted};
 
-use super::options::Clock;
-use super::plan::Seeds;
-use super::runner::{Outcome, Purpose, Run, Runner};
 use super::workspace::{Test, Workspace};
+use super::{Clock, Outcome, Purpose, Run, Runner, Seeds};
 
 /// Variables that can change a run and that the tests inherit from the user's
 /// environment.
@@ -116,7 +114,7 @@ fn difference(first: &Run, again: &Run) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dstest::runner::{Failure, Measured};
+    use crate::runner::{Failure, Measured};
 
     #[test]
     fn the_command_repeats_clock_profile_and_workspace() {

@@ -1,4 +1,45 @@
-//! Runs one process: some seeds of one test, from its environment to its results.
+//! Builds and runs tests, for all commands.
+//!
+//! [`Runner`] runs one process: some seeds of one test, from its environment to its results.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `workspace` | Cargo, test binaries and their tests |
+//! | `packages` | which packages to build for these names |
+//! | `names` | finds the tests for the names that a user writes |
+//! | `clock`, `seeds` | the clock and the seeds of a process |
+//! | `process` | a child process that can be killed with all its descendants |
+//! | `sandbox` | limits and isolates code that nobody trusts |
+//! | `stop` | Ctrl-C, and other reasons to end early |
+//! | `report` | the lines of `LAB_REPORT` |
+//! | `libtest` | the output of Rust's test harness, for tests without a report |
+//! | `replay` | repeats a failed run |
+//! | `logs` | the folder of logs and bundles |
+//! | `lock` | one batch at a time in a folder |
+//! | `results` | the results of a batch, and the JSON file |
+//! | `statistics` | mean, deviation, interval |
+//! | `origin` | which runs a result counts, so that `merge` counts none twice |
+//! | `coverage` | which faults and situations the runs had |
+//! | `junit` | the results as JUnit XML |
+
+mod clock;
+pub(crate) mod coverage;
+pub(crate) mod junit;
+mod libtest;
+pub(crate) mod lock;
+pub(crate) mod logs;
+pub(crate) mod names;
+mod origin;
+pub(crate) mod packages;
+pub(crate) mod process;
+pub(crate) mod replay;
+mod report;
+pub(crate) mod results;
+pub(crate) mod sandbox;
+mod seeds;
+pub(crate) mod statistics;
+pub(crate) mod stop;
+pub(crate) mod workspace;
 
 use std::fs::File;
 use std::io;
@@ -9,16 +50,14 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-use super::coverage::Coverage;
-use super::libtest;
-use super::logs;
-use super::options::Clock;
-use super::plan::Seeds;
-use super::process::{Ended, Process};
-use super::report::{self, Entry};
-use super::stop::Stop;
-use super::workspace::Test;
-use crate::sandbox::{Capture, Sandbox};
+pub(crate) use clock::Clock;
+use coverage::Coverage;
+use process::{Ended, Process};
+use report::Entry;
+use sandbox::{Capture, Sandbox};
+pub(crate) use seeds::Seeds;
+use stop::Stop;
+use workspace::Test;
 
 /// The interval at which the runner checks a process for timeouts. The runner notices the
 /// end of a process immediately.

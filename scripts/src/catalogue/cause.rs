@@ -31,7 +31,7 @@ pub(super) const NAMES: [&str; 25] = [
 
 /// Returns the causes that the reports in a test's output name, each once. A report names a
 /// cause with a line `cause (NAME): the evidence`.
-pub(super) fn named_in(output: &str) -> Vec<String> {
+pub(crate) fn named_in(output: &str) -> Vec<String> {
     let name = |line: &str| {
         let (name, _) = line.trim_start().strip_prefix("cause (")?.split_once("): ")?;
         Some(name.to_owned())

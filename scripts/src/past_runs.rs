@@ -21,16 +21,16 @@ const OF_TESTER: &str = "lab-runs";
 pub(crate) struct Batch {
     /// The tested code has all changes before this time. Earlier versions kept the end instead.
     #[serde(alias = "ended")]
-    pub(super) began: SystemTime,
+    pub(crate) began: SystemTime,
     /// Workspaces can share a target folder. Files of earlier versions name no workspace.
     workspace: Option<PathBuf>,
-    pub(super) package: String,
+    pub(crate) package: String,
     /// The path of the test in its binary.
     pub(crate) test: String,
     runs: u64,
     failed: u64,
     #[serde(default)]
-    pub(super) unknown: u64,
+    pub(crate) unknown: u64,
     virtual_s: Mean,
     rpcs: Mean,
     failures: Vec<Failure>,
@@ -44,31 +44,31 @@ struct Mean {
 /// A failed run.
 #[derive(Clone, Debug, Default, Deserialize)]
 pub(crate) struct Failure {
-    pub(super) seed: String,
-    pub(super) message: String,
-    pub(super) place: Option<String>,
+    pub(crate) seed: String,
+    pub(crate) message: String,
+    pub(crate) place: Option<String>,
     /// The command that repeats the run.
-    pub(super) replay: String,
+    pub(crate) replay: String,
 }
 
 /// The runs of a test with the student's present code. If there are none, its latest batch.
 #[derive(Debug, Default)]
 pub(crate) struct Total {
     /// The name of the test's function.
-    pub(super) name: String,
+    pub(crate) name: String,
     pub(crate) runs: u64,
-    pub(super) failed: u64,
+    pub(crate) failed: u64,
     /// Checks without a result.
-    pub(super) unknown: u64,
+    pub(crate) unknown: u64,
     /// The mean lab time of a run.
-    pub(super) virtual_s: f64,
+    pub(crate) virtual_s: f64,
     /// The mean number of requests in a run.
-    pub(super) rpcs: f64,
+    pub(crate) rpcs: f64,
     /// The first failure.
-    pub(super) failure: Option<Failure>,
-    pub(super) last_run: Option<SystemTime>,
+    pub(crate) failure: Option<Failure>,
+    pub(crate) last_run: Option<SystemTime>,
     /// Whether the student has changed the code since these runs.
-    pub(super) is_outdated: bool,
+    pub(crate) is_outdated: bool,
 }
 
 /// Returns the batches of the workspace at `root`, the oldest first. Leaves out what is damaged,
@@ -93,7 +93,7 @@ pub(crate) fn read(root: &Path, folders: &Folders) -> Vec<Batch> {
 
 #[cfg(test)]
 impl Batch {
-    pub(super) fn example(
+    pub(crate) fn example(
         package: &str,
         name: &str,
         began: SystemTime,
@@ -109,7 +109,7 @@ impl Batch {
 
 impl Failure {
     /// Returns the first line of the message, and the place.
-    pub(super) fn headline(&self) -> String {
+    pub(crate) fn headline(&self) -> String {
         let place = self.place.as_ref().map(|place| format!(" (at {place})"));
         self.message.lines().next().unwrap_or_default().to_owned() + &place.unwrap_or_default()
     }

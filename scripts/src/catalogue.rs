@@ -1,13 +1,14 @@
 //! The catalogue: a patch for each planted bug, in `course/bugs/<package>/<name>.patch`.
 
+pub(crate) mod cause;
+
 use std::fmt;
 use std::path::{Path, PathBuf};
 
 use handout::course::FOLDERS_OF_YEARS;
 use handout::failed;
 
-use super::cause;
-use crate::dstest::workspace::PLAIN;
+use crate::runner::workspace::PLAIN;
 
 /// The folder of the catalogue in the workspace.
 pub(crate) const FOLDER: &str = "course/bugs";

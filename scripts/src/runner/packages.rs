@@ -1,16 +1,31 @@
 //! Chooses the packages to build. Their sources show which tests they have, and so whether a
 //! name is wrong, before anything is built.
 
+use std::io::IsTerminal;
+
 use super::names::{self, Years};
-use super::workspace::{Lab, Metadata, Test};
+use super::workspace::{Lab, Metadata, Test, Workspace};
+
+/// Builds the labs of the tests that the user names, and returns all tests of these labs.
+/// `is_release` chooses the profile for a number of tests.
+pub(crate) fn build(
+    names: &[String],
+    years: Years,
+    workspace: &mut Workspace,
+    metadata: &Metadata,
+    is_release: impl Fn(u64) -> bool,
+) -> Result<Vec<Test>, String> {
+    let (labs, count) = choose(names, years, metadata)?;
+    workspace.release = is_release(count);
+    if !std::io::stderr().is_terminal() {
+        printing::error_line!("building the tests; the first time takes a few minutes");
+    }
+    workspace.tests(&labs)
+}
 
 /// Returns the packages that have the named tests, and the number of these tests. The course's
 /// labs come first: another package counts only for a name that they lack.
-pub(super) fn choose(
-    names: &[String],
-    years: Years,
-    metadata: &Metadata,
-) -> Result<(Vec<Lab>, u64), String> {
+fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<Lab>, u64), String> {
     let mut labs = metadata.labs();
     if !labs.iter().any(|lab| years.has_lab(&lab.package)) {
         labs.clear();

@@ -1,6 +1,6 @@
 //! The output of Rust's test harness, for tests that write no report.
 
-use super::runner::Failure;
+use super::Failure;
 
 /// Returns whether the harness ran one test, which passed. The exit status is not enough:
 /// a test can end its process with status 0 before the harness knows the result.

@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
-use super::results::{Failed, Results, Tally};
-use super::table::undecided;
+use super::results::{Failed, Results, Tally, undecided};
 
 /// Returns the file of a batch.
 pub(crate) fn to_xml(results: &Results) -> String {
@@ -73,9 +72,8 @@ fn text(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dstest::options::Clock;
-    use crate::dstest::runner::{Failure, Run};
-    use crate::dstest::workspace::Test;
+    use crate::runner::workspace::Test;
+    use crate::runner::{Clock, Failure, Run};
 
     #[test]
     fn each_test_that_ran_has_a_case() {

@@ -1,0 +1,52 @@
+//! The seeds of a process.
+
+/// Consecutive seeds. After the largest possible seed comes seed 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Seeds {
+    /// The first seed.
+    pub(crate) start: u64,
+    /// The number of seeds.
+    pub(crate) count: u64,
+}
+
+impl Seeds {
+    /// Returns the seed at an offset.
+    pub(crate) fn at(self, offset: u64) -> u64 {
+        self.start.wrapping_add(offset)
+    }
+
+    /// Returns the first `count` seeds, and the rest. If there are fewer seeds, the
+    /// rest is empty.
+    pub(crate) fn split(self, count: u64) -> (Seeds, Seeds) {
+        let count = count.min(self.count);
+        let rest = Seeds { start: self.at(count), count: self.count - count };
+        (Seeds { count, ..self }, rest)
+    }
+
+    /// Divides the seeds into `of` parts, whose sizes differ by at most one. Returns
+    /// part number `index`, counted from 1.
+    pub(crate) fn part(self, index: u64, of: u64) -> Seeds {
+        assert!((1..=of).contains(&index), "part {index} of {of}");
+        let border = |index: u64| {
+            // Compute with 128 bits, because the product may exceed 64 bits.
+            let border = u128::from(self.count) * u128::from(index) / u128::from(of);
+            u64::try_from(border).expect("a border lies within the seeds")
+        };
+        let (low, high) = (border(index - 1), border(index));
+        Seeds { start: self.at(low), count: high - low }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parts_cover_all_seeds_once() {
+        let all = Seeds { start: u64::MAX, count: 10 };
+        let parts: Vec<Seeds> = (1..=3).map(|index| all.part(index, 3)).collect();
+        assert_eq!(parts.iter().map(|part| part.count).collect::<Vec<_>>(), [3, 3, 4]);
+        assert_eq!(parts[1].start, 2);
+        assert_eq!(parts[2].at(3), all.at(9));
+    }
+}

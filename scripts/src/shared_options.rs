@@ -1,0 +1,56 @@
+//! The options that several commands take.
+
+use std::path::PathBuf;
+
+/// What to explain.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Explain {
+    /// A test, or several of them, with any name that dstest accepts: figure_8_2C, raft:X.
+    pub(crate) test: String,
+
+    /// The seed that fails, decimal or with 0x [default: search for one].
+    #[arg(long, value_parser = parse_seed)]
+    pub(crate) seed: Option<u64>,
+
+    /// How long to search. Without --seed, the search for a failure may take as long again.
+    /// Ctrl-C gives the best result so far.
+    #[arg(long, value_name = "N", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..1_000_000))]
+    pub(crate) seconds: u64,
+
+    /// Write the figures and the commands as JSON.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) json: Option<PathBuf>,
+
+    /// Folder for the bundle of the shortest run.
+    #[arg(short, long, value_name = "DIR", default_value = "bundles/short")]
+    pub(crate) output: PathBuf,
+
+    /// Use the optimised build, which makes more tries but takes minutes to compile.
+    #[arg(long)]
+    pub(crate) release: bool,
+}
+
+/// Parses a seed: in hexadecimal with 0x, as the tests print it, or in decimal.
+pub(crate) fn parse_seed(text: &str) -> Result<u64, String> {
+    let seed = match text.strip_prefix("0x") {
+        Some(digits) => u64::from_str_radix(digits, 16),
+        None => text.parse(),
+    };
+    seed.map_err(|error| format!("{error}; a seed is a 64-bit number (decimal or 0x...)"))
+}
+
+/// One part of the seeds. The parts are numbered from 1: this is part `index` of `of`
+/// parts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Shard {
+    pub(crate) index: u64,
+    pub(crate) of: u64,
+}
+
+pub(crate) fn parse_shard(text: &str) -> Result<Shard, String> {
+    let numbers = text
+        .split_once('/')
+        .and_then(|(index, of)| Some(Shard { index: index.parse().ok()?, of: of.parse().ok()? }));
+    let fits = |shard: &Shard| (1..=shard.of).contains(&shard.index);
+    numbers.filter(fits).ok_or_else(|| "expected I/N with I from 1 to N, such as 2/8".to_owned())
+}

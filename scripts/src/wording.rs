@@ -1,0 +1,8 @@
+//! Phrases that several commands print.
+
+use indicatif::HumanCount;
+
+/// Returns a number of things: `1 run`, `28,000 runs`.
+pub(crate) fn counted(number: u64, thing: &str) -> String {
+    format!("{} {thing}{}", HumanCount(number), if number == 1 { "" } else { "s" })
+}
