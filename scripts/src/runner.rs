@@ -101,6 +101,9 @@ pub(crate) enum Purpose<'a> {
     Replay(u8, &'a Path),
     /// Make a run with this value of `LAB_EDITS`, and perhaps a bundle in this folder.
     Edited(&'a str, Option<&'a Path>),
+    /// Run the test as `cargo test` does: the user's variables choose seed and clock, and the
+    /// harness reports the result. Bundles go into this folder, unless the user chooses another.
+    Plain(&'a Path),
 }
 
 /// One run.
@@ -208,8 +211,7 @@ impl Runner {
         let number = self.processes.fetch_add(1, Ordering::Relaxed);
         let report = self.scratch.path().join(format!("{number}.json"));
         let output = self.scratch.path().join(format!("{number}.log"));
-        let mut command = self.command(test, seeds, purpose);
-        command.env("LAB_REPORT", &report);
+        let mut command = self.command(test, seeds, purpose, &report);
         let (mut key, mut capture) = (None, None);
         if let Some(sandbox) = &self.sandbox {
             key = Some(report::create_with_key(&report)?);
@@ -243,19 +245,20 @@ impl Runner {
 
     /// Returns the command. Its environment has the variables that Cargo would set, and
     /// the variables for the tester.
-    fn command(&self, test: &Test, seeds: Seeds, purpose: Purpose<'_>) -> Command {
+    fn command(&self, test: &Test, seeds: Seeds, purpose: Purpose<'_>, report: &Path) -> Command {
         let mut command = Command::new(&*test.binary);
         command.args([&test.path, "--exact"]).current_dir(&test.folder);
         command.env("CARGO_PKG_NAME", &test.package).env("CARGO_MANIFEST_DIR", &*test.folder);
-        command.env("LAB_CLOCK", self.clock.name());
-        command.envs(self.has_processes.then_some(("LAB_SERVERS", "processes")));
         // A killed test leaves its temporary files behind. They are in this folder, which
         // is removed at the end.
         command.env(crate::platform::TEMP_VARIABLE, self.scratch.path());
-        command.env("LAB_SEED", format!("{:#x}", seeds.start));
-        command.env("LAB_RUNS", seeds.count.to_string());
-        command.envs(self.virtual_limit.map(|limit| ("LAB_LIMIT", limit.to_string())));
         match purpose {
+            Purpose::Plain(folder) => {
+                if std::env::var_os("LAB_BUNDLE").is_none() {
+                    command.env("LAB_BUNDLE", folder);
+                }
+                return command;
+            }
             Purpose::Batch => command.env_remove("VERBOSE"),
             // A backtrace takes ten times as long as a short run.
             Purpose::Edited(edits, _) => {
@@ -265,6 +268,12 @@ impl Runner {
                 command.arg("--nocapture").env("VERBOSE", level.to_string())
             }
         };
+        command.env("LAB_REPORT", report);
+        command.env("LAB_CLOCK", self.clock.name());
+        command.envs(self.has_processes.then_some(("LAB_SERVERS", "processes")));
+        command.env("LAB_SEED", format!("{:#x}", seeds.start));
+        command.env("LAB_RUNS", seeds.count.to_string());
+        command.envs(self.virtual_limit.map(|limit| ("LAB_LIMIT", limit.to_string())));
         match (purpose, self.clock) {
             (Purpose::Replay(_, folder) | Purpose::Edited(_, Some(folder)), _) => {
                 command.env("LAB_BUNDLE", folder)
@@ -299,7 +308,9 @@ impl Runner {
                 return Cause::Ended;
             }
             let stop = match purpose {
-                Purpose::Batch | Purpose::Verbose(_) | Purpose::Edited(..) => self.stop.requested(),
+                Purpose::Batch | Purpose::Verbose(_) | Purpose::Edited(..) | Purpose::Plain(_) => {
+                    self.stop.requested()
+                }
                 Purpose::Replay(..) => self.stop.interrupted(),
             };
             if stop {

@@ -15,15 +15,14 @@
 //! output of the test, unless the first argument is `quiet`. The output names the test's
 //! bundle. If the coordinator records its job, the page `timeline.html` shows it.
 
-use std::fs::File;
-use std::io::{self, Read, Seek};
+use std::io;
 use std::path::PathBuf;
-use std::process::{Command, ExitCode, Stdio};
+use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use crate::runner::process::Process;
 use crate::runner::stop::Stop;
 use crate::runner::workspace::{Test, Workspace};
+use crate::runner::{Clock, Purpose, Runner, Seeds};
 use handout::edition::OTHER;
 
 /// The lab's package.
@@ -43,9 +42,6 @@ const TESTS: [(&str, &str); 7] = [
 /// The time limit for all tests together, as in the course.
 const LIMIT: Duration = Duration::from_secs(900);
 
-/// The interval between checks for Ctrl-C and for the time limit.
-const POLL: Duration = Duration::from_millis(100);
-
 /// Runs the program `test-mr [quiet]`. Its exit status is 0 if all tests passed.
 pub fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -54,7 +50,7 @@ pub fn main() -> ExitCode {
         [word] if word == "quiet" => true,
         _ => return usage("test-mr [quiet]"),
     };
-    finish("test-mr", BuiltTests::build(quiet).and_then(|lab| lab.trial()))
+    finish("test-mr", BuiltTests::build(quiet).and_then(|mut lab| lab.trial()))
 }
 
 /// Runs the program `test-mr-many N`. It stops after the first trial with a failed test.
@@ -65,7 +61,7 @@ pub fn main_many() -> ExitCode {
         _ => None,
     };
     let Some(count) = count else { return usage("test-mr-many NUMBER-OF-TRIALS") };
-    finish("test-mr-many", BuiltTests::build(false).and_then(|lab| lab.trials(count)))
+    finish("test-mr-many", BuiltTests::build(false).and_then(|mut lab| lab.trials(count)))
 }
 
 fn usage(usage: &str) -> ExitCode {
@@ -87,11 +83,12 @@ fn finish(program: &str, passed: Result<bool, String>) -> ExitCode {
 
 /// The built tests of the lab.
 struct BuiltTests {
-    tests: Vec<Test>,
+    /// The tests to run, with their titles.
+    tests: Vec<(&'static str, Test)>,
     /// The folder for the bundles of failed tests, if the user chooses no other.
     bundles: PathBuf,
     quiet: bool,
-    stop: Stop,
+    runner: Runner,
 }
 
 impl BuiltTests {
@@ -104,15 +101,17 @@ impl BuiltTests {
         if labs.is_empty() {
             return Err(format!("{} has no lab {LAB}", printing::escaped_name(&root)));
         }
-        let tests = workspace.tests(&labs)?;
+        let tests = of_year(&workspace.tests(&labs)?)?;
         let stop = Stop::on_signals()
             .map_err(|error| format!("cannot install a signal handler: {error}"))?;
+        let runner = Runner::new(Clock::Real, None, stop)
+            .map_err(|error| format!("cannot create a temporary folder: {error}"))?;
         let bundles = workspace.target_folder()?.join("test-mr");
-        Ok(BuiltTests { tests, bundles, quiet, stop })
+        Ok(BuiltTests { tests, bundles, quiet, runner })
     }
 
     /// Runs all tests `count` times. Stops after the first trial with a failed test.
-    fn trials(&self, count: u32) -> Result<bool, String> {
+    fn trials(&mut self, count: u32) -> Result<bool, String> {
         for trial in 1..=count {
             if !self.trial()? {
                 say(&format!("*** FAILED TESTS IN TRIAL {trial}"))?;
@@ -124,16 +123,16 @@ impl BuiltTests {
     }
 
     /// Runs all tests once, even if one fails. Returns whether all tests passed.
-    fn trial(&self) -> Result<bool, String> {
+    fn trial(&mut self) -> Result<bool, String> {
         let deadline = Instant::now() + LIMIT;
         let mut passed_all = true;
-        for (title, test) in of_year(&self.tests)? {
+        for (title, test) in self.tests.clone() {
             let name = test.name();
             say(&format!("*** Starting {title} test."))?;
-            let passed = self.run(test, deadline).map_err(|error| format!("{name}: {error}"))?;
+            let passed = self.run(&test, deadline).map_err(|error| format!("{name}: {error}"))?;
             say(&format!("--- {title} test: {}", if passed { "PASS" } else { "FAIL" }))?;
             passed_all &= passed;
-            if self.stop.interrupted() {
+            if self.runner.stop.interrupted() {
                 return Err("interrupted".into());
             }
         }
@@ -142,31 +141,26 @@ impl BuiltTests {
     }
 
     /// Runs one test until it ends, the time is up, or the user interrupts it.
-    fn run(&self, test: &Test, deadline: Instant) -> io::Result<bool> {
-        let mut output = tempfile::tempfile()?;
-        let mut command = Command::new(&*test.binary);
-        command.args([&test.path, "--exact"]).current_dir(&test.folder);
-        command.env("CARGO_PKG_NAME", &test.package).env("CARGO_MANIFEST_DIR", &*test.folder);
-        if std::env::var_os("LAB_BUNDLE").is_none() {
-            command.env("LAB_BUNDLE", &self.bundles);
-        }
-        command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output.try_clone()?);
-        let process = Process::start(&mut command)?;
-        while !process.wait(POLL) && !self.stop.interrupted() && Instant::now() < deadline {}
-        let passed = process.end().status.success();
+    fn run(&mut self, test: &Test, deadline: Instant) -> io::Result<bool> {
+        self.runner.timeout = Some(deadline.saturating_duration_since(Instant::now()));
+        let once = Seeds { start: 0, count: 1 };
+        let outcome = self.runner.run(test, once, Purpose::Plain(&self.bundles))?;
+        let passed = outcome.runs.first().is_some_and(|run| run.failure.is_none());
         if !passed && !self.quiet {
-            show(&mut output)?;
+            printing::to_stderr(std::fs::read(&outcome.output)?);
         }
+        outcome.discard();
         Ok(passed)
     }
 }
 
 /// Returns the tests with their titles, without those that the workspace's year did not have.
-fn of_year(tests: &[Test]) -> Result<Vec<(&'static str, &Test)>, String> {
+fn of_year(tests: &[Test]) -> Result<Vec<(&'static str, Test)>, String> {
     let find = |name: &str| tests.iter().find(|test| test.name() == name);
     let rows = TESTS.into_iter().filter(|(_, name)| find(&name.replace("MR", OTHER)).is_none());
     rows.map(|(title, name)| {
-        Ok((title, find(name).ok_or_else(|| format!("the package {LAB} has no test {name}"))?))
+        let test = find(name).ok_or_else(|| format!("the package {LAB} has no test {name}"))?;
+        Ok((title, test.clone()))
     })
     .collect()
 }
@@ -174,15 +168,6 @@ fn of_year(tests: &[Test]) -> Result<Vec<(&'static str, &Test)>, String> {
 /// Prints a line of the course's script.
 fn say(line: &str) -> Result<(), String> {
     printing::to_stdout(format!("{line}\n"))
-}
-
-/// Copies the output of a test to the standard error.
-fn show(output: &mut File) -> io::Result<()> {
-    let mut text = Vec::new();
-    output.rewind()?;
-    output.read_to_end(&mut text)?;
-    printing::to_stderr(text);
-    Ok(())
 }
 
 #[cfg(test)]

@@ -16,3 +16,4 @@ mod releases;
 mod root;
 mod support;
 mod terminal;
+mod test_mr;
