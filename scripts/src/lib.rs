@@ -1,5 +1,5 @@
 //! The tools for the labs. Each public module is a command, and the commands share the private
-//! modules.
+//! modules. No module imports a command: `tests/imports.rs` checks this.
 
 #![cfg_attr(not(feature = "grade"), allow(dead_code, reason = "the other features use the rest"))]
 

@@ -1,0 +1,105 @@
+//! No module imports a command, except the command's own modules. The commands are the public
+//! modules of the library.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use proc_macro2::{Delimiter, TokenStream, TokenTree};
+
+/// Imports of the whole crate would hide from this test which modules the code uses.
+const WHOLE_CRATE: [&str; 2] = ["*", "as"];
+
+#[test]
+fn no_module_imports_a_command() {
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let library = fs::read_to_string(sources.join("lib.rs")).unwrap();
+    let commands: Vec<&str> = library
+        .lines()
+        .filter_map(|line| line.strip_prefix("pub mod ")?.strip_suffix(';'))
+        .collect();
+    assert!(commands.contains(&"dstest"), "lib.rs declares its commands in another way");
+
+    let mut wrong = Vec::new();
+    for file in files_in(&sources) {
+        let module = file.strip_prefix(&sources).unwrap().with_extension("");
+        let depth = module.iter().count() - usize::from(module.ends_with("mod"));
+        let code = fs::read_to_string(&file).unwrap().parse().unwrap();
+        for name in imports(code, depth) {
+            let is_foreign = commands.contains(&&*name) && !module.starts_with(&name);
+            if is_foreign || WHOLE_CRATE.contains(&&*name) {
+                wrong.push(format!("{} imports crate::{name}", file.display()));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "move what they need into a shared module:\n{}", wrong.join("\n"));
+}
+
+#[test]
+fn every_form_of_a_path_is_found() {
+    for (code, expected) in [
+        ("use crate::a::b;", "a"),
+        ("use crate::{a::{b, c}, d as e, {f}};", "a d f"),
+        ("fn f() { g!(crate::a::b()) }", "a"),
+        ("use super::a; use super::super::b;", "b"),
+        ("use super::{a, super::b};", "b"),
+        ("mod tests { use super::super::a; use super::super::super::b; }", "b"),
+        ("use crate::*; use crate as a;", "* as"),
+        ("/// crate::a\npub(crate) const B: &str = \"crate::c\";", ""),
+    ] {
+        assert_eq!(imports(code.parse().unwrap(), 2).join(" "), expected, "{code}");
+    }
+}
+
+/// Returns the Rust files in a folder and below it.
+fn files_in(folder: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            files.extend(files_in(&path));
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            files.push(path);
+        }
+    }
+    files
+}
+
+/// Returns the top modules that some code names. Its module is `depth` levels below the crate.
+fn imports(code: TokenStream, depth: usize) -> Vec<String> {
+    let tokens = Vec::from_iter(code);
+    let mut names = Vec::new();
+    for (at, token) in tokens.iter().enumerate() {
+        let is_after = |distance, text| at >= distance && tokens[at - distance].to_string() == text;
+        match token {
+            TokenTree::Group(group) => {
+                names.extend(imports(group.stream(), depth + usize::from(is_after(2, "mod"))));
+            }
+            TokenTree::Ident(word)
+                if word == "crate" || word == "super" && !is_after(3, "super") =>
+            {
+                names.extend(follow(&tokens[at..], depth));
+            }
+            _ => {}
+        }
+    }
+    names
+}
+
+/// Follows a path from a module at this depth, and returns the top modules that it enters.
+fn follow(path: &[TokenTree], depth: usize) -> Vec<String> {
+    let [first, rest @ ..] = path else { return Vec::new() };
+    if let TokenTree::Group(group) = first
+        && group.delimiter() == Delimiter::Brace
+    {
+        let tokens = Vec::from_iter(group.stream());
+        let paths = tokens.split(|token| token.to_string() == ",");
+        return paths.flat_map(|path| follow(path, depth)).collect();
+    }
+    match first.to_string().as_str() {
+        "crate" => follow(rest, 0),
+        "super" => follow(rest, depth - 1),
+        "self" | ":" => follow(rest, depth),
+        name if depth == 0 => vec![name.to_owned()],
+        _ => Vec::new(),
+    }
+}
