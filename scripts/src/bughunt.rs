@@ -40,12 +40,14 @@ use std::process::ExitCode;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use anyhow::{Context, Error, Result, anyhow, bail};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::catalogue::{self, Bug, Kind};
 use crate::runner::stop::Stop;
 use crate::runner::workspace::Workspace;
 use crate::runner::{Clock, Runner};
+use crate::stdout;
 use crate::wording::counted;
 use handout::git;
 use hunt::{Finding, Hunter};
@@ -72,18 +74,17 @@ const VIRTUAL_LIMIT: u64 = 300;
 pub fn main() -> ExitCode {
     let options: Options = arguments::parse(std::env::args_os(), UNUSABLE.into());
     run(&options).unwrap_or_else(|error| {
-        printing::error_line!("error: {error}");
+        printing::error_line!("error: {error:#}");
         ExitCode::from(UNUSABLE)
     })
 }
 
-fn run(options: &Options) -> Result<ExitCode, String> {
+fn run(options: &Options) -> Result<ExitCode> {
     crate::platform::need_unix("bughunt")?;
     if let Some(folder) = &options.reveal {
         return play::reveal(folder).map(|()| ExitCode::SUCCESS);
     }
-    let stop =
-        Stop::on_signals().map_err(|error| format!("cannot install a signal handler: {error}"))?;
+    let stop = Stop::on_signals()?;
     let root = options.root()?;
     let bugs = catalogue::read(&root)?;
     let chosen = catalogue::select(&bugs, &options.bugs)?;
@@ -110,9 +111,9 @@ fn hunt_all(
     all: &[Bug],
     chosen: &[Bug],
     stop: Stop,
-) -> Result<ExitCode, String> {
+) -> Result<ExitCode> {
     let output = options.output.as_deref().map(table::Document::open).transpose()?;
-    let changes = git::changes(root)?;
+    let changes = git::changes(root).map_err(Error::msg)?;
     if changes > 0 {
         let files = counted(changes as u64, "file");
         printing::error_line!("note: the copies contain uncommitted changes ({files})");
@@ -128,11 +129,11 @@ fn hunt_all(
         copy.seed(&clean.workspace())?;
         Ok(copy)
     });
-    let copies = copies.collect::<Result<Vec<Tree>, String>>()?;
+    let copies = copies.collect::<Result<Vec<Tree>>>()?;
     let (findings, error) = side_by_side(&hunter, chosen, &copies);
-    printing::to_stdout(format!("{}\n", table::terminal(&findings)))?;
+    stdout::print(format!("{}\n", table::terminal(&findings)))?;
     if let Some(error) = error {
-        return Err(format!("{error} after {} of {} bugs", findings.len(), chosen.len()));
+        bail!("{error:#} after {} of {} bugs", findings.len(), chosen.len());
     }
     if let Some(document) = output {
         document.write(all, &findings)?;
@@ -147,13 +148,13 @@ fn prepare(
     chosen: &[Bug],
     clean: &Tree,
     stop: Stop,
-) -> Result<Hunter, String> {
+) -> Result<Hunter> {
     clean.seed(&Workspace::at(root))?;
     let workspace = clean.workspace();
     let metadata = workspace.metadata()?;
     let lab_of = |Bug { package, .. }: &Bug| match metadata.tested(package) {
         Some(lab) => Ok((package.clone(), lab)),
-        None => Err(format!("the package {package} has no tests/{package}")),
+        None => bail!("the package {package} has no tests/{package}"),
     };
     let labs = chosen.iter().map(lab_of).collect::<Result<BTreeMap<_, _>, _>>()?;
     printing::error_line!("building the tests without a bug");
@@ -167,9 +168,9 @@ fn prepare(
     Ok(Hunter { runner: runner(stop)?, clean: tests, seeds: options.seeds, limit: options.seconds })
 }
 
-fn runner(stop: Stop) -> Result<Runner, String> {
+fn runner(stop: Stop) -> Result<Runner> {
     let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop)
-        .map_err(|error| format!("cannot create a temporary folder: {error}"))?;
+        .context("cannot create a temporary folder")?;
     runner.virtual_limit = Some(VIRTUAL_LIMIT);
     Ok(runner)
 }
@@ -180,7 +181,7 @@ fn side_by_side<'a>(
     hunter: &Hunter,
     bugs: &'a [Bug],
     copies: &[Tree],
-) -> (Vec<(&'a Bug, Finding)>, Option<String>) {
+) -> (Vec<(&'a Bug, Finding)>, Option<Error>) {
     let style = ProgressStyle::with_template("{bar:30} {pos}/{len} bugs, {elapsed}, {eta} left");
     let bar = ProgressBar::new(bugs.len() as u64).with_style(style.expect("the template is valid"));
     bar.enable_steady_tick(Duration::from_secs(1));
@@ -215,10 +216,10 @@ fn side_by_side<'a>(
 }
 
 /// Returns the exit status.
-fn status(findings: &[(&Bug, Finding)]) -> Result<ExitCode, String> {
+fn status(findings: &[(&Bug, Finding)]) -> Result<ExitCode> {
     let broken = findings.iter().find(|(_, finding)| matches!(finding, Finding::DoesNotCompile(_)));
     if let Some((bug, _)) = broken {
-        return Err(format!("{} does not compile", bug.name));
+        bail!("{} does not compile", bug.name);
     }
     let mut is_bad = false;
     for (bug, finding) in findings {
@@ -236,6 +237,6 @@ fn status(findings: &[(&Bug, Finding)]) -> Result<ExitCode, String> {
 
 /// Returns `result`, or an error if the user has pressed Ctrl-C. After Ctrl-C `result`
 /// may be wrong, because Ctrl-C also ends the programs that compute it.
-fn unless_interrupted<T>(stop: &Stop, result: Result<T, String>) -> Result<T, String> {
-    if stop.interrupted() { Err("interrupted".to_owned()) } else { result }
+fn unless_interrupted<T>(stop: &Stop, result: Result<T>) -> Result<T> {
+    if stop.interrupted() { Err(anyhow!("interrupted")) } else { result }
 }

@@ -5,6 +5,7 @@ use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use anyhow::{Context, Result, bail};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -36,14 +37,14 @@ pub(crate) fn command(subcommand: &str) -> Command {
 }
 
 /// Returns the folders that Cargo chooses for the workspace in a folder.
-pub(crate) fn folders(root: &Path) -> Result<Folders, String> {
+pub(crate) fn folders(root: &Path) -> Result<Folders> {
     let mut command = command("metadata");
     command.args(["--no-deps", "--format-version", "1", "--manifest-path"]);
     parse(&output(command.arg(root.join("Cargo.toml")), false)?)
 }
 
 /// Returns the `Cargo.toml` of the workspace around the current folder.
-pub(crate) fn locate() -> Result<PathBuf, String> {
+pub(crate) fn locate() -> Result<PathBuf> {
     let mut command = command("locate-project");
     command.args(["--workspace", "--message-format=plain", "--color=never"]);
     Ok(output(&mut command, true)?.trim_end_matches('\n').into())
@@ -55,12 +56,12 @@ pub(crate) fn locate() -> Result<PathBuf, String> {
 ///
 /// If `quiet` is true, does not show the program's messages. If the program fails, the
 /// returned error is then the first error in these messages.
-pub(crate) fn output(command: &mut Command, quiet: bool) -> Result<String, String> {
+pub(crate) fn output(command: &mut Command, quiet: bool) -> Result<String> {
     let program = command.get_program().to_string_lossy().into_owned();
     let inherited = !quiet && std::io::stderr().is_terminal();
     command.stderr(if inherited { Stdio::inherit() } else { Stdio::piped() });
     let done = command.stdin(Stdio::null()).output();
-    let done = done.map_err(|error| format!("cannot start {program}: {error}"))?;
+    let done = done.with_context(|| format!("cannot start {program}"))?;
     let messages = String::from_utf8_lossy(&done.stderr);
     if !quiet {
         printing::raw_to_stderr(&messages);
@@ -69,14 +70,14 @@ pub(crate) fn output(command: &mut Command, quiet: bool) -> Result<String, Strin
         let first = messages.lines().find(|line| quiet && line.starts_with("error"));
         let arguments: Vec<_> = command.get_args().map(|text| text.to_string_lossy()).collect();
         let failed = || format!("`{program} {}` failed: {}", arguments.join(" "), done.status);
-        return Err(first.map_or_else(failed, str::to_owned));
+        bail!(first.map_or_else(failed, str::to_owned));
     }
     Ok(String::from_utf8_lossy(&done.stdout).into_owned())
 }
 
 /// Parses JSON that Cargo has printed.
-pub(crate) fn parse<T: DeserializeOwned>(text: &str) -> Result<T, String> {
-    serde_json::from_str(text).map_err(|error| format!("cannot parse Cargo's output: {error}"))
+pub(crate) fn parse<T: DeserializeOwned>(text: &str) -> Result<T> {
+    serde_json::from_str(text).context("cannot parse Cargo's output")
 }
 
 #[cfg(test)]
@@ -85,13 +86,14 @@ mod tests {
 
     #[test]
     fn the_error_names_the_program_that_failed() {
-        let error = output(Command::new("false").arg("-x"), false).unwrap_err();
+        let error = output(Command::new("false").arg("-x"), false).unwrap_err().to_string();
         assert!(error.starts_with("`false -x` failed: exit status: 1"), "{error}");
         let error = output(&mut Command::new("/no/such/program"), false).unwrap_err();
+        let error = format!("{error:#}");
         assert!(error.starts_with("cannot start /no/such/program: "), "{error}");
         let mut shell = Command::new("sh");
         shell.args(["-c", "echo a >&2; echo error: b >&2; exit 1"]);
-        assert_eq!(output(&mut shell, true).unwrap_err(), "error: b");
+        assert_eq!(output(&mut shell, true).unwrap_err().to_string(), "error: b");
     }
 
     /// `cargo test` sets the same variables as `cargo run`.

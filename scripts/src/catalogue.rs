@@ -5,9 +5,10 @@ pub(crate) mod cause;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result, bail};
 use handout::course::FOLDERS_OF_YEARS;
-use handout::failed;
 
+use crate::files::cannot;
 use crate::runner::workspace::PLAIN;
 
 /// The folder of the catalogue in the workspace.
@@ -62,28 +63,28 @@ impl fmt::Display for Kind {
 
 impl Bug {
     /// Reads a patch: its header, an empty line and a diff of sources of the package.
-    fn parse(package: &str, path: &Path, text: String) -> Result<Self, String> {
-        let (header, diff) = text.split_once("\n\n").ok_or("no empty line after the header")?;
+    fn parse(package: &str, path: &Path, text: String) -> Result<Self> {
+        let (header, diff) = text.split_once("\n\n").context("no empty line after the header")?;
         let mut lines = header.lines().peekable();
         let mut field = |name: &str| {
             let value = lines.next().and_then(|line| line.strip_prefix(name)?.strip_prefix(": "));
             let value = value.map(str::trim).filter(|value| !value.is_empty());
             value
                 .map(str::to_owned)
-                .ok_or_else(|| format!("the header lacks the line `{name}: ...`"))
+                .with_context(|| format!("the header lacks the line `{name}: ...`"))
         };
         let _title = field("Title")?;
         let breaks = field("Breaks")?;
         let (_source, _mistake, kind) = (field("Source")?, field("Mistake")?, field("Kind")?);
         let kind = Kind::ALL.into_iter().find(|known| known.to_string() == kind);
-        let kind = kind.ok_or("`Kind:` is not safety, liveness or cost")?;
+        let kind = kind.context("`Kind:` is not safety, liveness or cost")?;
         let cause = lines.next_if(|line| line.starts_with("Cause: "));
         let cause = cause.map(|line| line["Cause: ".len()..].trim().to_owned());
         if cause.as_deref().is_some_and(|cause| !cause::NAMES.contains(&cause)) {
-            return Err(format!("`Cause:` is not one of {}", cause::NAMES.join(", ")));
+            bail!("`Cause:` is not one of {}", cause::NAMES.join(", "));
         }
         if let Some(line) = lines.next() {
-            return Err(format!("unexpected line `{line}` after `Kind:`"));
+            bail!("unexpected line `{line}` after `Kind:`");
         }
         check_files(package, diff)?;
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
@@ -98,11 +99,11 @@ impl Bug {
 }
 
 /// Checks that a diff changes only sources of a package.
-fn check_files(package: &str, diff: &str) -> Result<(), String> {
+fn check_files(package: &str, diff: &str) -> Result<()> {
     let files: Vec<&str> =
         diff.lines().filter_map(|line| line.strip_prefix("diff --git ")).collect();
     if files.is_empty() || !diff.starts_with("diff --git ") {
-        return Err("no `diff --git` follows the header".to_owned());
+        bail!("no `diff --git` follows the header");
     }
     let sources = format!("/{package}/src/");
     let is_source = |files: &str| {
@@ -115,13 +116,13 @@ fn check_files(package: &str, diff: &str) -> Result<(), String> {
         })
     };
     match files.iter().find(|files| !is_source(files)) {
-        Some(files) => Err(format!("`diff --git {files}` is outside {package}/src")),
+        Some(files) => bail!("`diff --git {files}` is outside {package}/src"),
         None => Ok(()),
     }
 }
 
 /// Reads the whole catalogue of a workspace, in the order of the names.
-pub(crate) fn read(root: &Path) -> Result<Vec<Bug>, String> {
+pub(crate) fn read(root: &Path) -> Result<Vec<Bug>> {
     let mut bugs = Vec::new();
     for package in entries(&root.join(FOLDER))? {
         // The folder may also contain a file that explains the catalogue.
@@ -130,38 +131,35 @@ pub(crate) fn read(root: &Path) -> Result<Vec<Bug>, String> {
                 continue;
             }
             let text = std::fs::read_to_string(&path);
-            let text = text.map_err(|error| failed("read", &path, &error))?;
+            let text = text.with_context(|| cannot("read", &path))?;
             let package = package.file_name().unwrap_or_default().to_string_lossy();
             let shown = || printing::escaped_name(path.strip_prefix(root).unwrap_or(&path));
-            bugs.push(
-                Bug::parse(&package, &path, text)
-                    .map_err(|error| format!("{}: {error}", shown()))?,
-            );
+            bugs.push(Bug::parse(&package, &path, text).with_context(|| format!("{}", shown()))?);
         }
     }
     if bugs.is_empty() {
-        return Err(format!("{} has no patch", printing::escaped_name(&root.join(FOLDER))));
+        bail!("{} has no patch", printing::escaped_name(&root.join(FOLDER)));
     }
     Ok(bugs)
 }
 
 /// Returns what a folder contains, sorted by name.
-fn entries(folder: &Path) -> Result<Vec<PathBuf>, String> {
+fn entries(folder: &Path) -> Result<Vec<PathBuf>> {
     let entries = std::fs::read_dir(folder).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let entries = entries.map_err(|error| failed("read", folder, &error))?;
+    let entries = entries.with_context(|| cannot("read", folder))?;
     let mut paths: Vec<PathBuf> = entries.iter().map(std::fs::DirEntry::path).collect();
     paths.sort();
     Ok(paths)
 }
 
 /// Returns the bugs that the names select, or all bugs if there are no names.
-pub(crate) fn select(bugs: &[Bug], names: &[String]) -> Result<Vec<Bug>, String> {
+pub(crate) fn select(bugs: &[Bug], names: &[String]) -> Result<Vec<Bug>> {
     let is = |bug: &Bug, name: &str| {
         let short = bug.name.split_once('/').map_or("", |(_, short)| short);
         [&*bug.package, &*bug.name, short].contains(&name)
     };
     if let Some(unknown) = names.iter().find(|name| !bugs.iter().any(|bug| is(bug, name))) {
-        return Err(format!("no bug is called `{unknown}`; {}", nearest(bugs, unknown)));
+        bail!("no bug is called `{unknown}`; {}", nearest(bugs, unknown));
     }
     let chosen = |bug: &&Bug| names.is_empty() || names.iter().any(|name| is(bug, name));
     Ok(bugs.iter().filter(chosen).cloned().collect())
@@ -200,7 +198,7 @@ mod tests {
                           Source: section 5.2\nMistake: a student\nKind: safety";
     const DIFF: &str = "diff --git a/raft/src/a.rs b/raft/src/a.rs\n--- a/raft/src/a.rs\n";
 
-    fn parse(text: &str) -> Result<Bug, String> {
+    fn parse(text: &str) -> Result<Bug> {
         Bug::parse("raft", Path::new("course/bugs/raft/forgets-vote.patch"), text.to_owned())
     }
 
@@ -209,7 +207,7 @@ mod tests {
         let bug = parse(&format!("{HEADER}\n\n{DIFF}")).unwrap();
         assert_eq!((&*bug.name, &*bug.breaks), ("raft/forgets-vote", "Election Safety"));
         assert_eq!((bug.kind, bug.header()), (Kind::Safety, HEADER));
-        let error = |text: &str| parse(text).unwrap_err();
+        let error = |text: &str| parse(text).unwrap_err().to_string();
         assert_eq!(error(DIFF), "no empty line after the header");
         let lacks = error(&format!("{}\n\n{DIFF}", HEADER.replace("Source", "Sauce")));
         assert_eq!(lacks, "the header lacks the line `Source: ...`");
@@ -246,14 +244,14 @@ mod tests {
             Bug { package, name: name.to_owned(), ..bug }
         };
         let mut bugs = ["kvraft/stale", "raft/forgets-vote", "raft/slow"].map(bug);
-        let selected = |names: &[&str]| -> Result<Vec<String>, String> {
+        let selected = |names: &[&str]| -> Result<Vec<String>> {
             let names: Vec<String> = names.iter().map(|&name| name.to_owned()).collect();
             Ok(select(&bugs, &names)?.into_iter().map(|bug| bug.name).collect())
         };
         assert_eq!(selected(&[]).unwrap().len(), 3);
         assert_eq!(selected(&["raft"]).unwrap(), ["raft/forgets-vote", "raft/slow"]);
         assert_eq!(selected(&["slow", "raft/slow"]).unwrap(), ["raft/slow"]);
-        let error = selected(&["forget-vote"]).unwrap_err();
+        let error = selected(&["forget-vote"]).unwrap_err().to_string();
         let expected = "no bug is called `forget-vote`; the nearest names: raft/forgets-vote, ";
         assert!(error.starts_with(expected), "{error}");
         shuffle(&mut bugs, "a");

@@ -5,6 +5,8 @@ use std::fs::{self, File, FileTimes};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Error, Result};
+
 use crate::runner::workspace::Workspace;
 use handout::git;
 
@@ -18,17 +20,17 @@ const BUILT: [&str; 3] = [".fingerprint", "build", "deps"];
 const LIBRARIES: [&str; 4] = ["rlib", "rmeta", std::env::consts::DLL_EXTENSION, "d"];
 
 /// Copies the libraries that Cargo has built for a workspace to a copy of the workspace.
-pub(crate) fn seed(original: &Workspace, copy: &Workspace) -> Result<(), String> {
+pub(crate) fn seed(original: &Workspace, copy: &Workspace) -> Result<()> {
     let ((original, from), (copy, to)) = (folders(original)?, folders(copy)?);
     for part in BUILT {
         let (from, to) = (from.join(part), to.join(part));
-        copy_built(&from, &to, part == "deps").map_err(|error| uncopied(&from, &to, &error))?;
+        copy_built(&from, &to, part == "deps").with_context(|| uncopied(&from, &to))?;
     }
-    adopt(&to.join("build"), &original, &copy).map_err(|error| uncopied(&from, &to, &error))
+    adopt(&to.join("build"), &original, &copy).with_context(|| uncopied(&from, &to))
 }
 
 /// Returns the top folder of a workspace, and the folder of its debug builds.
-fn folders(workspace: &Workspace) -> Result<(PathBuf, PathBuf), String> {
+fn folders(workspace: &Workspace) -> Result<(PathBuf, PathBuf)> {
     let metadata = workspace.metadata()?;
     let target = workspace.target.as_ref().unwrap_or(&metadata.target_directory);
     Ok((metadata.workspace_root, target.join("debug")))
@@ -52,21 +54,24 @@ fn adopt(builds: &Path, original: &Path, copy: &Path) -> io::Result<()> {
 }
 
 /// Copies the files of a working tree as they are now.
-pub(crate) fn copy_files(root: &Path, to: &Path) -> Result<(), String> {
-    git::files(root)?.iter().try_for_each(|name| copy_file(&root.join(name), &to.join(name)))
+pub(crate) fn copy_files(root: &Path, to: &Path) -> Result<()> {
+    git::files(root)
+        .map_err(Error::msg)?
+        .iter()
+        .try_for_each(|name| copy_file(&root.join(name), &to.join(name)))
 }
 
 /// Copies a file with its modification time, and creates its folder.
-pub(crate) fn copy_file(from: &Path, to: &Path) -> Result<(), String> {
+pub(crate) fn copy_file(from: &Path, to: &Path) -> Result<()> {
     let parent = to.parent().expect("a file is in a folder");
     let copied = fs::create_dir_all(parent).and_then(|()| copy(from, to));
-    copied.map_err(|error| uncopied(from, to, &error))
+    copied.with_context(|| uncopied(from, to))
 }
 
-/// Returns the message about a file or folder that could not be copied.
-fn uncopied(from: &Path, to: &Path, error: &io::Error) -> String {
+/// Returns the context for a file or folder that could not be copied.
+fn uncopied(from: &Path, to: &Path) -> String {
     let [from, to] = [from, to].map(printing::escaped_name);
-    format!("cannot copy {from} to {to}: {error}")
+    format!("cannot copy {from} to {to}")
 }
 
 /// Copies a file or a link. Does nothing if the file does not exist, because Git also

@@ -59,6 +59,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::SystemTime;
 
+use anyhow::{Context, Result, bail};
 use batch::Batch;
 use options::{Options, Subcommands};
 use paint::Paint;
@@ -95,13 +96,13 @@ pub fn main() -> ExitCode {
         None => run(&cli.options, paint),
     };
     status.unwrap_or_else(|error| {
-        printing::error_line!("error: {error}");
+        printing::error_line!("error: {error:#}");
         ExitCode::from(UNUSABLE)
     })
 }
 
 /// Runs `dstest TESTS...`.
-fn run(options: &Options, paint: Paint) -> Result<ExitCode, String> {
+fn run(options: &Options, paint: Paint) -> Result<ExitCode> {
     let files = Files { json: options.json.clone(), junit: options.junit.clone() };
     let output = options.output();
     let _lock = Lock::take(&output)?;
@@ -124,10 +125,9 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode, String> {
     let tests = packages::build(&options.tests, years, &mut workspace, &metadata, is_release)?;
     let tests = names::select(&options.tests, years, &tests)?;
     files.check()?;
-    let stop =
-        Stop::on_signals().map_err(|error| format!("cannot install a signal handler: {error}"))?;
+    let stop = Stop::on_signals()?;
     let mut runner = Runner::new(options.clock(), options.timeout(), stop.clone())
-        .map_err(|error| format!("cannot create a temporary folder: {error}"))?;
+        .context("cannot create a temporary folder")?;
     runner.has_processes = options.processes;
     let variable = |name: &str| std::env::var(name).ok();
     let manifest = (!is_here).then_some(&workspace.manifest);
@@ -143,7 +143,7 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode, String> {
     show(&results, options.timing, options.coverage, paint);
     let status = finish(&results, &files, stop.interrupted());
     match broken {
-        Some(error) => Err(format!("cannot run a test: {error}")),
+        Some(error) => bail!("cannot run a test: {error}"),
         None => status,
     }
 }
@@ -169,25 +169,20 @@ fn announce(options: &Options, tests: &[Test]) {
 }
 
 /// Runs `dstest merge FILES...`.
-fn merge(
-    paths: &[PathBuf],
-    files: &Files,
-    coverage: bool,
-    paint: Paint,
-) -> Result<ExitCode, String> {
+fn merge(paths: &[PathBuf], files: &Files, coverage: bool, paint: Paint) -> Result<ExitCode> {
     let mut joined: Option<Results> = None;
     for path in paths {
-        let named = |error: &dyn std::fmt::Display| format!("{}: {error}", escaped_name(path));
-        let text = std::fs::read_to_string(path).map_err(|error| named(&error))?;
-        let results = Results::parse(&text).map_err(|error| named(&error))?;
+        let name = || escaped_name(path).into_owned();
+        let text = std::fs::read_to_string(path).with_context(name)?;
+        let results = Results::parse(&text).with_context(name)?;
         match &mut joined {
             None => joined = Some(results),
             Some(joined) => {
-                let twice = joined.merge(results).map_err(|error| named(&error))?;
+                let twice = joined.merge(results).with_context(name)?;
                 if twice > 0 {
                     let runs = counted(twice, "run");
                     let note = format!("an earlier file also has {runs} of it; each counts once");
-                    printing::error_line!("{}", named(&note));
+                    printing::error_line!("{}: {note}", name());
                 }
             }
         }
@@ -212,13 +207,13 @@ fn show(results: &Results, timing: bool, coverage: bool, paint: Paint) {
 
 /// Writes the files and returns the exit status. If a test failed and a file could not be
 /// written, the status is that of the failed test.
-fn finish(results: &Results, files: &Files, interrupted: bool) -> Result<ExitCode, String> {
+fn finish(results: &Results, files: &Files, interrupted: bool) -> Result<ExitCode> {
     let written = files.write(results).and(screen::written());
     if results.failed() == 0 && !interrupted {
         return written.map(|()| ExitCode::SUCCESS);
     }
     if let Err(error) = written {
-        printing::error_line!("error: {error}");
+        printing::error_line!("error: {error:#}");
     }
     Ok(ExitCode::from(FAILED))
 }
@@ -231,14 +226,14 @@ struct Files {
 
 impl Files {
     /// Checks before the batch that the files can be written.
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<()> {
         files::check(self.json.as_deref())?;
         files::check(self.junit.as_deref())
     }
 
     /// Writes both files. Returns the error of the first file that could not be
     /// written.
-    fn write(&self, results: &Results) -> Result<(), String> {
+    fn write(&self, results: &Results) -> Result<()> {
         let json = files::write(self.json.as_deref(), || results.to_json());
         let junit = files::write(self.junit.as_deref(), || junit::to_xml(results));
         json.and(junit)

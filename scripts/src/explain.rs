@@ -30,6 +30,7 @@ mod words;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use anyhow::{Result, bail};
 use serde_json::{Value, json};
 
 use crate::files;
@@ -37,6 +38,7 @@ use crate::runner::names::{self, Years};
 use crate::runner::workspace::{Test, Workspace};
 use crate::runner::{Clock, packages, replay};
 use crate::shared_options::Explain;
+use crate::stdout;
 use search::Decision;
 use tries::{Found, Tries};
 
@@ -50,9 +52,9 @@ const DECIDING: f64 = 0.92;
 const MANY_CALLS: u64 = 300;
 
 /// Runs the command.
-pub(crate) fn run(options: &Explain) -> Result<(), String> {
+pub(crate) fn run(options: &Explain) -> Result<()> {
     if std::env::var("LAB_CLOCK").is_ok_and(|clock| clock == "real") {
-        return Err("a run in real time cannot be repeated: unset LAB_CLOCK".to_owned());
+        bail!("a run in real time cannot be repeated: unset LAB_CLOCK");
     }
     let root = crate::root::find()?;
     let mut workspace = Workspace::at(&root.folder);
@@ -68,7 +70,7 @@ pub(crate) fn run(options: &Explain) -> Result<(), String> {
 
     let Explanation { text, figures } = explain(options, &named, &all, years, &replay)?;
     files::write(options.json.as_deref(), || format!("{figures:#}\n"))?;
-    printing::to_stdout(printing::escaped_lines(&text).as_bytes())
+    stdout::print(printing::escaped_lines(&text).as_bytes())
 }
 
 /// The result of a search.
@@ -87,7 +89,7 @@ pub(crate) fn explain(
     all: &[Test],
     years: Years,
     replay: &replay::Command,
-) -> Result<Explanation, String> {
+) -> Result<Explanation> {
     let (mut tries, time) = (Tries::new()?, Duration::from_secs(options.seconds));
     let original = search::failure(&tries, named, options.seed, time)?;
     tries.check_repeats(&original)?;
@@ -134,9 +136,9 @@ fn record<'a>(
     best: &Found<'a>,
     decision: &Decision,
     folder: &Path,
-) -> Result<Found<'a>, String> {
+) -> Result<Found<'a>> {
     let recipe = &best.recipe;
-    let folder = std::path::absolute(folder).map_err(|error| error.to_string())?;
+    let folder = std::path::absolute(folder)?;
     let early = decision.open.saturating_sub(Duration::from_secs(2));
     let from = if best.rpcs > MANY_CALLS { early } else { Duration::ZERO };
     let states = format!("states:{}", from.as_micros());

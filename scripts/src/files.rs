@@ -1,22 +1,29 @@
-//! Writes the files that a user requests.
+//! Writes the files that a user requests, and names files in errors.
 
 use std::path::Path;
 
+use anyhow::{Context, Result};
 use printing::escaped_name;
 
 /// Checks that a file can be written, if there is a path.
-pub(crate) fn check(path: Option<&Path>) -> Result<(), String> {
+pub(crate) fn check(path: Option<&Path>) -> Result<()> {
     let Some(path) = path else { return Ok(()) };
     let opened = std::fs::OpenOptions::new().create(true).append(true).open(path);
-    opened.map(drop).map_err(|error| unwritable(path, &error))
+    opened.map(drop).with_context(|| unwritable(path))
 }
 
 /// Writes a file, if there is a path.
-pub(crate) fn write(path: Option<&Path>, text: impl FnOnce() -> String) -> Result<(), String> {
+pub(crate) fn write(path: Option<&Path>, text: impl FnOnce() -> String) -> Result<()> {
     let Some(path) = path else { return Ok(()) };
-    std::fs::write(path, text()).map_err(|error| unwritable(path, &error))
+    std::fs::write(path, text()).with_context(|| unwritable(path))
 }
 
-fn unwritable(path: &Path, error: &std::io::Error) -> String {
-    format!("{} cannot be written: {error}", escaped_name(path))
+/// Returns the context for an error of an action on a path: `cannot read a.txt`.
+pub(crate) fn cannot(action: &str, path: &Path) -> String {
+    format!("cannot {action} {}", escaped_name(path))
+}
+
+/// Returns the context for an error of a file with results.
+pub(crate) fn unwritable(path: &Path) -> String {
+    format!("{} cannot be written", escaped_name(path))
 }

@@ -36,6 +36,7 @@ mod workspace;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use anyhow::{Error, Result, bail};
 use clap::Parser;
 
 use chapter::{Chapter, Example, Place};
@@ -82,19 +83,19 @@ pub fn main() -> ExitCode {
             ExitCode::from(1)
         }
         Err(error) => {
-            printing::error_line!("error: {error}");
+            printing::error_line!("error: {error:#}");
             ExitCode::from(FAILED)
         }
     }
 }
 
 /// Checks the chapters, and returns the number of wrong places.
-fn run(options: &Options) -> Result<usize, String> {
+fn run(options: &Options) -> Result<usize> {
     crate::platform::need_unix("handbook")?;
     let root = crate::root::find()?.folder;
     if !crate::root::is_kit(&root) {
         let root = printing::escaped_name(&root);
-        return Err(format!("{root} has no handbook with solutions: run this in the repository"));
+        bail!("{root} has no handbook with solutions: run this in the repository");
     }
     let mut chapters = read_chapters(&root, &options.chapters)?;
     let mut wrong = links::check(&root)?;
@@ -140,11 +141,11 @@ fn run(options: &Options) -> Result<usize, String> {
 }
 
 /// Reads the chapters with these names, or all chapters if there are no names.
-fn read_chapters(root: &Path, names: &[String]) -> Result<Vec<Chapter>, String> {
+fn read_chapters(root: &Path, names: &[String]) -> Result<Vec<Chapter>> {
     let is_chapter = |path: &PathBuf| {
         path.starts_with(CHAPTERS) && path.extension().is_some_and(|extension| extension == "md")
     };
-    let mut paths: Vec<PathBuf> = handout::git::files(root)?;
+    let mut paths: Vec<PathBuf> = handout::git::files(root).map_err(Error::msg)?;
     paths.retain(is_chapter);
     paths.sort();
     paths.dedup();
@@ -153,7 +154,7 @@ fn read_chapters(root: &Path, names: &[String]) -> Result<Vec<Chapter>, String> 
     if let Some(unknown) = names.iter().find(|name| !paths.iter().any(|path| is_named(path, name)))
     {
         let unknown = printing::escaped(unknown);
-        return Err(format!("there is no chapter `{unknown}`: book/src/SUMMARY.md lists them"));
+        bail!("there is no chapter `{unknown}`: book/src/SUMMARY.md lists them");
     }
     paths.retain(|path| names.is_empty() || names.iter().any(|name| is_named(path, name)));
     paths.into_iter().map(|path| Chapter::read(root, path)).collect()

@@ -21,6 +21,7 @@ mod progress;
 
 use std::process::ExitCode;
 
+use anyhow::Result;
 use options::{Cli, Subcommands};
 
 /// The exit status after an error.
@@ -40,14 +41,14 @@ pub fn main() -> ExitCode {
     let cli: Cli = arguments::parse(std::env::args_os(), FAILED.into());
     run(cli.command).map_or_else(
         |error| {
-            printing::error_line!("error: {error}");
+            printing::error_line!("error: {error:#}");
             ExitCode::from(FAILED)
         },
         |ending| ExitCode::from(ending as u8),
     )
 }
 
-fn run(command: Subcommands) -> Result<Ending, String> {
+fn run(command: Subcommands) -> Result<Ending> {
     let done = match command {
         Subcommands::Cluster(options) => cluster::run(options),
         Subcommands::Status => progress::status(),
@@ -78,7 +79,7 @@ fn run(command: Subcommands) -> Result<Ending, String> {
 /// Lets a program with another feature do the work. A student's `lab` has none of the code of
 /// dstest and the grader, so that `lab status` is built quickly.
 #[cfg(not(feature = "grade"))]
-fn hand_over(feature: &str, program: &str) -> Result<(), String> {
+fn hand_over(feature: &str, program: &str) -> Result<()> {
     let mut command = crate::cargo::command("run");
     command.arg("--manifest-path").arg(crate::root::find()?.folder.join("Cargo.toml"));
     command.args(["--quiet", "-p", "scripts", "--no-default-features", "--features", feature]);

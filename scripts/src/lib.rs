@@ -1,5 +1,7 @@
 //! The tools for the labs. Each public module is a command, and the commands share the private
 //! modules. No module imports a command: `tests/imports.rs` checks this.
+//!
+//! Print an `anyhow` error with `{error:#}`, which adds its causes to the line.
 
 #![cfg_attr(not(feature = "grade"), allow(dead_code, reason = "the other features use the rest"))]
 
@@ -36,5 +38,7 @@ mod root;
 mod runner;
 #[cfg(feature = "lab")]
 mod shared_options;
+#[cfg(feature = "lab")]
+mod stdout;
 #[cfg(feature = "dstest")]
 mod wording;

@@ -9,6 +9,8 @@ mod windows;
 
 use std::time::Duration;
 
+use anyhow::{Result, bail};
+
 #[cfg(not(target_os = "linux"))]
 pub(crate) use elsewhere::*;
 #[cfg(target_os = "linux")]
@@ -40,14 +42,14 @@ pub(crate) enum Limit {
 }
 
 /// Refuses a program on Windows.
-pub(crate) fn need_unix(program: &str) -> Result<(), String> {
-    if cfg!(unix) { Ok(()) } else { Err(printing::needs_unix(program)) }
+pub(crate) fn need_unix(program: &str) -> Result<()> {
+    if cfg!(unix) { Ok(()) } else { bail!(printing::needs_unix(program)) }
 }
 
 /// Refuses a sandbox on a system that cannot enforce its limits.
-pub(crate) fn need_limits() -> Result<(), String> {
+pub(crate) fn need_limits() -> Result<()> {
     let line = "lab grade needs Linux to limit a submission: use WSL or a virtual machine";
-    if cfg!(target_os = "linux") { Ok(()) } else { Err(line.to_owned()) }
+    if cfg!(target_os = "linux") { Ok(()) } else { bail!(line) }
 }
 
 /// What a sandbox would need. [`need_limits`] keeps the programs from getting here.

@@ -6,6 +6,8 @@
 
 use std::path::{Path, PathBuf};
 
+use anyhow::{Error, Result, anyhow, bail};
+
 use crate::cargo;
 
 /// The variable in which `launch.sh` passes its workspace. The tests inherit it, and they
@@ -26,7 +28,7 @@ pub(crate) struct Root {
 
 /// Returns the workspace and prints its name. Prints nothing if the user has started a
 /// launcher or an alias of Cargo inside its own workspace.
-pub(crate) fn find() -> Result<Root, String> {
+pub(crate) fn find() -> Result<Root> {
     let here = around();
     let Some(folder) = of_launcher() else {
         let folder = here?;
@@ -40,11 +42,12 @@ pub(crate) fn find() -> Result<Root, String> {
 /// Returns the repository with the skeletons, which the grader needs. An instructor may
 /// grade from any folder, so an installed program falls back on the repository from which it
 /// was built.
-pub(crate) fn kit() -> Result<PathBuf, String> {
+pub(crate) fn kit() -> Result<PathBuf> {
     let is_elsewhere = of_launcher().is_none() && !around().is_ok_and(|here| is_kit(&here));
-    let folder = if is_elsewhere { announced(handout::kit()?) } else { find()?.folder };
+    let folder =
+        if is_elsewhere { announced(handout::kit().map_err(Error::msg)?) } else { find()?.folder };
     if !is_kit(&folder) {
-        return Err(FOR_STUDENTS.to_owned());
+        bail!(FOR_STUDENTS);
     }
     Ok(folder)
 }
@@ -59,10 +62,11 @@ fn of_launcher() -> Option<PathBuf> {
 }
 
 /// Returns the workspace around the current folder.
-fn around() -> Result<PathBuf, String> {
+fn around() -> Result<PathBuf> {
     let manifest = cargo::locate().map_err(|error| {
+        let error = format!("{error:#}");
         let cause = error.trim_start_matches("error: ");
-        format!("run this program inside a workspace with labs: {cause}")
+        anyhow!("run this program inside a workspace with labs: {cause}")
     })?;
     Ok(manifest.parent().expect("a file is in a folder").to_owned())
 }

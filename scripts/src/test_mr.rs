@@ -20,9 +20,12 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, Result, bail};
+
 use crate::runner::stop::Stop;
 use crate::runner::workspace::{Test, Workspace};
 use crate::runner::{Clock, Purpose, Runner, Seeds};
+use crate::stdout;
 use handout::edition::OTHER;
 
 /// The lab's package.
@@ -70,12 +73,12 @@ fn usage(usage: &str) -> ExitCode {
 }
 
 /// Returns the exit status. Prints the error if the tests could not run.
-fn finish(program: &str, passed: Result<bool, String>) -> ExitCode {
+fn finish(program: &str, passed: Result<bool>) -> ExitCode {
     match passed {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(error) => {
-            printing::error_line!("{program}: {error}");
+            printing::error_line!("{program}: {error:#}");
             ExitCode::FAILURE
         }
     }
@@ -92,26 +95,25 @@ struct BuiltTests {
 }
 
 impl BuiltTests {
-    fn build(quiet: bool) -> Result<Self, String> {
+    fn build(quiet: bool) -> Result<Self> {
         crate::platform::need_unix("this test")?;
         let root = crate::root::find()?.folder;
         let workspace = Workspace { release: true, ..Workspace::at(&root) };
         let mut labs = workspace.labs()?;
         labs.retain(|lab| lab.package == LAB);
         if labs.is_empty() {
-            return Err(format!("{} has no lab {LAB}", printing::escaped_name(&root)));
+            bail!("{} has no lab {LAB}", printing::escaped_name(&root));
         }
         let tests = of_year(&workspace.tests(&labs)?)?;
-        let stop = Stop::on_signals()
-            .map_err(|error| format!("cannot install a signal handler: {error}"))?;
-        let runner = Runner::new(Clock::Real, None, stop)
-            .map_err(|error| format!("cannot create a temporary folder: {error}"))?;
+        let stop = Stop::on_signals()?;
+        let runner =
+            Runner::new(Clock::Real, None, stop).context("cannot create a temporary folder")?;
         let bundles = workspace.target_folder()?.join("test-mr");
         Ok(BuiltTests { tests, bundles, quiet, runner })
     }
 
     /// Runs all tests `count` times. Stops after the first trial with a failed test.
-    fn trials(&mut self, count: u32) -> Result<bool, String> {
+    fn trials(&mut self, count: u32) -> Result<bool> {
         for trial in 1..=count {
             if !self.trial()? {
                 say(&format!("*** FAILED TESTS IN TRIAL {trial}"))?;
@@ -123,17 +125,16 @@ impl BuiltTests {
     }
 
     /// Runs all tests once, even if one fails. Returns whether all tests passed.
-    fn trial(&mut self) -> Result<bool, String> {
+    fn trial(&mut self) -> Result<bool> {
         let deadline = Instant::now() + LIMIT;
         let mut passed_all = true;
         for (title, test) in self.tests.clone() {
-            let name = test.name();
             say(&format!("*** Starting {title} test."))?;
-            let passed = self.run(&test, deadline).map_err(|error| format!("{name}: {error}"))?;
+            let passed = self.run(&test, deadline).with_context(|| test.name().to_owned())?;
             say(&format!("--- {title} test: {}", if passed { "PASS" } else { "FAIL" }))?;
             passed_all &= passed;
             if self.runner.stop.interrupted() {
-                return Err("interrupted".into());
+                bail!("interrupted");
             }
         }
         say(&format!("*** {}", if passed_all { "PASSED ALL TESTS" } else { "FAILED SOME TESTS" }))?;
@@ -155,19 +156,19 @@ impl BuiltTests {
 }
 
 /// Returns the tests with their titles, without those that the workspace's year did not have.
-fn of_year(tests: &[Test]) -> Result<Vec<(&'static str, Test)>, String> {
+fn of_year(tests: &[Test]) -> Result<Vec<(&'static str, Test)>> {
     let find = |name: &str| tests.iter().find(|test| test.name() == name);
     let rows = TESTS.into_iter().filter(|(_, name)| find(&name.replace("MR", OTHER)).is_none());
     rows.map(|(title, name)| {
-        let test = find(name).ok_or_else(|| format!("the package {LAB} has no test {name}"))?;
+        let test = find(name).with_context(|| format!("the package {LAB} has no test {name}"))?;
         Ok((title, test.clone()))
     })
     .collect()
 }
 
 /// Prints a line of the course's script.
-fn say(line: &str) -> Result<(), String> {
-    printing::to_stdout(format!("{line}\n"))
+fn say(line: &str) -> Result<()> {
+    stdout::print(format!("{line}\n"))
 }
 
 #[cfg(test)]
@@ -182,6 +183,9 @@ mod tests {
         let tests = TESTS.map(|(_, name)| Test::new(LAB, &edition.test_name(lab, name)));
         let titles: Vec<_> = of_year(&tests).unwrap().iter().map(|(title, _)| *title).collect();
         assert_eq!(titles, ["wc", "indexer", "map parallelism", "reduce parallelism", "crash"]);
-        assert_eq!(of_year(&tests[1..]).unwrap_err(), "the package mapreduce has no test wc_MR");
+        assert_eq!(
+            of_year(&tests[1..]).unwrap_err().to_string(),
+            "the package mapreduce has no test wc_MR"
+        );
     }
 }

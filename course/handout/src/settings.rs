@@ -21,7 +21,7 @@ const PRINTING_LINTS: [&str; 3] = ["dbg_macro", "print_stderr", "print_stdout"];
 /// The packages that take longer to optimise than to run. labrt, labrpc and porcupine must use
 /// none of them: a crate takes its instances of generic functions from its dependencies, even
 /// if these are not optimised. Cargo warns about a package that a workspace lacks.
-const NOT_OPTIMISED: &str = "anstream anstyle-parse arguments chrono clap_builder clap_lex \
+const NOT_OPTIMISED: &str = "anstream anstyle-parse anyhow arguments chrono clap_builder clap_lex \
     cluster comfy-table console crossterm csv env_filter env_logger handout indexmap indicatif \
     linux-raw-sys proc-macro2 procfs procfs-core pulldown-cmark quick-junit quick-xml rustix scripts \
     signal-hook strsim tar tempfile timeline toml toml_datetime toml_edit toml_parser toml_writer \

@@ -2,20 +2,23 @@
 
 use std::path::Path;
 
+use anyhow::{Context, Error, Result, anyhow};
+
 use super::options::Options;
 use super::tree::Tree;
 use super::unless_interrupted;
 use crate::catalogue::{self, Bug};
 use crate::runner::stop::Stop;
 use crate::runner::workspace::Workspace;
+use crate::stdout;
 use crate::wording::counted;
 use handout::git;
 
 /// Checks that each patch applies to the working tree, without changing a file.
-pub(crate) fn applies(root: &Path, bugs: &[Bug]) -> Result<(), String> {
+pub(crate) fn applies(root: &Path, bugs: &[Bug]) -> Result<()> {
     bugs.iter().try_for_each(|bug| {
         git::apply(root, &["--check"], &bug.text).map_err(|error| {
-            format!("{} does not apply ({error}); rebase it with bughunt --refresh", bug.name)
+            anyhow!("{} does not apply ({error}); rebase it with bughunt --refresh", bug.name)
         })
     })
 }
@@ -28,9 +31,9 @@ pub(crate) fn compile(
     options: &Options,
     mut bugs: Vec<Bug>,
     stop: &Stop,
-) -> Result<(), String> {
+) -> Result<()> {
     let count = bugs.len() as u64;
-    let commit = git::run(root, ["rev-parse", "HEAD"], "")?;
+    let commit = git::run(root, ["rev-parse", "HEAD"], "").map_err(Error::msg)?;
     catalogue::shuffle(&mut bugs, &String::from_utf8_lossy(&commit));
     bugs.truncate(options.compile.unwrap_or(0));
     if !bugs.is_empty() {
@@ -42,8 +45,7 @@ pub(crate) fn compile(
         for bug in &bugs {
             copy.plant(bug)?;
             let checked = copy.workspace().check(&bug.package);
-            let checked =
-                checked.map_err(|error| format!("{} does not compile: {error}", bug.name));
+            let checked = checked.with_context(|| format!("{} does not compile", bug.name));
             unless_interrupted(stop, checked)?;
             copy.remove(bug)?;
         }
@@ -51,5 +53,5 @@ pub(crate) fn compile(
     let names: Vec<&str> = bugs.iter().map(|bug| &*bug.name).collect();
     let compiled =
         if names.is_empty() { String::new() } else { format!("; compiled {}", names.join(", ")) };
-    printing::to_stdout(format!("{}: every patch applies{compiled}\n", counted(count, "bug")))
+    stdout::print(format!("{}: every patch applies{compiled}\n", counted(count, "bug")))
 }

@@ -3,10 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::{Context, Result};
+
 use super::tree::Tree;
 use super::unless_interrupted;
 use crate::catalogue::Bug;
 use crate::catalogue::cause;
+use crate::files::cannot;
 use crate::runner::workspace::Test;
 use crate::runner::{Measured, Purpose, Run, Runner, Seeds, logs, names};
 
@@ -121,7 +124,7 @@ pub(crate) struct Hunter {
 
 impl Hunter {
     /// Plants a bug in a copy, hunts for it, and removes it from the copy.
-    pub(crate) fn hunt(&self, tree: &Tree, bug: &Bug) -> Result<Finding, String> {
+    pub(crate) fn hunt(&self, tree: &Tree, bug: &Bug) -> Result<Finding> {
         tree.plant(bug)?;
         let workspace = tree.workspace();
         let labs = Vec::from_iter(workspace.metadata()?.tested(&bug.package));
@@ -130,14 +133,14 @@ impl Hunter {
                 let search = |suite| self.search(&tests, &self.clean[&bug.package], suite);
                 Finding::Tested([search(&COURSE)?, search(&TORTURE)?])
             }
-            Err(error) => Finding::DoesNotCompile(error),
+            Err(error) => Finding::DoesNotCompile(format!("{error:#}")),
         };
         tree.remove(bug)?;
         Ok(finding)
     }
 
     /// Returns the name of a test that fails, and its seed.
-    pub(crate) fn failure(&self, tests: &[Test]) -> Result<Option<(String, u64)>, String> {
+    pub(crate) fn failure(&self, tests: &[Test]) -> Result<Option<(String, u64)>> {
         for suite in [&TORTURE, &COURSE] {
             if let Verdict { caught: Some(caught), seeds, .. } = self.search(tests, &[], suite)? {
                 return Ok(Some((caught.test, seeds)));
@@ -150,7 +153,7 @@ impl Hunter {
     /// test with new seeds: as many as all earlier rounds together. The first rounds
     /// are short, so a test that finds the bug quickly does not wait long for slow
     /// tests.
-    fn search(&self, tests: &[Test], clean: &[Test], suite: &Suite) -> Result<Verdict, String> {
+    fn search(&self, tests: &[Test], clean: &[Test], suite: &Suite) -> Result<Verdict> {
         let most = self.seeds.unwrap_or(suite.seeds);
         let tests: Vec<&Test> = tests.iter().filter(|test| (suite.contains)(test)).collect();
         let (mut cpu, mut used, mut done) = (0.0, 0.0, 0);
@@ -176,11 +179,11 @@ impl Hunter {
     /// Runs a test in one process. For a simulation, CPU time counts towards the limit,
     /// so that a busy machine does not shorten the search. For other tests, time on the
     /// wall clock counts, because these tests mostly wait and use little CPU time.
-    fn run(&self, test: &Test, seeds: Seeds) -> Result<Ran, String> {
+    fn run(&self, test: &Test, seeds: Seeds) -> Result<Ran> {
         let outcome = self.runner.run(test, seeds, Purpose::Batch);
-        let outcome = outcome.map_err(|error| format!("cannot run {}: {error}", test.name()))?;
+        let outcome = outcome.with_context(|| format!("cannot run {}", test.name()))?;
         let output = logs::end_of(&outcome.output, REPORT_BYTES);
-        let output = output.map_err(|error| handout::failed("read", &outcome.output, &error))?;
+        let output = output.with_context(|| cannot("read", &outcome.output))?;
         let causes = cause::named_in(&String::from_utf8_lossy(&output));
         outcome.discard();
         let cpu = (outcome.ended.user + outcome.ended.system).as_secs_f64();
@@ -192,13 +195,7 @@ impl Hunter {
     }
 
     /// Describes a failure, and runs the same seed without the bug.
-    fn caught(
-        &self,
-        test: &Test,
-        clean: &[Test],
-        run: Run,
-        causes: Vec<String>,
-    ) -> Result<Caught, String> {
+    fn caught(&self, test: &Test, clean: &[Test], run: Run, causes: Vec<String>) -> Result<Caught> {
         let clean = clean.iter().find(|clean| clean.path == test.path);
         let again = clean.map(|clean| self.run(clean, Seeds { start: run.seed, count: 1 }));
         let is_false_alarm = again.transpose()?.is_some_and(|ran| ran.failed.is_some());

@@ -2,7 +2,10 @@
 
 use std::path::PathBuf;
 
+use anyhow::{Context, Result};
 use clap::Parser;
+
+use crate::files::cannot;
 
 /// Plants the bugs of the catalogue one by one in a copy of the workspace, and reports
 /// which tests catch them.
@@ -90,10 +93,10 @@ not affect the status if they escape.";
 
 impl Options {
     /// Returns the top folder of the workspace.
-    pub(crate) fn root(&self) -> Result<PathBuf, String> {
+    pub(crate) fn root(&self) -> Result<PathBuf> {
         let Some(manifest) = &self.manifest_path else { return Ok(crate::root::find()?.folder) };
         let found = manifest.canonicalize();
-        let found = found.map_err(|error| handout::failed("read", manifest, &error))?;
+        let found = found.with_context(|| cannot("read", manifest))?;
         Ok(found.parent().expect("a file has a parent").to_owned())
     }
 }

@@ -6,9 +6,13 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use anyhow::{Context, Error, Result, anyhow, bail};
+
 use crate::catalogue::{self, Bug, Kind};
 use crate::copies;
-use handout::{failed, git};
+use crate::files::cannot;
+use crate::stdout;
+use handout::git;
 
 /// The file with the answer. It has the patch in hexadecimal, so that nobody reads the
 /// answer by accident.
@@ -19,11 +23,11 @@ const SPOILERS: [&str; 2] = [catalogue::FOLDER, "docs/bugs.md"];
 
 /// Creates the copy. `values` are the values of the option `--play`: a number, a folder,
 /// or both.
-pub(crate) fn play(root: &Path, mut bugs: Vec<Bug>, values: &[String]) -> Result<(), String> {
+pub(crate) fn play(root: &Path, mut bugs: Vec<Bug>, values: &[String]) -> Result<()> {
     // Leave out bugs that only cost time, because no test fails for them.
     bugs.retain(|bug| bug.kind != Kind::Cost);
     if bugs.is_empty() {
-        return Err("these bugs only cost time, so you could not find them".to_owned());
+        bail!("these bugs only cost time, so you could not find them");
     }
     // Bugs that follow each other in the catalogue are similar. Shuffle the bugs, so
     // that a player who knows bug 1 cannot guess bug 2.
@@ -37,7 +41,7 @@ pub(crate) fn play(root: &Path, mut bugs: Vec<Bug>, values: &[String]) -> Result
         [number, folder, ..] => {
             let parsed = number.parse::<usize>();
             (
-                Some(parsed.map_err(|_| format!("`{number}` is not the number of a bug"))?),
+                Some(parsed.map_err(|_| anyhow!("`{number}` is not the number of a bug"))?),
                 Some(folder),
             )
         }
@@ -45,11 +49,11 @@ pub(crate) fn play(root: &Path, mut bugs: Vec<Bug>, values: &[String]) -> Result
     let random = || RandomState::new().build_hasher().finish() as usize % bugs.len() + 1;
     let number = number.unwrap_or_else(random);
     let bug = number.checked_sub(1).and_then(|index| bugs.get(index));
-    let bug = bug.ok_or_else(|| format!("there is no bug {number}: there are {}", bugs.len()))?;
+    let bug = bug.with_context(|| format!("there is no bug {number}: there are {}", bugs.len()))?;
     let folder = folder.map_or_else(|| beside(root, number), PathBuf::from);
     create(root, bug, &folder)?;
     let shown = printing::shell_quoted(folder.as_os_str().as_encoded_bytes()).into_owned();
-    printing::to_stdout(format!(
+    stdout::print(format!(
         "{shown} has bug {number}, in the package {}.\nThe answer: scripts/bughunt --reveal {shown}\n",
         bug.package
     ))
@@ -63,12 +67,12 @@ fn beside(root: &Path, number: usize) -> PathBuf {
 }
 
 /// Creates a folder with the files and the bug. Removes the folder after an error.
-fn create(root: &Path, bug: &Bug, folder: &Path) -> Result<(), String> {
-    fs::create_dir(folder).map_err(|error| failed("create", folder, &error))?;
-    let made = folder.canonicalize().map_err(|error| failed("read", folder, &error));
+fn create(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
+    fs::create_dir(folder).with_context(|| cannot("create", folder))?;
+    let made = folder.canonicalize().with_context(|| cannot("read", folder));
     let made = made.and_then(|folder| {
         if folder.starts_with(root) {
-            return Err("choose a folder outside of the workspace".to_owned());
+            bail!("choose a folder outside of the workspace");
         }
         fill(root, bug, &folder)
     });
@@ -80,39 +84,39 @@ fn create(root: &Path, bug: &Bug, folder: &Path) -> Result<(), String> {
     made
 }
 
-fn fill(root: &Path, bug: &Bug, folder: &Path) -> Result<(), String> {
+fn fill(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
     copies::copy_files(root, folder)?;
     for name in SPOILERS.into_iter().chain([handout::class::HIDDEN]) {
         let path = folder.join(name);
         let removed =
             if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
-        removed.or_else(|error| {
-            if path.exists() { Err(failed("remove", &path, &error)) } else { Ok(()) }
-        })?;
+        if path.exists() {
+            removed.with_context(|| cannot("remove", &path))?;
+        }
     }
-    git::apply(folder, &[], &bug.text)?;
+    git::apply(folder, &[], &bug.text).map_err(Error::msg)?;
     let answer = folder.join(ANSWER);
     let text: String = bug.text.bytes().map(|byte| format!("{byte:02x}")).collect();
-    fs::write(&answer, text).map_err(|error| failed("write", &answer, &error))?;
+    fs::write(&answer, text).with_context(|| cannot("write", &answer))?;
     // Give all files the same modification time. Otherwise the newest file would be the
     // file with the bug.
     let now = FileTimes::new().set_modified(SystemTime::now());
-    for name in git::files(root)? {
+    for name in git::files(root).map_err(Error::msg)? {
         let path = folder.join(name);
         if path.is_file() {
             let touched = File::open(&path).and_then(|file| file.set_times(now));
-            touched.map_err(|error| failed("change", &path, &error))?;
+            touched.with_context(|| cannot("change", &path))?;
         }
     }
     Ok(())
 }
 
 /// Prints the patch that `--play` applied in a folder.
-pub(crate) fn reveal(folder: &Path) -> Result<(), String> {
+pub(crate) fn reveal(folder: &Path) -> Result<()> {
     let path = folder.join(ANSWER);
-    let text = fs::read_to_string(&path).map_err(|error| failed("read", &path, &error))?;
+    let text = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
     let byte = |pair: &[u8]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
     let patch: Option<Vec<u8>> = text.trim().as_bytes().chunks(2).map(byte).collect();
-    let patch = patch.ok_or_else(|| format!("{} was changed", printing::escaped_name(&path)))?;
-    printing::to_stdout(patch)
+    let patch = patch.with_context(|| format!("{} was changed", printing::escaped_name(&path)))?;
+    stdout::print(patch)
 }

@@ -10,11 +10,15 @@
 use std::path::Path;
 use std::process::ExitCode;
 
+use anyhow::{Context, Error, Result, bail};
+
 use super::tree::Tree;
 use super::{ESCAPED, unless_interrupted};
 use crate::catalogue::Bug;
+use crate::files::cannot;
 use crate::runner::stop::Stop;
-use handout::{failed, git};
+use crate::stdout;
+use handout::git;
 
 /// Commits the copied files. The options replace settings that the user may have made in
 /// Git.
@@ -31,7 +35,7 @@ pub(crate) fn run(
     folder: Option<&Path>,
     bugs: &[Bug],
     stop: &Stop,
-) -> Result<ExitCode, String> {
+) -> Result<ExitCode> {
     let copy = Tree::copy(root, folder)?;
     let repository = copy.root();
     commit(root, &repository)?;
@@ -42,56 +46,61 @@ pub(crate) fn run(
             Ok(text) if text == bug.text => {}
             Ok(text) => {
                 let written = std::fs::write(&bug.path, text);
-                written.map_err(|error| failed("write", &bug.path, &error))?;
+                written.with_context(|| cannot("write", &bug.path))?;
                 rewritten += 1;
             }
             Err(error) => {
-                printing::to_stdout(format!("{} must be rebased by hand: {error}\n", bug.name))?;
+                stdout::print(format!("{} must be rebased by hand: {error:#}\n", bug.name))?;
                 conflicts += 1;
             }
         }
     }
     let unchanged = bugs.len() - rewritten - conflicts;
     let counts = format!("{unchanged} unchanged, {rewritten} rewritten, {conflicts} in conflict\n");
-    printing::to_stdout(counts)?;
+    stdout::print(counts)?;
     Ok(if conflicts > 0 { ExitCode::from(ESCAPED) } else { ExitCode::SUCCESS })
 }
 
 /// Makes a new repository of the copied files. A merge also needs older versions of these
 /// files, so the new repository can read them from the clone's repository.
-fn commit(root: &Path, repository: &Path) -> Result<(), String> {
+fn commit(root: &Path, repository: &Path) -> Result<()> {
     let objects = "rev-parse --path-format=absolute --git-path objects";
-    let objects = git::run(root, objects.split(' '), "")?;
-    git::run(repository, ["init", "--quiet"], "")?;
+    let objects = run_git(root, objects.split(' '))?;
+    run_git(repository, ["init", "--quiet"])?;
     let alternates = repository.join(".git/objects/info/alternates");
-    std::fs::write(&alternates, objects).map_err(|error| failed("write", &alternates, &error))?;
-    git::run(repository, ["add", "--all"], "")?;
-    git::run(repository, COMMIT.split(' '), "").map(|_| ())
+    std::fs::write(&alternates, objects).with_context(|| cannot("write", &alternates))?;
+    run_git(repository, ["add", "--all"])?;
+    run_git(repository, COMMIT.split(' ')).map(|_| ())
 }
 
 /// Returns the text of a patch that applies to the files of the repository.
-fn rebased(repository: &Path, bug: &Bug) -> Result<String, String> {
+fn rebased(repository: &Path, bug: &Bug) -> Result<String> {
     let applied = git::apply(repository, &["--index"], &bug.text)
         .or_else(|_| git::apply(repository, &["--3way"], &bug.text))
         .or_else(|conflict| without_context(repository, bug).map_err(|_| conflict));
     let diff = applied.and_then(|()| git::run(repository, DIFF.split(' '), ""));
-    git::run(repository, ["reset", "--quiet", "--hard"], "")?;
-    let diff = diff?;
+    run_git(repository, ["reset", "--quiet", "--hard"])?;
+    let diff = diff.map_err(Error::msg)?;
     if diff.is_empty() {
-        return Err("the code already has this bug".to_owned());
+        bail!("the code already has this bug");
     }
-    let diff = String::from_utf8(diff).map_err(|error| error.to_string())?;
+    let diff = String::from_utf8(diff)?;
     Ok(format!("{}\n\n{diff}", bug.header()))
 }
 
 /// Applies a patch without its context, where the code has the lines that the patch
 /// removes. If a part of the patch only adds lines, there is nothing to search for, so
 /// this returns an error.
-fn without_context(repository: &Path, bug: &Bug) -> Result<(), String> {
-    git::run(repository, ["reset", "--quiet", "--hard"], "")?;
+fn without_context(repository: &Path, bug: &Bug) -> Result<()> {
+    run_git(repository, ["reset", "--quiet", "--hard"])?;
     let removes = |part: &str| part.lines().skip(1).any(|line| line.starts_with('-'));
     if !bug.text.split("\n@@ ").skip(1).all(removes) {
-        return Err("the patch only adds lines".to_owned());
+        bail!("the patch only adds lines");
     }
-    git::apply(repository, &["--index", "-C0"], &bug.text)
+    git::apply(repository, &["--index", "-C0"], &bug.text).map_err(Error::msg)
+}
+
+/// Runs Git without any input, and returns its output.
+fn run_git<'a>(folder: &Path, arguments: impl IntoIterator<Item = &'a str>) -> Result<Vec<u8>> {
+    git::run(folder, arguments, "").map_err(Error::msg)
 }

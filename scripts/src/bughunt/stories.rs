@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use anyhow::{Context, Result};
+
 use super::hunt::Hunter;
 use super::options::Options;
 use super::tree::Tree;
@@ -15,6 +17,7 @@ use crate::runner::stop::Stop;
 use crate::runner::workspace::{PLAIN, Workspace};
 use crate::runner::{Clock, replay};
 use crate::shared_options::Explain;
+use crate::stdout;
 
 const HEAD: &str = "| bug | RPCs | faults | virtual s | tries |\n|---|---|---|---|---|\n";
 
@@ -25,19 +28,19 @@ pub(super) fn run(
     bugs: Vec<Bug>,
     count: usize,
     stop: Stop,
-) -> Result<(), String> {
+) -> Result<()> {
     let tree = Tree::copy(root, options.folder.as_deref())?;
     tree.seed(&Workspace::at(root))?;
     let (clean, seeds) = (BTreeMap::new(), options.seeds);
     let hunter = Hunter { runner: runner(stop)?, clean, seeds, limit: None };
     let seconds = options.seconds.map_or(30, |seconds| seconds.ceil() as u64);
-    printing::to_stdout(HEAD)?;
+    stdout::print(HEAD)?;
     for bug in draw(bugs, count) {
         tree.plant(&bug)?;
         let cells = cells(&hunter, &tree.workspace(), &bug, seconds);
         let cells = unless_interrupted(&hunter.runner.stop, Ok(cells))?;
-        let cells = cells.unwrap_or_else(|error| format!("{error} | | |"));
-        printing::to_stdout(format!("| {} | {cells} |\n", bug.name))?;
+        let cells = cells.unwrap_or_else(|error| format!("{error:#} | | |"));
+        stdout::print(format!("| {} | {cells} |\n", bug.name))?;
         tree.remove(&bug)?;
     }
     Ok(())
@@ -57,14 +60,9 @@ fn draw(mut bugs: Vec<Bug>, count: usize) -> Vec<Bug> {
 }
 
 /// Explains a planted bug, and returns its cells of the table.
-fn cells(
-    hunter: &Hunter,
-    workspace: &Workspace,
-    bug: &Bug,
-    seconds: u64,
-) -> Result<String, String> {
+fn cells(hunter: &Hunter, workspace: &Workspace, bug: &Bug, seconds: u64) -> Result<String> {
     let all = workspace.tests(&Vec::from_iter(workspace.metadata()?.tested(&bug.package)))?;
-    let (test, seed) = hunter.failure(&all)?.ok_or("no test fails")?;
+    let (test, seed) = hunter.failure(&all)?.context("no test fails")?;
     let named = Vec::from_iter(all.iter().filter(|one| one.name() == test).cloned());
     let output = Path::new("bundles/stories").join(&bug.name);
     let options = Explain { test, seed: Some(seed), seconds, json: None, output, release: false };

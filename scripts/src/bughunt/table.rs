@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result};
 use comfy_table::{ContentArrangement, Table, presets};
 
 use super::hunt::{Caught, ENOUGH_SEEDS, Finding, Verdict};
 use crate::catalogue::{Bug, Kind};
+use crate::files::cannot;
 use crate::wording::counted;
-use handout::failed;
 
 /// The lines before and after the table in a document.
 const MARKS: [&str; 2] = ["<!-- bughunt: begin -->", "<!-- bughunt: end -->"];
@@ -104,20 +105,20 @@ pub(crate) struct Document {
 impl Document {
     /// Reads a document. If the file does not exist, checks that it can be written;
     /// [`Document::write`] then creates a file with only the table.
-    pub(crate) fn open(path: &Path) -> Result<Self, String> {
+    pub(crate) fn open(path: &Path) -> Result<Self> {
         let path = path.to_owned();
         if !path.exists() {
             let tried = std::fs::write(&path, "").and_then(|()| std::fs::remove_file(&path));
-            tried.map_err(|error| failed("write", &path, &error))?;
+            tried.with_context(|| cannot("write", &path))?;
             let [before, table, after] = [const { String::new() }; 3];
             return Ok(Document { path, before, table, after });
         }
-        let text = std::fs::read_to_string(&path).map_err(|error| failed("read", &path, &error))?;
+        let text = std::fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
         let parts = text.split_once(MARKS[0]).and_then(|(before, rest)| {
             let (table, after) = rest.split_once(MARKS[1])?;
             Some([before, table, after].map(str::to_owned))
         });
-        let [before, table, after] = parts.ok_or_else(|| {
+        let [before, table, after] = parts.with_context(|| {
             format!("{} lacks the marks {}", printing::escaped_name(&path), MARKS.join(" and "))
         })?;
         Ok(Document { path, before, table, after })
@@ -125,11 +126,11 @@ impl Document {
 
     /// Writes the document with the new rows. Keeps the old rows of other bugs that are
     /// still in the catalogue.
-    pub(crate) fn write(self, all: &[Bug], findings: &[(&Bug, Finding)]) -> Result<(), String> {
+    pub(crate) fn write(self, all: &[Bug], findings: &[(&Bug, Finding)]) -> Result<()> {
         let Document { path, before, table, after } = self;
         let table = tables(&table, all, findings);
         let text = format!("{before}{}\n{table}{}{after}", MARKS[0], MARKS[1]);
-        std::fs::write(&path, text).map_err(|error| failed("write", &path, &error))
+        std::fs::write(&path, text).with_context(|| cannot("write", &path))
     }
 }
 

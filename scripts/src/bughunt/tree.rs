@@ -3,12 +3,14 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Error, Result};
 use tempfile::TempDir;
 
 use crate::catalogue::Bug;
 use crate::copies;
+use crate::files::cannot;
 use crate::runner::workspace::Workspace;
-use handout::{failed, git};
+use handout::git;
 
 /// A copy of the workspace in a temporary folder. Dropping this value removes the folder.
 #[derive(Debug)]
@@ -18,12 +20,12 @@ pub(crate) struct Tree {
 
 impl Tree {
     /// Copies the files of a working tree into a new folder in `parent`.
-    pub(crate) fn copy(root: &Path, parent: Option<&Path>) -> Result<Self, String> {
+    pub(crate) fn copy(root: &Path, parent: Option<&Path>) -> Result<Self> {
         let parent = parent.map_or_else(std::env::temp_dir, Path::to_owned);
         let folder = tempfile::Builder::new().prefix("bughunt-").tempdir_in(&parent);
-        let folder = folder.map_err(|error| failed("create a folder in", &parent, &error))?;
+        let folder = folder.with_context(|| cannot("create a folder in", &parent))?;
         let tree = Tree { folder };
-        fs::create_dir(tree.root()).map_err(|error| failed("create", &tree.root(), &error))?;
+        fs::create_dir(tree.root()).with_context(|| cannot("create", &tree.root()))?;
         copies::copy_files(root, &tree.root())?;
         Ok(tree)
     }
@@ -46,17 +48,17 @@ impl Tree {
 
     /// Copies the libraries that Cargo has built for another workspace, so that this
     /// tree need not build the dependencies again.
-    pub(crate) fn seed(&self, other: &Workspace) -> Result<(), String> {
+    pub(crate) fn seed(&self, other: &Workspace) -> Result<()> {
         copies::seed(other, &self.workspace())
     }
 
     /// Plants a bug.
-    pub(crate) fn plant(&self, bug: &Bug) -> Result<(), String> {
-        git::apply(&self.root(), &[], &bug.text)
+    pub(crate) fn plant(&self, bug: &Bug) -> Result<()> {
+        git::apply(&self.root(), &[], &bug.text).map_err(Error::msg)
     }
 
     /// Removes a planted bug.
-    pub(crate) fn remove(&self, bug: &Bug) -> Result<(), String> {
-        git::apply(&self.root(), &["--reverse"], &bug.text)
+    pub(crate) fn remove(&self, bug: &Bug) -> Result<()> {
+        git::apply(&self.root(), &["--reverse"], &bug.text).map_err(Error::msg)
     }
 }

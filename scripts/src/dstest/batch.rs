@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Condvar, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, Result};
 use printing::{escaped, escaped_name};
 
 use super::options::Options;
@@ -215,7 +216,7 @@ impl<'a> Batch<'a> {
     fn archive(&self, test: usize, outcome: &Outcome, finished: &FinishedRun) {
         let log = self.folder.log(self.tests[test].name(), finished.number);
         if let Err(error) = self.folder.keep(&outcome.output, &log) {
-            self.screen.say(&self.paint.yellow(&escaped(&error)));
+            self.screen.say(&self.paint.yellow(&escaped(&format!("{error:#}"))));
         }
     }
 
@@ -272,7 +273,7 @@ impl<'a> Batch<'a> {
                 lines.extend(warning.map(|warning| format!("warning: {warning}")));
                 failed.log = Some(log);
             }
-            Err(error) => lines.push(format!("no log: {error}")),
+            Err(error) => lines.push(format!("no log: {error:#}")),
         }
         lines.push(failed.headline());
         lines.push(format!("seed {:#x}: {}", failed.seed, failed.replay));
@@ -294,12 +295,11 @@ impl<'a> Batch<'a> {
         outcome: &Outcome,
         run: &Run,
         log: &Path,
-    ) -> Result<Option<String>, String> {
+    ) -> Result<Option<String>> {
         self.folder.prepare(log)?;
         let (verbose, bundles) = (self.options.verbose, self.folder.absolute());
         let again = replay::again(self.runner, test, run, verbose, &bundles);
-        let (again, warning) =
-            again.map_err(|error| format!("cannot run the seed again: {error}"))?;
+        let (again, warning) = again.context("cannot run the seed again")?;
         // If the second run has no result, keep the first log. For example, Ctrl-C may
         // have ended the second run.
         let output = if again.runs.is_empty() { &outcome.output } else { &again.output };

@@ -9,11 +9,13 @@ use std::io::{self, IsTerminal};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use anyhow::{Error, Result};
 use indicatif::{
     HumanCount, HumanDuration, MultiProgress, ProgressBar, ProgressState, ProgressStyle,
 };
 
 use super::paint::Paint;
+use crate::stdout;
 
 /// The interval at which the bars are redrawn when nothing happens.
 const REDRAW: Duration = Duration::from_millis(200);
@@ -90,19 +92,19 @@ impl Screen {
 }
 
 /// The first error of a write to the standard output.
-static OUTPUT_ERROR: Mutex<Option<String>> = Mutex::new(None);
+static OUTPUT_ERROR: Mutex<Option<Error>> = Mutex::new(None);
 
 /// Writes a line to the standard output. A failed write does not end the batch, because
 /// dstest must still write the result files. [`written`] returns the error later.
 pub(crate) fn say(line: &str) {
-    if let Err(error) = printing::to_stdout(format!("{line}\n")) {
+    if let Err(error) = stdout::print(format!("{line}\n")) {
         OUTPUT_ERROR.lock().expect("no holder panics").get_or_insert(error);
     }
 }
 
 /// Returns the error if a line could not be written to the standard output. A
 /// closed pipe (`| head`) is not an error.
-pub(crate) fn written() -> Result<(), String> {
+pub(crate) fn written() -> Result<()> {
     OUTPUT_ERROR.lock().expect("no holder panics").take().map_or(Ok(()), Err)
 }
 

@@ -4,6 +4,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, Result};
 use serde::Serialize;
 
 use super::recipe::{Recipe, any_seed, below};
@@ -57,7 +58,7 @@ pub(super) fn failure<'a>(
     tests: &'a [Test],
     seed: Option<u64>,
     time: Duration,
-) -> Result<Found<'a>, String> {
+) -> Result<Found<'a>> {
     tries.progress.set_message("looking for a failure");
     let (next, found, useless) = (AtomicU64::new(0), Mutex::new(None), Mutex::new(Vec::new()));
     tries.repeat(Instant::now() + time, || {
@@ -74,7 +75,7 @@ pub(super) fn failure<'a>(
         let useless = useless.lock().expect(UNPOISONED).len();
         found.lock().expect(UNPOISONED).is_none() && (useless < tests.len() || useless < next / 2)
     });
-    found.into_inner().expect(UNPOISONED).ok_or_else(|| {
+    found.into_inner().expect(UNPOISONED).with_context(|| {
         let runs = tries.finish();
         useless.into_inner().expect(UNPOISONED).into_iter().next().unwrap_or(match seed {
             Some(seed) => {

@@ -6,7 +6,7 @@ use std::fs::{self, File};
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
 
-use handout::failed;
+use anyhow::{Context, Result};
 use printing::escaped;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -16,7 +16,7 @@ use super::search::{Decision, RESOLUTION, Risk};
 use super::steps::{self, Step, Steps};
 use super::tries::Found;
 use super::words::{cut, string_at};
-use crate::files;
+use crate::files::{self, cannot};
 use crate::wording::counted;
 
 /// The largest number of steps in the terminal.
@@ -62,10 +62,10 @@ pub(super) struct Story {
 }
 
 /// Reads the facts of a bundle.
-pub(super) fn facts(bundle: &Path) -> Result<Facts, String> {
+pub(super) fn facts(bundle: &Path) -> Result<Facts> {
     let path = bundle.join(FACTS);
-    let text = fs::read(&path).map_err(|error| failed("read", &path, &error))?;
-    serde_json::from_slice(&text).map_err(|error| failed("read", &path, &error.into()))
+    let text = fs::read(&path).with_context(|| cannot("read", &path))?;
+    serde_json::from_slice(&text).with_context(|| cannot("read", &path))
 }
 
 fn seconds(nanos: u64) -> f64 {
@@ -92,11 +92,11 @@ fn key_in(message: &str, steps: &[Step]) -> Option<String> {
 }
 
 impl Story {
-    pub(super) fn read(bundle: &Path, decision: &Decision) -> Result<Self, String> {
+    pub(super) fn read(bundle: &Path, decision: &Decision) -> Result<Self> {
         let (facts, path) = (facts(bundle)?, bundle.join(TRACE));
         let end = (facts.time_s.unwrap_or_default() * 1e9) as u64;
         let moment = (decision.open.as_nanos() as u64, decision.certain.as_nanos() as u64);
-        let trace = File::open(&path).map_err(|error| failed("read", &path, &error))?;
+        let trace = File::open(&path).with_context(|| cannot("read", &path))?;
         let (mut steps, mut ran) = (Steps::default(), BTreeSet::new());
         let message = facts.message.unwrap_or_default();
         let mut operations = operations(bundle, &message);
@@ -115,7 +115,7 @@ impl Story {
             }
         };
         for event in timeline::events(BufReader::new(trace), |_| true) {
-            let event = event.map_err(|error| failed("read", &path, &error))?;
+            let event = event.with_context(|| cannot("read", &path))?;
             if event.t > end + 1000 {
                 break;
             }
@@ -169,7 +169,7 @@ impl Story {
     }
 
     /// Writes the story into the bundle, and makes its page again.
-    pub(super) fn add_to_bundle(&self, risks: &[Risk]) -> Result<(), String> {
+    pub(super) fn add_to_bundle(&self, risks: &[Risk]) -> Result<()> {
         let write = |name, text| files::write(Some(&self.bundle.join(name)), || text);
         write("story.txt", self.steps(true))?;
         let deciding = self.is_narrow().then_some(self.moment);
@@ -177,7 +177,7 @@ impl Story {
         write(STORY, format!("{story}\n"))?;
         let mut page = Vec::new();
         let made = timeline::Page::read(&self.bundle).and_then(|read| read.write(&mut page));
-        made.map_err(|error| error.to_string())?;
+        made?;
         write(PAGE, String::from_utf8_lossy(&page).into_owned())
     }
 

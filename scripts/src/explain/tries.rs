@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, Result, bail};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::recipe::Recipe;
@@ -87,10 +88,9 @@ pub(super) struct Tries {
 }
 
 impl Tries {
-    pub(super) fn new() -> Result<Self, String> {
-        let runner = Stop::on_signals()
-            .and_then(|stop| Runner::new(Clock::Virtual, Some(PATIENCE), stop))
-            .map_err(|error| format!("cannot prepare the runs: {error}"))?;
+    pub(super) fn new() -> Result<Self> {
+        let runner = Runner::new(Clock::Virtual, Some(PATIENCE), Stop::on_signals()?)
+            .context("cannot prepare the runs")?;
         let style = ProgressStyle::with_template("{elapsed} {pos} tries, {msg}");
         let progress = ProgressBar::no_length().with_style(style.expect("the template is valid"));
         Ok(Tries { runner, count: 0.into(), progress })
@@ -137,15 +137,15 @@ impl Tries {
     }
 
     /// Checks that a failure depends only on its seed.
-    pub(super) fn check_repeats(&self, found: &Found<'_>) -> Result<(), String> {
+    pub(super) fn check_repeats(&self, found: &Found<'_>) -> Result<()> {
         match self.run(&found.recipe, NEVER) {
             Tried::Failed(again) if again.hash == found.hash => Ok(()),
-            Tried::Useless(why) => Err(why),
-            _ => Err(format!(
+            Tried::Useless(why) => bail!(why),
+            _ => bail!(
                 "seed {:#x} gives another run each time, so no search is possible: run the test \
                  with LAB_CHECK=1 to find out why",
                 found.recipe.seed
-            )),
+            ),
         }
     }
 
@@ -155,13 +155,14 @@ impl Tries {
         recipe: &Recipe<'a>,
         more: &[String],
         folder: &Path,
-    ) -> Result<Found<'a>, String> {
+    ) -> Result<Found<'a>> {
         match self.start(recipe, more, Some(folder)) {
             Tried::Failed(found) => Ok(*found),
-            Tried::Passed => Err("a run has failed once and passed once: run the test with \
+            Tried::Passed => bail!(
+                "a run has failed once and passed once: run the test with \
                                   LAB_CHECK=1 to find out why"
-                .to_owned()),
-            Tried::Useless(why) => Err(why),
+            ),
+            Tried::Useless(why) => bail!(why),
         }
     }
 

@@ -4,7 +4,9 @@ use std::fs;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use handout::failed;
+use anyhow::{Context, Result};
+
+use crate::files::cannot;
 
 /// The kind of code block whose commands run.
 const KIND: &str = "```console";
@@ -46,9 +48,9 @@ pub(crate) struct Chapter {
 }
 
 impl Chapter {
-    pub(crate) fn read(root: &Path, path: PathBuf) -> Result<Self, String> {
+    pub(crate) fn read(root: &Path, path: PathBuf) -> Result<Self> {
         let text = fs::read_to_string(root.join(&path));
-        let text = text.map_err(|error| failed("read", &path, &error))?;
+        let text = text.with_context(|| cannot("read", &path))?;
         Ok(Chapter::new(path, &text))
     }
 
@@ -93,9 +95,9 @@ impl Chapter {
     }
 
     /// Writes the file with the new outputs.
-    pub(crate) fn write(&self, root: &Path) -> Result<(), String> {
+    pub(crate) fn write(&self, root: &Path) -> Result<()> {
         let path = root.join(&self.path);
-        fs::write(&path, self.text()).map_err(|error| failed("write", &path, &error))
+        fs::write(&path, self.text()).with_context(|| cannot("write", &path))
     }
 
     /// Returns the text with the new outputs.

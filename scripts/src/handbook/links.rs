@@ -3,11 +3,13 @@
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Error, Result};
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 
 use super::CHAPTERS;
+use crate::files::cannot;
+use handout::git;
 use handout::links::{SUMMARY, resolve};
-use handout::{failed, git};
 
 /// The folder with pages for a student's workspace. Their links are right only there.
 const FOR_STUDENTS: &str = "course/starter/workspace";
@@ -53,15 +55,15 @@ fn anchor(heading: &str) -> String {
 
 /// Returns a message for each link to a file or a heading that does not exist. Links to
 /// other sites are not checked.
-pub(crate) fn check(root: &Path) -> Result<Vec<String>, String> {
-    let files = git::files(root)?;
+pub(crate) fn check(root: &Path) -> Result<Vec<String>> {
+    let files = git::files(root).map_err(Error::msg)?;
     let mut pages = HashMap::new();
     let is_page = |path: &&PathBuf| {
         path.extension().is_some_and(|end| end == "md") && !path.starts_with(FOR_STUDENTS)
     };
     for path in files.iter().filter(is_page) {
         let text = std::fs::read_to_string(root.join(path));
-        let text = text.map_err(|error| failed("read", path, &error))?;
+        let text = text.with_context(|| cannot("read", path))?;
         pages.insert(path.clone(), MarkdownFile::new(&text));
     }
     let mut errors = Vec::new();
@@ -114,7 +116,7 @@ mod tests {
 
     #[test]
     fn the_links_of_this_repository_lead_somewhere() {
-        assert_eq!(check(&handout::kit().unwrap()), Ok(Vec::new()));
+        assert_eq!(check(&handout::kit().unwrap()).unwrap(), Vec::<String>::new());
     }
 
     #[test]

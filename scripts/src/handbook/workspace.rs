@@ -10,15 +10,18 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::SystemTime;
 
+use anyhow::{Context, Error, Result, anyhow};
+
 use super::chapter::Place;
 use crate::catalogue::{self, Bug};
 use crate::copies;
+use crate::files::cannot;
 use crate::root::OF_LAUNCHER;
 use crate::runner::lock::Lock;
 use crate::runner::workspace::Workspace;
 use handout::contents::Handout;
+use handout::git;
 use handout::sync::{self, TARGET};
-use handout::{failed, git};
 
 /// The folder of the workspaces.
 const FOLDER: &str = "target/book";
@@ -37,19 +40,19 @@ pub(crate) struct Workspaces {
 
 impl Workspaces {
     /// Brings the workspaces up to date with this repository.
-    pub(crate) fn new(root: &Path) -> Result<Self, String> {
+    pub(crate) fn new(root: &Path) -> Result<Self> {
         let folder = root.join(FOLDER);
         let lock = Lock::take(&folder)
-            .map_err(|_| "another handbook is running: wait until it has ended".to_owned())?;
+            .map_err(|_| anyhow!("another handbook is running: wait until it has ended"))?;
         let (skeleton, reference) = (folder.join("skeleton"), folder.join("reference"));
-        let items = Handout::of_all_labs().items(root)?;
-        sync::write(&skeleton, &items.iter().collect::<Vec<_>>())?;
+        let items = Handout::of_all_labs().items(root).map_err(Error::msg)?;
+        sync::write(&skeleton, &items.iter().collect::<Vec<_>>()).map_err(Error::msg)?;
         update_copy(root, &reference)?;
         // This crate contains the path of its repository, so the copy must build it again.
         let with_path = reference.join("course/handout/src/lib.rs");
-        touch(&with_path).map_err(|error| failed("write", &with_path, &error))?;
+        touch(&with_path).with_context(|| cannot("write", &with_path))?;
         // Some tools ask Git for the files of the repository.
-        git::create(&reference, "The labs")?;
+        git::create(&reference, "The labs").map_err(Error::msg)?;
         for folder in [&skeleton, &reference] {
             let target = folder.join(TARGET);
             if !target.exists() {
@@ -70,19 +73,18 @@ impl Workspaces {
     }
 
     /// Removes the folders that commands have made next to the workspaces, such as `../labs`.
-    pub(crate) fn tidy(&self) -> Result<(), String> {
-        let entries =
-            fs::read_dir(&self.folder).map_err(|error| failed("read", &self.folder, &error))?;
+    pub(crate) fn tidy(&self) -> Result<()> {
+        let entries = fs::read_dir(&self.folder).with_context(|| cannot("read", &self.folder))?;
         for path in entries.flatten().map(|entry| entry.path()) {
             if path.is_dir() && path != self.skeleton && path != self.reference {
-                fs::remove_dir_all(&path).map_err(|error| failed("remove", &path, &error))?;
+                fs::remove_dir_all(&path).with_context(|| cannot("remove", &path))?;
             }
         }
         Ok(())
     }
 
     /// Runs a command, and returns everything that it prints.
-    pub(crate) fn run(&mut self, place: &Place, command: &str) -> Result<String, String> {
+    pub(crate) fn run(&mut self, place: &Place, command: &str) -> Result<String> {
         let folder = match place {
             Place::Skeleton => &self.skeleton,
             Place::Reference | Place::Bug(_) => &self.reference,
@@ -100,22 +102,22 @@ impl Workspaces {
         shell.env("CARGO_TARGET_DIR", folder.join(TARGET));
         shell.env("LAB_SEED", "1").env("CARGO_TERM_COLOR", "never");
         let output = shell.current_dir(&folder).stdin(Stdio::null()).output();
-        let output = output.map_err(|error| format!("cannot run sh: {error}"))?;
+        let output = output.context("cannot run sh")?;
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
     /// Plants the bug of a place, and removes any other bug.
-    fn plant(&mut self, place: &Place) -> Result<(), String> {
+    fn plant(&mut self, place: &Place) -> Result<()> {
         let name = if let Place::Bug(name) = place { Some(name) } else { None };
         if self.planted.as_ref().map(|bug| &bug.name) == name {
             return Ok(());
         }
         if let Some(old) = self.planted.take() {
-            git::apply(&self.reference, &["--reverse"], &old.text)?;
+            git::apply(&self.reference, &["--reverse"], &old.text).map_err(Error::msg)?;
         }
         if let Some(name) = name {
             let bug = catalogue::select(&self.bugs, std::slice::from_ref(name))?.remove(0);
-            git::apply(&self.reference, &[], &bug.text)?;
+            git::apply(&self.reference, &[], &bug.text).map_err(Error::msg)?;
             self.planted = Some(bug);
         }
         Ok(())
@@ -123,22 +125,22 @@ impl Workspaces {
 }
 
 /// Makes the files in a copy of this repository equal to the files in `root`.
-fn update_copy(root: &Path, copy: &Path) -> Result<(), String> {
-    let mut files = git::files(root)?;
+fn update_copy(root: &Path, copy: &Path) -> Result<()> {
+    let mut files = git::files(root).map_err(Error::msg)?;
     // Git also lists files that were just deleted.
     files.retain(|file| root.join(file).is_file());
-    sync::remove_others(copy, &files.iter().map(PathBuf::as_path).collect())?;
+    sync::remove_others(copy, &files.iter().map(PathBuf::as_path).collect()).map_err(Error::msg)?;
     let is_built = copy.join(TARGET).exists();
     for file in &files {
         let (from, to) = (root.join(file), copy.join(file));
-        let contents = fs::read(&from).map_err(|error| failed("read", &from, &error))?;
+        let contents = fs::read(&from).with_context(|| cannot("read", &from))?;
         if fs::read(&to).is_ok_and(|present| present == contents) {
             continue;
         }
         copies::copy_file(&from, &to)?;
         if is_built {
             // Cargo builds a file again only if it is newer than the last build.
-            touch(&to).map_err(|error| failed("write", &to, &error))?;
+            touch(&to).with_context(|| cannot("write", &to))?;
         }
     }
     Ok(())

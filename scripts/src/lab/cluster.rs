@@ -5,6 +5,8 @@ use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Context, Result, bail};
+
 use crate::{cargo, root};
 
 /// Which store to run.
@@ -30,14 +32,12 @@ Examples:
   scripts/lab cluster kvraft bench --kills 20  check the store while its servers crash";
 
 /// Runs the program. Returns only after an error.
-pub(super) fn run(Options { lab, mut release, mut rest }: Options) -> Result<(), String> {
+pub(super) fn run(Options { lab, mut release, mut rest }: Options) -> Result<()> {
     let root = root::find()?.folder;
     let labs = labs(&root);
     if !labs.contains(&lab) {
         let known = if labs.is_empty() { "none".to_owned() } else { labs.join(", ") };
-        return Err(format!(
-            "{lab} is not a lab that runs as a cluster; this workspace has {known}"
-        ));
+        bail!("{lab} is not a lab that runs as a cluster; this workspace has {known}");
     }
     let mut options = rest.iter().take_while(|word| *word != "--");
     if let Some(at) = options.position(|word| word == "--release") {
@@ -50,14 +50,14 @@ pub(super) fn run(Options { lab, mut release, mut rest }: Options) -> Result<(),
 }
 
 /// Lets a program take the place of this one. A parent would end at Ctrl-C before its child.
-pub(super) fn exec(command: &mut Command) -> Result<(), String> {
+pub(super) fn exec(command: &mut Command) -> Result<()> {
     #[cfg(unix)]
     let status: std::io::Result<std::process::ExitStatus> =
         Err(std::os::unix::process::CommandExt::exec(command));
     #[cfg(not(unix))]
     let status = command.status();
     let program = Path::new(command.get_program()).display();
-    let status = status.map_err(|error| format!("cannot start {program}: {error}"))?;
+    let status = status.with_context(|| format!("cannot start {program}"))?;
     std::process::exit(status.code().unwrap_or(super::FAILED.into()))
 }
 
@@ -72,7 +72,7 @@ fn labs(root: &Path) -> Vec<String> {
 }
 
 /// Builds the program of a lab, and returns its path.
-fn build(root: &Path, lab: &str, release: bool) -> Result<PathBuf, String> {
+fn build(root: &Path, lab: &str, release: bool) -> Result<PathBuf> {
     #[derive(serde::Deserialize)]
     struct Message {
         executable: Option<PathBuf>,
@@ -85,5 +85,5 @@ fn build(root: &Path, lab: &str, release: bool) -> Result<PathBuf, String> {
     command.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
     let messages = cargo::output(&mut command, false)?;
     let program = messages.lines().find_map(|line| cargo::parse::<Message>(line).ok()?.executable);
-    program.ok_or_else(|| format!("Cargo has built no program for {lab}"))
+    program.with_context(|| format!("Cargo has built no program for {lab}"))
 }

@@ -6,8 +6,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use anyhow::{Error, Result};
+
 use crate::past_runs::{self, Batch, Total};
-use crate::{cargo, go_times, root};
+use crate::{cargo, go_times, root, stdout};
 use handout::contents::Handout;
 use handout::course::{Entry, Lab, USUAL_YEAR};
 use handout::edition::Edition;
@@ -40,7 +42,7 @@ struct Part {
 }
 
 /// Prints the state of each part.
-pub(super) fn status() -> Result<(), String> {
+pub(super) fn status() -> Result<()> {
     let parts = parts_here()?;
     let mut text =
         format!("{:<24} {:<13} {:<16} {:<6} RPCs\n", "part", "passed tests", "passed runs", "time");
@@ -48,17 +50,17 @@ pub(super) fn status() -> Result<(), String> {
         let _ = writeln!(text, "{:<24} {}", part.name(), part.state());
     }
     text.push_str("\ntime and RPCs: x 2.0 is twice as much as a solution in Go needs\n");
-    printing::to_stdout(text + &next_step(&parts))
+    stdout::print(text + &next_step(&parts))
 }
 
 /// Prints what the student should do next.
-pub(super) fn next() -> Result<(), String> {
-    printing::to_stdout(next_step(&parts_here()?))
+pub(super) fn next() -> Result<()> {
+    stdout::print(next_step(&parts_here()?))
 }
 
 /// Prints the points of each part.
-pub(super) fn points() -> Result<(), String> {
-    printing::to_stdout(table_of_points(&parts_here()?))
+pub(super) fn points() -> Result<()> {
+    stdout::print(table_of_points(&parts_here()?))
 }
 
 /// Returns a table in Markdown, which is also for the summary of a workflow on GitHub. A test
@@ -82,18 +84,18 @@ fn table_of_points(parts: &[Part]) -> String {
 }
 
 /// Returns the parts of the student's workspace.
-fn parts_here() -> Result<Vec<Part>, String> {
+fn parts_here() -> Result<Vec<Part>> {
     let root = root::find()?.folder;
     parts(&root, &past_runs::read(&root, &cargo::folders(&root)?))
 }
 
 /// Returns the parts of a workspace, in the order of the course.
-fn parts(root: &Path, batches: &[Batch]) -> Result<Vec<Part>, String> {
+fn parts(root: &Path, batches: &[Batch]) -> Result<Vec<Part>> {
     let handout = if root::is_kit(root) {
-        let edition = Edition::of(USUAL_YEAR)?;
-        Handout { edition, labs: edition.choose(&[])?, solved: Vec::new() }
+        let edition = Edition::of(USUAL_YEAR).map_err(Error::msg)?;
+        Handout { edition, labs: edition.choose(&[]).map_err(Error::msg)?, solved: Vec::new() }
     } else {
-        Record::read(root)?.handout()?
+        Record::read(root).map_err(Error::msg)?.handout().map_err(Error::msg)?
     };
     let edition = handout.edition;
     let mut parts = Vec::new();

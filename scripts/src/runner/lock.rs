@@ -6,6 +6,7 @@
 use std::fs::{File, OpenOptions, TryLockError};
 use std::path::{Path, PathBuf};
 
+use anyhow::{Result, bail};
 use same_file::Handle;
 
 /// The name of the lock file.
@@ -27,7 +28,7 @@ impl Lock {
     /// batch has locked the folder. Returns `None` if the file system has no locks, or
     /// if dstest cannot write to the folder. In these two cases the batch can run
     /// without a lock, because the lock protects only the logs.
-    pub(crate) fn take(folder: &Path) -> Result<Option<Lock>, String> {
+    pub(crate) fn take(folder: &Path) -> Result<Option<Lock>> {
         let missing = |path: &&Path| !path.as_os_str().is_empty() && !path.exists();
         let made = folder.ancestors().take_while(missing).map(Path::to_owned).collect();
         let file = folder.join(NAME);
@@ -38,9 +39,7 @@ impl Lock {
             match locked.try_lock() {
                 Err(TryLockError::WouldBlock) => {
                     let folder = printing::escaped_name(folder);
-                    return Err(format!(
-                        "{folder} is in use by another dstest; choose another folder with -o"
-                    ));
+                    bail!("{folder} is in use by another dstest; choose another folder with -o");
                 }
                 Err(TryLockError::Error(_)) => return Ok(None),
                 // The previous batch has just removed the file that we locked, so create
@@ -79,7 +78,7 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let folder = temp.path().join("a/b");
         let lock = Lock::take(&folder).unwrap().expect("the folder can be locked");
-        let error = Lock::take(&folder).unwrap_err();
+        let error = Lock::take(&folder).unwrap_err().to_string();
         let expected = "a/b is in use by another dstest; choose another folder with -o";
         assert!(error.ends_with(expected), "{error}");
         drop(lock);

@@ -4,6 +4,10 @@ use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result};
+
+use crate::files::unwritable;
+
 /// The number of bytes to keep from the beginning of a long log, and also from its end.
 /// The limit is needed because a run that hangs in a loop can write for minutes.
 const KEPT: u64 = 8 << 20;
@@ -40,19 +44,15 @@ impl Folder {
     /// Creates an empty log. dstest calls this before it repeats a failed run to get the
     /// log. If this fails, there is no place for a log, so dstest does not repeat the
     /// run. The error names the path.
-    pub(crate) fn prepare(&self, log: &Path) -> Result<File, String> {
+    pub(crate) fn prepare(&self, log: &Path) -> Result<File> {
         let made = std::fs::create_dir_all(&self.path).and_then(|()| File::create(log));
-        made.map_err(|error| unwritable(log, &error))
+        made.with_context(|| unwritable(log))
     }
 
     /// Copies the output of a process to the path of a log. The error names the path.
-    pub(crate) fn keep(&self, output: &Path, log: &Path) -> Result<(), String> {
-        copy(output, &mut self.prepare(log)?, KEPT).map_err(|error| unwritable(log, &error))
+    pub(crate) fn keep(&self, output: &Path, log: &Path) -> Result<()> {
+        copy(output, &mut self.prepare(log)?, KEPT).with_context(|| unwritable(log))
     }
-}
-
-fn unwritable(log: &Path, error: &io::Error) -> String {
-    format!("{} cannot be written: {error}", printing::escaped_name(log))
 }
 
 /// Copies a file. Leaves out the middle of a file that is longer than twice `part`.
@@ -122,7 +122,7 @@ mod tests {
         let output = temp.path().join("output");
         std::fs::write(&output, "lines\n").unwrap();
         let folder = Folder::new(output.join("below_a_file"));
-        let error = folder.keep(&output, &folder.log("x", 1)).unwrap_err();
+        let error = format!("{:#}", folder.keep(&output, &folder.log("x", 1)).unwrap_err());
         assert!(error.contains("below_a_file/x_1.log cannot be written: "), "{error}");
     }
 }

@@ -19,6 +19,8 @@
 
 use std::collections::BTreeSet;
 
+use anyhow::{Result, bail};
+
 use super::workspace::Test;
 use handout::course::{COURSE, Entry, Lab, Part, USUAL_YEAR, leaf, split};
 use handout::edition::Edition;
@@ -154,14 +156,14 @@ fn parts_ever(lab: &Lab) -> impl Iterator<Item = &'static Part> {
 /// select the same test, the test appears once.
 ///
 /// The error is a message about the first name that matches nothing.
-pub(crate) fn select(names: &[String], years: Years, tests: &[Test]) -> Result<Vec<Test>, String> {
+pub(crate) fn select(names: &[String], years: Years, tests: &[Test]) -> Result<Vec<Test>> {
     let tests: Vec<Known> = tests.iter().map(|test| Known::new(test, years)).collect();
     let mut chosen = BTreeSet::new();
     let mut selected = Vec::new();
     for name in names {
         let found = find(name, years, &tests);
         if found.is_empty() {
-            return Err(unknown(name, years, &tests));
+            bail!(unknown(name, years, &tests));
         }
         // Two binaries of a package can have tests of the same name.
         let new = found.into_iter().filter(|it| chosen.insert((&it.package, &it.path, &it.binary)));

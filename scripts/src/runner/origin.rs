@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 
 use super::Clock;
@@ -13,7 +14,7 @@ impl Tally {
     ///
     /// A partial overlap is an error, because a mean cannot give a run back. So is a seed that
     /// fails only on the smaller side: it ran with other code, and its failure must not vanish.
-    pub(super) fn merge(&mut self, mut other: Tally, clock: Clock) -> Result<u64, String> {
+    pub(super) fn merge(&mut self, mut other: Tally, clock: Clock) -> Result<u64> {
         if other.runs > self.runs {
             std::mem::swap(self, &mut other);
         }
@@ -30,14 +31,10 @@ impl Tally {
         }
         let test = &other.test;
         if shared_batches < other.batches().count() && shared_seeds < other.runs.into() {
-            return Err(format!(
-                "an earlier file has some of its runs of {test:?}: leave one file out"
-            ));
+            bail!("an earlier file has some of its runs of {test:?}: leave one file out");
         }
         if shared_failures < other.failed_seeds().count() {
-            return Err(format!(
-                "an earlier file has other results for the same seeds of {test:?}"
-            ));
+            bail!("an earlier file has other results for the same seeds of {test:?}");
         }
         Ok(other.runs)
     }
@@ -113,15 +110,15 @@ impl From<Numbers> for Vec<String> {
 }
 
 impl TryFrom<Vec<String>> for Numbers {
-    type Error = String;
+    type Error = anyhow::Error;
 
-    fn try_from(ranges: Vec<String>) -> Result<Self, String> {
+    fn try_from(ranges: Vec<String>) -> Result<Self> {
         let number = |text: &str| u64::from_str_radix(text.strip_prefix("0x")?, 16).ok();
         let mut numbers = Numbers::default();
         for range in ranges {
             let ends = range.split_once('-').and_then(|(a, b)| number(a).zip(number(b)));
             let ends = ends.filter(|(first, last)| first <= last);
-            let (first, last) = ends.ok_or_else(|| format!("{range:?} is not a range"))?;
+            let (first, last) = ends.with_context(|| format!("{range:?} is not a range"))?;
             numbers.insert(first, last);
         }
         Ok(numbers)
@@ -138,7 +135,7 @@ mod tests {
         let text = ["0x0-0x3", "0x7-0x7", "0xffffffffffffffff-0xffffffffffffffff"];
         assert_eq!(Vec::from(numbers.clone()), text);
         assert_eq!(numbers.shared(&Numbers::from_iter(3..9)), 2);
-        assert_eq!(Numbers::try_from(Vec::from(numbers.clone())), Ok(numbers));
+        assert_eq!(Numbers::try_from(Vec::from(numbers.clone())).unwrap(), numbers);
         assert!(Numbers::try_from(vec!["0x2-0x1".to_owned()]).is_err());
     }
 }

@@ -3,6 +3,8 @@
 
 use std::io::IsTerminal;
 
+use anyhow::{Result, bail};
+
 use super::names::{self, Years};
 use super::workspace::{Lab, Metadata, Test, Workspace};
 
@@ -14,7 +16,7 @@ pub(crate) fn build(
     workspace: &mut Workspace,
     metadata: &Metadata,
     is_release: impl Fn(u64) -> bool,
-) -> Result<Vec<Test>, String> {
+) -> Result<Vec<Test>> {
     let (labs, count) = choose(names, years, metadata)?;
     workspace.release = is_release(count);
     if !std::io::stderr().is_terminal() {
@@ -25,7 +27,7 @@ pub(crate) fn build(
 
 /// Returns the packages that have the named tests, and the number of these tests. The course's
 /// labs come first: another package counts only for a name that they lack.
-fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<Lab>, u64), String> {
+fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<Lab>, u64)> {
     let mut labs = metadata.labs();
     if !labs.iter().any(|lab| years.has_lab(&lab.package)) {
         labs.clear();
@@ -34,7 +36,7 @@ fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<La
     others.retain(|other| labs.iter().all(|lab| lab.package != other.package));
     if labs.is_empty() && others.is_empty() {
         let root = printing::escaped_name(&metadata.workspace_root);
-        return Err(format!("{root} has no labs, and no other package with tests"));
+        bail!("{root} has no labs, and no other package with tests");
     }
     let is_in = |tests: &[Test], lab: &Lab| tests.iter().any(|test| test.package == lab.package);
     let of_labs = written(&labs);

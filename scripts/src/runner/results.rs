@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 
 use super::coverage::Coverage;
@@ -141,9 +142,9 @@ impl Results {
     }
 
     /// Adds the results of another batch. Returns the number of runs that both have.
-    pub(crate) fn merge(&mut self, other: Results) -> Result<u64, String> {
+    pub(crate) fn merge(&mut self, other: Results) -> Result<u64> {
         if other.clock != self.clock {
-            return Err("cannot merge a batch in virtual time with a batch in real time".to_owned());
+            bail!("cannot merge a batch in virtual time with a batch in real time");
         }
         self.wall_s = self.wall_s.max(other.wall_s);
         self.interrupted |= other.interrupted;
@@ -159,15 +160,15 @@ impl Results {
     }
 
     /// Returns an error for impossible results, which a file may contain.
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<()> {
         for tally in &self.tests {
-            tally.check().map_err(|reason| format!("test {:?}: {reason}", tally.test))?;
+            tally.check().with_context(|| format!("test {:?}", tally.test))?;
         }
         let counts: [fn(&Tally) -> u64; 2] = [|tally| tally.runs, |tally| tally.unknown];
         if !is_amount(self.wall_s)
             || counts.iter().any(|count| total(&self.tests, count) > MAX_COUNT)
         {
-            return Err(IMPOSSIBLE_FIGURE.to_owned());
+            bail!(IMPOSSIBLE_FIGURE);
         }
         Ok(())
     }
@@ -187,10 +188,10 @@ impl Results {
     }
 
     /// Parses the text of a file that `--json` wrote.
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
-        let results: Results = serde_json::from_str(text).map_err(|error| error.to_string())?;
+    pub(crate) fn parse(text: &str) -> Result<Self> {
+        let results: Results = serde_json::from_str(text)?;
         if results.format != FORMAT {
-            return Err(format!("the file has format {}, not {FORMAT}", results.format));
+            bail!("the file has format {}, not {FORMAT}", results.format);
         }
         results.check()?;
         Ok(results)
@@ -273,21 +274,19 @@ impl Tally {
     }
 
     /// Returns an error for an impossible tally, such as more failures than runs.
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<()> {
         let Tally { runs, failed, unknown, failures, processes, .. } = self;
         let moments = [&self.time_s, &self.virtual_s, &self.rpcs];
         let used = [processes.real_s, processes.user_s, processes.system_s];
         if failed > runs || failures.len() as u64 > *failed {
             let listed = failures.len();
-            return Err(format!(
-                "impossible: {runs} runs, {failed} failed, {listed} failures listed"
-            ));
+            bail!("impossible: {runs} runs, {failed} failed, {listed} failures listed");
         }
         let counts = [*runs, *unknown].into_iter().chain(moments.map(|one| one.count()));
         let amounts = moments.into_iter().flat_map(|one| [one.mean(), one.deviation()]).chain(used);
         let is_too_large = counts.max() > Some(MAX_COUNT) || self.coverage.most() > *runs;
         if is_too_large || !amounts.into_iter().all(is_amount) {
-            return Err(IMPOSSIBLE_FIGURE.to_owned());
+            bail!(IMPOSSIBLE_FIGURE);
         }
         Ok(())
     }
@@ -441,8 +440,11 @@ mod tests {
         let one = results(vec![tally("a::x_2A", &[(u64::MAX, "no leader")])]);
         let mut joined = Results::parse(&one.to_json()).unwrap();
         assert_eq!(joined.tests[0].failures[0].seed, u64::MAX);
-        assert_eq!(joined.merge(one), Ok(1));
-        assert_eq!(joined.merge(results(vec![tally("a::x_2A", &[(1, "a"), (2, "b")])])), Ok(0));
+        assert_eq!(joined.merge(one).unwrap(), 1);
+        assert_eq!(
+            joined.merge(results(vec![tally("a::x_2A", &[(1, "a"), (2, "b")])])).unwrap(),
+            0
+        );
         joined.merge(results(vec![tally("a::y_2A", &[])])).unwrap();
         assert_eq!((joined.runs(), joined.failed(), joined.tests.len()), (3, 3, 2));
         assert_eq!(joined.tests[0].time_s.count(), 3);
@@ -452,7 +454,7 @@ mod tests {
 
     /// Takes the text of a results file that has one test, replaces `part` with `other`,
     /// and parses the text.
-    fn changed(part: &str, other: &str) -> Result<Results, String> {
+    fn changed(part: &str, other: &str) -> Result<Results> {
         let text = results(vec![tally("a::x_2A", &[(1, "no leader")])]).to_json();
         assert!(text.contains(part), "{text}");
         Results::parse(&text.replacen(part, other, 1))
@@ -472,10 +474,13 @@ mod tests {
             ("\"failed\": 1", "\"failed\": 3", "impossible: 1 runs, 3 failed, 1 failures listed"),
             ("\"failed\": 1", "\"failed\": 0", "impossible: 1 runs, 0 failed, 1 failures listed"),
         ] {
-            let error = changed(part, other).expect_err(other);
+            let error = format!("{:#}", changed(part, other).expect_err(other));
             assert_eq!(error, format!("test \"a::x_2A\": {reason}"), "{other}");
         }
-        assert_eq!(changed("\"wall_s\": 0.0", "\"wall_s\": 1e300").unwrap_err(), IMPOSSIBLE_FIGURE);
+        assert_eq!(
+            changed("\"wall_s\": 0.0", "\"wall_s\": 1e300").unwrap_err().to_string(),
+            IMPOSSIBLE_FIGURE
+        );
     }
 
     #[test]
@@ -487,17 +492,17 @@ mod tests {
         };
         let mut other = most();
         (other.tests[0].seeds, other.tests[0].processes.real_s) = (Numbers::default(), 1.0);
-        let error = most().merge(other).unwrap_err();
+        let error = format!("{:#}", most().merge(other).unwrap_err());
         assert_eq!(error, format!("test \"a::x_2A\": {IMPOSSIBLE_FIGURE}"));
         let mut other = most();
         other.tests[0].test = "a::y_2A".to_owned();
-        assert_eq!(most().merge(other).unwrap_err(), IMPOSSIBLE_FIGURE);
+        assert_eq!(most().merge(other).unwrap_err().to_string(), IMPOSSIBLE_FIGURE);
     }
 
     #[test]
     fn a_file_of_another_format_is_rejected() {
         let text = results(Vec::new()).to_json().replace("\"format\": 1", "\"format\": 9");
-        assert_eq!(Results::parse(&text).unwrap_err(), "the file has format 9, not 1");
+        assert_eq!(Results::parse(&text).unwrap_err().to_string(), "the file has format 9, not 1");
         assert!(Results::parse("nothing").is_err());
     }
 }

@@ -13,6 +13,8 @@ use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use anyhow::{Result, anyhow};
+
 use super::process::Process;
 use crate::platform::{self, Limit};
 
@@ -84,16 +86,14 @@ impl Sandbox {
     }
 
     /// Uses bubblewrap if it works with all our options. The error says why it does not.
-    pub(crate) fn isolate(&mut self) -> Result<(), String> {
+    pub(crate) fn isolate(&mut self) -> Result<()> {
         let mut reason = String::new();
         for isolation in [Isolation::Full, Isolation::Older] {
             let mut probe = Sandbox { isolation, ..self.clone() }.enclose(&Command::new("true"));
             let output =
                 probe.stdin(Stdio::null()).output().map_err(|error| match error.kind() {
-                    io::ErrorKind::NotFound => {
-                        "bubblewrap (bwrap) is missing: install it".to_owned()
-                    }
-                    _ => format!("cannot start bubblewrap (bwrap): {error}"),
+                    io::ErrorKind::NotFound => anyhow!("bubblewrap (bwrap) is missing: install it"),
+                    _ => anyhow!(error).context("cannot start bubblewrap (bwrap)"),
                 })?;
             if output.status.success() {
                 self.isolation = isolation;
@@ -101,7 +101,7 @@ impl Sandbox {
             }
             reason = String::from_utf8_lossy(&output.stderr).trim().to_owned();
         }
-        Err(format!(
+        Err(anyhow!(
             "bubblewrap is installed, but does not work here ({reason}); AppArmor or a container \
              may block it: see docs/grading.md"
         ))

@@ -1,9 +1,10 @@
 //! Ends a batch early, because the user sent a signal or because of the batch's own
 //! options.
 
-use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+
+use anyhow::{Context, Result};
 
 use crate::platform::STOP_SIGNALS;
 
@@ -17,10 +18,11 @@ pub(crate) struct Stop {
 
 impl Stop {
     /// Creates the flags. SIGINT (Ctrl-C), SIGHUP and SIGTERM set `interrupted`.
-    pub(crate) fn on_signals() -> io::Result<Self> {
+    pub(crate) fn on_signals() -> Result<Self> {
         let stop = Stop::default();
         for signal in STOP_SIGNALS {
-            signal_hook::flag::register(signal, Arc::clone(&stop.interrupted))?;
+            signal_hook::flag::register(signal, Arc::clone(&stop.interrupted))
+                .context("cannot install a signal handler")?;
         }
         Ok(stop)
     }

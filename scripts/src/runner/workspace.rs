@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
+use anyhow::Result;
 use serde::Deserialize;
 
 use crate::cargo::{self, output, parse};
@@ -203,24 +204,24 @@ impl Workspace {
     }
 
     /// Returns the labs.
-    pub(crate) fn labs(&self) -> Result<Vec<Lab>, String> {
+    pub(crate) fn labs(&self) -> Result<Vec<Lab>> {
         Ok(self.metadata()?.labs())
     }
 
     /// Returns the target folder that Cargo chooses.
-    pub(crate) fn target_folder(&self) -> Result<PathBuf, String> {
+    pub(crate) fn target_folder(&self) -> Result<PathBuf> {
         Ok(self.metadata()?.target_directory)
     }
 
     /// Asks Cargo about the workspace.
-    pub(crate) fn metadata(&self) -> Result<Metadata, String> {
+    pub(crate) fn metadata(&self) -> Result<Metadata> {
         let mut command = self.cargo("metadata");
         command.args(["--no-deps", "--format-version", "1"]);
         parse(&self.output(&mut command)?)
     }
 
     /// Checks that the library and the programs of a package compile.
-    pub(crate) fn check(&self, package: &str) -> Result<(), String> {
+    pub(crate) fn check(&self, package: &str) -> Result<()> {
         let mut command = self.build("check");
         command.args(["--quiet", "-p", package]);
         self.output(&mut command).map(|_| ())
@@ -228,7 +229,7 @@ impl Workspace {
 
     /// Builds the test binaries of these labs and lists their tests. The compiler's
     /// messages go to the standard error.
-    pub(crate) fn tests(&self, labs: &[Lab]) -> Result<Vec<Test>, String> {
+    pub(crate) fn tests(&self, labs: &[Lab]) -> Result<Vec<Test>> {
         let mut command = self.build_tests(labs);
         command.arg("--message-format=json-render-diagnostics");
         // On a terminal, let Cargo show the progress of a long build.
@@ -271,7 +272,7 @@ impl Workspace {
         command
     }
 
-    fn output(&self, command: &mut Command) -> Result<String, String> {
+    fn output(&self, command: &mut Command) -> Result<String> {
         output(command, self.target.is_some())
     }
 
@@ -283,7 +284,7 @@ impl Workspace {
 }
 
 /// Lists the tests of a binary.
-fn list(lab: &Lab, binary: &Path) -> Result<Vec<Test>, String> {
+fn list(lab: &Lab, binary: &Path) -> Result<Vec<Test>> {
     let mut command = Command::new(binary);
     command.args(["--list", "--format", "terse"]).current_dir(&lab.folder);
     let (binary, folder): (Arc<Path>, Arc<Path>) = (binary.into(), lab.folder.as_path().into());

@@ -11,11 +11,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use anyhow::{Context, Error, Result, anyhow, bail};
 use tempfile::TempDir;
 
 use super::results::Fault;
 use super::rules;
 use super::submission::Submission;
+use crate::files::cannot;
 use crate::runner::lock::Lock;
 use crate::runner::process::Process;
 use crate::runner::sandbox::{self, Capture, Limits, Sandbox};
@@ -24,7 +26,6 @@ use crate::runner::workspace::{self, Test, Workspace};
 use handout::class::HIDDEN_MODULE;
 use handout::contents::{Handout, Item, LOCK};
 use handout::course::Lab;
-use handout::failed;
 
 /// What the compiler may use for one lab.
 const LIMITS: Limits = Limits { cpu: 600, memory: 8 << 10, files: 2 << 10, processes: 64 };
@@ -79,13 +80,13 @@ impl Bench {
         handout: Handout,
         graded: &[&Lab],
         sandbox: Sandbox,
-    ) -> Result<Self, String> {
+    ) -> Result<Self> {
         let target = crate::cargo::folders(kit)?.target_directory;
         let root = target.join("grade").join(handout.edition.year.to_string());
         let lock = Lock::take(&root).map_err(|_| {
-            "another `lab grade` is using this repository: wait until it has ended".to_owned()
+            anyhow!("another `lab grade` is using this repository: wait until it has ended")
         })?;
-        let items = handout.items_with_hidden_tests(kit)?;
+        let items = handout.items_with_hidden_tests(kit).map_err(Error::msg)?;
         let mut bench = Bench {
             known_good: known_good(kit, &handout, &items)?,
             root,
@@ -99,15 +100,14 @@ impl Bench {
         };
         // A killed grader has left its copies.
         let _ = fs::remove_dir_all(bench.copies());
-        fs::create_dir_all(bench.copies())
-            .map_err(|error| failed("create", &bench.root, &error))?;
+        fs::create_dir_all(bench.copies()).with_context(|| cannot("create", &bench.root))?;
         // Do not reuse the repository's build: it has the compiled reference solutions, and the
         // compiler can read this target folder.
         bench.install(&bench.known_good)?;
         bench.packages = bench.workspace().labs()?;
         for lab in graded {
             let tests = bench.workspace().tests(&bench.package(lab));
-            let tests = tests.map_err(|error| format!("cannot build the tests: {error}"))?;
+            let tests = tests.context("cannot build the tests")?;
             // The table of points has the names of this repository.
             let package = || lab.package.to_owned();
             bench.tests.extend(tests.into_iter().map(|test| Test { package: package(), ..test }));
@@ -119,15 +119,15 @@ impl Bench {
 
     /// Keeps the `Cargo.lock` that Cargo has just written. In the sandbox Cargo cannot
     /// change this file.
-    fn keep_lock_file(&mut self) -> Result<(), String> {
+    fn keep_lock_file(&mut self) -> Result<()> {
         let path = self.folder().join(LOCK);
-        let contents = fs::read(&path).map_err(|error| failed("read", &path, &error))?;
+        let contents = fs::read(&path).with_context(|| cannot("read", &path))?;
         let item = self.items.iter_mut().find(|item| item.path == Path::new(LOCK));
         item.expect("a handout has a Cargo.lock").contents = contents;
         Ok(())
     }
 
-    fn prepare_sandbox(&mut self) -> Result<(), String> {
+    fn prepare_sandbox(&mut self) -> Result<()> {
         let mut rustc = Command::new("rustc");
         rustc.args(["--print", "sysroot"]).current_dir(self.folder());
         self.toolchain = crate::cargo::output(&mut rustc, true)?.trim().into();
@@ -137,7 +137,7 @@ impl Bench {
         let readable = readable.chain([self.toolchain.clone(), self.folder()]);
         self.sandbox.readable = readable.map(|path| [path.clone(), path]).collect();
         let allowed = self.sandbox.allowing(&self.target());
-        self.sandbox = allowed.map_err(|error| failed("change", &self.target(), &error))?;
+        self.sandbox = allowed.with_context(|| cannot("change", &self.target()))?;
         Ok(())
     }
 
@@ -152,7 +152,7 @@ impl Bench {
         self.handout.labs.iter().copied().filter(move |lab| !is_solved(lab))
     }
 
-    fn install(&self, code: &Submission) -> Result<Vec<Item>, String> {
+    fn install(&self, code: &Submission) -> Result<Vec<Item>> {
         let labs: Vec<String> = self.labs().map(|lab| self.name(lab.package)).collect();
         rules::write(&self.folder(), &self.items, code, &labs)
     }
@@ -166,14 +166,18 @@ impl Bench {
     ) -> Result<Built, Fault> {
         let items = self.install(code)?;
         let copy = tempfile::tempdir_in(self.copies());
-        let copy = copy.map_err(|error| failed("write", &self.copies(), &error))?;
+        let copy = copy.with_context(|| cannot("write", &self.copies()))?;
         // The tester reads the sources and `clippy.toml` to explain a failure.
         let is_read = |item: &&Item| {
             let name = item.path.file_name().unwrap_or_default().to_string_lossy();
             (self.handout.lab_at(&item.path).is_some() || item.path.iter().count() == 1)
                 && !name.starts_with(HIDDEN_MODULE)
         };
-        items.iter().filter(is_read).try_for_each(|item| item.write(&copy.path().join("labs")))?;
+        items
+            .iter()
+            .filter(is_read)
+            .try_for_each(|item| item.write(&copy.path().join("labs")))
+            .map_err(Error::msg)?;
         let mut built = Built { copy, problems: BTreeMap::new(), needs_bench: false };
         for lab in labs {
             let is_used = |own: &&Lab| own == lab || lab.builds_on.contains(&own.package);
@@ -196,7 +200,7 @@ impl Bench {
     }
 
     /// Returns what is wrong with the code of a lab. An error is a fault of the machine.
-    fn compile(&self, lab: &Lab, stop: &Stop) -> Result<Option<String>, String> {
+    fn compile(&self, lab: &Lab, stop: &Stop) -> Result<Option<String>> {
         // If the build fails, no binary of an earlier submission must be left.
         self.binaries(lab).for_each(|binary| _ = fs::remove_file(binary));
         let cargo = self.workspace().build_tests(&self.package(lab));
@@ -214,7 +218,7 @@ impl Bench {
         let started = Capture::of(command.stdin(Stdio::null()))
             .and_then(|capture| Ok((capture, Process::start(&mut command)?)));
         drop(command);
-        let (capture, process) = started.map_err(|error| format!("cannot start Cargo: {error}"))?;
+        let (capture, process) = started.context("cannot start Cargo")?;
         let mut excess = None;
         while excess.is_none() && !process.wait(TICK) && !stop.requested() {
             excess = self.sandbox.excess(&process);
@@ -228,21 +232,21 @@ impl Bench {
         });
         match (excess, of_machine) {
             _ if status.success() => Ok(None),
-            _ if stop.requested() => Err("the grader has stopped the compiler".to_owned()),
+            _ if stop.requested() => bail!("the grader has stopped the compiler"),
             (Some(limit), _) => Ok(Some(format!("{name} does not compile; the compiler {limit}"))),
             (None, None) if messages.contains("could not compile") => {
                 Ok(Some(format!("{}:\n{messages}", rules::headline(&self.items, &name, &messages))))
             }
             (None, line) => {
                 let line = line.or(messages.lines().next()).unwrap_or("no message");
-                Err(format!("the compiler has failed ({status}): {line}"))
+                Err(anyhow!("the compiler has failed ({status}): {line}"))
             }
         }
     }
 
     /// Links the tests of a lab and the programs that they start into the copy. The next build
     /// makes new files, and does not change these.
-    fn keep_programs(&self, lab: &Lab, built: &mut Built) -> Result<(), String> {
+    fn keep_programs(&self, lab: &Lab, built: &mut Built) -> Result<()> {
         let folder = Path::new(&self.name(lab.package)).join("src/bin");
         let sources = self.items.iter().filter(|item| item.path.parent() == Some(&folder));
         let names = sources.filter_map(|item| item.path.file_stem());
@@ -252,7 +256,7 @@ impl Bench {
             let to = self.in_copy(built, from);
             let linked = fs::create_dir_all(to.parent().expect("a file is in a folder"))
                 .and_then(|()| if to.exists() { Ok(()) } else { fs::hard_link(from, &to) });
-            linked.map_err(|error| failed("copy", from, &error))?;
+            linked.with_context(|| cannot("copy", from))?;
         }
         Ok(())
     }
@@ -305,11 +309,11 @@ impl Bench {
 
 /// Returns our solutions that follow the rules for students. Those of diskv and shardtxn need
 /// other crates than their skeletons have.
-fn known_good(kit: &Path, handout: &Handout, skeletons: &[Item]) -> Result<Submission, String> {
+fn known_good(kit: &Path, handout: &Handout, skeletons: &[Item]) -> Result<Submission> {
     let Handout { edition, labs, .. } = handout;
     let solved = labs.iter().filter(|lab| !lab.is_extra).map(|lab| lab.package).collect();
     let solved = Handout { edition, labs: labs.clone(), solved };
-    let items = solved.items(kit)?;
+    let items = solved.items(kit).map_err(Error::msg)?;
     let mut code = Submission::default();
     for lab in labs.iter().filter(|lab| !lab.is_extra).map(|lab| edition.package(lab)) {
         let allowed = rules::crates(skeletons, &lab);

@@ -1,13 +1,15 @@
 //! Finds the submissions of a class, and their year.
 
 use std::cmp::Reverse;
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use anyhow::{Context, Result, bail};
 
 use super::archive;
 use super::submission::Submission;
+use crate::files::cannot;
 use handout::edition::Edition;
-use handout::failed;
 
 /// The files that systems put into every folder. Names with a dot in front are such files too.
 const OF_SYSTEMS: [&str; 3] = ["__MACOSX", "Thumbs.db", "desktop.ini"];
@@ -18,22 +20,24 @@ pub(super) struct Entry {
     /// The name in the reports. No other entry has it.
     pub(super) name: String,
     /// The code, or why it cannot be graded.
-    pub(super) code: Result<Submission, String>,
+    pub(super) code: Result<Submission>,
 }
 
 /// Returns the submission at a path. If `all` is true, returns the submissions in this folder,
 /// sorted by name. `own` are the files of the grader, which may be in the folder too.
-pub(super) fn find(folder: &Path, all: bool, own: &[&PathBuf]) -> Result<Vec<Entry>, String> {
-    let unreadable = |error| failed("read", folder, &error);
-    let full = folder.canonicalize().map_err(unreadable)?;
+pub(super) fn find(folder: &Path, all: bool, own: &[&PathBuf]) -> Result<Vec<Entry>> {
+    let unreadable = || cannot("read", folder);
+    let full = folder.canonicalize().with_context(unreadable)?;
     let file_name = |path: &Path| {
         printing::escaped_name(path.file_name().unwrap_or(path.as_os_str())).into_owned()
     };
     let mut paths = vec![full];
     if all {
-        let entries = fs::read_dir(folder).map_err(unreadable)?;
-        paths =
-            entries.map(|entry| Ok(entry?.path())).collect::<Result<_, _>>().map_err(unreadable)?;
+        let entries = fs::read_dir(folder).with_context(unreadable)?;
+        paths = entries
+            .map(|entry| Ok(entry?.path()))
+            .collect::<io::Result<_>>()
+            .with_context(unreadable)?;
         paths.sort();
         paths.retain(|path| {
             let name = file_name(path);
@@ -48,7 +52,7 @@ pub(super) fn find(folder: &Path, all: bool, own: &[&PathBuf]) -> Result<Vec<Ent
     }
     if paths.is_empty() {
         let folder = printing::escaped_name(folder);
-        return Err(format!("{folder} is empty: --all needs a folder or archive for each student"));
+        bail!("{folder} is empty: --all needs a folder or archive for each student");
     }
     let names: Vec<String> = paths.iter().map(|path| file_name(path)).collect();
     let entry = |(path, name): (&PathBuf, &String)| {

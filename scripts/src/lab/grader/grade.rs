@@ -9,6 +9,8 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, Error, Result, anyhow, bail};
+
 use super::bench::{Bench, Built};
 use super::class::{self, Entry};
 use super::machine::{Machine, Slots};
@@ -22,6 +24,7 @@ use crate::lab::options::{Host, Options, Rules};
 use crate::runner::sandbox::{self, Limits, Sandbox};
 use crate::runner::stop::Stop;
 use crate::shared_options::parse_shard;
+use crate::stdout;
 use handout::contents::Handout;
 use handout::course::{Lab, USUAL_YEAR};
 
@@ -29,21 +32,21 @@ use handout::course::{Lab, USUAL_YEAR};
 const OPEN_PER_CORE: usize = 4;
 
 /// Runs `lab check`.
-pub(in crate::lab) fn check(rules: &Rules, host: &Host) -> Result<(), String> {
+pub(in crate::lab) fn check(rules: &Rules, host: &Host) -> Result<()> {
     crate::platform::need_limits()?;
     let kit = crate::root::kit()?;
     let scheme = Scheme::new(rules, rules.year.unwrap_or(USUAL_YEAR))?;
     let labs = scheme.handout(&kit, |lab| !lab.is_extra)?;
     let (grader, plan) = Grader::new(&kit, scheme, labs, host, None)?;
     grader.check(&plan)?;
-    printing::to_stdout("the grader works on this machine\n")
+    stdout::print("the grader works on this machine\n")
 }
 
 /// Runs `lab grade`.
-pub(in crate::lab) fn run(options: &Options) -> Result<Ending, String> {
+pub(in crate::lab) fn run(options: &Options) -> Result<Ending> {
     crate::platform::need_limits()?;
     let Options { folder, rules, host, files, .. } = options;
-    let shard = options.shard.as_deref().map(parse_shard).transpose()?;
+    let shard = options.shard.as_deref().map(parse_shard).transpose().map_err(Error::msg)?;
     let kit = crate::root::kit()?;
     let own: Vec<_> = files.paths().chain(&rules.secret).chain(&rules.points).collect();
     let mut entries = class::find(folder, options.all, &own)?;
@@ -72,7 +75,7 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Ending, String> {
     if grader.stop.interrupted() {
         let (left, all) = (results.pending(), entries.len());
         let advice = if files.json.is_some() { "; continue with --resume" } else { "" };
-        return Err(format!("interrupted: {left} of {all} not graded{advice}"));
+        bail!("interrupted: {left} of {all} not graded{advice}");
     }
     Ok(results.ending())
 }
@@ -81,11 +84,7 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Ending, String> {
 type Labs = (Handout, Vec<&'static Lab>);
 
 /// Chooses the year, and checks the names of the command line.
-fn scheme<'a>(
-    kit: &Path,
-    rules: &'a Rules,
-    entries: &[Entry],
-) -> Result<(Scheme<'a>, Labs), String> {
+fn scheme<'a>(kit: &Path, rules: &'a Rules, entries: &[Entry]) -> Result<(Scheme<'a>, Labs)> {
     let of_year = |year| {
         let scheme = Scheme::new(rules, year)?;
         let codes = || entries.iter().flat_map(|entry| &entry.code);
@@ -96,9 +95,9 @@ fn scheme<'a>(
     };
     match (rules.year, class::year(entries)) {
         // Earlier versions took all names for those of the usual year.
-        (None, Some(year)) => of_year(year).or_else(|error: String| {
-            let usual = of_year(USUAL_YEAR).map_err(|_| error.clone())?;
-            printing::error_line!("warning: grading as in {USUAL_YEAR}, not {year}: {error}");
+        (None, Some(year)) => of_year(year).or_else(|error: Error| {
+            let Ok(usual) = of_year(USUAL_YEAR) else { return Err(error) };
+            printing::error_line!("warning: grading as in {USUAL_YEAR}, not {year}: {error:#}");
             Ok(usual)
         }),
         (year, _) => of_year(year.unwrap_or(USUAL_YEAR)),
@@ -106,11 +105,7 @@ fn scheme<'a>(
 }
 
 /// Gives a reason to each entry without a lab. Returns an error if there is nothing to grade.
-fn require_labs(
-    options: &Options,
-    scheme: &Scheme<'_>,
-    entries: &mut [Entry],
-) -> Result<(), String> {
+fn require_labs(options: &Options, scheme: &Scheme<'_>, entries: &mut [Entry]) -> Result<()> {
     let edition = scheme.edition;
     let no_lab =
         format!("has no lab of {}: the code must be in a folder such as raft/src", edition.year);
@@ -120,12 +115,12 @@ fn require_labs(
     for entry in
         entries.iter_mut().filter(|entry| entry.code.as_ref().is_ok_and(|code| !has_lab(code)))
     {
-        entry.code = Err(no_lab.clone());
+        entry.code = Err(anyhow!(no_lab.clone()));
     }
     let reasons: Option<Vec<_>> = entries.iter().map(|entry| entry.code.as_ref().err()).collect();
     let Some(reasons) = reasons else { return Ok(()) };
     if let Some(path) = &options.gradescope {
-        gradescope::write_results(path, Err(&Fault::Packing(format!("it {}", reasons[0]))), "")?;
+        gradescope::write_results(path, Err(&Fault::Packing(format!("it {:#}", reasons[0]))), "")?;
     }
     let name = if options.all {
         entries[0].name.clone().into()
@@ -133,7 +128,7 @@ fn require_labs(
         printing::escaped_name(&options.folder)
     };
     let start = if options.all { "no submission can be graded: " } else { "" };
-    Err(format!("{start}{name} {}", reasons[0]))
+    Err(anyhow!("{start}{name} {:#}", reasons[0]))
 }
 
 /// Returns a hash of a student's code.
@@ -150,9 +145,8 @@ impl<'a> Grader<'a> {
         (handout, graded): Labs,
         host: &Host,
         seconds: Option<u64>,
-    ) -> Result<(Self, Vec<Planned>), String> {
-        let stop = Stop::on_signals()
-            .map_err(|error| format!("cannot install a signal handler: {error}"))?;
+    ) -> Result<(Self, Vec<Planned>)> {
+        let stop = Stop::on_signals()?;
         if let Some(seconds) = seconds {
             let stop = stop.clone();
             thread::spawn(move || {
@@ -166,10 +160,10 @@ impl<'a> Grader<'a> {
         match sandbox.isolate() {
             Ok(()) => {}
             Err(reason) if host.require_isolation => return Err(reason),
-            Err(reason) if host.user_id.is_some() => printing::error_line!("warning: {reason}"),
+            Err(reason) if host.user_id.is_some() => printing::error_line!("warning: {reason:#}"),
             Err(reason) => printing::error_line!(
                 "warning: a submission can read and change your files, so grade only code that \
-                 you trust: {reason}"
+                 you trust: {reason:#}"
             ),
         }
         if sandbox.isolation == sandbox::Isolation::Older {
@@ -192,7 +186,7 @@ impl<'a> Grader<'a> {
 
     /// Builds our solution in the sandbox, and runs the first test of each part and the hidden
     /// tests. One run is in real time, if any run of the students is.
-    fn check(&self, plan: &[Planned]) -> Result<(), String> {
+    fn check(&self, plan: &[Planned]) -> Result<()> {
         let code = &self.bench.known_good;
         let mut sample: Vec<Planned> = plan.to_vec();
         sample.retain(|planned| code.labs.contains(&self.bench.name(&planned.test.package)));
@@ -210,27 +204,22 @@ impl<'a> Grader<'a> {
             (planned.seeds, planned.real) = (1, is_real.into());
         }
         let sample: Vec<&Planned> = sample.iter().collect();
-        let checked =
-            self.build(code, &sample).map_err(|fault| fault.to_string()).and_then(|built| {
-                if let Some(problem) = built.problems.values().next() {
-                    return Err(problem.lines().take(2).collect::<Vec<_>>().join(" "));
-                }
-                let trial = Trial::new(self, &built, &sample, false);
-                trial.simulate().and_then(|()| trial.wait())?;
-                let tests = trial.results();
-                let failed = tests
-                    .iter()
-                    .find_map(|test| Some((test.tally.name(), test.tally.failures.first()?)));
-                failed.map_or(Ok(()), |(name, failure)| {
-                    Err(format!("{name}: {}", failure.headline()))
-                })
-            });
+        let checked = self.build(code, &sample).map_err(Error::msg).and_then(|built| {
+            if let Some(problem) = built.problems.values().next() {
+                bail!(problem.lines().take(2).collect::<Vec<_>>().join(" "));
+            }
+            let trial = Trial::new(self, &built, &sample, false);
+            trial.simulate().and_then(|()| trial.wait())?;
+            let tests = trial.results();
+            let failed = tests
+                .iter()
+                .find_map(|test| Some((test.tally.name(), test.tally.failures.first()?)));
+            failed.map_or(Ok(()), |(name, failure)| Err(anyhow!("{name}: {}", failure.headline())))
+        });
         if self.stop.requested() {
-            return Err("stopped before the first submission: nothing is graded".to_owned());
+            bail!("stopped before the first submission: nothing is graded");
         }
-        checked.map_err(|reason| {
-            format!("nothing is graded, because the kit's own solution fails here: {reason}")
-        })
+        checked.context("nothing is graded, because the kit's own solution fails here")
     }
 
     fn build(&self, code: &Submission, plan: &[&Planned]) -> Result<Built, Fault> {
@@ -300,7 +289,7 @@ impl<'a> Grader<'a> {
                     _ if board().results.grade(&entry.name).is_some() => continue,
                     Ok(code) => code,
                     Err(reason) => {
-                        finish(entry, Err(Fault::Packing(format!("it {reason}"))));
+                        finish(entry, Err(Fault::Packing(format!("it {reason:#}"))));
                         continue;
                     }
                 };
@@ -368,7 +357,7 @@ struct Board<'a> {
     /// The number of rows on the terminal.
     printed: usize,
     /// Why the results cannot be written. Nothing changes after that.
-    error: Option<String>,
+    error: Option<Error>,
 }
 
 impl Board<'_> {
@@ -393,7 +382,7 @@ impl Board<'_> {
             if matches!(row, Err(Fault::Pending)) {
                 return;
             }
-            let printed = printing::to_stdout(report::text(name, row, self.options.all));
+            let printed = stdout::print(report::text(name, row, self.options.all));
             self.error = self.error.take().or(printed.err());
             self.printed += 1;
         }

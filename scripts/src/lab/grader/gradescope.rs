@@ -5,16 +5,19 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Error, Result, bail};
 use serde_json::{Value, json};
 
 use super::results::{self, Fault, Graded, Row};
 use super::scheme::Scheme;
 use super::{archive, report};
+use crate::files::cannot;
 use crate::lab::options::Gradescope;
+use crate::stdout;
 use handout::class::HIDDEN;
 use handout::contents::Item;
 use handout::course::USUAL_YEAR;
-use handout::{checkout, failed, git};
+use handout::{checkout, git};
 
 /// The seconds of a container that remain for its start and for the results.
 const RESERVE: u64 = 45;
@@ -23,11 +26,11 @@ const RESERVE: u64 = 45;
 const OF_GRADER: u64 = 256;
 
 /// Runs `lab gradescope`.
-pub(in crate::lab) fn run(options: &Gradescope) -> Result<(), String> {
+pub(in crate::lab) fn run(options: &Gradescope) -> Result<()> {
     let Gradescope { file, rules, minutes, memory } = options;
     let kit = crate::root::kit()?;
     if rules.tests.is_empty() {
-        return Err("name the tests of the assignment, such as raft or 2A".to_owned());
+        bail!("name the tests of the assignment, such as raft or 2A");
     }
     // A student must not choose the year.
     let year = rules.year.unwrap_or(USUAL_YEAR);
@@ -41,7 +44,7 @@ pub(in crate::lab) fn run(options: &Gradescope) -> Result<(), String> {
             is_students: false,
         });
     };
-    let read = |path: &Path| fs::read(path).map_err(|error| failed("read", path, &error));
+    let read = |path: &Path| fs::read(path).with_context(|| cannot("read", path));
     let mut words = rules.words(year);
     words.push(format!("--memory={}", memory - OF_GRADER));
     for (name, path) in [("points", &rules.points), ("secret", &rules.secret)] {
@@ -64,16 +67,16 @@ pub(in crate::lab) fn run(options: &Gradescope) -> Result<(), String> {
     for name in files(&kit, file)? {
         add(Path::new("kit").join(&name), read(&kit.join(name))?);
     }
-    checkout::write(file, &archive::zip(&items), false)?;
+    checkout::write(file, &archive::zip(&items), false).map_err(Error::msg)?;
     let file = printing::escaped_name(file);
-    printing::to_stdout(format!(
+    stdout::print(format!(
         "upload {file} as the autograder; it has the solutions, so keep it private\n"
     ))
 }
 
 /// Returns the files of the kit, with the hidden tests even if Git ignores them.
-fn files(kit: &Path, archive: &Path) -> Result<Vec<PathBuf>, String> {
-    let mut names = git::files(kit)?;
+fn files(kit: &Path, archive: &Path) -> Result<Vec<PathBuf>> {
+    let mut names = git::files(kit).map_err(Error::msg)?;
     for lab in fs::read_dir(kit.join(HIDDEN)).into_iter().flatten().flatten() {
         let tests = fs::read_dir(lab.path()).into_iter().flatten().flatten();
         names.extend(
@@ -91,7 +94,7 @@ fn files(kit: &Path, archive: &Path) -> Result<Vec<PathBuf>, String> {
 }
 
 /// Writes `results.json`. The format needs a score, so a fault of the machine writes nothing.
-pub(super) fn write_results(path: &Path, row: Row<'_>, kit: &str) -> Result<(), String> {
+pub(super) fn write_results(path: &Path, row: Row<'_>, kit: &str) -> Result<()> {
     let Some(results) = results(row, kit) else { return Ok(()) };
     report::put(path, format!("{results:#}\n").as_bytes())
 }

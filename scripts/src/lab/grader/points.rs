@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use anyhow::{Context, Result, anyhow, bail};
+
+use crate::files::cannot;
 use crate::runner::workspace::Test;
 use handout::course::{Entry, Lab, Part, leaf, split};
 use handout::edition::Edition;
-use handout::failed;
 
 /// The points of each test.
 #[derive(Debug)]
@@ -19,36 +21,36 @@ pub(super) enum Points {
 
 impl Points {
     /// Reads the instructor's table, if there is one.
-    pub(super) fn read(path: Option<&Path>, edition: &Edition) -> Result<Self, String> {
+    pub(super) fn read(path: Option<&Path>, edition: &Edition) -> Result<Self> {
         let Some(path) = path else { return Ok(Points::OfCourse) };
-        let text = std::fs::read_to_string(path).map_err(|error| failed("read", path, &error))?;
+        let text = std::fs::read_to_string(path).with_context(|| cannot("read", path))?;
         Self::parse(&text, &printing::escaped_name(path), edition)
     }
 
-    fn parse(text: &str, name: &str, edition: &Edition) -> Result<Self, String> {
+    fn parse(text: &str, name: &str, edition: &Edition) -> Result<Self> {
         let tables: BTreeMap<String, BTreeMap<String, f64>> = toml_edit::de::from_str(text)
             .map_err(|error| {
                 let line = error.span().map_or(1, |span| text[..span.start].lines().count().max(1));
                 let message = error.message().lines().next().unwrap_or_default();
-                format!("{name}, line {line}: {message}")
+                anyhow!("{name}, line {line}: {message}")
             })?;
         let mut labs = Vec::new();
         for (lab, rows) in tables {
             if let Some((row, points)) =
                 rows.iter().find(|(_, points)| !(0.0..1e6).contains(*points))
             {
-                return Err(format!("{name}: {lab} {row} = {points} is not a number of points"));
+                bail!("{name}: {lab} {row} = {points} is not a number of points");
             }
             // A table may have the labs of all years, so our packages come before the aliases.
             let known = Lab::of(&lab).or(edition.lab(&lab).ok());
-            labs.push((known.ok_or_else(|| format!("{name}: there is no lab `{lab}`"))?, rows));
+            labs.push((known.with_context(|| format!("{name}: there is no lab `{lab}`"))?, rows));
         }
         Ok(Points::OfFile(name.to_owned(), labs))
     }
 
     /// Returns an error if the instructor's table has a name that means no test. `tests` are all
     /// tests of some labs. Ignores the other labs.
-    pub(super) fn check(&self, edition: &Edition, tests: &[Test]) -> Result<(), String> {
+    pub(super) fn check(&self, edition: &Edition, tests: &[Test]) -> Result<()> {
         let Points::OfFile(file, labs) = self else { return Ok(()) };
         for (lab, rows) in labs {
             let of_lab: Vec<_> = tests.iter().filter(|test| test.package == lab.package).collect();
@@ -60,7 +62,7 @@ impl Points {
             };
             if let Some(row) = rows.keys().find(|row| !of_lab.is_empty() && !is_known(row)) {
                 let (lab, year) = (lab.package, edition.year);
-                return Err(format!("{file}: {lab} has no test or part `{row}` in {year}"));
+                bail!("{file}: {lab} has no test or part `{row}` in {year}");
             }
         }
         Ok(())
@@ -167,14 +169,14 @@ mod tests {
     fn errors_name_the_row() {
         let edition = Edition::of(2023).unwrap();
         let parse = |text: &str| Points::parse(text, "p.toml", edition);
-        let error = |text: &str| parse(text).unwrap_err();
+        let error = |text: &str| parse(text).unwrap_err().to_string();
         assert_eq!(error("[rafft]\n2A = 1"), "p.toml: there is no lab `rafft`");
         assert_eq!(error("[raft]\n2A = -1"), "p.toml: raft 2A = -1 is not a number of points");
         assert!(error("[raft]\n2A = 1\n2B = \"x\"").starts_with("p.toml, line 3: "));
         let tests = [Test::new("raft", "election::re_election_2A")];
         let points = parse("[raft]\n2A = 1\nfigure_9_2C = 1\n[kvraft]\n3A = 1").unwrap();
         assert_eq!(
-            points.check(edition, &tests).unwrap_err(),
+            points.check(edition, &tests).unwrap_err().to_string(),
             "p.toml: raft has no test or part `figure_9_2C` in 2023"
         );
     }

@@ -4,12 +4,15 @@ use std::fmt::Write;
 use std::fs;
 use std::path::Path;
 
+use anyhow::{Context, Error, Result};
+
 use super::results::{Fault, Grade, Graded, Results, Row};
 use super::sheet;
+use crate::files::cannot;
 use crate::lab::options::Files;
 use crate::runner::junit;
 use crate::runner::results::{Tally, undecided};
-use handout::{checkout, failed};
+use handout::checkout;
 
 /// The top of the page.
 const PAGE: &str = include_str!("page.html");
@@ -107,20 +110,20 @@ fn feedback(name: &str, row: Row<'_>, results: &Results) -> String {
 }
 
 /// Returns an error if one of the files cannot be written.
-pub(super) fn check(files: &Files) -> Result<(), String> {
+pub(super) fn check(files: &Files) -> Result<()> {
     for path in files.paths() {
         let made = match Some(path) == files.reports.as_ref() {
             true => fs::create_dir_all(path),
             false => fs::OpenOptions::new().create(true).append(true).open(path).map(drop),
         };
-        made.map_err(|error| failed("write", path, &error))?;
+        made.with_context(|| cannot("write", path))?;
     }
     Ok(())
 }
 
 /// Writes the files after the result of one more submission. A pipe or a terminal gets only the
 /// last version.
-pub(super) fn save(files: &Files, results: &Results, name: &str) -> Result<(), String> {
+pub(super) fn save(files: &Files, results: &Results, name: &str) -> Result<()> {
     let mut files = files.clone();
     for path in [&mut files.json, &mut files.junit, &mut files.page, &mut files.csv] {
         path.take_if(|path| !path.is_file() || path.starts_with("/dev"));
@@ -129,11 +132,7 @@ pub(super) fn save(files: &Files, results: &Results, name: &str) -> Result<(), S
 }
 
 /// Writes the files that the instructor wants, and the reports of some students.
-pub(super) fn write(
-    files: &Files,
-    results: &Results,
-    is_new: impl Fn(&str) -> bool,
-) -> Result<(), String> {
+pub(super) fn write(files: &Files, results: &Results, is_new: impl Fn(&str) -> bool) -> Result<()> {
     let write = |path: &Option<_>, contents: &dyn Fn() -> Vec<u8>| {
         let path: Option<&Path> = path.as_deref();
         path.map_or(Ok(()), |path| put(path, &contents()))
@@ -150,18 +149,19 @@ pub(super) fn write(
         rows.filter(|(name, row)| is_new(name) && !matches!(row, Err(Fault::Pending)))
     {
         let path = folder.join(format!("{}.txt", name.replace(['/', '\\'], "_")));
-        checkout::write(&path, feedback(name, row, results).as_bytes(), false)?;
+        checkout::write(&path, feedback(name, row, results).as_bytes(), false)
+            .map_err(Error::msg)?;
     }
     Ok(())
 }
 
 /// Writes a file. An interruption leaves the old contents of an ordinary file.
-pub(super) fn put(path: &Path, contents: &[u8]) -> Result<(), String> {
+pub(super) fn put(path: &Path, contents: &[u8]) -> Result<()> {
     match path.canonicalize() {
         Ok(real) if real.is_file() && !path.starts_with("/dev") => {
-            checkout::write(&real, contents, false)
+            checkout::write(&real, contents, false).map_err(Error::msg)
         }
-        _ => fs::write(path, contents).map_err(|error| failed("write", path, &error)),
+        _ => fs::write(path, contents).with_context(|| cannot("write", path)),
     }
 }
 

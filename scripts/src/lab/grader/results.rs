@@ -5,14 +5,17 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fmt, fs};
 
+use anyhow::{Context, Error, Result, bail};
 use serde::{Deserialize, Serialize};
 
 use super::report;
+use crate::files::cannot;
 use crate::lab::Ending;
 use crate::lab::options::Files;
 use crate::runner::results::Tally;
 use crate::shared_options::parse_shard;
-use handout::{failed, git};
+use crate::stdout;
+use handout::git;
 
 /// The version of the format of the JSON file.
 pub(super) const FORMAT: u32 = 1;
@@ -148,18 +151,16 @@ impl Results {
     }
 
     /// Reads a JSON file. A grader that has stopped before its first result leaves an empty one.
-    pub(super) fn saved(path: &Path) -> Result<Option<Self>, String> {
-        let text = fs::read(path).map_err(|error| failed("read", path, &error))?;
+    pub(super) fn saved(path: &Path) -> Result<Option<Self>> {
+        let text = fs::read(path).with_context(|| cannot("read", path))?;
         if text.is_empty() {
             return Ok(None);
         }
-        let wrong =
-            |why| format!("{} has no results of lab grade: {why}", printing::escaped_name(path));
+        let wrong = || format!("{} has no results of lab grade", printing::escaped_name(path));
         let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text);
-        let mut results: Self =
-            serde_json::from_slice(text).map_err(|error| wrong(error.to_string()))?;
+        let mut results: Self = serde_json::from_slice(text).with_context(wrong)?;
         if results.format != FORMAT {
-            return Err(wrong(format!("it has the format {}, not {FORMAT}", results.format)));
+            bail!("{}: it has the format {}, not {FORMAT}", wrong(), results.format);
         }
         for grade in &mut results.submissions {
             let times =
@@ -167,7 +168,7 @@ impl Results {
             if times.into_iter().any(|time| !(0.0..1e9).contains(&time))
                 || grade.tests.iter().any(|test| test.tally.failed > test.tally.runs)
             {
-                return Err(wrong(format!("{} has an impossible figure", grade.name)));
+                bail!("{}: {} has an impossible figure", wrong(), grade.name);
             }
             for Graded { part, tally, .. } in
                 grade.tests.iter_mut().filter(|test| test.part.is_empty())
@@ -184,11 +185,9 @@ impl Results {
         &mut self,
         saved: Self,
         digest: impl Fn(&str) -> Option<String>,
-    ) -> Result<(), String> {
+    ) -> Result<()> {
         if (&saved.setup, &saved.shard) != (&self.setup, &self.shard) {
-            return Err(
-                "the saved results are from other tests or options: leave out --resume".to_owned()
-            );
+            bail!("the saved results are from other tests or options: leave out --resume");
         }
         for grade in saved.submissions {
             if digest(&grade.name).as_ref() == Some(&grade.digest) {
@@ -199,13 +198,13 @@ impl Results {
     }
 
     /// Joins the results of all shards of a class.
-    fn merged(files: Vec<(&PathBuf, Self)>) -> Result<Self, String> {
+    fn merged(files: Vec<(&PathBuf, Self)>) -> Result<Self> {
         let shards = files.iter().filter_map(|(_, part)| parse_shard(part.shard.as_ref()?).ok());
         let shards: BTreeSet<_> = shards.map(|shard| (shard.index, shard.of)).collect();
         let mut expected =
             shards.iter().flat_map(|&(_, of)| (1..=of).map(move |index| (index, of)));
         if let Some((index, of)) = expected.find(|shard| !shards.contains(shard)) {
-            return Err(format!("the results of --shard {index}/{of} are missing"));
+            bail!("the results of --shard {index}/{of} are missing");
         }
         let mut files = files.into_iter();
         let (first, mut all) = files.next().expect("the command line has a file");
@@ -214,11 +213,11 @@ impl Results {
             if (&part.setup, part.year, part.seeds, part.real)
                 != (&all.setup, all.year, all.seeds, all.real)
             {
-                return Err(format!("{first} and {path} are from different tests or options"));
+                bail!("{first} and {path} are from different tests or options");
             }
             let known = all.rows();
             if let Some(name) = part.rows().into_keys().find(|name| known.contains_key(name)) {
-                return Err(format!("{name} is in {path} and in an earlier file"));
+                bail!("{name} is in {path} and in an earlier file");
             }
             all.isolated &= part.isolated;
             all.not_graded.extend(part.not_graded);
@@ -230,17 +229,17 @@ impl Results {
 }
 
 /// Runs `lab merge`.
-pub(in crate::lab) fn merge(paths: &[PathBuf], files: &Files) -> Result<Ending, String> {
+pub(in crate::lab) fn merge(paths: &[PathBuf], files: &Files) -> Result<Ending> {
     let mut parts = Vec::new();
     for path in paths {
         let empty =
             || format!("{} is empty: its grader has stopped early", printing::escaped_name(path));
-        parts.push((path, Results::saved(path)?.ok_or_else(empty)?));
+        parts.push((path, Results::saved(path)?.with_context(empty)?));
     }
     let results = Results::merged(parts)?;
     report::write(files, &results, |_| true)?;
     let lines = results.rows().into_iter().map(|(name, row)| report::text(name, row, true));
-    printing::to_stdout(lines.collect::<String>())?;
+    stdout::print(lines.collect::<String>())?;
     Ok(results.ending())
 }
 
@@ -286,9 +285,9 @@ impl Graded {
 }
 
 /// The other errors of the grader are faults of the machine.
-impl From<String> for Fault {
-    fn from(reason: String) -> Self {
-        Fault::Machine(reason)
+impl From<Error> for Fault {
+    fn from(error: Error) -> Self {
+        Fault::Machine(format!("{error:#}"))
     }
 }
 
@@ -338,7 +337,10 @@ mod tests {
                 "different tests or options",
             ),
         ] {
-            assert!(merged(vec![first(), second]).unwrap_err().contains(error), "{error}");
+            assert!(
+                merged(vec![first(), second]).unwrap_err().to_string().contains(error),
+                "{error}"
+            );
         }
     }
 

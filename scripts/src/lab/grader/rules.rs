@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use anyhow::{Error, Result};
+
 use super::submission::Submission;
 use handout::contents::Item;
 use handout::{manifest, sync};
@@ -22,7 +24,7 @@ pub(super) fn write(
     handout: &[Item],
     code: &Submission,
     labs: &[String],
-) -> Result<Vec<Item>, String> {
+) -> Result<Vec<Item>> {
     let source = |path: &Path| path.iter().take(2).collect::<PathBuf>();
     let own = || code.files.iter().filter(|(path, _)| labs.iter().any(|lab| path.starts_with(lab)));
     let replaced: BTreeSet<PathBuf> = own().map(|(path, _)| source(path)).collect();
@@ -39,7 +41,7 @@ pub(super) fn write(
         is_program: false,
     });
     let items: Vec<Item> = own.chain(kept.iter().copied().cloned()).collect();
-    sync::write(folder, &items.iter().collect::<Vec<_>>())?;
+    sync::write(folder, &items.iter().collect::<Vec<_>>()).map_err(Error::msg)?;
     Ok(items)
 }
 

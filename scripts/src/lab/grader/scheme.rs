@@ -3,10 +3,12 @@
 use std::fs;
 use std::path::Path;
 
+use anyhow::{Context, Error, Result, bail};
 use sha2::{Digest, Sha256};
 
 use super::points::{self, Points};
 use super::results::Graded;
+use crate::files::cannot;
 use crate::lab::options::Rules;
 use crate::runner::names::{self, Years};
 use crate::runner::results::Tally;
@@ -15,7 +17,7 @@ use handout::class::HIDDEN;
 use handout::contents::Handout;
 use handout::course::Lab;
 use handout::edition::Edition;
-use handout::{failed, sources};
+use handout::sources;
 
 /// The number of seeds without `--seeds`, and the number with `--fair`.
 const SEEDS: [u64; 2] = [10, 50];
@@ -53,8 +55,8 @@ impl<'a> Scheme<'a> {
     }
 
     /// Reads the instructor's files.
-    pub(super) fn new(rules: &'a Rules, year: u16) -> Result<Self, String> {
-        let edition = Edition::of(year)?;
+    pub(super) fn new(rules: &'a Rules, year: u16) -> Result<Self> {
+        let edition = Edition::of(year).map_err(Error::msg)?;
         Ok(Scheme {
             rules,
             edition,
@@ -71,13 +73,13 @@ impl<'a> Scheme<'a> {
         &self,
         kit: &Path,
         is_there: impl Fn(&Lab) -> bool,
-    ) -> Result<(Handout, Vec<&'static Lab>), String> {
+    ) -> Result<(Handout, Vec<&'static Lab>)> {
         let edition = self.edition;
-        let solved = edition.choose_solved(&self.rules.with_solution)?;
+        let solved = edition.choose_solved(&self.rules.with_solution).map_err(Error::msg)?;
         let whole =
             Handout { edition, labs: edition.labs_and_extras().collect(), solved: Vec::new() };
         let mut tests = Vec::new();
-        for item in whole.items_with_hidden_tests(kit)? {
+        for item in whole.items_with_hidden_tests(kit).map_err(Error::msg)? {
             let is_test = item.path.iter().nth(1).is_some_and(|folder| folder == "tests");
             if let Some(lab) = whole.lab_at(&item.path).filter(|_| is_test) {
                 let paths = sources::tests_of(&item.path, &String::from_utf8_lossy(&item.contents));
@@ -88,8 +90,9 @@ impl<'a> Scheme<'a> {
         let mut graded = whole.labs;
         graded.retain(|lab| named.iter().any(|test| test.package == lab.package));
         graded.retain(|lab| !self.rules.tests.is_empty() || is_there(lab));
-        let labs =
-            edition.choose(&Vec::from_iter(graded.iter().map(|lab| lab.package.to_owned())))?;
+        let labs = edition
+            .choose(&Vec::from_iter(graded.iter().map(|lab| lab.package.to_owned())))
+            .map_err(Error::msg)?;
         tests.retain(|test| labs.iter().any(|lab| lab.package == test.package));
         self.points.check(edition, &tests)?;
         let is_lost = |test: &&Test| {
@@ -99,14 +102,14 @@ impl<'a> Scheme<'a> {
         };
         if let Some(test) = tests.iter().find(is_lost) {
             let (name, year) = (test.name(), edition.year);
-            return Err(format!("{HIDDEN}: the name {name} must end in a part of {year}, or in X"));
+            bail!("{HIDDEN}: the name {name} must end in a part of {year}, or in X");
         }
         // A lab with our solution must not give points.
         graded.retain(|lab| !solved.contains(&lab.package));
         Ok((Handout { edition, labs, solved }, graded))
     }
 
-    fn named(&self, tests: &[Test]) -> Result<Vec<Test>, String> {
+    fn named(&self, tests: &[Test]) -> Result<Vec<Test>> {
         if self.rules.tests.is_empty() {
             return Ok(tests.to_vec());
         }
@@ -115,7 +118,7 @@ impl<'a> Scheme<'a> {
 
     /// Returns the tests that give points, in the order of the course. `tests` are those of the
     /// graded labs.
-    pub(super) fn plan(&self, tests: &[Test]) -> Result<Vec<Planned>, String> {
+    pub(super) fn plan(&self, tests: &[Test]) -> Result<Vec<Planned>> {
         let years = Years::new(Some(self.edition.year), None);
         // `handout` has checked the names. One that selects nothing here means a solved lab.
         let select = |name| names::select(std::slice::from_ref(name), years, tests);
@@ -149,7 +152,7 @@ impl<'a> Scheme<'a> {
             }
         }
         if plan.is_empty() {
-            return Err("the table of points gives no points for these tests".to_owned());
+            bail!("the table of points gives no points for these tests");
         }
         Ok(plan)
     }
@@ -206,14 +209,11 @@ impl<'a> Scheme<'a> {
 }
 
 /// Reads the secret. Editors differ in what they put around a line.
-fn secret(path: &Path) -> Result<String, String> {
-    let bytes = fs::read(path).map_err(|error| failed("read", path, &error))?;
+fn secret(path: &Path) -> Result<String> {
+    let bytes = fs::read(path).with_context(|| cannot("read", path))?;
     let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).trim_ascii();
     if text.is_empty() {
-        return Err(format!(
-            "{} is empty: write a secret text into it",
-            printing::escaped_name(path)
-        ));
+        bail!("{} is empty: write a secret text into it", printing::escaped_name(path));
     }
     Ok(text.escape_ascii().to_string())
 }

@@ -6,6 +6,8 @@ use std::io::{self, Cursor};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
+use anyhow::{Result, anyhow, bail};
+
 use super::archive::{self, Contents, Kind, Visitor};
 use handout::course::COURSE;
 use handout::record;
@@ -55,7 +57,7 @@ struct Found {
 
 impl Submission {
     /// Reads a folder or an archive. The error says why it cannot be graded.
-    pub(super) fn open(path: &Path) -> Result<Self, String> {
+    pub(super) fn open(path: &Path) -> Result<Self> {
         let entries = |visit: Visitor<'_>| match path.metadata()? {
             data if data.is_dir() => {
                 archive::of_folder(path, &|at, all| choose(path, at, all), visit)
@@ -79,7 +81,8 @@ impl Submission {
             let bytes = bytes.ok_or(io::Error::other("its archive is larger than 256 MiB"))?;
             Found::of(&|visit| archive::of_archive(Cursor::new(&bytes), visit))
         };
-        read().map_err(|error: io::Error| format!("cannot be read: {error}"))?.submission()
+        // An error of `zip` prints its cause itself, so a context would repeat that cause.
+        read().map_err(|error: io::Error| anyhow!("cannot be read: {error}"))?.submission()
     }
 
     /// Returns a line about the files that do not count.
@@ -152,7 +155,7 @@ impl Found {
     }
 
     /// Returns the code that is nearest to the top. Deeper folders are copies, such as a backup.
-    fn submission(mut self) -> Result<Submission, String> {
+    fn submission(mut self) -> Result<Submission> {
         let depth = |top: &PathBuf| top.iter().count();
         let least = self.tops.keys().map(depth).min();
         self.tops.retain(|top, _| Some(depth(top)) == least);
@@ -160,7 +163,7 @@ impl Found {
             if self.tops.is_empty() { self.archives } else { self.tops.keys().cloned().collect() };
         if let [first, second, ..] = &candidates[..] {
             let [first, second] = [first, second].map(printing::escaped_name);
-            return Err(format!("has both {first} and {second}: keep one of them"));
+            bail!("has both {first} and {second}: keep one of them");
         }
         let (top, code) = self.tops.pop_first().unwrap_or_default();
         Ok(Submission { year: self.years.get(&top).copied(), ..code })
@@ -241,7 +244,7 @@ mod tests {
         packed.finish().unwrap()
     }
 
-    fn open(bytes: &[u8]) -> Result<Submission, String> {
+    fn open(bytes: &[u8]) -> Result<Submission> {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, bytes).unwrap();
         Submission::open(file.path())
@@ -290,7 +293,7 @@ mod tests {
             (&tar_gz(&[("a/raft/src/a.rs", b""), ("b/raft/src/a.rs", b"")]), "has both a and b"),
             (&tar_gz(&[("1.zip", b""), ("2.zip", b"")]), "has both 1.zip and 2.zip"),
         ] {
-            let error = open(bytes).unwrap_err();
+            let error = open(bytes).unwrap_err().to_string();
             assert!(error.contains(reason), "{error}");
         }
         let names: Vec<_> = (0..=1000).map(|number| format!("raft/src/{number}.rs")).collect();
@@ -314,6 +317,7 @@ mod tests {
         assert_eq!(found.files.len(), 1);
         assert_eq!(found.gap("raft").unwrap(), "raft/src/a.rs is left out: it is a link");
         link(&alice.join("raft"), "kvraft");
-        assert!(Submission::open(&alice).unwrap_err().contains("kvraft: a lab must be a folder"));
+        let error = Submission::open(&alice).unwrap_err().to_string();
+        assert!(error.contains("kvraft: a lab must be a folder"));
     }
 }

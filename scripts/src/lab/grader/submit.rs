@@ -4,32 +4,35 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use anyhow::{Context, Error, Result, anyhow, bail};
+
 use super::submission::Submission;
 use super::{archive, rules};
+use crate::files::cannot;
 use crate::runner::workspace::Workspace;
-use crate::{cargo, root};
+use crate::{cargo, root, stdout};
 use handout::contents::{Handout, Item, LOCK};
 use handout::course::{Lab, Part};
 use handout::record::{self, Record};
-use handout::{checkout, failed, originals};
+use handout::{checkout, originals};
 
 /// Runs `lab submit`.
-pub(in crate::lab) fn run(name: &str) -> Result<(), String> {
+pub(in crate::lab) fn run(name: &str) -> Result<()> {
     let root = root::find()?.folder;
-    let record = Record::read(&root)?;
-    let handout = record.handout()?;
+    let record = Record::read(&root).map_err(Error::msg)?;
+    let handout = record.handout().map_err(Error::msg)?;
     let (title, graded) = chosen(&handout, name)?;
     let is_needed =
         |lab: &&&Lab| graded.iter().any(|own| own == *lab || own.builds_on.contains(&lab.package));
     let package = |lab: &&Lab| handout.edition.package(lab);
     let needed: Vec<String> = handout.labs.iter().filter(is_needed).map(package).collect();
-    let mut code = Submission::open(&root).map_err(|error| format!("this workspace {error}"))?;
+    let mut code = Submission::open(&root).map_err(|error| anyhow!("this workspace {error:#}"))?;
     code.files.retain(|path, _| needed.iter().any(|lab| path.starts_with(lab)));
     code.left_out.retain(|path, _| needed.iter().any(|lab| path.starts_with(lab)));
     if let Some(lab) = needed.iter().find(|lab| !code.labs.contains(*lab)) {
-        return Err(format!("{lab}/src is missing"));
+        bail!("{lab}/src is missing");
     }
-    let changed = record.changed(&root, &[])?;
+    let changed = record.changed(&root, &[]).map_err(Error::msg)?;
     let changed = changed.first().map(|path| {
         format!("the grader does not use your changes of {}", printing::escaped_name(path))
     });
@@ -51,13 +54,13 @@ pub(in crate::lab) fn run(name: &str) -> Result<(), String> {
         code.files.into_iter().map(|(path, text)| item(path, text)).collect();
     files.push(item(record::NAME.into(), read(&root.join(record::NAME))?));
     let path = root.join(format!("{title}-handin.zip"));
-    checkout::write(&path, &archive::zip(&files), false)?;
+    checkout::write(&path, &archive::zip(&files), false).map_err(Error::msg)?;
     let (path, labs) = (printing::escaped_name(&path), needed.join(", "));
-    printing::to_stdout(format!("hand in {path}: it has your code of {labs}\n"))
+    stdout::print(format!("hand in {path}: it has your code of {labs}\n"))
 }
 
 /// Returns the first word of the archive's name, and the labs that a part or a lab means.
-fn chosen(handout: &Handout, name: &str) -> Result<(String, Vec<&'static Lab>), String> {
+fn chosen(handout: &Handout, name: &str) -> Result<(String, Vec<&'static Lab>)> {
     let lower = name.to_ascii_lowercase();
     let tag = lower.strip_prefix("lab").unwrap_or(&lower);
     let is_it = |part: &&Part| {
@@ -69,7 +72,7 @@ fn chosen(handout: &Handout, name: &str) -> Result<(String, Vec<&'static Lab>), 
         return Ok((format!("lab{tag}"), labs));
     }
     let lab = handout.edition.lab(name).ok().filter(|lab| handout.labs.contains(lab));
-    lab.map(|lab| (lower.clone(), vec![lab])).ok_or_else(|| {
+    lab.map(|lab| (lower.clone(), vec![lab])).with_context(|| {
         let mut parts: Vec<_> = handout.parts().map(Part::filter).collect();
         parts.dedup();
         let name = printing::escaped(name);
@@ -78,7 +81,7 @@ fn chosen(handout: &Handout, name: &str) -> Result<(String, Vec<&'static Lab>), 
 }
 
 /// Returns the files with which the grader builds, as far as the workspace has them.
-fn as_handed_out(root: &Path, record: &Record, handout: &Handout) -> Result<Vec<Item>, String> {
+fn as_handed_out(root: &Path, record: &Record, handout: &Handout) -> Result<Vec<Item>> {
     let mut items = Vec::new();
     for path in record.kit_files().chain([&LOCK.into()]).filter(|path| root.join(path).exists()) {
         items.push(item(path.clone(), read(&root.join(path))?));
@@ -95,18 +98,18 @@ fn as_handed_out(root: &Path, record: &Record, handout: &Handout) -> Result<Vec<
     Ok(items)
 }
 
-fn build(workspace: &Workspace, items: &[Item], lab: &str) -> Result<(), String> {
+fn build(workspace: &Workspace, items: &[Item], lab: &str) -> Result<()> {
     let mut packages = workspace.labs()?;
     packages.retain(|package| package.package == lab);
     let mut cargo = workspace.build_tests(&packages);
     let done = cargo.args(["--quiet", "--color=never"]).stdin(Stdio::null()).output();
-    let done = done.map_err(|error| format!("cannot start Cargo: {error}"))?;
+    let done = done.context("cannot start Cargo")?;
     if done.status.success() {
         return Ok(());
     }
     let messages = String::from_utf8_lossy(&done.stderr);
     printing::to_stderr(messages.as_bytes());
-    Err(format!(
+    Err(anyhow!(
         "no archive is written: for the grader, {}",
         rules::headline(items, lab, &messages)
     ))
@@ -116,8 +119,8 @@ fn item(path: PathBuf, contents: Vec<u8>) -> Item {
     Item { path, contents, is_students: false, is_program: false }
 }
 
-fn read(path: &Path) -> Result<Vec<u8>, String> {
-    fs::read(path).map_err(|error| failed("read", path, &error))
+fn read(path: &Path) -> Result<Vec<u8>> {
+    fs::read(path).with_context(|| cannot("read", path))
 }
 
 #[cfg(test)]
@@ -131,7 +134,7 @@ mod tests {
         let handout = Handout { edition, labs: edition.choose(&[]).unwrap(), solved: Vec::new() };
         let labs = |name| {
             let (title, labs) = chosen(&handout, name)?;
-            Ok::<_, String>(labs.iter().fold(title, |text, lab| text + " " + lab.package))
+            anyhow::Ok(labs.iter().fold(title, |text, lab| text + " " + lab.package))
         };
         for (name, expected) in [
             ("3A", "lab3a raft"),
@@ -142,6 +145,8 @@ mod tests {
         ] {
             assert_eq!(labs(name).unwrap(), expected);
         }
-        assert!(labs("2A").unwrap_err().contains("no part `2A`: choose from MR, 2, 3A, "));
+        assert!(
+            labs("2A").unwrap_err().to_string().contains("no part `2A`: choose from MR, 2, 3A, ")
+        );
     }
 }

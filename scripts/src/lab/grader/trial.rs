@@ -6,6 +6,8 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Duration;
 
+use anyhow::{Context, Result, bail};
+
 use super::bench::{Bench, Built};
 use super::machine::Machine;
 use super::points;
@@ -84,7 +86,7 @@ impl<'a> Trial<'a> {
 
     /// Makes the simulated runs, on all cores. The tests take turns, so that all of them have some
     /// runs when a time limit ends the grader.
-    pub(super) fn simulate(&self) -> Result<(), String> {
+    pub(super) fn simulate(&self) -> Result<()> {
         let runner = self.runner(Clock::Virtual, true)?;
         let simulated = self.usable().filter(|(planned, _)| !starts_processes(&planned.test));
         let queue = Mutex::new(simulated.map(|test| (test, 1)).collect::<VecDeque<_>>());
@@ -101,7 +103,7 @@ impl<'a> Trial<'a> {
     }
 
     /// Makes the runs in real time, beside those of other tests and submissions.
-    pub(super) fn wait(&self) -> Result<(), String> {
+    pub(super) fn wait(&self) -> Result<()> {
         let runners = [self.runner(Clock::Virtual, false)?, self.runner(Clock::Real, false)?];
         let processes = self.grader.scheme.has_processes().then(|| self.runner_of_processes());
         let processes = processes.transpose()?;
@@ -131,10 +133,10 @@ impl<'a> Trial<'a> {
         self.tests.iter().filter(|(planned, _)| !problems.contains_key(&planned.test.package))
     }
 
-    fn runner(&self, clock: Clock, is_simulation: bool) -> Result<Runner, String> {
+    fn runner(&self, clock: Clock, is_simulation: bool) -> Result<Runner> {
         let Grader { bench, sandbox, stop, .. } = self.grader;
         let runner = Runner::new(clock, Some(TIMEOUT), stop.clone());
-        let mut runner = runner.map_err(|error| format!("cannot create a folder: {error}"))?;
+        let mut runner = runner.context("cannot create a folder")?;
         let cpu = if is_simulation { sandbox.limits.cpu } else { REAL_CPU };
         runner.sandbox = Some(Sandbox {
             limits: Limits { cpu, ..sandbox.limits },
@@ -145,7 +147,7 @@ impl<'a> Trial<'a> {
         Ok(runner)
     }
 
-    fn runner_of_processes(&self) -> Result<Runner, String> {
+    fn runner_of_processes(&self) -> Result<Runner> {
         let mut runner = self.runner(Clock::Real, false)?;
         runner.has_processes = true;
         if let Some(Sandbox { limits, .. }) = &mut runner.sandbox {
@@ -161,7 +163,7 @@ impl<'a> Trial<'a> {
         runner: &Runner,
         (planned, graded): &(&Planned, Mutex<Graded>),
         number: u64,
-    ) -> Result<bool, String> {
+    ) -> Result<bool> {
         let Grader { bench, scheme, machine, stop, .. } = self.grader;
         let graded = &mut *graded.lock().expect("no run panics");
         if scheme.is_lost(planned, &graded.tally) || stop.requested() {
@@ -182,7 +184,7 @@ impl<'a> Trial<'a> {
             last = again;
         }
         if let Some(fault) = last.fault() {
-            return Err(format!("{} cannot run: {fault}", test.name()));
+            bail!("{} cannot run: {fault}", test.name());
         }
         let Attempt { mut run, ended, output } = last;
         let is_simulation = run.measured.as_ref().is_none_or(Measured::is_simulation);
@@ -228,9 +230,9 @@ impl Attempt {
 }
 
 /// Makes one run. Returns `None` if the grader has stopped it.
-fn attempt(runner: &Runner, test: &Test, seed: u64) -> Result<Option<Attempt>, String> {
+fn attempt(runner: &Runner, test: &Test, seed: u64) -> Result<Option<Attempt>> {
     let outcome = runner.run(test, Seeds { start: seed, count: 1 }, Purpose::Verbose(0));
-    let outcome = outcome.map_err(|error| format!("{} cannot run: {error}", test.name()))?;
+    let outcome = outcome.with_context(|| format!("{} cannot run", test.name()))?;
     let output = logs::end_of(&outcome.output, DIAGNOSIS).unwrap_or_default();
     let output = String::from_utf8_lossy(&output).into_owned();
     outcome.discard();
@@ -246,8 +248,8 @@ pub(super) fn starts_processes(test: &Test) -> bool {
 /// Does the work for each item on a thread of its own, and returns the first error.
 fn in_parallel<T: Send>(
     items: impl Iterator<Item = T>,
-    work: impl Fn(T) -> Result<(), String> + Sync,
-) -> Result<(), String> {
+    work: impl Fn(T) -> Result<()> + Sync,
+) -> Result<()> {
     thread::scope(|scope| {
         let threads: Vec<_> = items.map(|item| scope.spawn(|| work(item))).collect();
         threads.into_iter().try_for_each(|thread| thread.join().expect("no run panics"))

@@ -1,3 +1,5 @@
+use anyhow::Result;
+
 use super::*;
 
 fn tests() -> Vec<Test> {
@@ -42,7 +44,7 @@ fn years(chosen: Option<u16>) -> Years {
     Years::new(None, chosen)
 }
 
-fn selected(names: &[&str], year: Option<u16>) -> Result<Vec<String>, String> {
+fn selected(names: &[&str], year: Option<u16>) -> Result<Vec<String>> {
     let names: Vec<String> = names.iter().map(|&name| name.to_owned()).collect();
     let tests = select(&names, years(year), &tests())?;
     Ok(tests.iter().map(|test| format!("{} {}", test.package, test.name())).collect())
@@ -97,7 +99,7 @@ fn torture_tests_are_selected_apart_from_the_course() {
     assert_eq!(usual("raft:persistence::figure_8_2C"), usual("persistence::figure_8_2C"));
     assert_eq!(usual("raftkv:all"), usual("kvraft"));
     assert_eq!(in_year(2024, "raft:3A"), usual("2A"));
-    let error = selected(&["raft:figre_8_2C"], None).unwrap_err();
+    let error = selected(&["raft:figre_8_2C"], None).unwrap_err().to_string();
     let expected = "no test matches `raft:figre_8_2C`; the nearest names: figure_8_2C";
     assert!(error.starts_with(expected), "{error}");
     assert!(selected(&["kvraft:X"], None).is_err());
@@ -156,15 +158,15 @@ fn a_test_named_twice_runs_once() {
 
 #[test]
 fn an_unknown_name_is_reported_with_the_nearest_names() {
-    let error = selected(&["2A", "figre_8_2C"], None).unwrap_err();
+    let error = selected(&["2A", "figre_8_2C"], None).unwrap_err().to_string();
     assert!(error.starts_with("no test matches `figre_8_2C`; the nearest names: figure_8_2C"));
-    let error = selected(&["elect"], None).unwrap_err();
+    let error = selected(&["elect"], None).unwrap_err().to_string();
     assert!(error.contains("`elect`; the nearest names: re_election_2A, initial_"), "{error}");
-    let error = selected(&["6B"], None).unwrap_err();
+    let error = selected(&["6B"], None).unwrap_err().to_string();
     assert!(error.starts_with("no test matches `6B`; the nearest"), "{error}");
-    let error = selected(&["2A"], Some(2024)).unwrap_err();
+    let error = selected(&["2A"], Some(2024)).unwrap_err().to_string();
     assert_eq!(error, "no test matches `2A` in 2024; try --year 2023");
-    let error = selected(&["5"], None).unwrap_err();
+    let error = selected(&["5"], None).unwrap_err().to_string();
     assert_eq!(error, "no test matches `5` in 2023; try --year 2024 or 2015");
 }
 
