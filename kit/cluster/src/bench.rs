@@ -10,6 +10,7 @@ mod kills;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
+use anyhow::{Context, Error, Result, bail};
 use labrt::sync::Mutex;
 use labrt::time::{Duration, Instant};
 use labrt::{channel, thread};
@@ -117,14 +118,14 @@ impl Watch<'_> {
     fn phase(
         &self,
         jobs: impl Iterator<Item = impl FnOnce() -> Client + Send + 'static>,
-        meanwhile: impl FnOnce() -> Result<(), String>,
-    ) -> Result<Vec<Client>, String> {
+        meanwhile: impl FnOnce() -> Result<()>,
+    ) -> Result<Vec<Client>> {
         let (done, results) = channel::unbounded();
         for job in jobs {
             let done = done.clone();
             thread::go("bench", move || _ = done.send(labrt::catch_panic(job)));
         }
-        let outcome = meanwhile();
+        let failure = meanwhile().err();
         let mut clients = Vec::new();
         loop {
             // Report a clerk's panic first: it explains why the wait has timed out.
@@ -132,7 +133,9 @@ impl Watch<'_> {
                 let panicked = |text| self.cluster.explain(NoResult::Panicked(text), self.limit);
                 clients.push(result.map_err(panicked)?);
             }
-            outcome.clone()?;
+            if let Some(error) = failure {
+                return Err(error);
+            }
             if clients.len() == self.callers.len() {
                 return Ok(clients);
             }
@@ -141,7 +144,7 @@ impl Watch<'_> {
     }
 
     /// Waits until another operation has returned, or until `is_enough`.
-    fn await_progress(&self, is_enough: impl Fn() -> bool) -> Result<(), String> {
+    fn await_progress(&self, is_enough: impl Fn() -> bool) -> Result<()> {
         let (begin, before) = (Instant::now(), self.run.returned.load(Relaxed));
         while self.run.returned.load(Relaxed) == before && !is_enough() {
             if begin.elapsed() > self.limit {
@@ -173,11 +176,11 @@ fn each(
 }
 
 /// Runs a benchmark, and returns its report.
-pub(crate) fn run(cluster: &Cluster, load: &Load, limit: Duration) -> Result<String, String> {
+pub(crate) fn run(cluster: &Cluster, load: &Load, limit: Duration) -> Result<String> {
     let (layout, lab) = (&cluster.layout, cluster.layout.lab);
-    let _alone = cluster.bench.try_lock().ok_or("another benchmark runs on this cluster")?;
+    let _alone = cluster.bench.try_lock().context("another benchmark runs on this cluster")?;
     if load.append && lab.has_versions {
-        return Err(format!("{} has no append", lab.name));
+        bail!("{} has no append", lab.name);
     } else if load.kills > 0 {
         drop(cluster.processes()?);
     }
@@ -210,7 +213,11 @@ pub(crate) fn run(cluster: &Cluster, load: &Load, limit: Duration) -> Result<Str
     let entries: Vec<Entry> = clients.into_iter().flat_map(|client| client.entries).collect();
     let figures = figures(&entries, from, to);
     let verdict = check(entries, lab.has_versions, &cluster.home.0.join("history.html"))?;
-    layout.nodes().find_map(|node| cluster.failure(node)).map_or(Ok(()), Err)?;
+    layout
+        .nodes()
+        .find_map(|node| cluster.failure(node))
+        .map_or(Ok(()), Err)
+        .map_err(Error::msg)?;
     let build =
         if cfg!(debug_assertions) { "this build is not optimised: see --release\n" } else { "" };
     Ok(format!("{figures}{kills}{verdict}{build}"))

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use anyhow::Result;
 use labrt::sync::Mutex;
 use labrt::time::Duration;
 use labrt::{channel, thread};

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use anyhow::{Context, Error, Result, anyhow, bail};
 use labrt::sync::{Mutex, MutexGuard};
 use labrt::thread;
 use labrt::time::{Duration, Instant};
@@ -42,9 +43,9 @@ impl Cluster {
     }
 
     /// Runs a command, and returns its output. `limit` is the longest wait for the servers.
-    pub(crate) fn run(&self, command: Command, limit: Duration) -> Result<String, String> {
+    pub(crate) fn run(&self, command: Command, limit: Duration) -> Result<String> {
         let lab = self.layout.lab;
-        let lacks = |what: &str| Err(format!("{} has no {what}", lab.name));
+        let lacks = |what: &str| Err(anyhow!("{} has no {what}", lab.name));
         let call = |key: &str, request| self.call(key, request, limit);
         let said = |verb: &str, nodes: Vec<usize>| {
             format!("{verb} {}\n", self.layout.names(nodes).join(" "))
@@ -85,7 +86,7 @@ impl Cluster {
             Command::Partition { nodes } => {
                 let side = self.choose(&nodes, limit)?;
                 if side.len() == self.links.len() {
-                    return Err("a partition needs nodes on both sides".to_owned());
+                    bail!("a partition needs nodes on both sides");
                 }
                 self.partition(&side).map(|()| said("cut off", side))
             }
@@ -100,21 +101,26 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn processes(&self) -> Result<MutexGuard<'_, Processes>, String> {
+    pub(crate) fn processes(&self) -> Result<MutexGuard<'_, Processes>> {
         let refusal =
             "the nodes of --peers run on their own: stop and start them on their machines";
-        Ok(self.processes.as_ref().ok_or(refusal)?.lock())
+        Ok(self.processes.as_ref().context(refusal)?.lock())
     }
 
     /// Asks a node about itself, or says why it cannot answer.
-    pub(crate) fn status(&self, node: usize) -> Result<Status, String> {
+    pub(crate) fn status(&self, node: usize) -> Result<Status> {
         if let Ok(mut processes) = self.processes() {
             if processes.is_killed(node) {
-                return Err("killed".to_owned());
+                bail!("killed");
             }
-            processes.failure(node).map_or(Ok(()), Err)?;
+            if let Some(reason) = processes.failure(node) {
+                bail!(reason);
+            }
         }
-        self.links[node].ask(QUESTION, |node| node.status(&()))?.ok_or("starting".to_owned())
+        self.links[node]
+            .ask(QUESTION, |node| node.status(&()))
+            .map_err(Error::msg)?
+            .context("starting")
     }
 
     /// Says why a node has ended by itself, if it has.
@@ -124,16 +130,15 @@ impl Cluster {
     }
 
     /// Waits until a node that was just started serves.
-    pub(crate) fn await_start(&self, node: usize, limit: Duration) -> Result<(), String> {
+    pub(crate) fn await_start(&self, node: usize, limit: Duration) -> Result<()> {
         let begin = Instant::now();
         while let Err(reason) = self.status(node) {
-            self.failure(node).map_or(Ok(()), Err)?;
+            if let Some(failure) = self.failure(node) {
+                bail!(failure);
+            }
             // A short limit is meant for operations. A start reads and writes the whole state.
             if begin.elapsed() > limit.max(Duration::from_secs(10)) {
-                return Err(format!(
-                    "{} has not started in time: {reason}",
-                    self.layout.name(node)
-                ));
+                bail!("{} has not started in time: {reason:#}", self.layout.name(node));
             }
             thread::sleep(POLL);
         }
@@ -152,36 +157,36 @@ impl Cluster {
     }
 
     /// Says why a clerk has no result.
-    pub(crate) fn explain(&self, failure: NoResult, limit: Duration) -> String {
+    pub(crate) fn explain(&self, failure: NoResult, limit: Duration) -> Error {
         if let NoResult::Panicked(message) = failure {
-            return format!("the clerk has panicked: {message}");
+            return anyhow!("the clerk has panicked: {message}");
         }
         let is_down =
-            |node| Some(format!("{}: {}", self.layout.name(node), self.status(node).err()?));
+            |node| Some(format!("{}: {:#}", self.layout.name(node), self.status(node).err()?));
         let down: String =
             self.layout.nodes().filter_map(is_down).map(|it| format!("; {it}")).collect();
-        format!("no reply within {limit:?}, but a write may still take effect{down}")
+        anyhow!("no reply within {limit:?}, but a write may still take effect{down}")
     }
 
-    fn call(&self, key: &str, request: Request, limit: Duration) -> Result<Reply, String> {
+    fn call(&self, key: &str, request: Request, limit: Duration) -> Result<Reply> {
         self.clerks.call(key, request, limit).map_err(|failure| self.explain(failure, limit))
     }
 
-    fn shown(&self, key: &str, reply: Reply) -> Result<String, String> {
+    fn shown(&self, key: &str, reply: Reply) -> Result<String> {
         match reply {
             Reply::Value(value, version) if self.layout.lab.has_versions => {
                 Ok(format!("{value} (version {version})\n"))
             }
             Reply::Value(value, _) => Ok(value + "\n"),
             Reply::Done => Ok("ok\n".to_owned()),
-            Reply::NoKey => Err(format!("there is no key {key:?}")),
-            Reply::WrongVersion => Err(format!("the key {key:?} has another version")),
-            Reply::Maybe => Err(format!("the put may have taken effect: get {key:?} to find out")),
+            Reply::NoKey => bail!("there is no key {key:?}"),
+            Reply::WrongVersion => bail!("the key {key:?} has another version"),
+            Reply::Maybe => bail!("the put may have taken effect: get {key:?} to find out"),
         }
     }
 
     /// Returns the nodes that these words name.
-    fn choose(&self, words: &[String], limit: Duration) -> Result<Vec<usize>, String> {
+    fn choose(&self, words: &[String], limit: Duration) -> Result<Vec<usize>> {
         let (mut nodes, begin) = (BTreeSet::new(), Instant::now());
         for word in words {
             match self.layout.named(word)? {
@@ -191,7 +196,7 @@ impl Cluster {
                         nodes.insert(leader);
                         break;
                     } else if begin.elapsed() > limit {
-                        return Err(format!("{} has no leader", self.layout.group_name(group)));
+                        bail!("{} has no leader", self.layout.group_name(group));
                     }
                     thread::sleep(POLL);
                 },
@@ -201,14 +206,14 @@ impl Cluster {
     }
 
     /// Returns the nodes that have no process.
-    fn down(&self) -> Result<Vec<usize>, String> {
+    fn down(&self) -> Result<Vec<usize>> {
         let mut processes = self.processes()?;
         let is_down =
             |&node: &usize| processes.is_killed(node) || processes.failure(node).is_some();
         Ok(self.layout.nodes().filter(is_down).collect())
     }
 
-    fn partition(&self, side: &[usize]) -> Result<(), String> {
+    fn partition(&self, side: &[usize]) -> Result<()> {
         if let Ok(mut processes) = self.processes() {
             processes.side = side.to_vec();
         }
@@ -218,26 +223,26 @@ impl Cluster {
         // A node that is down gets the partition from its supervisor.
         let down = self.down().unwrap_or_default();
         match missed.iter().find(|(node, _)| !down.contains(node)) {
-            Some((node, why)) => Err(format!("{} has missed this: {why}", self.layout.name(*node))),
+            Some((node, why)) => bail!("{} has missed this: {why}", self.layout.name(*node)),
             None => Ok(()),
         }
     }
 
     /// Lets groups join or leave, and returns the new configuration.
-    fn change(&self, words: &[String], joins: bool, limit: Duration) -> Result<String, String> {
+    fn change(&self, words: &[String], joins: bool, limit: Duration) -> Result<String> {
         let layout = self.layout.clone();
         let groups = words.iter().map(|word| Ok(layout.group(word)? as u64));
-        let gids = Vec::from_iter(groups.collect::<Result<BTreeSet<u64>, String>>()?);
+        let gids = Vec::from_iter(groups.collect::<Result<BTreeSet<u64>>>()?);
         let changed = self.clerks.control(limit, move |controller| {
             // A student's controller need not refuse these requests.
             let joined = controller.config().groups;
             if let Some(gid) = gids.iter().find(|gid| joined.contains(gid) == joins) {
-                return Err(format!("g{gid} has {} joined", if joins { "already" } else { "not" }));
+                bail!("g{gid} has {} joined", if joins { "already" } else { "not" });
             } else if joins {
                 let names = |&gid: &u64| (gid, layout.names(layout.members(gid as usize)));
                 controller.join(&gids.iter().map(names).collect());
             } else if gids.len() == joined.len() {
-                return Err("one group must stay, to hold the shards".to_owned());
+                bail!("one group must stay, to hold the shards");
             } else {
                 controller.leave(&gids);
             }

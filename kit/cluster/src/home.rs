@@ -9,9 +9,10 @@
 //! | `running` | the address and the token of the supervisor, for other shells |
 
 use std::fs::{self, File, TryLockError};
-use std::io::{self, ErrorKind, Write};
+use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result, anyhow};
 use labrpc_socket::Address;
 
 use crate::lab::Lab;
@@ -31,9 +32,9 @@ pub(crate) struct Shape {
     pub(crate) groups: u8,
 }
 
-/// Returns a function that adds the action and the path to an error of the system.
-pub(crate) fn cannot(action: &str, path: &Path) -> impl Fn(io::Error) -> String {
-    move |error| format!("cannot {action} {}: {error}", path.display())
+/// Returns the context for an error of an action on a path.
+pub(crate) fn cannot(action: &str, path: &Path) -> String {
+    format!("cannot {action} {}", path.display())
 }
 
 impl Home {
@@ -46,11 +47,11 @@ impl Home {
     }
 
     /// Locks the folder. Returns `None` if a supervisor has it.
-    pub(crate) fn try_lock(&self) -> Result<Option<File>, String> {
-        fs::create_dir_all(&self.0).map_err(cannot("create", &self.0))?;
+    pub(crate) fn try_lock(&self) -> Result<Option<File>> {
+        fs::create_dir_all(&self.0).with_context(|| cannot("create", &self.0))?;
         let path = self.0.join("lock");
         let file = File::options().append(true).create(true).open(&path);
-        let file = file.map_err(cannot("open", &path))?;
+        let file = file.with_context(|| cannot("open", &path))?;
         match file.try_lock() {
             Ok(()) => {
                 // A supervisor that was killed has left this file.
@@ -58,19 +59,19 @@ impl Home {
                 Ok(Some(file))
             }
             Err(TryLockError::WouldBlock) => Ok(None),
-            Err(TryLockError::Error(error)) => Err(cannot("lock", &path)(error)),
+            Err(TryLockError::Error(error)) => Err(error).context(cannot("lock", &path)),
         }
     }
 
     /// Returns the shape of the folder's cluster, if it has one that fits the lab and the options.
-    pub(crate) fn shape(&self, lab: &Lab, options: &Options) -> Result<Option<Shape>, String> {
+    pub(crate) fn shape(&self, lab: &Lab, options: &Options) -> Result<Option<Shape>> {
         let path = self.0.join("cluster");
         let text = match fs::read_to_string(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            read => read.map_err(cannot("read", &path))?,
+            read => read.with_context(|| cannot("read", &path))?,
         };
         let (found, shape) = parse(&text)
-            .ok_or_else(|| format!("{} is damaged, or from a newer kit", path.display()))?;
+            .with_context(|| format!("{} is damaged, or from a newer kit", path.display()))?;
         let keeps = |wanted: Option<u8>, old| wanted.is_none_or(|wanted| wanted == old);
         let other = if found != lab.name {
             format!("the data of {found}")
@@ -81,11 +82,11 @@ impl Home {
         } else {
             return Ok(Some(shape));
         };
-        Err(format!("{} has {other}: choose another folder with --data", self.0.display()))
+        Err(anyhow!("{} has {other}: choose another folder with --data", self.0.display()))
     }
 
     /// Returns the shape of the folder's cluster. A new folder gets that of the options.
-    pub(crate) fn settle_shape(&self, lab: &Lab, options: &Options) -> Result<Shape, String> {
+    pub(crate) fn settle_shape(&self, lab: &Lab, options: &Options) -> Result<Shape> {
         if let Some(shape) = self.shape(lab, options)? {
             return Ok(shape);
         }
@@ -97,7 +98,7 @@ impl Home {
     }
 
     /// Tells other shells where the supervisor is.
-    pub(crate) fn announce(&self, address: &Address, token: &str) -> Result<(), String> {
+    pub(crate) fn announce(&self, address: &Address, token: &str) -> Result<()> {
         self.write("running", &format!("{address} {token}"))
     }
 
@@ -114,7 +115,7 @@ impl Home {
     }
 
     /// Writes a file, so that no reader and no power cut finds a part of it.
-    fn write(&self, name: &str, text: &str) -> Result<(), String> {
+    fn write(&self, name: &str, text: &str) -> Result<()> {
         let (new, path) = (self.0.join(format!("{name}.new")), self.0.join(name));
         let write = || {
             let mut options = platform::private_file();
@@ -123,7 +124,7 @@ impl Home {
             file.sync_all()?;
             fs::rename(&new, &path)
         };
-        write().map_err(cannot("write", &path))
+        write().with_context(|| cannot("write", &path))
     }
 }
 

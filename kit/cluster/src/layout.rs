@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use anyhow::{Context, Result, bail};
 use labrpc_socket::Address;
 
 use crate::lab::Lab;
@@ -28,26 +29,26 @@ pub(crate) enum Named {
 
 impl Layout {
     /// Returns the layout that `--peers` describes.
-    pub(crate) fn of_peers(lab: &'static Lab, options: &Options) -> Result<Self, String> {
+    pub(crate) fn of_peers(lab: &'static Lab, options: &Options) -> Result<Self> {
         let (addresses, count) = (options.peers.clone(), options.peers.len());
         let usual = if lab.sharding.is_some() { 3 } else { count };
         let servers = options.servers.map_or(usual, usize::from);
         if count == 0 {
-            return Err("a node needs --peers, with the addresses of all nodes".to_owned());
+            bail!("a node needs --peers, with the addresses of all nodes");
         } else if lab.sharding.is_none() && servers != count {
-            return Err(format!("--peers has {count} addresses, but --servers is {servers}"));
+            bail!("--peers has {count} addresses, but --servers is {servers}");
         } else if lab.sharding.is_some() && (count % servers != 0 || count == servers) {
-            return Err(format!(
+            bail!(
                 "--peers has {count} addresses: give {servers} for the controller, and then \
                  {servers} for each group"
-            ));
+            );
         }
         let token = std::env::var(TOKEN).ok().filter(|token| !token.is_empty());
         for (node, address) in addresses.iter().enumerate() {
             if addresses[..node].contains(address) {
-                return Err(format!("--peers has {address} twice"));
+                bail!("--peers has {address} twice");
             } else if !address.is_local() && token.is_none() {
-                return Err(format!("{address} is not loopback: set {TOKEN} to a shared secret"));
+                bail!("{address} is not loopback: set {TOKEN} to a shared secret");
             }
         }
         Ok(Layout { lab, servers, addresses, token })
@@ -95,27 +96,27 @@ impl Layout {
     }
 
     /// Returns the node with this name or, in a lab without shards, with this number.
-    pub(crate) fn node(&self, word: &str) -> Result<usize, String> {
+    pub(crate) fn node(&self, word: &str) -> Result<usize> {
         let is_it = |name: String| name == word.to_lowercase() || name == format!("s{word}");
-        self.nodes().find(|&node| is_it(self.name(node))).ok_or_else(|| {
+        self.nodes().find(|&node| is_it(self.name(node))).with_context(|| {
             format!("there is no node {word}: the nodes are {}", self.names(self.nodes()).join(" "))
         })
     }
 
     /// Returns the group that stores keys and has this name or number.
-    pub(crate) fn group(&self, word: &str) -> Result<usize, String> {
+    pub(crate) fn group(&self, word: &str) -> Result<usize> {
         let number = word.strip_prefix('g').unwrap_or(word).parse().ok();
-        number.filter(|group| (1..self.groups().end).contains(group)).ok_or_else(|| {
+        number.filter(|group| (1..self.groups().end).contains(group)).with_context(|| {
             format!("there is no group {word}: the groups are g1 to g{}", self.groups().end - 1)
         })
     }
 
-    pub(crate) fn named(&self, word: &str) -> Result<Named, String> {
+    pub(crate) fn named(&self, word: &str) -> Result<Named> {
         let group = |name: &str| self.groups().find(|&group| self.group_name(group) == name);
         match word {
             "all" => Ok(Named::Nodes(self.nodes())),
             "leader" if self.lab.sharding.is_none() => Ok(Named::Leader(0)),
-            "leader" => Err("each group has a leader: say which, as in g1-leader".to_owned()),
+            "leader" => bail!("each group has a leader: say which, as in g1-leader"),
             _ => match (group(word), word.strip_suffix("-leader").and_then(group)) {
                 (Some(group), _) => Ok(Named::Nodes(self.members(group))),
                 (_, Some(group)) => Ok(Named::Leader(group)),

@@ -58,7 +58,7 @@ pub fn main(lab: &'static Lab) -> ExitCode {
     match shell::run(lab, arguments::parse(std::env::args_os(), 2)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            printing::error_line!("error: {error}");
+            printing::error_line!("error: {error:#}");
             ExitCode::FAILURE
         }
     }

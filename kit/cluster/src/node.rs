@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
+use anyhow::{Context, Result};
 use bytes::Bytes;
 use labdisk::Disk;
 use labrpc::Payload;
@@ -51,20 +52,20 @@ pub(crate) fn start(
     data: &Path,
     max_raft_state: Option<u32>,
     side: Vec<usize>,
-) -> Result<Serving, String> {
+) -> Result<Serving> {
     let identity = layout.identity(number);
     let opened = Disk::open(&data.join(layout.name(number)), &identity);
-    let (disk, persister) = opened.map_err(|error| error.to_string())?;
+    let (disk, persister) = opened?;
     let (persister, side, server) = (Arc::new(persister), RwLock::new(side), RwLock::new(None));
     let node = Arc::new(Node { number, identity, disk, persister, side, server });
 
     let listener = Listener::bind(&layout.addresses[number], socket_options(layout.token.clone()));
     let served = Arc::clone(&node);
-    let serving = listener.map_err(|error| error.to_string())?.serve(move |_| {
+    let serving = listener?.serve(move |_| {
         let connection = Connection { node: Arc::clone(&served), long: Mutex::default() };
         labrpc::Server::new().with_service(node_service(Arc::new(connection)))
     });
-    let serving = serving.map_err(|error| format!("cannot start a thread: {error}"))?;
+    let serving = serving.context("cannot start a thread")?;
 
     let (group, disk) = (layout.group_of(number), Arc::clone(&node.disk));
     let caller = Caller::node(layout, number, move || sync(&disk));

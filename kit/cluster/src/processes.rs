@@ -5,6 +5,8 @@ use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
+use anyhow::{Context, Result};
+
 use crate::home::{Home, cannot};
 use crate::layout::Layout;
 use crate::options::TOKEN;
@@ -23,19 +25,15 @@ pub(crate) struct Processes {
 }
 
 /// Returns the path of this program.
-pub(crate) fn program() -> Result<PathBuf, String> {
-    std::env::current_exe().map_err(|error| format!("cannot find this program: {error}"))
+pub(crate) fn program() -> Result<PathBuf> {
+    std::env::current_exe().context("cannot find this program")
 }
 
 impl Processes {
     /// Prepares the processes, and starts none.
-    pub(crate) fn new(
-        layout: &Layout,
-        home: &Home,
-        max_raft_state: Option<u32>,
-    ) -> Result<Self, String> {
+    pub(crate) fn new(layout: &Layout, home: &Home, max_raft_state: Option<u32>) -> Result<Self> {
         for log in layout.nodes().map(|node| home.log(&layout.name(node))) {
-            fs::write(&log, "").map_err(cannot("write", &log))?;
+            fs::write(&log, "").with_context(|| cannot("write", &log))?;
         }
         let children = layout.nodes().map(|_| None).collect();
         let (layout, home) = (layout.clone(), home.clone());
@@ -59,7 +57,7 @@ impl Processes {
     }
 
     /// Kills nodes if they run, and starts them. Does not wait until they are ready.
-    pub(crate) fn restart(&mut self, nodes: &[usize]) -> Result<(), String> {
+    pub(crate) fn restart(&mut self, nodes: &[usize]) -> Result<()> {
         self.kill(nodes);
         let peers: Vec<_> = self.layout.addresses.iter().map(ToString::to_string).collect();
         for &node in nodes {
@@ -87,14 +85,15 @@ impl Processes {
 }
 
 /// Starts this program on a folder, with its output in the log of this name.
-pub(crate) fn spawn(command: &mut Command, home: &Home, name: &str) -> Result<Child, String> {
+pub(crate) fn spawn(command: &mut Command, home: &Home, name: &str) -> Result<Child> {
     let path = home.log(name);
-    let log =
-        || File::options().append(true).create(true).open(&path).map_err(cannot("open", &path));
+    let log = || {
+        File::options().append(true).create(true).open(&path).with_context(|| cannot("open", &path))
+    };
     let mut data = std::ffi::OsString::from("--data=");
     data.push(&home.0);
     let child = command.arg(data).stdout(log()?).stderr(log()?).spawn();
-    child.map_err(cannot("start", Path::new(command.get_program())))
+    child.with_context(|| cannot("start", Path::new(command.get_program())))
 }
 
 /// Says why a process has ended: the last error in its log, if it has stopped itself.

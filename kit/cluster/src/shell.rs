@@ -5,6 +5,7 @@ use std::io::{self, IsTerminal};
 use std::process::Stdio;
 use std::sync::Arc;
 
+use anyhow::{Context, Error, Result, bail};
 use clap::Parser;
 use labrt::time::{Duration, Instant};
 use labrt::{channel, thread};
@@ -32,10 +33,10 @@ enum Found {
 }
 
 /// Does what the command line says.
-pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<(), String> {
+pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
     let (home, limit) = (Home::of(lab, &options), options.timeout);
     if lab.sharding.is_none() && options.groups.is_some() {
-        return Err(format!("{} has no groups", lab.name));
+        bail!("{} has no groups", lab.name);
     }
     if let Some(Task::Node { name, supervised, side }) = &options.task {
         let layout = Layout::of_peers(lab, &options)?;
@@ -64,13 +65,14 @@ pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<(), String> {
         Some(Task::Run(command)) => target.run(command, limit),
         Some(_) if options.peers.is_empty() => {
             printing::to_stdout(format!("{} already runs in {}\n", lab.name, home.0.display()))
+                .map_err(Error::msg)
         }
-        Some(_) => Err("start each node of --peers on its machine, with `node NAME`".to_owned()),
+        Some(_) => bail!("start each node of --peers on its machine, with `node NAME`"),
     }
 }
 
 /// Waits while another program starts a cluster in the folder, or uses one for a single command.
-fn find(lab: &Lab, options: &Options, home: &Home) -> Result<Found, String> {
+fn find(lab: &Lab, options: &Options, home: &Home) -> Result<Found> {
     let begin = Instant::now();
     loop {
         home.shape(lab, options)?;
@@ -78,29 +80,31 @@ fn find(lab: &Lab, options: &Options, home: &Home) -> Result<Found, String> {
             return Ok(Found::Free(lock));
         } else if let Some(supervisor) = supervisor::find(home) {
             if options.max_raft_state.is_some() {
-                return Err("the cluster runs: stop it to change --max-raft-state".to_owned());
+                bail!("the cluster runs: stop it to change --max-raft-state");
             }
             return Ok(Found::Running(supervisor));
         } else if begin.elapsed() > options.timeout {
-            return Err(format!("another command uses {}: wait for its end", home.0.display()));
+            bail!("another command uses {}: wait for its end", home.0.display());
         }
         thread::sleep(POLL);
     }
 }
 
 /// Does the task in a folder in which no cluster runs.
-fn run_new(lab: &'static Lab, options: &Options, lock: File) -> Result<(), String> {
+fn run_new(lab: &'static Lab, options: &Options, lock: File) -> Result<()> {
     let (home, limit) = (Home::of(lab, options), options.timeout);
     match &options.task {
         Some(Task::Start) => start_in_background(lab, options, lock),
-        Some(Task::Run(Command::Stop)) => printing::to_stdout("no cluster runs\n"),
+        Some(Task::Run(Command::Stop)) => {
+            printing::to_stdout("no cluster runs\n").map_err(Error::msg)
+        }
         Some(Task::Run(
             Command::Status
             | Command::Kill { .. }
             | Command::Restart { .. }
             | Command::Partition { .. }
             | Command::Heal,
-        )) => Err(format!("no cluster runs in {}: begin with `start`", home.0.display())),
+        )) => bail!("no cluster runs in {}: begin with `start`", home.0.display()),
         Some(Task::Run(command)) => {
             let supervisor = Supervisor::start(lab, options, lock)?;
             Target::Here(Arc::clone(&supervisor.cluster)).run(command.clone(), limit)
@@ -113,7 +117,7 @@ fn run_new(lab: &'static Lab, options: &Options, lock: File) -> Result<(), Strin
                 let target = Target::Here(Arc::clone(&supervisor.cluster));
                 thread::go("shell", move || {
                     let read = labrt::catch_panic(|| read_commands(lab, &target, limit));
-                    let _ = end.send(read.and_then(|result| result));
+                    let _ = end.send(read.map_err(Error::msg).and_then(|result| result));
                 });
             }
             ended.recv().expect("the supervisor has a sender")
@@ -121,11 +125,11 @@ fn run_new(lab: &'static Lab, options: &Options, lock: File) -> Result<(), Strin
     }
 }
 
-fn start_in_background(lab: &Lab, options: &Options, lock: File) -> Result<(), String> {
+fn start_in_background(lab: &Lab, options: &Options, lock: File) -> Result<()> {
     let home = Home::of(lab, options);
     home.settle_shape(lab, options)?;
     let log = home.log("supervisor");
-    fs::write(&log, "").map_err(cannot("write", &log))?;
+    fs::write(&log, "").with_context(|| cannot("write", &log))?;
     drop(lock);
     let mut command = std::process::Command::new(processes::program()?);
     command.args(["supervise", "--timeout", &options.timeout.as_secs_f64().to_string()]);
@@ -138,29 +142,32 @@ fn start_in_background(lab: &Lab, options: &Options, lock: File) -> Result<(), S
         if let Ok(Some(status)) = child.try_wait()
             && supervisor::find(&home).is_none()
         {
-            return Err(processes::reason(status, &log));
+            bail!(processes::reason(status, &log));
         }
         thread::sleep(POLL);
     }
     // Its warnings name the nodes that have not started.
     printing::to_stderr(fs::read(&log).unwrap_or_default());
     printing::to_stdout(format!("{} runs in {}, until `stop`\n", lab.name, home.0.display()))
+        .map_err(Error::msg)
 }
 
 impl Target {
     /// Runs a command, and prints its output.
-    fn run(&self, command: Command, limit: Duration) -> Result<(), String> {
+    fn run(&self, command: Command, limit: Duration) -> Result<()> {
         printing::to_stdout(match self {
             Target::Here(cluster) => cluster.run(command, limit)?,
-            Target::There(control) => {
-                control.run(&(command, limit)).ok_or("the cluster has stopped")??
-            }
+            Target::There(control) => control
+                .run(&(command, limit))
+                .context("the cluster has stopped")?
+                .map_err(Error::msg)?,
         })
+        .map_err(Error::msg)
     }
 }
 
 /// Runs the lines of the standard input. An error ends a script, but not a prompt.
-fn read_commands(lab: &Lab, target: &Target, limit: Duration) -> Result<(), String> {
+fn read_commands(lab: &Lab, target: &Target, limit: Duration) -> Result<()> {
     let is_prompt = io::stdin().is_terminal();
     if is_prompt {
         printing::error_line!(
@@ -175,25 +182,25 @@ fn read_commands(lab: &Lab, target: &Target, limit: Duration) -> Result<(), Stri
         let goes_on = match io::stdin().read_line(&mut line) {
             Ok(0) => Ok(false),
             Ok(_) => run_line(&line, target, limit),
-            Err(error) => return Err(format!("cannot read line {number}: {error}")),
+            Err(error) => bail!("cannot read line {number}: {error}"),
         };
         match goes_on {
             Ok(true) => {}
             Ok(false) => break,
-            Err(error) if is_prompt => printing::error_line!("error: {error}"),
-            Err(error) => return Err(format!("line {number}: {error}")),
+            Err(error) if is_prompt => printing::error_line!("error: {error:#}"),
+            Err(error) => bail!("line {number}: {error:#}"),
         }
     }
     Ok(())
 }
 
 /// Runs a line, and returns whether to read another one.
-fn run_line(line: &str, target: &Target, limit: Duration) -> Result<bool, String> {
+fn run_line(line: &str, target: &Target, limit: Duration) -> Result<bool> {
     let line = line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     if line.contains(['\0', '\r']) {
-        return Err("a script must be UTF-8 text, with LF or CR LF after each line".to_owned());
+        bail!("a script must be UTF-8 text, with LF or CR LF after each line");
     }
-    let words = shlex::split(line).ok_or("a quote is not closed, or the line ends in \\")?;
+    let words = shlex::split(line).context("a quote is not closed, or the line ends in \\")?;
     if words.is_empty() {
         return Ok(true);
     }
@@ -202,8 +209,8 @@ fn run_line(line: &str, target: &Target, limit: Duration) -> Result<bool, String
         Ok(Line::Run(command)) => target.run(command, limit)?,
         Ok(Line::Sleep { seconds }) => thread::sleep(seconds),
         Ok(Line::Quit) => return Ok(false),
-        Err(error) if error.use_stderr() => return Err(arguments::one_line(&error)),
-        Err(help) => printing::to_stdout(help.to_string())?,
+        Err(error) if error.use_stderr() => bail!(arguments::one_line(&error)),
+        Err(help) => printing::to_stdout(help.to_string()).map_err(Error::msg)?,
     }
     Ok(true)
 }

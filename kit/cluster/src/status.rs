@@ -27,7 +27,7 @@ pub(crate) fn show(cluster: &Cluster, limit: Duration) -> String {
                 row.push(status.description);
                 side = status.side;
             }
-            Err(reason) => row.extend(["down".to_owned(), reason]),
+            Err(reason) => row.extend(["down".to_owned(), format!("{reason:#}")]),
         }
         rows.push(row);
     }

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
 
+use anyhow::{Context, Error, Result, bail};
 use labrpc_socket::{Address, Listener, Serving};
 use labrt::channel::Sender;
 use labrt::time::Duration;
@@ -35,7 +36,7 @@ pub(crate) struct Supervisor {
 
 impl Supervisor {
     /// Starts the nodes of a locked folder. It is enough if a majority of each group starts.
-    pub(crate) fn start(lab: &'static Lab, options: &Options, lock: File) -> Result<Self, String> {
+    pub(crate) fn start(lab: &'static Lab, options: &Options, lock: File) -> Result<Self> {
         let home = Home::of(lab, options);
         let shape = home.settle_shape(lab, options)?;
         let servers = usize::from(shape.servers);
@@ -48,11 +49,11 @@ impl Supervisor {
         let limit = options.timeout;
         for group in layout.groups() {
             let failure = |node| cluster.await_start(node, limit).err();
-            let mut failures: Vec<String> = layout.members(group).filter_map(failure).collect();
+            let mut failures: Vec<Error> = layout.members(group).filter_map(failure).collect();
             if 2 * failures.len() >= servers {
                 return Err(failures.swap_remove(0));
             }
-            failures.iter().for_each(|failure| printing::error_line!("warning: {failure}"));
+            failures.iter().for_each(|failure| printing::error_line!("warning: {failure:#}"));
         }
         if lab.sharding.is_some() {
             let first = [(1, layout.names(layout.members(1)))].into();
@@ -62,21 +63,21 @@ impl Supervisor {
                     controller.join(&first);
                 }
             });
-            joined.map_err(|it| format!("g1 cannot join: {}", cluster.explain(it, limit)))?;
+            joined.map_err(|it| cluster.explain(it, limit)).context("g1 cannot join")?;
         }
         Ok(supervisor)
     }
 
     /// Lets other shells use the cluster. Sends to `stopped` when one of them has stopped it.
-    pub(crate) fn serve(&mut self, stopped: Sender<Result<(), String>>) -> Result<(), String> {
+    pub(crate) fn serve(&mut self, stopped: Sender<Result<()>>) -> Result<()> {
         let (cluster, token) = (Arc::clone(&self.cluster), new_token()?);
         let any_port = Address::Tcp((Ipv4Addr::LOCALHOST, 0).into());
         let listener = Listener::bind(&any_port, socket_options(token.clone()));
         let service = Arc::new(Commands { cluster, stopped });
         let server =
             move |_: &_| labrpc::Server::new().with_service(control_service(Arc::clone(&service)));
-        let serving = listener.map_err(|error| error.to_string())?.serve(server);
-        let serving = serving.map_err(|error| format!("cannot start a thread: {error}"))?;
+        let serving = listener?.serve(server);
+        let serving = serving.context("cannot start a thread")?;
         self.cluster.home.announce(self.serving.insert(serving).address(), &token)
     }
 }
@@ -92,7 +93,7 @@ impl Drop for Supervisor {
 
 struct Commands {
     cluster: Arc<Cluster>,
-    stopped: Sender<Result<(), String>>,
+    stopped: Sender<Result<()>>,
 }
 
 impl ControlService for Commands {
@@ -104,7 +105,7 @@ impl ControlService for Commands {
             // The send fails if the supervisor is already ending.
             let _ = self.stopped.send(Ok(()));
         }
-        output
+        output.map_err(|error| format!("{error:#}"))
     }
 }
 
@@ -120,18 +121,18 @@ fn socket_options(token: String) -> labrpc_socket::Options {
 }
 
 /// Returns a secret. Without one, all users of this machine could call the nodes.
-fn new_token() -> Result<String, String> {
-    let half = || getrandom::u64().map_err(|error| format!("cannot draw a token: {error}"));
+fn new_token() -> Result<String> {
+    let half = || getrandom::u64().context("cannot draw a token");
     Ok(format!("{:016x}{:016x}", half()?, half()?))
 }
 
-fn free_addresses(count: usize) -> Result<Vec<Address>, String> {
+fn free_addresses(count: usize) -> Result<Vec<Address>> {
     let first = labrt::rng().between(PORTS.0, PORTS.1 - 1000) as u16;
     let addresses = (first..first + 1000).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
     let free = addresses.filter(|address| TcpListener::bind(address).is_ok());
     let free: Vec<Address> = free.take(count).map(Address::Tcp).collect();
     if free.len() < count {
-        return Err(format!("cannot listen at {count} ports of 127.0.0.1 from {first} on"));
+        bail!("cannot listen at {count} ports of 127.0.0.1 from {first} on");
     }
     Ok(free)
 }

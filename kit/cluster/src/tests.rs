@@ -75,7 +75,7 @@ fn words_name_nodes_groups_and_leaders() {
         (&sharded, "g2", Named::Nodes(6..9)),
         (&sharded, "g1-leader", Named::Leader(1)),
     ] {
-        assert_eq!(layout.named(word), Ok(named), "{word}");
+        assert_eq!(layout.named(word).unwrap(), named, "{word}");
     }
     assert!(["leader", "g3", "g1-3", "1"].iter().all(|word| sharded.named(word).is_err()));
     assert_eq!(sharded.identity(4), "echo server g1-1 of 3");
@@ -90,7 +90,7 @@ fn wrong_lists_of_peers_are_refused() {
         (&SHARDED, loopback(7), "--peers has 7 addresses: give 3 for the controller"),
     ] {
         let found = Layout::of_peers(lab, &options(&format!("--peers {peers}"))).err().unwrap();
-        assert!(found.starts_with(error), "{found}");
+        assert!(found.to_string().starts_with(error), "{found}");
     }
 }
 
@@ -99,8 +99,8 @@ fn a_folder_of_version_1_keeps_its_lab_and_its_shape() {
     let folder = tempfile::tempdir().unwrap();
     let home = Home(folder.path().to_owned());
     std::fs::write(home.0.join("cluster"), "cluster 1: echo, 5 servers, 2 groups\n").unwrap();
-    assert_eq!(home.settle_shape(&SHARDED, &options("")), Ok(Shape { servers: 5, groups: 2 }));
-    let refusal = |lab, line| home.settle_shape(lab, &options(line)).unwrap_err();
+    assert_eq!(home.settle_shape(&SHARDED, &options("")).unwrap(), Shape { servers: 5, groups: 2 });
+    let refusal = |lab, line| home.settle_shape(lab, &options(line)).unwrap_err().to_string();
     assert!(refusal(&SHARDED, "--servers 3").contains("has a cluster with --servers 5: "));
     assert!(refusal(&Lab { name: "other", ..PLAIN }, "").contains("has the data of echo: "));
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use anyhow::{Result, anyhow, bail};
 use labrt::time::Duration;
 use porcupine::kv::{KvInput, KvOutput, ReadAwareKvModel};
 use porcupine::versioned::{ReadAwareVersionedModel, VersionedInput, VersionedOutput};
@@ -48,11 +49,7 @@ impl Entry {
 
 /// Checks a history in which the first operation on each key is a put that runs alone. Returns
 /// a line with the verdict. If the history is not linearizable, writes it to `page`.
-pub(crate) fn check(
-    mut entries: Vec<Entry>,
-    has_versions: bool,
-    page: &Path,
-) -> Result<String, String> {
+pub(crate) fn check(mut entries: Vec<Entry>, has_versions: bool, page: &Path) -> Result<String> {
     entries.sort_by_key(|entry| entry.call);
     if !has_versions {
         let history: Vec<_> = entries.into_iter().map(|it| it.into_operation(plain)).collect();
@@ -110,10 +107,10 @@ fn verdict<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
     page: &Path,
-) -> Result<String, String> {
+) -> Result<String> {
     match porcupine::check_operations(model, history, LIMITS).verdict {
         Verdict::Ok => Ok(format!("history: linearizable ({} operations)\n", history.len())),
-        Verdict::Unknown => Err("the history is too hard to check: use more --keys".to_owned()),
+        Verdict::Unknown => bail!("the history is too hard to check: use more --keys"),
         Verdict::Illegal => {
             let report = porcupine::check_operations_verbose(model, history, LIMITS);
             let why = porcupine::explain(model, history, &report).map(|why| format!(": {why}"));
@@ -121,9 +118,9 @@ fn verdict<M: Model>(
             let saved = page.parent().map_or(Ok(()), std::fs::create_dir_all);
             let shown = match saved.and_then(|()| Page::new(model, history, &report).save(page)) {
                 Ok(()) => format!("see {}", page.display()),
-                Err(error) => crate::home::cannot("write", page)(error),
+                Err(error) => format!("{}: {error}", crate::home::cannot("write", page)),
             };
-            Err(format!("the history is not linearizable ({shown}){}", why.unwrap_or_default()))
+            Err(anyhow!("the history is not linearizable ({shown}){}", why.unwrap_or_default()))
         }
     }
 }

@@ -1,12 +1,13 @@
 //! Kills and restarts nodes at random moments of a benchmark.
 
+use anyhow::{Error, Result};
 use labrt::thread;
 use labrt::time::Duration;
 
 use super::Watch;
 
 /// Makes the kills of the load, and returns a line about them.
-pub(super) fn run(watch: &Watch<'_>) -> Result<String, String> {
+pub(super) fn run(watch: &Watch<'_>) -> Result<String> {
     let (cluster, kills) = (watch.cluster, watch.run.load.kills);
     let (layout, mut rng) = (&cluster.layout, labrt::rng());
     let pause =
@@ -27,7 +28,11 @@ pub(super) fn run(watch: &Watch<'_>) -> Result<String, String> {
         of_all += u32::from(number % 4 == 0);
         of_leader += u32::from(leader.is_some());
         // A restart must not hide that a node has stopped by itself.
-        layout.nodes().find_map(|node| cluster.failure(node)).map_or(Ok(()), Err)?;
+        layout
+            .nodes()
+            .find_map(|node| cluster.failure(node))
+            .map_or(Ok(()), Err)
+            .map_err(Error::msg)?;
         cluster.processes()?.kill(&nodes);
         pause(50);
         cluster.processes()?.restart(&nodes)?;
