@@ -129,8 +129,8 @@
 //!
 //! | layer | modules |
 //! |---|---|
-//! | the run | `run`; `hook`, `overflow`, `watchdog` report failures |
-//! | primitives | [`channel`], [`storage`], [`collections`]; [`sync`], [`thread`], [`time`], [`trace`], [`work`], [`stall`], `monitor`, `progress`, `rng` |
+//! | the run | `run`; `overflow`, `watchdog` report failures |
+//! | primitives | [`channel`], [`storage`], [`collections`]; [`sync`], [`thread`], [`time`], [`trace`], [`work`], [`stall`], `hook`, `monitor`, `progress`, `rng` |
 //! | modes | `sim`, `real`, `platform` |
 //! | values | `config`, `environment`, `failure`, `backtrace`, `stats`, `outcome`, `observer`; `trace::{kind, moment, history}`, `rng::generator`, `thread::{exit, life, locals, name}`, `overflow::facts`, `watchdog::heartbeat` |
 

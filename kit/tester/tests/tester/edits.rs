@@ -58,7 +58,7 @@ impl Node for Doubler {
     }
 
     fn describe(&self) -> Option<String> {
-        Some(self.0.peek(|count| format!("count={count}")).unwrap_or_else(|| "locked".into()))
+        Some(self.0.try_lock().map_or("locked".into(), |count| format!("count={count}")))
     }
 }
 
