@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use toml_edit::{Item as Setting, Table};
 
 use crate::contents::{Handout, Item};
-use crate::{checkout, failed, git, links, manifest};
+use crate::{checkout, facades, failed, git, links, manifest};
 
 /// The folder with a subfolder of hidden tests for each lab.
 pub const HIDDEN: &str = "course/hidden";
@@ -25,11 +25,22 @@ pub(crate) fn crates(kit: &Path) -> Result<Table, String> {
     }
     let mut file = manifest::read(&path)?;
     let crates = file.remove("dependencies").map(Setting::into_table);
-    match (crates, file.iter().next()) {
-        (None, None) => Ok(Table::new()),
-        (Some(Ok(crates)), None) => Ok(crates),
-        _ => Err(format!("{CRATES} must have only the table [dependencies]")),
+    let mut crates = match (crates, file.iter().next()) {
+        (None, None) => Table::new(),
+        (Some(Ok(crates)), None) => crates,
+        _ => return Err(format!("{CRATES} must have only the table [dependencies]")),
+    };
+    // Every lab has the facades under these names.
+    crates.retain(|key, _| !facades::has_name(key));
+    for (key, source) in &crates {
+        if let Some(name) = facades::real_crate(key, source) {
+            return Err(format!(
+                "{CRATES}: `{key}` is the real crate {name}, which the simulator does not \
+                 control: remove it, because every lab has a {name} for the simulator"
+            ));
+        }
     }
+    Ok(crates)
 }
 
 impl Handout {
@@ -116,7 +127,10 @@ mod tests {
         }
         let secret = format!("fn {}_2A() {{}}", "s3cret");
         write("course/hidden/raft/more.rs".as_ref(), secret.as_bytes());
-        write(CRATES.as_ref(), b"[dependencies]\nitertools = '0.14'\n");
+        write(
+            CRATES.as_ref(),
+            b"[dependencies]\nitertools = '0.14'\nrand = '0.9'\nlazy-static = '1'",
+        );
         git::create(kit, "The kit").unwrap();
         write("raft/tests/raft/exam.rs".as_ref(), secret.as_bytes());
         let edition = Edition::of(2023).unwrap();
@@ -136,6 +150,7 @@ mod tests {
         assert_eq!(with(&items, "itertools = '0.14'"), "kit/originals/raft.toml raft/Cargo.toml");
         assert_eq!(with(&items, "allows `itertools`."), "README.md kit/originals/README.txt");
         let items = handout.items_with_hidden_tests(kit).unwrap();
+        assert_eq!(with(&items, "rand = '0.9'") + &with(&items, "lazy-static = '1'"), "");
         assert_eq!(with(&items, &secret), "raft/tests/raft/exam.rs raft/tests/raft/hidden_more.rs");
         assert_eq!(with(&items, "\nmod hidden_more;\n"), "raft/tests/raft/main.rs");
 
@@ -145,5 +160,11 @@ mod tests {
             error.contains("exam.rs is not in Git, but raft/tests/raft/main.rs needs"),
             "{error}"
         );
+
+        for other_name in ["dice = { package = 'rand' }", "real-rand.workspace = true"] {
+            write(CRATES.as_ref(), format!("[dependencies]\n{other_name}").as_bytes());
+            let error = handout.items(kit).unwrap_err();
+            assert!(error.contains("` is the real crate rand, "), "{error}");
+        }
     }
 }

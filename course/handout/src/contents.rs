@@ -9,7 +9,9 @@ use toml_edit::Table;
 use crate::course::{FOLDERS_OF_YEARS, Lab, Part, includes};
 use crate::edition::Edition;
 use crate::names::{Modules, Names};
-use crate::{checkout, class, git, links, lists, manifest, originals, pages, settings, sources};
+use crate::{
+    checkout, class, facades, git, links, lists, manifest, originals, pages, settings, sources,
+};
 
 /// The files in the top folder of the kit that a handout also contains.
 const TOP: [&str; 7] = [
@@ -26,13 +28,14 @@ const TOP: [&str; 7] = [
 const KIT: &str = "kit";
 
 /// The packages that a handout has in this folder. Their own tests are left out.
-const KIT_PACKAGES: [&str; 11] = [
+const KIT_PACKAGES: [&str; 12] = [
     "arguments",
     "cluster",
     "handout",
     "labdisk",
     "labrpc-socket",
     "labrt",
+    "labstd",
     "porcupine",
     "porcupine-cli",
     "printing",
@@ -225,8 +228,9 @@ impl Handout {
         let applications = self.has_applications().then_some(APPLICATIONS);
         let top = applications.into_iter().chain(TOP_PACKAGES).map(str::to_owned);
         let kit = KIT_PACKAGES.map(|package| format!("{KIT}/{package}"));
+        let facades = facades::CRATES.map(|name| format!("{}/{name}", facades::FOLDER));
         let stores = crate::stores::is_in(self).then(|| crate::stores::FOLDER.to_owned());
-        labs.chain(top).chain(kit).chain(stores).collect()
+        labs.chain(top).chain(kit).chain(facades).chain(stores).collect()
     }
 
     fn has_applications(&self) -> bool {
@@ -282,6 +286,7 @@ impl Handout {
             ["scripts", "test-mr" | "test-mr-many"] => given(self.has("mapreduce")),
             ["scripts", name] => given(!KIT_TOOLS.contains(&name)),
             ["stores", ref path @ ..] => in_kit(crate::stores::has_file(self, path)),
+            ["labstd", "conformance", ..] => None,
             [package, folder, ..] if KIT_PACKAGES.contains(&package) => in_kit(folder != "tests"),
             [package, folder, ..] if TOP_PACKAGES.contains(&package) => given(folder != "tests"),
             [APPLICATIONS, "Cargo.toml"] | [APPLICATIONS, "src", "hash.rs" | "words.rs"] => {

@@ -28,6 +28,7 @@
 //! | `links` | the links in the Markdown files |
 //! | `manifest` | the `Cargo.toml` files |
 //! | `settings` | the profile, the aliases and the other settings of the daily work |
+//! | `facades` | labstd and the packages beside it |
 //! | `stores` | the programs behind `lab cluster` |
 //! | `record` | `.handout.json` |
 //! | `update` | `--update` |
@@ -41,6 +42,7 @@ pub mod class;
 pub mod contents;
 pub mod course;
 pub mod edition;
+pub mod facades;
 pub mod git;
 pub mod links;
 mod lists;

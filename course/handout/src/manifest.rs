@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, value};
 
-use crate::{checkout, settings};
+use crate::{checkout, facades, settings};
 
 /// Reads a manifest of the kit.
 pub(crate) fn read(path: &Path) -> Result<DocumentMut, String> {
@@ -29,11 +29,12 @@ pub(crate) fn workspace(mut kit: DocumentMut, members: &[String], year: u16) -> 
     workspace["members"] = value(Array::from_iter(members));
     workspace["metadata"] = Table::from_iter([("labs_of", i64::from(year))]).into();
     if let Some(dependencies) = workspace["dependencies"].as_table_mut() {
-        dependencies.retain(|_, source| source.get("path").is_none());
+        dependencies.retain(|key, source| source.get("path").is_none() || facades::has_name(key));
         for path in members {
             let name = path.rsplit('/').next().unwrap_or(path);
-            dependencies[name] = value(InlineTable::from_iter([("path", path)]));
+            dependencies.entry(name).or_insert(value(InlineTable::from_iter([("path", path)])));
         }
+        facades::add_other_spellings(dependencies);
     }
     // These settings are for the folders and the many packages of the kit.
     remove(workspace, "exclude");
@@ -50,8 +51,24 @@ pub(crate) fn remove(table: &mut Item, key: &str) {
 /// Returns the crates that the code of a package may use. A damaged manifest has none.
 pub fn crates(text: &[u8]) -> Vec<String> {
     let manifest: DocumentMut = String::from_utf8_lossy(text).parse().unwrap_or_default();
-    let table = manifest.get("dependencies").and_then(Item::as_table_like);
-    table.into_iter().flat_map(|table| table.iter()).map(|(name, _)| name.to_owned()).collect()
+    entries(manifest.get("dependencies")).map(|(name, _)| name.to_owned()).collect()
+}
+
+/// Returns the dependencies of a package's code and tests, for all platforms.
+pub(crate) fn dependencies(manifest: &DocumentMut) -> impl Iterator<Item = (&str, &Item)> {
+    let platforms = entries(manifest.get("target")).map(|(_, platform)| platform);
+    let owners = [manifest.as_item()].into_iter().chain(platforms);
+    let tables = owners.flat_map(|owner| entries(Some(owner)));
+    tables.filter(|(name, _)| name.ends_with("dependencies")).flat_map(|(_, it)| entries(Some(it)))
+}
+
+fn entries(table: Option<&Item>) -> impl Iterator<Item = (&str, &Item)> {
+    table.and_then(Item::as_table_like).into_iter().flat_map(|table| table.iter())
+}
+
+/// Returns whether two keys of dependencies give the same name in Rust.
+pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
+    one.replace('-', "_") == other.replace('-', "_")
 }
 
 /// Returns the dependencies of the tests in a manifest. Leaves out the labs.

@@ -28,6 +28,8 @@ pub struct Record {
     year: u16,
     labs: Vec<String>,
     with_solution: Vec<String>,
+    /// The labs whose source files are from a release without labstd.
+    before_labstd: Vec<String>,
     /// The kit's files, with Git's hashes of their contents.
     kit: BTreeMap<PathBuf, String>,
     /// The student's files, with the hashes with which they were handed out.
@@ -62,6 +64,7 @@ impl Record {
             year: handout.edition.year,
             labs: handout.labs.iter().map(|lab| lab.package.to_owned()).collect(),
             with_solution: handout.solved.iter().map(|&package| package.to_owned()).collect(),
+            before_labstd: update.map(|(old, _)| old.before_labstd.clone()).unwrap_or_default(),
             kit,
             skeletons,
         })
@@ -91,6 +94,9 @@ impl Record {
                 year: field(&fields, "year").map_err(damaged)?,
                 labs: field(&fields, "labs").map_err(damaged)?,
                 with_solution: field(&fields, "with_solution").map_err(damaged)?,
+                before_labstd: field::<Option<_>>(&fields, "before_labstd")
+                    .and_then(|labs| labs.map_or_else(|| field(&fields, "labs"), Ok))
+                    .map_err(damaged)?,
                 kit: field(&fields, "kit").map_err(damaged)?,
                 skeletons: field::<Option<_>>(&fields, "skeletons")
                     .map_err(damaged)?
@@ -123,6 +129,16 @@ impl Record {
 
     pub(crate) fn hash_of_kit_file(&self, path: &Path) -> Option<&str> {
         self.kit.get(path).map(String::as_str)
+    }
+
+    /// Returns whether the source files of a lab are from a release without labstd.
+    pub(crate) fn is_before_labstd(&self, package: &str) -> bool {
+        self.before_labstd.iter().any(|lab| lab == package)
+    }
+
+    /// Notes that the source files of a lab are those of this release.
+    pub(crate) fn renew(&mut self, package: &str) {
+        self.before_labstd.retain(|lab| lab != package);
     }
 
     /// Returns the student's files that the kit has handed out.
@@ -188,6 +204,7 @@ impl Serialize for Record {
         fields.serialize_entry("year", &self.year)?;
         fields.serialize_entry("labs", &self.labs)?;
         fields.serialize_entry("with_solution", &self.with_solution)?;
+        fields.serialize_entry("before_labstd", &self.before_labstd)?;
         fields.serialize_entry("kit", &self.kit)?;
         fields.serialize_entry("skeletons", &self.skeletons)?;
         fields.end()

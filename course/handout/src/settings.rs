@@ -7,7 +7,7 @@ use std::path::Path;
 use toml_edit::{DocumentMut, Item as Setting, Table, value};
 
 use crate::contents::Item;
-use crate::{checkout, links, manifest};
+use crate::{checkout, facades, links, manifest};
 
 /// The file with the aliases.
 const CONFIGURATION: &str = ".cargo/config.toml";
@@ -18,7 +18,7 @@ const OF_KIT: [&str; 3] = ["bughunt", "handbook", "handout"];
 /// The lints that forbid `println!` and its like in the kit.
 const PRINTING_LINTS: [&str; 3] = ["dbg_macro", "print_stderr", "print_stdout"];
 
-/// The packages that take longer to optimise than to run. labrt, labrpc and porcupine must use
+/// The packages that take longer to optimise than to run. Those in `HOT` and porcupine must use
 /// none of them: a crate takes its instances of generic functions from its dependencies, even
 /// if these are not optimised. Cargo warns about a package that a workspace lacks.
 const NOT_OPTIMISED: &str = "anstream anstyle-parse anyhow arguments chrono clap_builder clap_lex \
@@ -27,12 +27,14 @@ const NOT_OPTIMISED: &str = "anstream anstyle-parse anyhow arguments chrono clap
     signal-hook strsim tar tempfile timeline toml toml_datetime toml_edit toml_parser toml_writer \
     unicode-segmentation uuid winnow zip";
 
-/// The other exceptions from the profile `dev`. The checks of `debug-assertions` stay in the
-/// student's code, and the tester reads this setting.
-const PACKAGES: [(&str, &str); 5] = [
+/// The packages that run at each step of a simulation. The checks of `debug-assertions` stay in
+/// the student's code, and the tester reads this setting.
+const HOT: &str = "labrpc labrt labstd labstd-crossbeam-channel labstd-lazy-static \
+    labstd-parking-lot labstd-rand";
+
+/// The other exceptions from the profile `dev`.
+const PACKAGES: [(&str, &str); 3] = [
     ("*", "{ debug = false }"),
-    ("labrpc", "{ incremental = false, debug-assertions = false }"),
-    ("labrt", "{ incremental = false, debug-assertions = false }"),
     ("porcupine", "{ incremental = false, debug-assertions = false, debug = false }"),
     ("tester", "{ incremental = false, opt-level = 0 }"),
 ];
@@ -42,7 +44,9 @@ pub(crate) fn for_students(workspace: &mut DocumentMut) {
     let mut packages = Table::new();
     let plain = "{ incremental = false, opt-level = 0, debug = false }";
     let not_optimised = NOT_OPTIMISED.split(' ').map(|package| (package, plain));
-    for (package, settings) in PACKAGES.into_iter().chain(not_optimised) {
+    let unchecked = "{ incremental = false, debug-assertions = false }";
+    let hot = HOT.split(' ').map(|package| (package, unchecked));
+    for (package, settings) in PACKAGES.into_iter().chain(hot).chain(not_optimised) {
         packages.insert(package, settings.parse().expect("the text is TOML"));
     }
     // A student's solution must not reach a registry by mistake.
@@ -115,7 +119,8 @@ pub(crate) fn remove_tempfile(items: &mut [Item]) {
 }
 
 /// Adds what the student's files in an older workspace lack: the aliases, the crate `log`, the
-/// instructor's crates and those of the tests. Changes no line. Returns a sentence that says what has happened.
+/// facades, the instructor's crates and those of the tests. Changes no line. Returns a sentence
+/// that says what has happened.
 pub(crate) fn complete(folder: &Path, items: &[Item]) -> Result<String, String> {
     let mut completed = Vec::new();
     for item in items.iter().filter(|item| item.is_students) {
@@ -146,8 +151,14 @@ fn with_missing_lines(own: &str, new: &str) -> Option<String> {
     let mut was_missing = false;
     for table in ["alias", "dependencies", "dev-dependencies"] {
         for (key, setting) in new.get(table).and_then(Setting::as_table).into_iter().flatten() {
-            // Only the instructor's crates do not come from the workspace.
-            if table != "dependencies" || key == "log" || setting.get("workspace").is_none() {
+            let is_wanted = if facades::has_name(key) {
+                // Cargo rejects a name with two sources, even if one is only for the tests.
+                !manifest::dependencies(&file).any(|(own, _)| manifest::is_same_name(own, key))
+            } else {
+                // Only the instructor's crates do not come from the workspace.
+                table != "dependencies" || key == "log" || setting.get("workspace").is_none()
+            };
+            if is_wanted {
                 was_missing |= add(&mut file, table, key, setting);
             }
         }

@@ -3,6 +3,10 @@
 //! An update checks everything before it changes anything. It replaces or removes a file only if
 //! the file is as the kit has handed it out. Each file changes in one step, and the record comes
 //! last, so an interrupted update loses nothing and can be repeated.
+//!
+//! One line in a lab's `lib.rs` decides whether `std` means labstd in all its files. So a lab from
+//! a release without labstd gets all new source files or none: none, if the student has changed
+//! one of its files. Labs of both kinds work together, because they exchange the types of labrt.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,9 +14,10 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use crate::contents::{Handout, Item, LOCK};
+use crate::course::Lab;
 use crate::options::Options;
 use crate::record::Record;
-use crate::{checkout, failed, git, links, originals, settings};
+use crate::{checkout, facades, failed, git, links, originals, settings};
 
 /// A workspace before its update.
 struct Old<'a> {
@@ -37,10 +42,11 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
     let mut record = Record::read(folder)?;
     record.recover_skeletons(folder)?;
     let (handout, unedited) = (record.handout()?, record.unedited(folder)?);
-    let old = Old { folder, record, handout, unedited };
+    let mut old = Old { folder, record, handout, unedited };
     let handout = old.extended(options)?;
     let (items, mut text) = handout.published(kit)?;
     old.check_kit(&items)?;
+    old.renew_labs(&handout, &items)?;
     let plan = old.plan(&handout, &items)?;
     let readme = originals::merged_readme(folder, &old.record, &items)?;
 
@@ -70,7 +76,7 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
             text += &format!("{what}: {}\n", Vec::from_iter(names).join(", "));
         }
     }
-    Ok(text + &readme.note)
+    Ok(text + &readme.note + &old.notes_on_facades())
 }
 
 impl Old<'_> {
@@ -118,6 +124,49 @@ impl Old<'_> {
         })
     }
 
+    /// Notes in the record which labs from a release without labstd get the new source files.
+    fn renew_labs(&mut self, new: &Handout, items: &[Item]) -> Result<(), String> {
+        for lab in &self.handout.labs {
+            if new.is_solved(lab.package) && !self.handout.is_solved(lab.package) {
+                // The solution would be built with the student's manifest.
+                let bypassed = facades::bypassed(self.folder, &new.edition.package(lab));
+                if let Some(problem) = bypassed.into_iter().next() {
+                    return Err(problem);
+                }
+            } else if self.is_begun(lab, items) {
+                continue;
+            }
+            self.record.renew(lab.package);
+        }
+        Ok(())
+    }
+
+    /// Returns whether the student has edited or removed a file of a lab.
+    fn is_begun(&self, lab: &Lab, items: &[Item]) -> bool {
+        let students = || items.iter().filter(|item| item.is_students);
+        // The record may lack files that were edited before an earlier update.
+        let present = students().map(|item| &item.path).filter(|it| self.folder.join(it).exists());
+        // An interrupted update may have written a file.
+        let is_new = |path| students().any(|item| item.path == path && item.is_in(self.folder));
+        let files = self.record.skeletons().chain(present).map(PathBuf::as_path);
+        let mut own = files.filter(|path| self.handout.lab_at(path) == Some(lab));
+        own.any(|path| !self.unedited.contains(path) && !is_new(path))
+    }
+
+    /// Returns a warning for each real crate in the place of its facade. The update that brings
+    /// labstd also says how to use it.
+    fn notes_on_facades(&self) -> String {
+        let labs = || self.handout.labs.iter().map(|lab| self.handout.edition.package(lab));
+        let mut text = String::new();
+        if !self.record.has_kit_file(&Path::new(facades::FOLDER).join("Cargo.toml")) {
+            text += &facades::invitation(self.folder, labs());
+        }
+        for problem in labs().flat_map(|lab| facades::bypassed(self.folder, &lab)) {
+            text += &format!("warning: {problem}\n");
+        }
+        text
+    }
+
     /// Decides about the student's files.
     fn plan<'a>(&'a self, new: &Handout, items: &'a [Item]) -> Result<Plan<'a>, String> {
         let mut plan = Plan::default();
@@ -129,6 +178,12 @@ impl Old<'_> {
             let is_source = !path.ends_with("Cargo.toml");
             let is_there = self.folder.join(path).symlink_metadata().is_ok();
             let is_new_lab = lab.is_some_and(|lab| !self.handout.has(lab));
+            // The manifest of a newer solution may lack crates that the older one uses.
+            let stays =
+                |lab| self.record.is_before_labstd(lab) && (is_source || new.is_solved(lab));
+            if lab.is_some_and(stays) {
+                continue;
+            }
             if is_new_lab || lab.is_some_and(is_solved_now) && (is_source || !is_there) {
                 self.check_place(item)?;
                 plan.write.push(item);

@@ -2,6 +2,7 @@
 
 mod checkouts;
 mod commands;
+mod facades;
 mod leaks;
 mod lints;
 mod settings;

@@ -56,8 +56,9 @@ fn an_update_adds_log_and_the_aliases_to_the_lines_of_the_student() {
     update();
     assert_eq!(workspace.read("raft/Cargo.toml"), own);
     let manifest = workspace.read("kvraft/Cargo.toml");
-    assert!(manifest.starts_with(&format!("{old}log.workspace = true\r\n")), "{manifest}");
-    assert!(manifest.contains("tester.workspace = true\r\n"), "{manifest}");
+    let (added, for_tests) = manifest.strip_prefix(old).unwrap().split_once('[').unwrap();
+    assert!(added.contains("log.workspace = true\r\n") && !added.contains("rand"), "{manifest}");
+    assert!(for_tests.contains("tester.workspace = true\r\n"), "{manifest}");
     let completed = workspace.read(ALIASES);
     assert!(completed.starts_with(settings) && completed.contains("\ndstest = \"run "));
 }

@@ -7,7 +7,7 @@ use crate::support::{Workspace, handout, handout_output};
 
 /// Changes a file of the kit and its record, as if the file came from an older
 /// kit.
-fn age(workspace: &Workspace, name: &str) {
+pub(crate) fn age(workspace: &Workspace, name: &str) {
     let hash = |workspace: &Workspace| workspace.git(&format!("hash-object {name}"));
     let new = hash(workspace);
     workspace.write(name, "an older text\n");

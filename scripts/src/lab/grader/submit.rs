@@ -14,7 +14,7 @@ use crate::{cargo, root, stdout};
 use handout::contents::{Handout, Item, LOCK};
 use handout::course::{Lab, Part};
 use handout::record::{self, Record};
-use handout::{checkout, originals};
+use handout::{checkout, facades, originals};
 
 /// Runs `lab submit`.
 pub(in crate::lab) fn run(name: &str) -> Result<()> {
@@ -36,7 +36,8 @@ pub(in crate::lab) fn run(name: &str) -> Result<()> {
     let changed = changed.first().map(|path| {
         format!("the grader does not use your changes of {}", printing::escaped_name(path))
     });
-    for warning in code.note().into_iter().chain(changed) {
+    let bypassed = needed.iter().flat_map(|lab| facades::bypassed(&root, lab));
+    for warning in code.note().into_iter().chain(changed).chain(bypassed) {
         printing::error_line!("warning: {warning}");
     }
 

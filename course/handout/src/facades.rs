@@ -1,0 +1,75 @@
+//! labstd, and the packages that take the names of parking_lot, crossbeam-channel, rand and
+//! lazy_static. They let ordinary Rust run in the simulator.
+
+use std::fs;
+use std::path::Path;
+
+use toml_edit::{DocumentMut, Item as Setting, Table};
+
+use crate::manifest;
+
+/// The folder of labstd in a workspace.
+pub(crate) const FOLDER: &str = "kit/labstd";
+
+/// The crates that have a facade, each in the subfolder with its name.
+pub(crate) const CRATES: [&str; 4] = ["crossbeam-channel", "lazy_static", "parking_lot", "rand"];
+
+/// The line that gives a crate labstd in the place of std.
+const LINE: &str = "#[macro_use] extern crate labstd as std;";
+
+/// Returns whether the key of a dependency is the name of a facade.
+pub(crate) fn has_name(key: &str) -> bool {
+    key == "labstd" || CRATES.iter().any(|name| manifest::is_same_name(name, key))
+}
+
+/// Gives the facades in the dependencies of a workspace their names with `-` and `_` exchanged too.
+/// Otherwise `cargo add crossbeam_channel` would replace the facade with the real crate.
+pub(crate) fn add_other_spellings(dependencies: &mut Table) {
+    for name in CRATES {
+        let Some(source) = dependencies.get(name).cloned() else { continue };
+        for spelling in [name.replace('-', "_"), name.replace('_', "-")] {
+            dependencies.entry(&spelling).or_insert(source.clone());
+        }
+    }
+}
+
+/// Returns the name of the crate, if a dependency is a real crate that has a facade.
+pub(crate) fn real_crate(key: &str, source: &Setting) -> Option<&'static str> {
+    let package = match source.get("workspace") {
+        Some(_) => key.strip_prefix("real-")?,
+        None => source.get("package").and_then(Setting::as_str).unwrap_or(key),
+    };
+    CRATES.into_iter().find(|name| manifest::is_same_name(name, package))
+}
+
+/// Returns a message for each real crate that a lab of a workspace has in the place of its facade.
+pub fn bypassed(workspace: &Path, lab: &str) -> Vec<String> {
+    // Cargo reports a manifest that is missing or damaged.
+    let file: DocumentMut =
+        manifest::read(&workspace.join(lab).join("Cargo.toml")).unwrap_or_default();
+    let message = |(key, source)| {
+        let name = real_crate(key, source)?;
+        Some(format!(
+            "{lab}/Cargo.toml has the real crate {name}, which the simulator does not control and \
+             the grader does not use: replace `{key}` there with `{name}.workspace = true`"
+        ))
+    };
+    manifest::dependencies(&file).filter_map(message).collect()
+}
+
+/// Returns how these labs of a workspace get labstd, or nothing if they have it.
+pub(crate) fn invitation(workspace: &Path, labs: impl Iterator<Item = String>) -> String {
+    let lacks_line = |root: &String| {
+        fs::read_to_string(workspace.join(root)).is_ok_and(|text| !text.contains("labstd as std"))
+    };
+    let roots: Vec<_> = labs.map(|lab| format!("{lab}/src/lib.rs")).filter(lacks_line).collect();
+    if roots.is_empty() {
+        return String::new();
+    }
+    format!(
+        "The threads, locks, channels and clocks of std now run in the simulator. The labs that \
+         you have begun\nkeep all their source files, and code that names labrt works as before. \
+         To use std there, add\n\n    {LINE}\n\nabove the first `mod` in {}.\n",
+        roots.join(", ")
+    )
+}

@@ -1,0 +1,153 @@
+//! The labs of a workspace get the facades, and an update never mixes code with and without them.
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::Value;
+use toml_edit::DocumentMut;
+
+use crate::support::{Workspace, handout};
+use crate::update::age;
+
+const KEYS: [&str; 5] = ["labstd", "crossbeam-channel", "lazy_static", "parking_lot", "rand"];
+
+const OLD: &str = "an older text\n";
+
+const LINE: &str = "#[macro_use] extern crate labstd as std;";
+
+fn cargo(workspace: &Workspace, arguments: &str) -> String {
+    let mut cargo = Command::new("cargo");
+    cargo.args(arguments.split(' ')).arg("--offline").current_dir(workspace.root());
+    let output = cargo.output().unwrap();
+    assert!(output.status.success(), "{arguments}: {output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+fn without_facades(manifest: &str) -> String {
+    let remove = |text: String, key| text.replace(&format!("\n{key}.workspace = true"), "");
+    KEYS.iter().fold(manifest.to_owned(), remove)
+}
+
+/// Returns a workspace with Raft and kvraft, as if it came from a release without labstd.
+fn old_workspace() -> Workspace {
+    let workspace = Workspace::new("--lab kvraft");
+    let mut record: Value = serde_json::from_str(&workspace.read(".handout.json")).unwrap();
+    record.as_object_mut().unwrap().remove("before_labstd");
+    record["kit"].as_object_mut().unwrap().retain(|path, _| !path.starts_with("kit/labstd/"));
+    fs::remove_dir_all(workspace.root().join("kit/labstd")).unwrap();
+    for name in ["raft/Cargo.toml", "kvraft/Cargo.toml"] {
+        workspace.write(name, &without_facades(&workspace.read(name)));
+        record["skeletons"][name] = workspace.git(&format!("hash-object {name}")).trim().into();
+    }
+    workspace.write(".handout.json", &record.to_string());
+    for name in workspace.git("ls-files raft/src kvraft/src").lines() {
+        age(&workspace, name);
+    }
+    workspace
+}
+
+/// Returns the files in a lab's `src` that differ from those of a new workspace.
+fn not_new(workspace: &Workspace, lab: &str) -> String {
+    workspace.git(&format!("diff --name-only HEAD -- {lab}/src")).trim().replace('\n', " ")
+}
+
+#[test]
+fn cargo_add_gives_the_facades() {
+    let workspace = Workspace::new("--lab raft");
+    assert!(!workspace.has("kit/labstd/conformance"));
+    assert_eq!(workspace.read("Cargo.lock").matches("name = \"rand\"").count(), 1);
+    let whole = workspace.read("raft/Cargo.toml");
+    for manifest in [without_facades(&whole), whole] {
+        for names in [
+            "crossbeam-channel lazy_static parking_lot rand",
+            "crossbeam_channel lazy-static parking-lot rand --features rand/small_rng",
+        ] {
+            workspace.write("raft/Cargo.toml", &manifest);
+            cargo(&workspace, &format!("add -p raft {names}"));
+            let tree = cargo(&workspace, "tree -p raft --depth 1 --prefix none");
+            for name in ["crossbeam-channel", "lazy-static", "parking-lot", "rand"] {
+                assert!(tree.contains(&format!("\nlabstd-{name} ")), "{names}: {tree}");
+                assert!(!tree.replace('_', "-").contains(&format!("\n{name} ")), "{names}: {tree}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_begun_lab_keeps_all_its_sources_and_another_gets_all() {
+    for (edited, unedited) in
+        [("raft/src/lib.rs", "raft/src/raft.rs"), ("raft/src/raft.rs", "raft/src/lib.rs")]
+    {
+        let workspace = old_workspace();
+        workspace.write(edited, "// mine\n");
+        let text = workspace.update("");
+        assert_eq!([workspace.read(edited), workspace.read(unedited)], ["// mine\n", OLD]);
+        assert_eq!(not_new(&workspace, "kvraft"), "");
+        assert_eq!(workspace.git("diff --name-only HEAD -- raft/Cargo.toml kit"), "");
+        assert_eq!(text.matches(LINE).count(), 1, "{text}");
+        assert!(text.ends_with("above the first `mod` in raft/src/lib.rs.\n"), "{text}");
+
+        assert!(!workspace.update("").contains(LINE));
+        // The student's code may depend on the types in the older files.
+        workspace.write("raft/src/lib.rs", LINE);
+        let own = workspace.read("raft/src/raft.rs");
+        workspace.update("--lab shardctrler");
+        assert_eq!(workspace.read("raft/src/raft.rs"), own);
+    }
+}
+
+#[test]
+fn a_removed_file_or_an_unrecorded_edit_begins_a_lab() {
+    let workspace = old_workspace();
+    fs::remove_file(workspace.root().join("kvraft/src/common.rs")).unwrap();
+    let record = workspace.read(".handout.json");
+    workspace.write(".handout.json", &record.replace("\"raft/src/raft.rs\"", "\"unknown\""));
+    workspace.update("");
+    assert_eq!(["raft/src/lib.rs", "kvraft/src/lib.rs"].map(|it| workspace.read(it)), [OLD; 2]);
+}
+
+#[test]
+fn an_interrupted_update_does_not_begin_a_lab() {
+    let workspace = old_workspace();
+    workspace.git("checkout kvraft/src/server.rs");
+    assert!(!workspace.update("").contains(LINE));
+    assert_eq!(not_new(&workspace, "kvraft"), "");
+}
+
+#[test]
+fn a_solution_replaces_an_older_lab_but_not_beside_a_real_crate() {
+    let workspace = old_workspace();
+    let manifest = workspace.read("raft/Cargo.toml");
+    let real = manifest.replace("[dependencies]", "[dependencies]\nrand = '0.8'");
+    workspace.write("raft/Cargo.toml", &real);
+    let (status, message) = handout(&workspace.root(), "--update --with-solution raft");
+    assert_eq!((status, workspace.has("kit/labstd")), (Some(2), false));
+    assert!(message.contains("replace `rand` there with `rand.workspace = true`"), "{message}");
+
+    workspace.write("raft/Cargo.toml", &(manifest + "# mine\n"));
+    workspace.update("--with-solution raft");
+    let solved = Workspace::new("--lab raft --with-solution raft");
+    for name in ["raft/src/lib.rs", "raft/src/raft.rs"] {
+        assert_eq!(workspace.read(name), solved.read(name));
+    }
+    assert!(workspace.read("raft/Cargo.toml").contains("\nlabstd.workspace = true\n"));
+}
+
+#[test]
+fn an_edited_manifest_gets_the_names_that_it_lacks() {
+    let workspace = old_workspace();
+    let own = workspace.read("raft/Cargo.toml");
+    let own = own.replace("[dependencies]", "[dependencies]\nparking_lot = '0.12'");
+    workspace
+        .write("raft/Cargo.toml", &(own + "[target.'cfg(unix)'.dev-dependencies]\nrand = '0.10'"));
+    let text = workspace.update("");
+    assert_eq!(workspace.read("raft/src/lib.rs"), OLD, "new files would get the real crates");
+    let manifest: DocumentMut = workspace.read("raft/Cargo.toml").parse().unwrap();
+    let is_added = |key| manifest["dependencies"].get(key).is_some_and(|it| !it.is_str());
+    assert_eq!(KEYS.map(is_added), [true, true, true, false, false]);
+    for name in ["parking_lot", "rand"] {
+        let warning = format!("warning: raft/Cargo.toml has the real crate {name}, ");
+        assert!(text.contains(&warning), "{text}");
+    }
+    cargo(&workspace, "tree -p raft");
+}
