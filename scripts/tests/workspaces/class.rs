@@ -12,6 +12,15 @@ use crate::submissions::{Submissions, lab};
 
 const QUICKLY: [&str; 5] = ["initial_election_2A", "--seeds", "2", "--real", "0"];
 
+/// The real rand 0.10 has no `thread_rng`. The macros must do without `unsafe`.
+const ONLY_WITH_FACADES: &str = "
+lazy_static::lazy_static! { static ref ONE: u8 = 1; }
+thread_local! { static TWO: u8 = const { 2 }; }
+pub fn ordinary(numbers: crossbeam_channel::Receiver<u8>) {
+    crossbeam_channel::select! { recv(numbers) -> _ => _ = rand::thread_rng(), default => {} }
+}
+";
+
 fn points(report: &Value) -> Vec<String> {
     let grades = report["submissions"].as_array().unwrap().iter();
     grades.map(|grade| format!("{} {}", grade["name"].as_str().unwrap(), grade["points"])).collect()
@@ -102,12 +111,17 @@ fn submit_checks_the_rules_and_writes_what_the_grader_reads() {
         fs::write(&path, change(fs::read_to_string(&path).unwrap())).unwrap();
     };
     edit("raft/Cargo.toml", &|text| {
-        text.replace("[dependencies]", "[dependencies]\nrand.workspace = true")
+        text.replace("[dependencies]", "[dependencies]\nreal-lazy-static.workspace = true")
+            .replace("rand.workspace = true", "rand = '0.10'")
     });
     let submit = || lab(&["submit", "2A"], |lab| _ = lab.env("SCRIPTS_WORKSPACE", &workspace));
     let archive = Path::new("lab2a-handin.zip");
     for (code, rule) in [
-        ("pub use rand::Rng;\n", "may use only the crates bytes, labrpc, labrt, log, serde\n"),
+        (
+            "pub use real_lazy_static::lazy_static;\n",
+            "may use only the crates bytes, crossbeam-channel, labrpc, labrt, labstd, lazy_static, \
+             log, parking_lot, rand, serde\n",
+        ),
         ("pub fn f() { unsafe { std::hint::assert_unchecked(true) } }\n", "must not be unsafe\n"),
     ] {
         edit("raft/src/lib.rs", &|text| text + code);
@@ -115,8 +129,11 @@ fn submit_checks_the_rules_and_writes_what_the_grader_reads() {
         assert!(messages.ends_with(rule) && !workspace.join(archive).exists(), "{messages}");
         edit("raft/src/lib.rs", &|text| text.replace(code, ""));
     }
+    edit("raft/src/lib.rs", &|text| text + ONLY_WITH_FACADES);
     let output = submit();
     assert!(output.status.success(), "{output:?}");
+    let messages = String::from_utf8(output.stderr).unwrap();
+    assert!(messages.contains("warning: raft/Cargo.toml has the real crate rand, "), "{messages}");
     fs::create_dir_all(class.folder()).unwrap();
     fs::copy(workspace.join(archive), class.folder().join("ann.zip")).unwrap();
     assert_eq!(points(&class.grade(&QUICKLY)), ["ann 4.0"]);

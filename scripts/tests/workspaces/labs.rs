@@ -1,6 +1,8 @@
 //! Labs other than Raft: a service that uses the student's Raft, and programs that run in
 //! real time.
 
+use std::fs;
+
 use crate::compare::assert_has_fields;
 use crate::kit;
 use crate::submissions::Submissions;
@@ -18,7 +20,7 @@ fn services_and_programs_are_graded() {
     let options = ["--seeds", "2", "--points", table.to_str().unwrap()];
     let report =
         submissions.grade(&[&["kvraft:speed_3A", "mapreduce:wc_MR"], &options[..]].concat());
-    let stored = std::fs::read_to_string(release.join("grades.json")).unwrap();
+    let stored = fs::read_to_string(release.join("grades.json")).unwrap();
     assert_has_fields(&report, &serde_json::from_str(&stored).unwrap(), "report");
     let points = |number: usize, name: &str| {
         let grade = &report["submissions"][number];
@@ -28,4 +30,24 @@ fn services_and_programs_are_graded() {
     };
     assert_eq!(points(0, "skeleton"), [0.0, 0.0], "{report}");
     assert_eq!(points(1, "solution"), [10.0, 2.0], "{report}");
+}
+
+#[test]
+fn code_with_and_without_labstd_is_graded() {
+    let submissions = Submissions::new();
+    submissions.copy("ordinary", "plain/kvsrv");
+    let (folder, release) = (submissions.folder(), kit().join("scripts/tests/releases/5b7197e4"));
+    let archive = folder.join("release.zip");
+    fs::copy(release.join("kvsrv-handin.zip"), &archive).unwrap();
+    let mut files = zip::ZipArchive::new(fs::File::open(archive).unwrap()).unwrap();
+    files.extract(folder.join("mixed")).unwrap();
+    let root = fs::read_to_string(folder.join("mixed/kvsrv/src/lib.rs")).unwrap();
+    submissions.write("mixed", "kvsrv/src/lib.rs", &(root + "extern crate labstd as std;\n"));
+    let report = submissions.grade(&["kvsrv:unreliable_one_key_2", "--fair", "--seeds", "2"]);
+    let grades = report["submissions"].as_array().unwrap();
+    assert_eq!(grades.len(), 3, "{report}");
+    for grade in grades {
+        let test = &grade["tests"][0];
+        assert!(test["points"] == test["of"] && test["of"].as_f64() > Some(0.0), "{grade}");
+    }
 }
