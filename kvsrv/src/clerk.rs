@@ -21,7 +21,7 @@ pub struct Clerk {
 impl Clerk {
     /// Creates a clerk that calls the server through this end.
     pub fn new(server: ClientEnd) -> Self {
-        let id = labrt::rng().next_u64();
+        let id: u64 = rand::random();
         Clerk { server: KvServerClient::new(server), id, sequence: AtomicU64::new(0) }
     }
 

@@ -71,6 +71,10 @@
 //! its clerks. The course's ten tests are in `tests/`. The tests that measure
 //! memory have their own binary.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod clerk;
 mod deprecated;
 mod messages;

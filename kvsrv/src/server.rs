@@ -1,10 +1,10 @@
 //! The server, which executes each request once.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use labrpc::Service;
-use labrt::collections::HashMap;
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 
 use crate::messages::{GetArgs, KvError, KvServerService, PutAppendArgs, Value, kv_server_service};
 use crate::sessions::Sessions;

@@ -1,8 +1,7 @@
 //! What the server remembers about its clerks.
 
+use std::collections::HashMap;
 use std::sync::Arc;
-
-use labrt::collections::HashMap;
 
 use crate::messages::Value;
 

@@ -24,9 +24,9 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::{Duration, Instant};
 
-use labrt::sync::{Condvar, Mutex, MutexGuard};
-use labrt::time::{Duration, Instant};
+use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use crate::error::Refusal;
 use crate::event::Observers;

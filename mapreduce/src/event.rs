@@ -6,8 +6,7 @@
 //! bar, the counters, the timeline and the status page are observers.
 
 use std::fmt;
-
-use labrt::time::Instant;
+use std::time::Instant;
 
 use crate::protocol::{Done, End, TaskId, WorkerId};
 use crate::trace;

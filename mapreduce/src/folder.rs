@@ -13,10 +13,9 @@
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::Duration;
 use std::{fmt, process};
-
-use labrt::thread;
-use labrt::time::Duration;
 
 use crate::error::TaskError;
 use crate::protocol::JobId;

@@ -14,7 +14,7 @@
 //! its input; replies and [`Event`]s are its output. Reduce tasks start when the
 //! last map task is done, because only then are their inputs complete.
 
-use labrt::time::Instant;
+use std::time::Instant;
 
 use crate::error::{Refusal, TaskError};
 use crate::event::{Event, Ignored};

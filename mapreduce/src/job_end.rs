@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 
 use crate::error::{TaskError, WorkerError};
 

@@ -179,6 +179,10 @@
 //!                                          └───────> status ledger ─> page
 //! ```
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 pub mod command;
 pub mod counters;
 pub mod status;

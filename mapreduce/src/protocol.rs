@@ -52,7 +52,7 @@ pub struct JobId(pub u64);
 impl JobId {
     /// Draws the id of a new job.
     pub(crate) fn draw() -> Self {
-        JobId(labrt::rng().next_u64())
+        JobId(rand::random())
     }
 }
 

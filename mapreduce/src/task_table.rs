@@ -7,7 +7,7 @@
 //! has taken twice the median time. Only the first completion counts. It does not
 //! matter which attempt is first, because both write files with the same contents.
 
-use labrt::time::{Duration, Instant};
+use std::time::{Duration, Instant};
 
 use crate::protocol::WorkerId;
 

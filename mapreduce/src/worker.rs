@@ -3,9 +3,9 @@
 
 use std::fs;
 use std::path::Path;
+use std::thread;
+use std::time::{Duration, Instant};
 
-use labrt::thread;
-use labrt::time::{Duration, Instant};
 use mrapps::App;
 
 use crate::error::{TaskError, WorkerError};
@@ -33,7 +33,7 @@ pub(crate) fn join(
     let path = fs::canonicalize(folder).map_err(|error| {
         WorkerError::Refused(format!("cannot use the folder {}: {error}", folder.display()))
     })?;
-    let worker = labrt::rng().next_u64();
+    let worker: u64 = rand::random();
     let args = RegisterArgs {
         version: VERSION.to_owned(),
         app: app.name().to_owned(),

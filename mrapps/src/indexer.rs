@@ -1,7 +1,5 @@
 //! The inverted index of section 2.3 of the paper.
 
-#![expect(clippy::disallowed_types, reason = "only membership is used, never the order")]
-
 use std::collections::HashSet;
 
 use crate::{App, Env, Sink, Values, words};

@@ -66,6 +66,10 @@
 //! worker's folder, and the time. They access it through [`Env`], so that the same
 //! application runs in a process and in a simulated worker.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod app;
 mod counters;
 mod crash;

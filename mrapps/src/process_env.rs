@@ -64,22 +64,18 @@ impl Env for ProcessEnv {
         entries.filter_map(|entry| entry.file_name().into_string().ok()).collect()
     }
 
-    #[expect(
-        clippy::disallowed_types,
-        clippy::disallowed_methods,
-        reason = "the wall clock is the only clock that processes share"
-    )]
     fn now(&self) -> f64 {
+        // The wall clock is the only clock that processes share.
         let since_1970 = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
         since_1970.expect("the clock is set").as_secs_f64()
     }
 
     fn sleep(&self, duration: Duration) {
-        labrt::thread::sleep(duration);
+        std::thread::sleep(duration);
     }
 
     fn random_below(&self, n: u64) -> u64 {
-        labrt::rng().below(n)
+        rand::random_range(0..n)
     }
 
     fn exit(&self, status: i32) -> ! {

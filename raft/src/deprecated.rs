@@ -21,7 +21,7 @@ mod tests {
     fn the_old_names_work() {
         let run = labrt::run(&labrt::Config::default(), || {
             let ends = vec![labrpc::Network::new().make_end("self")];
-            let (apply, _applied) = labrt::channel::unbounded();
+            let (apply, _applied) = crossbeam_channel::unbounded();
             let raft = Raft::make(ends, 0, Arc::default(), apply);
             let before = raft.is_killed();
             raft.kill();

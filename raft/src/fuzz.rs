@@ -22,10 +22,10 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use labrt::storage::Persister;
-use labrt::time::{Duration, Instant};
 
 use crate::apply_msg::ApplyMsg;
 use crate::calls::Request;
@@ -82,19 +82,18 @@ struct FaultRates {
 
 impl FaultRates {
     fn draw() -> Self {
-        let mut rng = labrt::rng();
         // With few crashes, the servers apply many commands. With many crashes, some of
         // the crashes happen at rare moments.
-        let crashes = 1 << rng.between(2, 7);
+        let crashes = 1 << rand::random_range(2..=7);
         FaultRates {
-            lost: rng.below(300),
-            repeated: rng.below(200),
-            restarts: rng.below(crashes),
-            cuts: rng.below(30),
-            proposals: 5 + rng.below(100),
-            snapshots: rng.below(100),
-            ticks: 100 + rng.below(300),
-            pause: 1 << rng.between(3, 9),
+            lost: rand::random_range(0..300),
+            repeated: rand::random_range(0..200),
+            restarts: rand::random_range(0..crashes),
+            cuts: rand::random_range(0..30),
+            proposals: 5 + rand::random_range(0..100),
+            snapshots: rand::random_range(0..100),
+            ticks: 100 + rand::random_range(0..300),
+            pause: 1 << rand::random_range(3..=9),
         }
     }
 }
@@ -133,7 +132,7 @@ impl Cluster {
     }
 
     fn any_server(&self) -> usize {
-        labrt::rng().below(self.servers.len() as u64) as usize
+        rand::random_range(0..self.servers.len())
     }
 
     /// Does what `Raft::step` does.
@@ -215,13 +214,13 @@ impl Cluster {
         if self.messages.is_empty() {
             return;
         }
-        let place = labrt::rng().below(self.messages.len() as u64) as usize;
-        let message = match labrt::rng().chance(self.rates.repeated, 1000) {
+        let place = rand::random_range(0..self.messages.len());
+        let message = match rand::random_range(0..1000) < self.rates.repeated {
             true => self.messages[place].clone(),
             false => self.messages.swap_remove(place),
         };
         let (from, to) = (message.from, message.to);
-        let lost = labrt::rng().chance(self.rates.lost, 1000) || self.cut.contains(&(from, to));
+        let lost = rand::random_range(0..1000) < self.rates.lost || self.cut.contains(&(from, to));
         if message.reply.is_none() && !lost {
             self.request(message);
         } else {
@@ -277,7 +276,7 @@ impl Cluster {
         let id = self.any_server();
         let rates = &self.rates;
         let limits = [rates.restarts, rates.cuts, rates.proposals, rates.snapshots, rates.ticks];
-        let mut draw = labrt::rng().below(1000);
+        let mut draw = rand::random_range(0..1000);
         let event = limits.iter().position(|&limit| {
             let hit = draw < limit;
             draw = draw.saturating_sub(limit);
@@ -289,7 +288,7 @@ impl Cluster {
             Some(2) => self.propose(id),
             Some(3) => self.snapshot(id),
             Some(_) => {
-                self.now += Duration::from_millis(labrt::rng().below(self.rates.pause));
+                self.now += Duration::from_millis(rand::random_range(0..self.rates.pause));
                 self.tick(id);
             }
             None => self.deliver(),
@@ -304,7 +303,7 @@ impl Cluster {
             self.now += Duration::from_millis(10);
             for id in 0..self.servers.len() {
                 self.tick(id);
-                if labrt::rng().chance(1, 10) {
+                if rand::random_ratio(1, 10) {
                     self.propose(id);
                 }
             }

@@ -19,7 +19,7 @@
 //! use raft::{ApplyMsg, Raft};
 //!
 //! let persister = Arc::new(labrt::storage::Persister::new());
-//! let (apply_tx, apply_rx) = labrt::channel::bounded(0);
+//! let (apply_tx, apply_rx) = crossbeam_channel::bounded(0);
 //! let raft = Raft::make(ends, me, persister, apply_tx);
 //! if let Some((index, term)) = raft.start("x = 1") {
 //!     println!("will have index {index} if the leader of term {term} stays");
@@ -158,6 +158,10 @@
 //! * Pipelining: while a call to a peer is in flight, the leader does not send
 //!   new entries to this peer. If the call takes longer than a heartbeat
 //!   interval, the leader sends the next message anyway, with all new entries.
+
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
 
 mod apply;
 mod apply_msg;

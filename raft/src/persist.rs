@@ -250,7 +250,7 @@ mod tests {
 
     /// Records how many bytes each save appends to the log.
     #[derive(Default)]
-    struct AppendedBytes(labrt::sync::Mutex<Vec<usize>>);
+    struct AppendedBytes(parking_lot::Mutex<Vec<usize>>);
 
     impl labrt::storage::SaveObserver for AppendedBytes {
         fn before(&self, _: &labrt::storage::Change<'_>) {}

@@ -9,7 +9,7 @@
 //! leader goes back to an earlier entry. So a peer that does not answer gets
 //! every entry once, and after that only heartbeats.
 
-use labrt::time::Instant;
+use std::time::Instant;
 
 use crate::timing;
 
@@ -103,7 +103,7 @@ impl Progress {
 
 #[cfg(test)]
 mod tests {
-    use labrt::time::Duration;
+    use std::time::Duration;
 
     use super::*;
 

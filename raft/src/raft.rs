@@ -6,14 +6,14 @@
 //! not keep a killed Raft alive.
 
 use std::sync::{Arc, Weak};
+use std::thread;
+use std::time::Instant;
 
 use bytes::Bytes;
+use crossbeam_channel::{Receiver, Sender, TrySendError};
 use labrpc::ClientEnd;
-use labrt::channel::{self, Receiver, Sender, TrySendError};
 use labrt::storage::Persister;
-use labrt::sync::{Condvar, Mutex};
-use labrt::thread;
-use labrt::time::Instant;
+use parking_lot::{Condvar, Mutex};
 
 use crate::apply_msg::{ApplyMsg, Command};
 use crate::calls::Request;
@@ -61,7 +61,7 @@ impl Raft {
         log::debug!(target: "PERS", "S{id} begins in T{term} with the log up to {last}");
         // `kill` sends one message to stop the applier. The channel has room for this
         // message, so `kill` never waits.
-        let (stop, stopped) = channel::bounded(1);
+        let (stop, stopped) = crossbeam_channel::bounded(1);
         let raft = Arc::new_cyclic(|weak| Raft {
             peers,
             persister,
@@ -126,7 +126,7 @@ impl Raft {
     /// method never waits, so it works even after a simulation has failed. If
     /// the lock is held, the line says only that it is held.
     pub fn describe(&self) -> String {
-        let line = self.state.peek(ToString::to_string);
+        let line = self.state.try_lock().map(|state| state.to_string());
         let line = line.as_deref().and_then(|line| line.split_once(' '));
         line.map_or("(its lock is held)", |(_, state)| state).to_owned()
     }
@@ -177,7 +177,7 @@ impl Raft {
         drop(state);
         for (peer, request) in outbox {
             let (end, raft) = (self.peers[peer].clone(), Weak::clone(&self.weak));
-            thread::go("raft call", move || run_call(end, &raft, peer, request));
+            thread::spawn(move || run_call(end, &raft, peer, request));
         }
         Some(result)
     }
@@ -257,7 +257,7 @@ fn send(apply_tx: &Sender<ApplyMsg>, message: ApplyMsg, stop: &Receiver<()>) -> 
     match apply_tx.try_send(message) {
         Ok(()) => true,
         Err(TrySendError::Disconnected(_)) => false,
-        Err(TrySendError::Full(message)) => labrt::select! {
+        Err(TrySendError::Full(message)) => crossbeam_channel::select! {
             send(apply_tx, message) -> sent => sent.is_ok(),
             recv(stop) -> _ => false,
         },

@@ -75,8 +75,9 @@ impl State {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Instant;
+
     use labrt::storage::Persister;
-    use labrt::time::Instant;
 
     use super::*;
     use crate::apply_msg::ApplyMsg;

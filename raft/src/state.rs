@@ -21,8 +21,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt;
+use std::time::Instant;
 
-use labrt::time::Instant;
 use labrt::trace;
 
 use crate::apply_msg::ApplyMsg;

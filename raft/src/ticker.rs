@@ -1,6 +1,6 @@
 //! The timer rules (Figure 2, rules for followers, candidates and leaders).
 
-use labrt::time::Instant;
+use std::time::Instant;
 
 use crate::state::{Role, State};
 use crate::timing;

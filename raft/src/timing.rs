@@ -6,7 +6,7 @@
 //! of the requests and a tenth of the replies are lost. The tests want a leader
 //! within five seconds of a failure, and count the calls of an idle cluster.
 
-use labrt::time::Duration;
+use std::time::Duration;
 
 /// The longest time between two messages from the leader to a peer. So an idle
 /// leader sends each peer about eight messages a second. The tests allow an
@@ -42,5 +42,5 @@ pub(crate) const BATCHING_DELAY: Duration = Duration::from_millis(14);
 pub(crate) fn election_timeout() -> Duration {
     let micros = |timeout: Duration| timeout.as_micros() as u64;
     let (min, max) = (micros(ELECTION_TIMEOUT_MIN), micros(ELECTION_TIMEOUT_MAX));
-    Duration::from_micros(labrt::rng().between(min, max))
+    Duration::from_micros(rand::random_range(min..=max))
 }

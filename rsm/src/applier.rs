@@ -3,10 +3,10 @@
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use labrt::channel::Receiver;
+use crossbeam_channel::Receiver;
 use labrt::storage::Persister;
-use labrt::sync::Mutex;
 use labrt::trace;
+use parking_lot::Mutex;
 use raft::{ApplyMsg, Raft};
 
 use crate::compaction::Compaction;
@@ -130,8 +130,8 @@ impl<S: StateMachine> Drop for CloseOnExit<S> {
 
 #[cfg(test)]
 mod tests {
+    use crossbeam_channel::{Receiver, TryRecvError};
     use labrpc::codec::{decode, encode};
-    use labrt::channel::{Receiver, TryRecvError};
 
     use super::*;
     use crate::waiters::Found;

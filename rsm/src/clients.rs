@@ -5,9 +5,8 @@
 //! executed. So each request has an id, by which the servers recognise a retry.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
-
-use labrt::thread;
-use labrt::time::Duration;
+use std::thread;
+use std::time::Duration;
 
 use crate::rsm::NotLeader;
 use crate::sessions::RequestId;
@@ -29,7 +28,7 @@ impl Requests {
     /// Creates a new client. The client's id is a random number below 2^62, as
     /// in the course (`nrand`).
     pub fn new() -> Self {
-        Requests { client: labrt::rng().below(1 << 62), sequence: AtomicU64::new(0) }
+        Requests { client: rand::random_range(0..1 << 62), sequence: AtomicU64::new(0) }
     }
 
     /// Returns the id of the next request. A client makes only one request at a

@@ -111,6 +111,10 @@
 //!   request once.
 //! * `clients.rs`: the client side of a service.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod applier;
 mod clients;
 mod compaction;

@@ -2,13 +2,12 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::thread;
 
 use bytes::Bytes;
 use labrpc::{ClientEnd, Service};
-use labrt::channel;
 use labrt::storage::Persister;
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 use raft::Raft;
 use serde::{Deserialize, Serialize};
 
@@ -67,11 +66,11 @@ impl<S: StateMachine> Rsm<S> {
             machine.restore(&snapshot);
         }
         let shared = Shared::locked(machine);
-        let (apply_tx, messages) = channel::bounded(APPLY_CAPACITY);
+        let (apply_tx, messages) = crossbeam_channel::bounded(APPLY_CAPACITY);
         let raft = Raft::make(peers, me, Arc::clone(&persister), apply_tx);
         // `me` is unique only within a group of servers, but the id is unique within the
         // whole test.
-        let server_id = thread::server().unwrap_or(me);
+        let server_id = labrt::thread::server().unwrap_or(me);
         let applier = Applier {
             server_id,
             shared: Arc::clone(&shared),
@@ -118,11 +117,10 @@ impl<S: StateMachine> Rsm<S> {
     }
 
     /// Calls `look` with the state, as [`query`](Self::query) does. But this
-    /// method never waits for the lock, and never changes what happens in a
-    /// run. So reports can use this method even after a simulation has failed.
-    /// Returns `None` if the lock is held. `look` must not use labrt.
+    /// method never waits for the lock, so reports can use it even after a
+    /// simulation has failed. Returns `None` if the lock is held. `look` must not wait.
     pub fn peek<T>(&self, look: impl FnOnce(&S) -> T) -> Option<T> {
-        self.shared.peek(|shared| look(&shared.machine))
+        self.shared.try_lock().map(|shared| look(&shared.machine))
     }
 
     /// Returns whether this server believes that it is the leader.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 
 use crate::machine::StateMachine;
 use crate::waiters::Waiters;

@@ -9,7 +9,7 @@
 
 use std::collections::BTreeMap;
 
-use labrt::channel::{self, Receiver, Sender};
+use crossbeam_channel::{Receiver, Sender};
 
 /// The term and index of an entry. Positions have the same order as their
 /// entries in the log.
@@ -64,7 +64,7 @@ impl<R> Waiters<R> {
             None => {
                 // The channel has room for the one reply, so the applier never waits for a
                 // caller.
-                let (reply_tx, reply_rx) = channel::bounded(1);
+                let (reply_tx, reply_rx) = crossbeam_channel::bounded(1);
                 self.slots.insert(position, Slot::Caller(reply_tx));
                 Found::Wait(reply_rx)
             }
@@ -130,10 +130,12 @@ impl<R> Waiters<R> {
 
 #[cfg(test)]
 mod tests {
+    use crossbeam_channel::TryRecvError;
+
     use super::*;
 
     /// Returns what a caller that had to wait has received so far.
-    fn received<R>(found: &Found<R>) -> Result<R, channel::TryRecvError> {
+    fn received<R>(found: &Found<R>) -> Result<R, TryRecvError> {
         let Found::Wait(reply) = found else { panic!("the caller did not have to wait") };
         reply.try_recv()
     }
@@ -184,8 +186,8 @@ mod tests {
         let mut waiters = Waiters::new();
         let (old, new) = (waiters.register((2, 7)), waiters.register((4, 7)));
         deliver(&mut waiters, (3, 5), "of the leader in between");
-        assert_eq!(received(&old), Err(channel::TryRecvError::Disconnected));
-        assert_eq!(received(&new), Err(channel::TryRecvError::Empty));
+        assert_eq!(received(&old), Err(TryRecvError::Disconnected));
+        assert_eq!(received(&new), Err(TryRecvError::Empty));
         assert!(matches!(waiters.register((2, 8)), Found::Lost), "too late");
     }
 
@@ -198,11 +200,11 @@ mod tests {
         // leadership yet.
         let new = waiters.register((3, 8));
         waiters.end_terms(2);
-        assert_eq!(received(&old), Err(channel::TryRecvError::Disconnected));
+        assert_eq!(received(&old), Err(TryRecvError::Disconnected));
         waiters.lead(3);
-        assert_eq!(received(&new), Err(channel::TryRecvError::Empty));
+        assert_eq!(received(&new), Err(TryRecvError::Empty));
         waiters.close();
-        assert_eq!(received(&new), Err(channel::TryRecvError::Disconnected));
+        assert_eq!(received(&new), Err(TryRecvError::Disconnected));
         assert!(matches!(waiters.register((9, 9)), Found::Lost));
     }
 }

@@ -53,7 +53,8 @@ fn targets(owners: &Owners, gids: &[Gid]) -> BTreeMap<Gid, usize> {
 mod tests {
     use std::collections::BTreeSet;
 
-    use labrt::Generator;
+    use rand::rngs::SmallRng;
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 
@@ -96,22 +97,22 @@ mod tests {
     /// Makes random changes: groups join and leave, and single shards move.
     #[test]
     fn random_changes_are_balanced_with_the_fewest_moves() {
-        let mut rng = Generator::from_seed(4);
+        let mut rng = SmallRng::seed_from_u64(4);
         for _ in 0..100 {
             let (mut owners, mut gids) = ([NO_GROUP; N_SHARDS], BTreeSet::new());
             for _ in 0..30 {
-                for _ in 0..=rng.below(3) {
+                for _ in 0..rng.random_range(1..=3) {
                     // Up to twelve groups, which is more than the number of shards.
-                    let gid = 1 + rng.below(12);
+                    let gid = rng.random_range(1..=12);
                     if !gids.insert(gid) {
                         gids.remove(&gid);
                     }
                 }
                 let list = Vec::from_iter(gids.iter().copied());
                 owners = check(&owners, &list);
-                if !list.is_empty() && rng.chance(1, 2) {
-                    let shard = rng.below(N_SHARDS as u64) as usize;
-                    owners[shard] = list[rng.below(list.len() as u64) as usize];
+                if !list.is_empty() && rng.random_ratio(1, 2) {
+                    let shard = rng.random_range(0..N_SHARDS);
+                    owners[shard] = list[rng.random_range(0..list.len())];
                 }
             }
         }

@@ -86,6 +86,10 @@
 //! state machine, which has the list of configurations. `messages.rs` defines
 //! the calls. `clerk.rs` is the client, and `server.rs` the server.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod balance;
 mod clerk;
 mod config;

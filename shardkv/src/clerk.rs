@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 use rsm::{NotLeader, Requests, Servers};
 use shardctrler::{Config, Gid};
 

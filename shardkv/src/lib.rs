@@ -171,6 +171,10 @@
 //! * `service.rs`: the RPCs.
 //! * `messages.rs`: the arguments and errors of the RPCs.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod clerk;
 mod deprecated;
 mod group;

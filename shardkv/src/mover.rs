@@ -7,11 +7,11 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
-use labrt::channel::Receiver;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use crossbeam_channel::Receiver;
+use parking_lot::Mutex;
 use rsm::{NotLeader, Servers};
 use shardctrler::{Clerk, Gid};
 
@@ -94,7 +94,7 @@ impl<M: Machine> ShardSender<M> {
     fn send(self: &Arc<Self>, to: Gid) {
         if self.busy.lock().insert(to) {
             let sender = Arc::clone(self);
-            thread::go(format!("{} to G{to}", self.replica.name()), move || {
+            thread::spawn(move || {
                 sender.deliver(to);
                 sender.busy.lock().remove(&to);
                 sender.replica.wake_mover();

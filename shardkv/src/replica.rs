@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
+use crossbeam_channel::{Receiver, Sender};
 use labrpc::Service;
-use labrt::channel::{self, Receiver, Sender};
 use rsm::Rsm;
 
 use crate::group::{Group, Machine, Op};
@@ -25,7 +25,7 @@ impl<M: Machine> Replica<M> {
     /// Creates a copy of the group, and the channel that wakes its mover.
     pub(crate) fn new(name: String, rsm: Rsm<M>) -> (Arc<Self>, Receiver<()>) {
         // Capacity 1: one pending message is enough to wake the mover.
-        let (wake, wakeups) = channel::bounded(1);
+        let (wake, wakeups) = crossbeam_channel::bounded(1);
         (Arc::new(Replica { name, rsm, wake, killed: AtomicBool::new(false) }), wakeups)
     }
 

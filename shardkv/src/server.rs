@@ -2,10 +2,10 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::thread;
 
 use labrpc::{ClientEnd, Service};
 use labrt::storage::Persister;
-use labrt::thread;
 use rsm::Rsm;
 use shardctrler::Gid;
 
@@ -52,7 +52,7 @@ impl<M: Machine> ShardKv<M> {
         ctrlers: Vec<ClientEnd>,
         make_end: MakeEnd,
     ) -> Arc<Self> {
-        let server_id = thread::server().unwrap_or(me);
+        let server_id = labrt::thread::server().unwrap_or(me);
         let name = format!("S{server_id} G{}", machine.as_ref().gid());
         let rsm = Rsm::make(servers, me, persister, max_raft_state, machine);
         let (replica, wakeups) = Replica::new(name, rsm);

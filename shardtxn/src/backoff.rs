@@ -1,7 +1,7 @@
 //! Random pauses between retries.
 
-use labrt::thread;
-use labrt::time::Duration;
+use std::thread;
+use std::time::Duration;
 
 /// The longest pause before the first retry.
 const FIRST: Duration = Duration::from_millis(4);
@@ -25,7 +25,7 @@ impl Backoff {
     /// Pauses before the next retry.
     pub(crate) fn pause(&mut self) {
         let limit = self.0.as_micros() as u64;
-        thread::sleep(Duration::from_micros(labrt::rng().below(limit)));
+        thread::sleep(Duration::from_micros(rand::random_range(0..limit)));
         self.0 = LONGEST.min(2 * self.0);
     }
 }

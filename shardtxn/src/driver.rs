@@ -7,10 +7,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::thread;
+use std::time::Duration;
 
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 use rsm::NotLeader;
 use shardctrler::Gid;
 use shardkv::{KvError, ShardKv};
@@ -104,7 +104,7 @@ impl<M: Machine> Driver<M> {
         for (gid, peer) in self.query(|group| group.coordinator().uninformed(number)) {
             if self.telling.lock().insert((number, gid)) {
                 let driver = Arc::clone(self);
-                thread::go(format!("decision #{number} to G{gid}"), move || {
+                thread::spawn(move || {
                     // If this server no longer leads, the next leader tells the participant.
                     let is_leader = || driver.kv.is_leader();
                     if driver.links.call(&peer, ShardTxnClient::finish, is_leader).is_some() {
@@ -128,7 +128,7 @@ impl<M: Machine> Driver<M> {
                 self.tell(number);
             } else if !self.voting.lock().contains(&number) {
                 let driver = Arc::clone(self);
-                thread::go(format!("continue #{number}"), move || {
+                thread::spawn(move || {
                     // Ignore the outcome: the clerk asks for it again.
                     let _ = driver.complete(number);
                 });

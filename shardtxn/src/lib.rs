@@ -159,6 +159,10 @@
 //!   retries.
 //! * `events.rs`: locks and phases, as events for the timeline.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod backoff;
 mod changes;
 mod clerk;

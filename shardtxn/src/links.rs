@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, Instant};
 
-use labrt::channel;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::{Duration, Instant};
+use parking_lot::Mutex;
 use rsm::{NotLeader, Servers};
 use shardctrler::Gid;
 use shardkv::MakeEnd;
@@ -68,10 +67,10 @@ impl Links {
         is_last: impl Fn(&R) -> bool,
     ) -> BTreeMap<Gid, R> {
         let (deadline, count) = (Instant::now() + TIMEOUT, peers.len());
-        let (reply_tx, arriving) = channel::unbounded();
+        let (reply_tx, arriving) = crossbeam_channel::unbounded();
         for (gid, peer) in peers {
             let (links, reply_tx) = (Arc::clone(self), reply_tx.clone());
-            thread::go(format!("call of G{gid}"), move || {
+            thread::spawn(move || {
                 if let Some(reply) = links.call(&peer, call, || Instant::now() < deadline) {
                     // The send fails if the caller no longer waits.
                     let _ = reply_tx.send((gid, reply));

@@ -2,10 +2,10 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::thread;
 
 use labrpc::{ClientEnd, Service};
 use labrt::storage::Persister;
-use labrt::thread;
 use rsm::NotLeader;
 use shardctrler::Gid;
 use shardkv::{
@@ -79,7 +79,7 @@ impl<M: Machine> ShardTxn<M> {
         let driver = Driver::new(Arc::clone(&kv), Arc::clone(&links));
         let runs = Arc::clone(&driver);
         thread::Builder::new()
-            .name(format!("S{} transactions", thread::server().unwrap_or(me)))
+            .name(format!("S{} transactions", labrt::thread::server().unwrap_or(me)))
             .spawn(move || runs.run())
             .expect("the system can start a thread");
         Arc::new(ShardTxn { kv, links, driver })

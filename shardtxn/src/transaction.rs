@@ -20,7 +20,7 @@ pub type Writes = BTreeMap<String, Option<String>>;
 /// must get the same result. So the result must depend only on the two
 /// arguments, and not on time, random numbers or the order of a hash map. The
 /// server applies nothing else meanwhile, so the function must return soon. It
-/// must not use labrt.
+/// must not use threads, locks or channels.
 pub type Function = fn(argument: &str, values: &Values) -> Writes;
 
 /// The functions that transactions can call, by name. All servers of all groups

@@ -2,14 +2,18 @@
 //! Dolev, 1995). There is no leader: a client asks a majority for its values, and then stores a
 //! value on a majority. Any two majorities share a server.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::thread;
+use std::time::Duration;
 
 use labrpc::{ClientEnd, Service, codec};
 use labrt::storage::Persister;
-use labrt::sync::Mutex;
-use labrt::time::Duration;
-use labrt::{channel, thread};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 /// How long a client waits before it sends a request again.
@@ -57,8 +61,10 @@ impl Server {
 
     /// Describes the state for failure reports and for `lab explain`. It must not wait for a lock.
     pub fn describe(&self) -> String {
-        let text = |it: &Stamped| format!("version={} value={:?}", it.version, it.value);
-        self.current.peek(text).unwrap_or_else(|| "locked".to_owned())
+        match self.current.try_lock() {
+            Some(current) => format!("version={} value={:?}", current.version, current.value),
+            None => "locked".to_owned(),
+        }
     }
 }
 
@@ -114,7 +120,7 @@ impl Client {
         &self,
         call: impl Fn(&ReplicaClient) -> Option<T> + Copy + Send + 'static,
     ) -> Vec<T> {
-        let (sender, replies) = channel::unbounded();
+        let (sender, replies) = crossbeam_channel::unbounded();
         let is_done = Arc::new(AtomicBool::new(false));
         for end in &self.servers {
             let server = ReplicaClient::new(end.with_timeout(RETRY));

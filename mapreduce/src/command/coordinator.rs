@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use clap::Parser;
+use crossbeam_channel::Receiver;
 use indicatif::{ProgressBar, ProgressStyle};
 use labrpc::Server;
 use labrpc_socket::Listener;
-use labrt::channel::{self, Receiver};
-use labrt::time::{Duration, Instant};
 use mrapps::Counts;
 
 use super::connection::{Connection, looks_like_socket};
@@ -161,7 +161,7 @@ fn other_outputs_warning(reduces: u32) -> Option<String> {
 /// Sends the events of a job to a channel. The observer itself does not print,
 /// because printing may be slow and an observer must be fast.
 fn receive(observers: &mut Observers) -> Receiver<(Instant, Event)> {
-    let (sender, receiver) = channel::unbounded();
+    let (sender, receiver) = crossbeam_channel::unbounded();
     // If there is no receiver, the program is about to exit.
     observers.add(move |at, event| _ = sender.send((at, event.clone())));
     receiver

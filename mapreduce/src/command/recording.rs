@@ -7,8 +7,8 @@
 use std::fs::{self, File};
 use std::io::{self, BufWriter, ErrorKind, Write};
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
-use labrt::time::{Duration, Instant};
 use serde::Serialize;
 use timeline::Page;
 use timeline::bundle::{FACTS, FORMAT, Facts, LOG, PAGE, SERVERS, TRACE};

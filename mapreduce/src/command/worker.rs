@@ -6,11 +6,11 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::thread;
+use std::time::Duration;
 
 use clap::Parser;
 use labrpc_socket::dial;
-use labrt::thread;
-use labrt::time::Duration;
 use mrapps::{App, ProcessEnv};
 
 use super::connection::{Connection, socket_advice};
@@ -136,7 +136,7 @@ fn watch(
     job_end: Arc<JobEnd>,
     program: String,
 ) -> io::Result<()> {
-    thread::try_go("watch", move || {
+    thread::Builder::new().name("watch".to_owned()).spawn(move || {
         // The coordinator replies to a ping only after a delay, so the loop needs no
         // pause.
         while let Ok(reply) = retry_until_dead(|| client.ping(&member)) {
@@ -152,5 +152,6 @@ fn watch(
             printing::error_line!("{program}: {}", WorkerError::CoordinatorGone);
             std::process::exit(1);
         }
-    })
+    })?;
+    Ok(())
 }

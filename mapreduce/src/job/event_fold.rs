@@ -2,9 +2,10 @@
 //! computed from the job's events.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use labrt::Generator;
-use labrt::time::Duration;
+use rand::rngs::SmallRng;
+use rand::{RngExt, SeedableRng};
 
 use super::tests::{register_args, rules};
 use super::*;
@@ -108,25 +109,25 @@ impl Folded {
 /// Makes a random call. Tasks panic only in jobs with an even number of inputs.
 fn call(
     job: &mut Job,
-    rng: &mut Generator,
+    rng: &mut SmallRng,
     session: &mut u64,
     waiting: &mut BTreeMap<WorkerId, RequestArgs>,
     now: Instant,
 ) {
-    let worker = rng.below(WORKERS);
-    let task = match rng.below(2) {
-        0 => TaskId::Map(rng.below(job.files.len() as u64 + 1)),
-        _ => TaskId::Reduce(rng.below(job.reduces.len() as u64 + 1)),
+    let worker = rng.random_range(0..WORKERS);
+    let task = match rng.random_range(0..2) {
+        0 => TaskId::Map(rng.random_range(0..=job.files.len() as u64)),
+        _ => TaskId::Reduce(rng.random_range(0..=job.reduces.len() as u64)),
     };
-    match rng.below(12) {
+    match rng.random_range(0..12) {
         0 => {
             *session += 1;
             job.register(register_args(worker), *session);
         }
-        1 => job.close(rng.below(*session + 1)),
+        1 => job.close(rng.random_range(0..=*session)),
         2..7 => {
-            let member = Member { job: JobId(rng.below(20).min(1)), worker };
-            let (sequence, backups) = (rng.below(400), rng.chance(1, 2));
+            let member = Member { job: JobId(rng.random_range(0..20).min(1)), worker };
+            let (sequence, backups) = (rng.random_range(0..400), rng.random_ratio(1, 2));
             let args = RequestArgs { member, sequence, backups };
             if job.request(&args, *session) == Ok(None) {
                 waiting.insert(worker, args);
@@ -139,7 +140,7 @@ fn call(
                     app: "wc".into(),
                     task: "some task".into(),
                     message: "no".into(),
-                    record: rng.chance(1, 2).then_some(1),
+                    record: rng.random_ratio(1, 2).then_some(1),
                 }),
                 _ => {
                     let counts = [(INPUT_RECORDS.to_owned(), 1)].into();
@@ -161,18 +162,18 @@ fn running(job: &Job, worker: WorkerId) -> Option<TaskId> {
 /// Makes a report. Most reports name the task and the attempt that the worker has.
 fn report(
     job: &mut Job,
-    rng: &mut Generator,
+    rng: &mut SmallRng,
     worker: WorkerId,
     task: TaskId,
     outcome: Result<Done, TaskError>,
     session: u64,
     now: Instant,
 ) {
-    let task = running(job, worker).filter(|_| rng.chance(2, 3)).unwrap_or(task);
+    let task = running(job, worker).filter(|_| rng.random_ratio(2, 3)).unwrap_or(task);
     let tasks = if let TaskId::Map(_) = task { &job.maps } else { &job.reduces };
-    let held = tasks.held(task.number() as usize, worker).filter(|_| rng.chance(9, 10));
-    let attempt = held.unwrap_or_else(|| rng.below(20));
-    let member = Member { job: JobId(rng.below(20).min(1)), worker };
+    let held = tasks.held(task.number() as usize, worker).filter(|_| rng.random_ratio(9, 10));
+    let attempt = held.unwrap_or_else(|| rng.random_range(0..20));
+    let member = Member { job: JobId(rng.random_range(0..20).min(1)), worker };
     let args = ReportArgs { member, task, attempt, outcome };
     let (counts, output) = (job.judge(member, task, attempt).is_ok(), job.output(&args));
     assert!(output.is_none() || counts, "a report that does not count has no output");
@@ -186,18 +187,21 @@ fn report(
 fn events_describe_the_task_tables() {
     let mut ends = [0; 3];
     for seed in 0..300 {
-        let mut rng = Generator::from_seed(seed);
-        let files = (0..rng.between(1, 20)).map(|map| format!("in-{map}")).collect();
-        let policy: Box<dyn FailurePolicy> =
-            if rng.chance(1, 2) { Box::new(RetryOnly) } else { Box::new(BadRecords::default()) };
+        let mut rng = SmallRng::seed_from_u64(seed);
+        let files = (0..rng.random_range(1..=20)).map(|map| format!("in-{map}")).collect();
+        let policy: Box<dyn FailurePolicy> = if rng.random_ratio(1, 2) {
+            Box::new(RetryOnly)
+        } else {
+            Box::new(BadRecords::default())
+        };
         let rules = Rules { backups: true, ..rules(policy) };
-        let mut job = Job::new(JobId(1), files, rng.between(1, 20) as usize, rules);
+        let mut job = Job::new(JobId(1), files, rng.random_range(1..=20), rules);
         let (mut now, mut session, mut folded) = (Instant::now(), 0, Folded::default());
         let mut waiting = BTreeMap::new();
         let mut observers = Observers::default();
         let ledger = Ledger::observe(&mut observers);
         for _ in 0..400 {
-            now += Duration::from_millis(rng.below(2000));
+            now += Duration::from_millis(rng.random_range(0..2000));
             call(&mut job, &mut rng, &mut session, &mut waiting, now);
             for event in job.take_events() {
                 folded.apply(&event);

@@ -1,6 +1,6 @@
 //! Tests of a job, call by call.
 
-use labrt::time::Duration;
+use std::time::Duration;
 
 use super::*;
 use crate::bad_records::BadRecords;

@@ -172,17 +172,23 @@ mod tests {
     use crate::pairs::partition::{Partition, partitions};
     use crate::pairs::run::Run;
     use mrapps::ihash;
+    use rand::rngs::SmallRng;
+    use rand::{RngExt, SeedableRng};
 
     /// Compares runs with a map of vectors. The random keys and values cover all
     /// cases: long repeats, alternating values and empty text.
     #[test]
     fn runs_hold_what_was_emitted_in_order() {
-        let mut rng = labrt::Generator::from_seed(7);
+        let mut rng = SmallRng::seed_from_u64(7);
         let mut grouping = Grouping::default();
         let mut model: [BTreeMap<String, Vec<String>>; 3] = Default::default();
         for _ in 0..20_000 {
-            let key = "k".repeat(rng.below(20) as usize) + &rng.below(30).to_string();
-            let value = if rng.chance(1, 10) { String::new() } else { rng.below(3).to_string() };
+            let key = "k".repeat(rng.random_range(0..20)) + &rng.random_range(0..30).to_string();
+            let value = if rng.random_ratio(1, 10) {
+                String::new()
+            } else {
+                rng.random_range(0..3).to_string()
+            };
             grouping.emit(&key, &value);
             let partition = ihash(&key) as usize % 3;
             model[partition].entry(key).or_default().push(value);

@@ -1,8 +1,9 @@
 //! Delays the coordinator's exit until a browser that shows the status page has
 //! fetched the final status.
 
-use labrt::sync::{Condvar, Mutex};
-use labrt::time::{Duration, Instant};
+use std::time::{Duration, Instant};
+
+use parking_lot::{Condvar, Mutex};
 
 /// A page counts as open if it has fetched the status within this time. A page
 /// fetches the status twice a second.

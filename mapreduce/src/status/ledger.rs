@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
-use labrt::sync::Mutex;
-use labrt::time::{Duration, Instant};
+use parking_lot::Mutex;
 
 use super::snapshot::{Failure, Phase, Rates, Status, TaskSummary, WorkerState, WorkerStatus};
 use crate::counters::{self, INPUT_BYTES, INTERMEDIATE_BYTES, OUTPUT_BYTES};
@@ -374,7 +374,7 @@ mod tests {
     fn rates_of_any_number_are_finite() {
         let counts = [(INPUT_BYTES.to_owned(), u64::MAX)].into();
         let mut ledger = ledger(&Done { counts, ..Done::default() });
-        labrt::thread::sleep(Duration::from_millis(1));
+        std::thread::sleep(Duration::from_millis(1));
         let status = ledger.status();
         assert!(status.rates.input_bytes > 2.0 * u64::MAX as f64, "{:?}", status.rates);
         assert_eq!(status.counters[INPUT_BYTES], u64::MAX);

@@ -3,10 +3,10 @@
 use std::io;
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
+use std::thread;
 
 use labrpc_socket::Acceptor;
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 
 use super::audience::Audience;
 use super::http::{self, Response};
@@ -77,7 +77,9 @@ impl StatusPage {
                 watched.record_request(sent.is_ok() && ended);
             });
         };
-        thread::try_go("status listener", accept)
+        thread::Builder::new()
+            .name("status listener".to_owned())
+            .spawn(accept)
             .map_err(|error| format!("cannot serve {url}: {error}"))?;
         Ok(audience)
     }

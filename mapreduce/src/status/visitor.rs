@@ -3,9 +3,9 @@
 
 use std::io::{self, Read, Write};
 use std::net::Shutdown;
+use std::time::Duration;
 
 use labrpc_socket::{Pending, Timed};
-use labrt::time::Duration;
 
 /// How long a connection may take in total.
 const LIMIT: Duration = Duration::from_secs(2);

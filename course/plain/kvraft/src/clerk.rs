@@ -1,9 +1,10 @@
 //! The client.
 
+use std::thread;
+use std::time::Duration;
+
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 
 use crate::server::{Kind, KvClient, Op};
 
@@ -31,7 +32,7 @@ impl Clerk {
     pub fn new(servers: Vec<ClientEnd>) -> Clerk {
         let servers = servers.into_iter().map(KvClient::new).collect();
         let state = Mutex::new(State { leader: 0, count: 0 });
-        Clerk { servers, id: labrt::rng().next_u64(), state }
+        Clerk { servers, id: rand::random(), state }
     }
 
     /// Returns the value of a key, or an empty string if the key has none.

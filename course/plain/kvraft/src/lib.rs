@@ -10,6 +10,10 @@
 //! cargo test -p plain-tests --test kvraft 3A
 //! ```
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod clerk;
 mod server;
 

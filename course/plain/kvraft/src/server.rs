@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
+use crossbeam_channel::{Receiver, Sender, bounded};
 use labrpc::{ClientEnd, Service, codec};
-use labrt::channel::{Receiver, Sender, bounded};
 use labrt::storage::Persister;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 use raft::{ApplyMsg, Raft, raft_service};
 use serde::{Deserialize, Serialize};
 
@@ -126,7 +126,7 @@ impl KvServer {
         let state = Mutex::new(state);
         let server = Arc::new(KvServer { raft, persister, max_raft_state, state });
         let applier = Arc::clone(&server);
-        thread::go("kv applier", move || applier.apply(&applied));
+        thread::spawn(move || applier.apply(&applied));
         server
     }
 

@@ -1,11 +1,12 @@
 //! The clerk: the side of the service that runs in a client.
 
+use std::thread;
+use std::time::Duration;
+
 use kvsrv1::rpc::{GetArgs, KvClient, PutArgs};
 use kvsrv1::{KvClerk, KvError, Version};
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 
 /// How long a clerk waits after it has asked all servers without success.
 const PAUSE: Duration = Duration::from_millis(20);

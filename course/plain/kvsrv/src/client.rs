@@ -1,7 +1,7 @@
 //! The clerk: the side of the service that runs in a client.
 
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 
 use crate::common::{GetArgs, KvClient, PutAppendArgs};
 
@@ -17,7 +17,7 @@ impl Clerk {
     /// Creates a clerk. `server` is the connection to the server.
     pub fn new(server: ClientEnd) -> Clerk {
         let server = KvClient::new(server);
-        Clerk { server, id: labrt::rng().next_u64(), writes: Mutex::new(0) }
+        Clerk { server, id: rand::random(), writes: Mutex::new(0) }
     }
 
     /// Returns the value of a key, or an empty string if the key does not exist. Keeps

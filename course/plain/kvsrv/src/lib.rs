@@ -9,6 +9,10 @@
 //! cargo test -p plain-tests --test kvsrv-memory
 //! ```
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod client;
 mod common;
 mod server;

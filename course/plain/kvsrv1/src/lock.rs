@@ -1,8 +1,8 @@
 //! A lock for clients on different machines. The key with the lock's name holds the id of
 //! the client that has the lock, or an empty string.
 
-use labrt::thread;
-use labrt::time::Duration;
+use std::thread;
+use std::time::Duration;
 
 use crate::client::KvClerk;
 use crate::rpc::{KvError, Version};
@@ -20,7 +20,7 @@ pub struct Lock<'a> {
 impl<'a> Lock<'a> {
     /// Creates a client's access to a lock.
     pub fn new(clerk: &'a dyn KvClerk, name: &str) -> Lock<'a> {
-        Lock { clerk, name: name.to_owned(), id: labrt::rng().next_u64().to_string() }
+        Lock { clerk, name: name.to_owned(), id: rand::random::<u64>().to_string() }
     }
 
     /// Waits until no other client holds the lock, and takes it.

@@ -1,7 +1,7 @@
 //! The clerk: the side of the service that runs in a client.
 
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 
 use crate::common::{LockArgs, LockClient};
 
@@ -18,7 +18,7 @@ impl Clerk {
     /// Creates a clerk from its connections to the two servers.
     pub fn new(primary: ClientEnd, backup: ClientEnd) -> Clerk {
         let (primary, backup) = (LockClient::new(primary), LockClient::new(backup));
-        Clerk { primary, backup, id: labrt::rng().next_u64(), count: Mutex::new(0) }
+        Clerk { primary, backup, id: rand::random(), count: Mutex::new(0) }
     }
 
     /// Takes a lock. Returns `false` if somebody holds it already.

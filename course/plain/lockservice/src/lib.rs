@@ -8,6 +8,10 @@
 //! cargo test -p plain-tests --test lockservice
 //! ```
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod client;
 mod common;
 mod server;

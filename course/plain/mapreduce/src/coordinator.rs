@@ -2,9 +2,9 @@
 
 use std::fs;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
-use labrt::sync::Mutex;
-use labrt::time::{Duration, Instant};
+use parking_lot::Mutex;
 
 use crate::rpc::{CoordinatorService, Finished, Next, Phase, Task};
 
@@ -85,7 +85,7 @@ impl Coordinator {
         let maps = vec![Progress::Idle; files.len()];
         let reduces = vec![Progress::Idle; n_reduce];
         let state = Mutex::new(State { maps, reduces });
-        Arc::new(Coordinator { job: labrt::rng().next_u64(), files, state })
+        Arc::new(Coordinator { job: rand::random(), files, state })
     }
 
     /// Returns whether the whole job is done.

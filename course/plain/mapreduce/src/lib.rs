@@ -11,6 +11,10 @@
 //! cargo test -p plain-tests --test mapreduce MR
 //! ```
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod coordinator;
 mod rpc;
 mod worker;

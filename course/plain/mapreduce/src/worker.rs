@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::Duration;
 
 use labrpc::{ClientEnd, codec};
-use labrt::thread;
-use labrt::time::Duration;
 use mrapps::{App, Env, ihash};
 
 use crate::rpc::{CoordinatorClient, Finished, Next, Phase, Task};
@@ -87,7 +87,7 @@ impl Worker<'_> {
     /// Writes a file under a temporary name, so that no program reads an incomplete
     /// file. Returns the name.
     fn write(&self, bytes: &[u8]) -> PathBuf {
-        let temporary = self.folder.join(format!("tmp-{}", labrt::rng().next_u64()));
+        let temporary = self.folder.join(format!("tmp-{}", rand::random::<u64>()));
         fs::write(&temporary, bytes).expect("there is room");
         temporary
     }

@@ -1,8 +1,9 @@
 //! The clerk: the side of the service that runs in a client.
 
+use std::thread;
+
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 use viewservice::PING_INTERVAL;
 
 use crate::common::{Kind, MakeEnd, PbClient, Request};
@@ -27,7 +28,7 @@ impl Clerk {
     /// Creates a clerk. `view_service` is the connection to the view service.
     pub fn new(view_service: ClientEnd, make_end: MakeEnd) -> Clerk {
         let view_service = viewservice::Clerk::new("", view_service);
-        Clerk { view_service, make_end, id: labrt::rng().next_u64(), state: Mutex::default() }
+        Clerk { view_service, make_end, id: rand::random(), state: Mutex::default() }
     }
 
     /// Returns the value of a key, or an empty string if the key does not exist.

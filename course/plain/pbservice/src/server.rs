@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
 
 use labrpc::{ClientEnd, Service};
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 use viewservice::{PING_INTERVAL, View};
 
 use crate::common::{Data, Kind, MakeEnd, PbClient, PbService, Request, pb_service};
@@ -181,17 +181,17 @@ impl PbServer {
             state: Mutex::default(),
         });
         // A transfer may take long, so it must not delay the pings.
-        server.repeat("ticker", PbServer::tick);
-        server.repeat("transfer", |server| {
+        server.repeat(PbServer::tick);
+        server.repeat(|server| {
             let _one_request = server.one_request.lock();
             server.transfer_if_needed();
         });
         server
     }
 
-    fn repeat(self: &Arc<Self>, name: &'static str, work: fn(&PbServer)) {
+    fn repeat(self: &Arc<Self>, work: fn(&PbServer)) {
         let server = Arc::clone(self);
-        thread::go(name, move || {
+        thread::spawn(move || {
             while !server.killed() {
                 work(&server);
                 thread::sleep(PING_INTERVAL);

@@ -13,6 +13,10 @@
 //! cargo test -p plain-tests --test raft 2A
 //! ```
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod raft;
 
 pub use crate::raft::{ApplyMsg, Raft, raft_service};

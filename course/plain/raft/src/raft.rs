@@ -5,14 +5,14 @@
 //! state again when the reply arrives.
 
 use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use crossbeam_channel::Sender;
 use labrpc::{ClientEnd, Service, codec};
-use labrt::channel::Sender;
 use labrt::storage::Persister;
-use labrt::sync::{Condvar, Mutex};
-use labrt::thread;
-use labrt::time::{Duration, Instant};
+use parking_lot::{Condvar, Mutex};
 use serde::{Deserialize, Serialize};
 
 /// The interval at which the ticker checks the timer and looks for new entries.
@@ -112,7 +112,7 @@ impl State {
 
     /// Sets the timer to a new election timeout. (2A)
     fn restart_timer(&mut self) {
-        self.timer = Instant::now() + Duration::from_millis(labrt::rng().between(300, 600));
+        self.timer = Instant::now() + Duration::from_millis(rand::random_range(300..=600));
     }
 
     /// Replaces the log up to `index` by a snapshot. If the log has a different
@@ -352,7 +352,7 @@ impl Raft {
             leader_commit: state.commit_index,
         };
         let raft = Arc::clone(self);
-        thread::go("append entries", move || {
+        thread::spawn(move || {
             let client = PeerClient::new(raft.peers[peer].clone());
             let Some(reply) = client.append_entries(&args) else { return };
             let mut state = raft.state.lock();
@@ -378,7 +378,7 @@ impl Raft {
             data: state.snapshot.clone(),
         };
         let raft = Arc::clone(self);
-        thread::go("install snapshot", move || {
+        thread::spawn(move || {
             let client = PeerClient::new(raft.peers[peer].clone());
             let Some(term) = client.install_snapshot(&args) else { return };
             let mut state = raft.state.lock();
@@ -472,7 +472,7 @@ impl Raft {
         };
         for peer in (0..self.peers.len()).filter(|&peer| peer != self.me) {
             let (raft, args) = (Arc::clone(self), args.clone());
-            thread::go("request vote", move || raft.send_request_vote(peer, &args));
+            thread::spawn(move || raft.send_request_vote(peer, &args));
         }
         self.count_vote(state);
     }
@@ -536,8 +536,8 @@ impl Raft {
         let (state, to_apply) = (Mutex::new(state), Condvar::new());
         let raft = Arc::new(Raft { peers, me, persister, state, to_apply });
         let (ticker, applier) = (Arc::clone(&raft), Arc::clone(&raft));
-        thread::go("ticker", move || ticker.ticker());
-        thread::go("applier", move || applier.applier(&apply_tx));
+        thread::spawn(move || ticker.ticker());
+        thread::spawn(move || applier.applier(&apply_tx));
         raft
     }
 }

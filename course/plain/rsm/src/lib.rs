@@ -10,6 +10,11 @@
 //! cargo test -p plain-tests --test rsm 4A
 //! ```
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[allow(unused_imports)]
+#[macro_use]
+extern crate labstd as std;
+
 mod rsm;
 
 pub use crate::rsm::{NotLeader, Rsm, StateMachine};

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
+use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded};
 use labrpc::{ClientEnd, codec};
-use labrt::channel::{Receiver, RecvTimeoutError, Sender, bounded};
 use labrt::storage::Persister;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 use raft::{ApplyMsg, Raft};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -78,7 +78,7 @@ impl<S: StateMachine> Rsm<S> {
             max_raft_state,
             state: Arc::clone(&state),
         };
-        thread::go("reader", move || reader.run(&applied));
+        thread::spawn(move || reader.run(&applied));
         Rsm { raft, state }
     }
 
@@ -92,7 +92,7 @@ impl<S: StateMachine> Rsm<S> {
     pub fn submit(&self, op: &S::Op) -> Result<S::Reply, NotLeader> {
         // The operation at the index may be another one, if a new leader has replaced this
         // one. The id shows which operation it is.
-        let id = labrt::rng().next_u64();
+        let id: u64 = rand::random();
         // Hold the lock until the caller is in `waiting`. Otherwise the reader could execute
         // the operation too early, and would not find the caller.
         let mut state = self.state.lock();

@@ -1,11 +1,11 @@
 //! The clerk: the side of the controller that runs in a client.
 
 use std::collections::BTreeMap;
+use std::thread;
+use std::time::Duration;
 
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 
 use crate::common::{
     Config, CtrlerClient, JoinArgs, LeaveArgs, MoveArgs, QueryArgs, RequestId, WrongLeader,
@@ -26,7 +26,7 @@ impl Clerk {
     /// Creates a clerk. `servers` has the connections to all servers, in any order.
     pub fn new(servers: Vec<ClientEnd>) -> Clerk {
         let servers = servers.into_iter().map(CtrlerClient::new).collect();
-        Clerk { servers, id: labrt::rng().next_u64(), requests: Mutex::new(0) }
+        Clerk { servers, id: rand::random(), requests: Mutex::new(0) }
     }
 
     /// Adds groups: their gids, each with the names of its servers.

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
 use bytes::Bytes;
+use crossbeam_channel::{Receiver, Sender, bounded};
 use labrpc::{ClientEnd, Service, codec};
-use labrt::channel::{Receiver, Sender, bounded};
 use labrt::storage::Persister;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 use raft::{ApplyMsg, Raft, raft_service};
 use serde::{Deserialize, Serialize};
 
@@ -175,7 +175,7 @@ impl ShardCtrler {
         let raft = Raft::make(servers, me, persister, messages);
         let ctrler = Arc::new(ShardCtrler { me, raft, state: Mutex::new(state) });
         let applier = Arc::clone(&ctrler);
-        thread::go("ctrler applier", move || applier.applier(&applied));
+        thread::spawn(move || applier.applier(&applied));
         ctrler
     }
 
@@ -197,8 +197,8 @@ impl ShardCtrler {
 
     /// Describes this server in the report of a failed test.
     pub fn describe(&self) -> String {
-        // The run has stopped, so nobody would release the lock. `peek` does not wait for it.
-        let newest = self.state.peek(|state| format!("{:?}", state.newest()));
+        // The run has stopped, so nobody would release the lock. `try_lock` does not wait for it.
+        let newest = self.state.try_lock().map(|state| format!("{:?}", state.newest()));
         format!("S{}: {}", self.me, newest.unwrap_or_else(|| "its state is locked".to_owned()))
     }
 }

@@ -3,10 +3,11 @@
 //! A clerk first asks the controller which group serves a key's shard. Then it asks the
 //! servers of that group.
 
+use std::thread;
+use std::time::Duration;
+
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 use shardctrler::Config;
 
 use crate::common::{GetArgs, KvClient, KvError, MakeEnd, PutAppendArgs, PutOrAppend, key2shard};
@@ -32,7 +33,7 @@ impl Clerk {
             ctrler: shardctrler::Clerk::new(ctrlers),
             config: Mutex::new(Config::default()),
             make_end,
-            id: labrt::rng().next_u64(),
+            id: rand::random(),
             requests: Mutex::new(0),
         }
     }

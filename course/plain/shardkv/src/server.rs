@@ -7,14 +7,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::Duration;
 
 use bytes::Bytes;
+use crossbeam_channel::{Receiver, Sender, bounded};
 use labrpc::{ClientEnd, Service, codec};
-use labrt::channel::{Receiver, Sender, bounded};
 use labrt::storage::Persister;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 use raft::{ApplyMsg, Raft, raft_service};
 use serde::{Deserialize, Serialize};
 use shardctrler::{Config, N_SHARDS};
@@ -308,8 +308,8 @@ impl ShardKv {
             state: Mutex::new(State { data, waiting: BTreeMap::new() }),
         });
         let (applier, poller) = (Arc::clone(&kv), Arc::clone(&kv));
-        thread::go("kv applier", move || applier.applier(&applied));
-        thread::go("kv poller", move || poller.poll());
+        thread::spawn(move || applier.applier(&applied));
+        thread::spawn(move || poller.poll());
         kv
     }
 
@@ -336,8 +336,8 @@ impl ShardKv {
 
     /// Describes this server in the report of a failed test.
     pub fn describe(&self) -> String {
-        // The run has stopped, so nobody would release the lock. `peek` does not wait for it.
-        let data = self.state.peek(|state| format!("{:?}", state.data));
+        // The run has stopped, so nobody would release the lock. `try_lock` does not wait for it.
+        let data = self.state.try_lock().map(|state| format!("{:?}", state.data));
         let data = data.unwrap_or_else(|| "its state is locked".to_owned());
         format!("S{}: {data}", self.me)
     }

@@ -1,10 +1,11 @@
 //! The clerk: the side of the service that runs in a client.
 
+use std::thread;
+use std::time::Duration;
+
 use kvsrv1::rpc::PutArgs;
 use kvsrv1::{KvClerk, KvError, Version};
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 
 use crate::shardcfg::{ShardConfig, key2shard};
 use crate::shardctrler::{MakeEnd, ShardCtrler};

@@ -8,6 +8,10 @@
 //! cargo test -p plain-tests --test shardkv1 5A
 //! ```
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod client;
 #[path = "../../../../editions/y2025/shardkv1/src/shardcfg.rs"]
 pub mod shardcfg;

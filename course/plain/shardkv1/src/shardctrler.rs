@@ -1,11 +1,11 @@
 //! The controller: it changes the configuration, and moves the shards.
 
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
 use kvsrv1::{Clerk, KvClerk, KvError, Version};
 use labrpc::ClientEnd;
-use labrt::thread;
-use labrt::time::Duration;
 
 use crate::shardcfg::{Gid, N_SHARDS, ShardConfig};
 use crate::shardgrp;

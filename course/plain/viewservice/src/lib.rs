@@ -8,7 +8,11 @@
 //! cargo test -p plain-tests --test viewservice
 //! ```
 
-use labrt::time::Duration;
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
+use std::time::Duration;
 
 mod client;
 mod common;

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
 
 use labrpc::Service;
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 
 use crate::common::{PingArgs, View, ViewService, view_service};
 use crate::{DEAD_PINGS, PING_INTERVAL};
@@ -99,7 +99,7 @@ impl ViewServer {
         let (dead, state) = (AtomicBool::new(false), Mutex::default());
         let server = Arc::new(ViewServer { dead, state });
         let ticker = Arc::clone(&server);
-        thread::go("ticker", move || {
+        thread::spawn(move || {
             while !ticker.killed() {
                 ticker.tick();
                 thread::sleep(PING_INTERVAL);

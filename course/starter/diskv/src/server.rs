@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use labrpc::{ClientEnd, Service};
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 
 use crate::common::{GetArgs, KvError, KvService, MakeEnd, PutAppendArgs, kv_service};
 use crate::disk::Disk;

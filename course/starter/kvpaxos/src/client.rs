@@ -8,14 +8,14 @@ use crate::common::{KvClient, PutOrAppend};
 pub struct Clerk {
     servers: Vec<KvClient>,
     // Your data here. The functions below take `&self`, so data that they change needs a
-    // `labrt::sync::Mutex`.
+    // `parking_lot::Mutex`.
 }
 
 impl Clerk {
     /// Creates a clerk. `servers` has the connections to all servers, in any order.
     /// In Go: `MakeClerk`.
     pub fn new(servers: Vec<ClientEnd>) -> Clerk {
-        // Your code here. `labrt::rng().next_u64()` returns a random number.
+        // Your code here. `rand::random::<u64>()` returns a random number.
         Clerk { servers: servers.into_iter().map(KvClient::new).collect() }
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use labrpc::{ClientEnd, Service};
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 use paxos::Paxos;
 use serde::{Deserialize, Serialize};
 
@@ -75,9 +75,9 @@ impl KvPaxos {
 
     /// Describes this server in the report of a failed test.
     pub fn describe(&self) -> String {
-        // The run has stopped, so a thread that holds the lock never releases it. `peek` does
+        // The run has stopped, so a thread that holds the lock never releases it. `try_lock` does
         // not wait for the lock.
-        let state = self.state.peek(|state| format!("{state:?}"));
+        let state = self.state.try_lock().map(|state| format!("{state:?}"));
         state.unwrap_or_else(|| "its state is locked".to_owned())
     }
 }

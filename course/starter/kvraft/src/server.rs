@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
 
 use bytes::Bytes;
+use crossbeam_channel::{Receiver, bounded};
 use labrpc::{ClientEnd, Service};
-use labrt::channel::{Receiver, bounded};
 use labrt::storage::Persister;
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 use raft::{ApplyMsg, Raft, raft_service};
 use serde::{Deserialize, Serialize};
 
@@ -92,7 +92,7 @@ impl KvServer {
         let server = Arc::new(KvServer { me, raft, persister, max_raft_state, dead, state });
 
         let applier = Arc::clone(&server);
-        thread::go("kv applier", move || applier.applier(&applied));
+        thread::spawn(move || applier.applier(&applied));
         server
     }
 
@@ -121,9 +121,9 @@ impl KvServer {
 
     /// Describes this server in the report of a failed test.
     pub fn describe(&self) -> String {
-        // The run has stopped, so a thread that holds the lock never releases it. `peek` does
+        // The run has stopped, so a thread that holds the lock never releases it. `try_lock` does
         // not wait for the lock.
-        let state = self.state.peek(|state| format!("{state:?}"));
+        let state = self.state.try_lock().map(|state| format!("{state:?}"));
         state.unwrap_or_else(|| "its state is locked".to_owned())
     }
 }

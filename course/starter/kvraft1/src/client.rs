@@ -8,7 +8,7 @@ use labrpc::ClientEnd;
 pub struct Clerk {
     servers: Vec<KvClient>,
     // Your data here. The functions below take `&self`, so data that they change needs a
-    // `labrt::sync::Mutex`.
+    // `parking_lot::Mutex`.
 }
 
 impl Clerk {

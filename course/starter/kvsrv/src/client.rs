@@ -8,13 +8,13 @@ use crate::common::KvClient;
 pub struct Clerk {
     server: KvClient,
     // Your data here. The functions below take `&self`, so data that they change needs a
-    // `labrt::sync::Mutex`.
+    // `parking_lot::Mutex`.
 }
 
 impl Clerk {
     /// Creates a clerk. `server` is the connection to the server. In Go: `MakeClerk`.
     pub fn new(server: ClientEnd) -> Clerk {
-        // Your code here. `labrt::rng().next_u64()` returns a random number.
+        // Your code here. `rand::random::<u64>()` returns a random number.
         Clerk { server: KvClient::new(server) }
     }
 

@@ -26,14 +26,18 @@
 //! Keep the names and types of [`KvServer::make`], [`KvServer::services`], and all
 //! public functions of [`Clerk`]. Everything else is yours to change.
 //!
-//! Take threads, locks, the time and random numbers from `labrt`, not from `std`. The
-//! tests can then repeat a run from its seed. `cargo clippy -p kvsrv` names the
-//! replacement for each item of `std`.
+//! Use the threads and the clock of `std`, `parking_lot`, `crossbeam_channel` and `rand` as
+//! in any Rust program. The line `extern crate labstd as std` in `lib.rs` lets the tests run
+//! them in a simulator, which repeats a run from its seed.
 
 // With this line, the compiler accepts missing documentation and unnecessary `pub`s.
 #![allow(missing_docs, unreachable_pub)]
 // Remove this line when your code is complete. The compiler then reports unused code.
 #![allow(dead_code, unused_variables)]
+
+// Keep this: it makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
 
 mod client;
 mod common;

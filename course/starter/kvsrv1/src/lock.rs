@@ -11,13 +11,13 @@ pub struct Lock<'a> {
     /// The key in which you can store the state of the lock.
     name: String,
     // Your data here. The functions below take `&self`, so data that they change needs a
-    // `labrt::sync::Mutex`.
+    // `parking_lot::Mutex`.
 }
 
 impl<'a> Lock<'a> {
     /// Creates a client's access to a lock. In Go: `MakeLock`.
     pub fn new(clerk: &'a dyn KvClerk, name: &str) -> Lock<'a> {
-        // Your code here. `labrt::rand_value(8)` (`RandValue` in Go) returns a random string.
+        // Your code here. `rand::random::<u64>()` returns a random number. In Go: `RandValue`.
         Lock { clerk, name: name.to_owned() }
     }
 
@@ -26,7 +26,7 @@ impl<'a> Lock<'a> {
         // `put` may return `Maybe`. What must you store in the key, so that you can find out
         // whether this client has the lock?
         //
-        // Call `labrt::thread::sleep` before you look again at a lock that another client
+        // Call `std::thread::sleep` before you look again at a lock that another client
         // holds.
         todo!("2: wait for the lock, and take it")
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use labrpc::Service;
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 
 use crate::rpc::{GetArgs, KvError, KvService, PutArgs, Version, kv_service};
 

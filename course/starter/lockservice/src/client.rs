@@ -9,13 +9,13 @@ pub struct Clerk {
     primary: LockClient,
     backup: LockClient,
     // Your data here. The functions below take `&self`, so data that they change needs a
-    // `labrt::sync::Mutex`.
+    // `parking_lot::Mutex`.
 }
 
 impl Clerk {
     /// Creates a clerk from its connections to the two servers. In Go: `MakeClerk`.
     pub fn new(primary: ClientEnd, backup: ClientEnd) -> Clerk {
-        // Your code here. `labrt::rng().next_u64()` returns a random number.
+        // Your code here. `rand::random::<u64>()` returns a random number.
         Clerk { primary: LockClient::new(primary), backup: LockClient::new(backup) }
     }
 

@@ -1,10 +1,10 @@
 //! A server, which is the primary or the backup.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use labrpc::{ClientEnd, Service};
-use labrt::collections::HashMap;
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 
 use crate::common::{LockArgs, LockClient, LockService, lock_service};
 
@@ -40,7 +40,7 @@ impl LockServer {
     /// `None`. In Go: `StartServer`.
     pub fn make(backup: Option<ClientEnd>) -> Arc<LockServer> {
         let state = State {
-            held: HashMap::default(),
+            held: HashMap::new(),
             // Your initialization code here.
         };
         let backup = backup.map(LockClient::new);

@@ -35,14 +35,18 @@
 //! | `mrtmp.JOB-res-R` | the results of reduce task R, in ascending order of the keys |
 //! | `mrtmp.JOB` | all results, one line `key: value` each |
 //!
-//! Take threads, locks, the time and random numbers from `labrt`, not from `std`. The tests
-//! can then repeat a run from its seed. `cargo clippy -p mapreduce-library` names the
-//! replacement for each item of `std`.
+//! Use the threads and the clock of `std`, `parking_lot`, `crossbeam_channel` and `rand` as
+//! in any Rust program. The line `extern crate labstd as std` in `lib.rs` lets the tests run
+//! them in a simulator, which repeats a run from its seed.
 
 // With this line, the compiler accepts missing documentation and unnecessary `pub`s.
 #![allow(missing_docs, unreachable_pub)]
 // Remove this line when your code is complete. The compiler then reports unused code.
 #![allow(dead_code, unused_variables)]
+
+// Keep this: it makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
 
 mod ii;
 #[path = "../../../../editions/y2015/mapreduce-library/src/master.rs"]

@@ -1,6 +1,6 @@
 //! Schedules the tasks of one phase (parts 1C and 1D).
 
-use labrt::channel::Receiver;
+use crossbeam_channel::Receiver;
 
 use crate::protocol::{DoTaskArgs, WorkerClient};
 
@@ -11,6 +11,6 @@ pub(crate) fn schedule(tasks: Vec<DoTaskArgs>, workers: &Receiver<WorkerClient>)
     // `worker.do_task(&task)` runs a task on a worker, and waits until the task is done. It
     // returns `None` if the worker is lost.
     //
-    // A worker does one task at a time. `labrt::thread::go("name", || ...)` starts a thread.
+    // A worker does one task at a time. `std::thread::spawn(|| ...)` starts a thread.
     todo!("1C: give all tasks to the workers; 1D: give a task to another worker if one is lost")
 }

@@ -10,7 +10,7 @@ use crate::rpc::{CoordinatorService, ExampleArgs, ExampleReply};
 /// The coordinator of a job.
 pub struct Coordinator {
     // Your data here. Many workers call at the same time, so put everything that changes
-    // into a `labrt::sync::Mutex`.
+    // into a `parking_lot::Mutex`.
 }
 
 /// The handlers of the workers' calls. Each call runs on a thread of its own.

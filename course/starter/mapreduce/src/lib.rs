@@ -60,12 +60,15 @@
 //! | [`coordinator_service`] | the handlers that workers call |
 //! | [`work`] | the life of a worker |
 //!
-//! Take threads, locks, the time and random numbers from `labrt`, not from `std`. To see
-//! what your programs do, print lines with `printing::error_line!`. If a program fails in
-//! a test, the test shows the last lines that the program printed.
+//! To see what your programs do, print lines with `printing::error_line!`. If a program
+//! fails in a test, the test shows the last lines that the program printed.
 
 // With this line, the compiler accepts missing documentation and unnecessary `pub`s.
 #![allow(missing_docs, unreachable_pub)]
+
+// Keep this: it makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
 
 mod coordinator;
 mod rpc;

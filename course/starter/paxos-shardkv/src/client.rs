@@ -3,10 +3,11 @@
 //! A clerk first asks the shard master which group serves a key's shard. Then it asks the
 //! servers of that group.
 
+use std::thread;
+use std::time::Duration;
+
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 use paxos_shardmaster::Config;
 
 use crate::common::{GetArgs, KvClient, KvError, MakeEnd, PutAppendArgs, PutOrAppend, key2shard};

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::Duration;
 
 use labrpc::{ClientEnd, Service};
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 use paxos::Paxos;
 use serde::{Deserialize, Serialize};
 
@@ -81,7 +81,7 @@ impl ShardKv {
             state: Mutex::new(state),
         });
         let ticker = Arc::clone(&server);
-        thread::go("ticker", move || {
+        thread::spawn(move || {
             while !ticker.killed() {
                 ticker.tick();
                 thread::sleep(Duration::from_millis(250));

@@ -1,8 +1,9 @@
 //! The clerk: the side of the shard master that runs in a client. It is complete.
 
+use std::thread;
+use std::time::Duration;
+
 use labrpc::ClientEnd;
-use labrt::thread;
-use labrt::time::Duration;
 
 use crate::common::{Config, JoinArgs, Killed, LeaveArgs, MasterClient, MoveArgs, QueryArgs};
 

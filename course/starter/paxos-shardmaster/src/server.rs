@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use labrpc::{ClientEnd, Service};
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 use paxos::Paxos;
 use serde::{Deserialize, Serialize};
 

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use labrpc::{ClientEnd, Service};
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 /// What a peer knows about an instance.
@@ -84,7 +84,7 @@ impl Paxos {
         // This starts a thread:
         //
         // let paxos = Arc::clone(self);
-        // labrt::thread::go("proposer", move || paxos.propose(seq, value));
+        // std::thread::spawn(move || paxos.propose(seq, value));
         todo!("3A: start a thread that proposes the value until the instance is decided")
     }
 
@@ -133,9 +133,9 @@ impl Paxos {
 
     /// Describes this peer in the report of a failed test.
     pub fn describe(&self) -> String {
-        // The run has stopped, so a thread that holds the lock never releases it. `peek` does
+        // The run has stopped, so a thread that holds the lock never releases it. `try_lock` does
         // not wait for the lock.
-        let state = self.state.peek(|state| format!("{state:?}"));
+        let state = self.state.try_lock().map(|state| format!("{state:?}"));
         state.unwrap_or_else(|| "its state is locked".to_owned())
     }
 

@@ -9,14 +9,14 @@ pub struct Clerk {
     view_service: viewservice::Clerk,
     make_end: MakeEnd,
     // Your data here. The functions below take `&self`, so data that they change needs a
-    // `labrt::sync::Mutex`.
+    // `parking_lot::Mutex`.
 }
 
 impl Clerk {
     /// Creates a clerk. `view_service` is the connection to the view service.
     /// In Go: `MakeClerk`.
     pub fn new(view_service: ClientEnd, make_end: MakeEnd) -> Clerk {
-        // Your code here. `labrt::rng().next_u64()` returns a random number.
+        // Your code here. `rand::random::<u64>()` returns a random number.
         Clerk { view_service: viewservice::Clerk::new("", view_service), make_end }
     }
 

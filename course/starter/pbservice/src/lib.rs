@@ -44,6 +44,10 @@
 // Remove this line when your code is complete. The compiler then reports unused code.
 #![allow(dead_code, unused_variables)]
 
+// Keep this: it makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod client;
 mod common;
 mod server;

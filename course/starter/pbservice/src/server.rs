@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
 
 use labrpc::{ClientEnd, Service};
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 use viewservice::PING_INTERVAL;
 
 use crate::common::{GetArgs, KvError, MakeEnd, PbService, PutAppendArgs, pb_service};
@@ -58,7 +58,7 @@ impl PbServer {
         });
 
         let ticker = Arc::clone(&server);
-        thread::go("ticker", move || {
+        thread::spawn(move || {
             while !ticker.killed() {
                 ticker.tick();
                 thread::sleep(PING_INTERVAL);

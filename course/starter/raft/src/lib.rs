@@ -60,11 +60,9 @@
 //! heartbeats per second, which is fewer than in the paper. So your election timeout
 //! must be longer than the 150 to 300 ms in the paper.
 //!
-//! # Threads, locks and time
-//!
-//! Take threads, locks, channels, the time and random numbers from `labrt`, not from
-//! `std`. The tests can then simulate minutes in milliseconds, and repeat a run from
-//! its seed. `cargo clippy -p raft` names the replacement for each item of `std`.
+//! Use the threads and the clock of `std`, `parking_lot`, `crossbeam_channel` and `rand` as
+//! in any Rust program. The line `extern crate labstd as std` in `lib.rs` lets the tests run
+//! them in a simulator, which repeats a run from its seed.
 //!
 //! To see what your servers do, write log lines like the one in [`Raft::make`], and
 //! run one test with `VERBOSE=1`:
@@ -77,6 +75,10 @@
 #![allow(missing_docs, unreachable_pub)]
 // Remove this line when your code is complete. The compiler then reports unused code.
 #![allow(dead_code, unused_variables)]
+
+// Keep this: it makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
 
 mod raft;
 

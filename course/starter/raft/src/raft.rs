@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::Duration;
 
 use bytes::Bytes;
+use crossbeam_channel::Sender;
 use labrpc::{ClientEnd, Service};
-use labrt::channel::Sender;
 use labrt::storage::Persister;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 /// A message from Raft to the service on the same server.
@@ -120,7 +120,7 @@ impl Raft {
     ///
     /// ```text
     /// let raft = Arc::clone(self);
-    /// thread::go("request vote", move || {
+    /// thread::spawn(move || {
     ///     let reply = raft.send_request_vote(server, &args);
     ///     // Now lock the state again. It may have changed meanwhile.
     /// });
@@ -155,7 +155,7 @@ impl Raft {
         while !self.killed() {
             self.tick();
             // A random pause, so that the servers do not all act at the same moment.
-            thread::sleep(Duration::from_millis(labrt::rng().between(50, 350)));
+            thread::sleep(Duration::from_millis(rand::random_range(50..=350)));
         }
     }
 
@@ -179,9 +179,9 @@ impl Raft {
 
     /// Describes this server in the report of a failed test.
     pub fn describe(&self) -> String {
-        // The run has stopped, so a thread that holds the lock never releases it. `peek` does
+        // The run has stopped, so a thread that holds the lock never releases it. `try_lock` does
         // not wait for the lock.
-        let state = self.state.peek(|state| format!("{state:?}"));
+        let state = self.state.try_lock().map(|state| format!("{state:?}"));
         state.unwrap_or_else(|| "its state is locked".to_owned())
     }
 
@@ -206,9 +206,9 @@ impl Raft {
         let raft = Arc::new(Raft { peers, me, persister, dead, state });
 
         let ticker = Arc::clone(&raft);
-        thread::go("ticker", move || ticker.ticker());
+        thread::spawn(move || ticker.ticker());
         let applier = Arc::clone(&raft);
-        thread::go("applier", move || applier.applier(&apply_tx));
+        thread::spawn(move || applier.applier(&apply_tx));
         raft
     }
 }

@@ -2,13 +2,13 @@
 //! start.
 
 use std::sync::Arc;
+use std::thread;
 
 use bytes::Bytes;
+use crossbeam_channel::{Receiver, bounded};
 use labrpc::ClientEnd;
-use labrt::channel::{Receiver, bounded};
 use labrt::storage::Persister;
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 use raft::{ApplyMsg, Raft};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -87,7 +87,7 @@ impl<S: StateMachine> Rsm<S> {
             max_raft_state,
             state: Arc::clone(&state),
         };
-        thread::go("reader", move || reader.run(&applied));
+        thread::spawn(move || reader.run(&applied));
         Rsm { me, raft, state }
     }
 

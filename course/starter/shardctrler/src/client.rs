@@ -1,10 +1,10 @@
 //! The clerk: the side of the controller that runs in a client.
 
 use std::collections::BTreeMap;
+use std::thread;
+use std::time::Duration;
 
 use labrpc::ClientEnd;
-use labrt::thread;
-use labrt::time::Duration;
 
 use crate::common::{Config, CtrlerClient, JoinArgs, LeaveArgs, MoveArgs, QueryArgs, WrongLeader};
 

@@ -1,13 +1,13 @@
 //! One server of the controller, on top of one Raft server.
 
 use std::sync::Arc;
+use std::thread;
 
 use bytes::Bytes;
+use crossbeam_channel::{Receiver, bounded};
 use labrpc::{ClientEnd, Service};
-use labrt::channel::{Receiver, bounded};
 use labrt::storage::Persister;
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 use raft::{ApplyMsg, Raft, raft_service};
 use serde::{Deserialize, Serialize};
 
@@ -84,7 +84,7 @@ impl ShardCtrler {
         let server = Arc::new(ShardCtrler { me, raft, state: Mutex::new(state) });
 
         let applier = Arc::clone(&server);
-        thread::go("controller's applier", move || applier.applier(&applied));
+        thread::spawn(move || applier.applier(&applied));
         server
     }
 
@@ -107,9 +107,9 @@ impl ShardCtrler {
 
     /// Describes this server in the report of a failed test.
     pub fn describe(&self) -> String {
-        // The run has stopped, so a thread that holds the lock never releases it. `peek` does
+        // The run has stopped, so a thread that holds the lock never releases it. `try_lock` does
         // not wait for the lock.
-        let newest = self.state.peek(|state| format!("{:?}", state.configs.last()));
+        let newest = self.state.try_lock().map(|state| format!("{:?}", state.configs.last()));
         newest.unwrap_or_else(|| "its state is locked".to_owned())
     }
 }

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
 
 use bytes::Bytes;
+use crossbeam_channel::{Receiver, bounded};
 use labrpc::{ClientEnd, Service};
-use labrt::channel::{Receiver, bounded};
 use labrt::storage::Persister;
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 use raft::{ApplyMsg, Raft, raft_service};
 use serde::{Deserialize, Serialize};
 
@@ -109,7 +109,7 @@ impl ShardKv {
         });
 
         let applier = Arc::clone(&server);
-        thread::go("kv applier", move || applier.applier(&applied));
+        thread::spawn(move || applier.applier(&applied));
         // Your code here: start a thread that asks the controller for new configurations.
         // Gid 0 means "no group": a shard from gid 0 is empty, and a shard for gid 0 is dropped.
         server
@@ -140,9 +140,9 @@ impl ShardKv {
 
     /// Describes this server in the report of a failed test.
     pub fn describe(&self) -> String {
-        // The run has stopped, so a thread that holds the lock never releases it. `peek` does
+        // The run has stopped, so a thread that holds the lock never releases it. `try_lock` does
         // not wait for the lock.
-        let state = self.state.peek(|state| format!("{state:?}"));
+        let state = self.state.try_lock().map(|state| format!("{state:?}"));
         let state = state.unwrap_or_else(|| "its state is locked".to_owned());
         format!("G{} S{}: {state}", self.gid, self.me)
     }

@@ -14,7 +14,7 @@ pub struct Clerk {
     /// the servers.
     make_end: MakeEnd,
     // Your data here. The functions below take `&self`, so data that they change needs a
-    // `labrt::sync::Mutex`.
+    // `parking_lot::Mutex`.
 }
 
 impl Clerk {

@@ -1,7 +1,7 @@
 //! The clerk: the side of the service that runs in a client.
 
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 use shardctrler::Config;
 
 use crate::common::{MakeEnd, Transaction, TxnError, Values};

@@ -36,7 +36,11 @@
 // Remove this line when your code is complete. The compiler then reports unused code.
 #![allow(dead_code, unused_variables)]
 
-use labrt::time::Duration;
+// Keep this: it makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
+use std::time::Duration;
 
 mod client;
 mod common;

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
 
 use labrpc::Service;
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 
 use crate::PING_INTERVAL;
 use crate::common::{PingArgs, View, ViewService, view_service};
@@ -47,7 +47,7 @@ impl ViewServer {
             Arc::new(ViewServer { dead: AtomicBool::new(false), state: Mutex::new(state) });
 
         let ticker = Arc::clone(&server);
-        thread::go("ticker", move || {
+        thread::spawn(move || {
             while !ticker.killed() {
                 ticker.tick();
                 thread::sleep(PING_INTERVAL);

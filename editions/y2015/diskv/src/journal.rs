@@ -11,7 +11,7 @@
 use std::io;
 use std::sync::Arc;
 
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 use paxos::{Acceptor, Limits, Saved, Storage};
 use paxos_shardkv::Group;
 

@@ -2,10 +2,10 @@
 
 use std::io;
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
 use labrpc::ClientEnd;
-use labrt::thread;
-use labrt::time::Duration;
 use paxos::Replica;
 use paxos_shardkv::Group;
 

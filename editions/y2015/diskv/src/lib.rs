@@ -80,6 +80,10 @@
 //! its disk. `keeper.rs` is the thread that writes the checkpoints and copies the state of other
 //! servers. The rest of the server is that of [`paxos_shardkv`].
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod directory;
 mod disk;
 mod journal;

@@ -1,9 +1,9 @@
 //! A server that keeps its state on a disk.
 
 use std::sync::Arc;
+use std::thread;
 
 use labrpc::{ClientEnd, Service};
-use labrt::thread;
 use paxos::{Paxos, Replica};
 use paxos_shardkv::{Group, MakeEnd, ShardKv};
 use paxos_shardmaster::Gid;
@@ -58,7 +58,7 @@ impl DiskKv {
         let paxos = Paxos::restore(servers.clone(), me, saved, Arc::clone(&journal));
         let replica = Replica::resume(paxos, next, group);
         let keeper = Keeper::new(Arc::clone(&replica), journal, &servers, me);
-        thread::go("keeper", move || keeper.run());
+        thread::spawn(move || keeper.run());
         let server = ShardKv::on(Arc::clone(&replica), masters, make_end);
         Ok(Arc::new(DiskKv { server, replica }))
     }

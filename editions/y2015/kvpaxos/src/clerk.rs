@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::thread;
+use std::time::Duration;
 
 use labrpc::ClientEnd;
-use labrt::thread;
-use labrt::time::Duration;
 
 use crate::messages::{Change, GetArgs, KvError, KvPaxosClient, PutAppendArgs, Value};
 
@@ -36,7 +36,7 @@ impl Clerk {
         Clerk {
             servers: servers.into_iter().map(KvPaxosClient::new).collect(),
             current: AtomicUsize::new(0),
-            id: labrt::rng().next_u64(),
+            id: rand::random(),
             number: AtomicU64::new(0),
         }
     }

@@ -59,6 +59,10 @@
 //! `messages.rs` defines the calls. `clerk.rs` is the client's side and `server.rs` the
 //! server's side. `store.rs` is the state machine.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod clerk;
 mod messages;
 mod server;

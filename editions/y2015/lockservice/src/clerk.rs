@@ -23,7 +23,7 @@ impl Clerk {
         Clerk {
             primary: LockServerClient::new(primary),
             backup: LockServerClient::new(backup),
-            id: labrt::rng().next_u64(),
+            id: rand::random(),
             sequence: AtomicU64::new(0),
         }
     }

@@ -62,6 +62,10 @@
 //! `messages.rs` has the requests, `table.rs` the locks and the results, `server.rs` the
 //! primary and the backup, and `clerk.rs` the client.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod clerk;
 mod messages;
 mod server;

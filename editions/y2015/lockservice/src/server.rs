@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use labrpc::{ClientEnd, Service};
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 
 use crate::messages::{
     ForwardArgs, LockServerClient, LockServerService, Replaced, Request, lock_server_service,

@@ -42,6 +42,10 @@
 //! As in the course, the program ends if a file cannot be read or written. It
 //! panics with a message that names the file.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod ii;
 mod master;
 mod protocol;

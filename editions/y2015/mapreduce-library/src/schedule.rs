@@ -1,7 +1,8 @@
 //! Schedules the tasks of one phase (parts III and IV).
 
-use labrt::channel::{self, Receiver};
-use labrt::thread;
+use std::thread;
+
+use crossbeam_channel::Receiver;
 
 use crate::protocol::{DoTaskArgs, WorkerClient};
 
@@ -17,17 +18,17 @@ pub(crate) fn schedule(tasks: Vec<DoTaskArgs>, workers: &Receiver<WorkerClient>)
     let mut waiting = tasks;
     waiting.reverse();
     let mut idle: Vec<WorkerClient> = Vec::new();
-    let (ended, endings) = channel::unbounded();
+    let (ended, endings) = crossbeam_channel::unbounded();
     while left > 0 {
         while let Some((task, worker)) = pop_both(&mut waiting, &mut idle) {
             let ended = ended.clone();
-            thread::go("do_task", move || {
+            thread::spawn(move || {
                 let done = worker.do_task(&task).is_some();
                 // If `send` fails, `schedule` has already returned, so nobody needs the result.
                 let _ = ended.send((task, worker, done));
             });
         }
-        labrt::select! {
+        crossbeam_channel::select! {
             recv(workers) -> worker => idle.push(worker.expect("the master registers workers")),
             recv(endings) -> ending => {
                 let (task, worker, done) = ending.expect("this function holds a sender");

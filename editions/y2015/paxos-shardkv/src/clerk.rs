@@ -2,11 +2,11 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 use paxos_shardmaster::Config;
 
 use crate::messages::{Change, GetArgs, KvError, MakeEnd, PutAppendArgs, ShardKvClient, Value};
@@ -43,7 +43,7 @@ impl Clerk {
         Clerk {
             masters: paxos_shardmaster::Clerk::new(masters),
             make_end,
-            id: labrt::rng().next_u64(),
+            id: rand::random(),
             turn: Mutex::default(),
         }
     }

@@ -65,6 +65,10 @@
 //! `server.rs` handles the requests, and `mover.rs` moves the shards. `clerk.rs` is the
 //! client's side, and `messages.rs` defines the calls.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod clerk;
 mod group;
 mod messages;

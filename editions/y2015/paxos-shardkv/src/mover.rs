@@ -6,10 +6,10 @@
 //! middle.
 
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
 use labrpc::ClientEnd;
-use labrt::thread;
-use labrt::time::Duration;
 use paxos::Replica;
 use paxos_shardmaster::Clerk;
 
@@ -43,7 +43,7 @@ impl Mover {
     pub(crate) fn run(&self) {
         // The movers of a group start at different times. So usually one of them does the
         // work, and the others see the result.
-        thread::sleep(TICK * labrt::rng().below(1000) as u32 / 1000);
+        thread::sleep(TICK * rand::random_range(0..1000) / 1000);
         while !self.replica.paxos().is_killed() {
             if !self.hand_over() && !self.advance() {
                 thread::sleep(TICK);

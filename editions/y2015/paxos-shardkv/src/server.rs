@@ -1,9 +1,9 @@
 //! A server of a group: its handlers.
 
 use std::sync::Arc;
+use std::thread;
 
 use labrpc::{ClientEnd, Service};
-use labrt::thread;
 use paxos::Replica;
 use paxos_shardmaster::Gid;
 
@@ -43,7 +43,7 @@ impl ShardKv {
         make_end: MakeEnd,
     ) -> Arc<Self> {
         let mover = Mover::new(Arc::clone(&replica), masters, make_end);
-        thread::go("mover", move || mover.run());
+        thread::spawn(move || mover.run());
         Arc::new(ShardKv { replica })
     }
 

@@ -1,8 +1,9 @@
 //! The client's side of the service.
 
+use std::thread;
+use std::time::Duration;
+
 use labrpc::ClientEnd;
-use labrt::thread;
-use labrt::time::Duration;
 
 use crate::config::{Config, Gid};
 use crate::messages::{JoinArgs, LeaveArgs, MoveArgs, QueryArgs, ShardMasterClient};

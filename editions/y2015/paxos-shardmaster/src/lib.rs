@@ -45,6 +45,10 @@
 //! is the state machine. `messages.rs` defines the calls, `clerk.rs` is the client's side
 //! and `server.rs` the server's side.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod clerk;
 mod config;
 mod history;

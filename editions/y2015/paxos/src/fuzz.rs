@@ -20,7 +20,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 
 use crate::acceptor::Acceptor;
 use crate::messages::{Reply, Request};
@@ -99,14 +99,13 @@ impl Group {
             incarnation: 0,
             needs: 0,
         };
-        let mut rng = labrt::rng();
         Group {
             peers: (0..size).map(peer).collect(),
             messages: Vec::new(),
-            lost: rng.below(400),
-            repeated: rng.below(300),
-            crashes: rng.below(50),
-            lost_disks: if rng.chance(1, 2) { rng.below(500) } else { 0 },
+            lost: rand::random_range(0..400),
+            repeated: rand::random_range(0..300),
+            crashes: rand::random_range(0..50),
+            lost_disks: if rand::random_ratio(1, 2) { rand::random_range(0..500) } else { 0 },
             proposed: BTreeSet::new(),
             decided: BTreeMap::new(),
         }
@@ -188,12 +187,12 @@ impl Group {
         if self.messages.is_empty() {
             return;
         }
-        let place = labrt::rng().below(self.messages.len() as u64) as usize;
-        let message = match labrt::rng().chance(self.repeated, 1000) {
+        let place = rand::random_range(0..self.messages.len());
+        let message = match rand::random_range(0..1000) < self.repeated {
             true => self.messages[place].clone(),
             false => self.messages.swap_remove(place),
         };
-        let lost = labrt::rng().chance(self.lost, 1000);
+        let lost = rand::random_range(0..1000) < self.lost;
         self.receive(message, lost);
     }
 
@@ -224,14 +223,13 @@ impl Group {
 
     /// Makes one random event happen.
     fn disturb(&mut self) {
-        let mut rng = labrt::rng();
-        let id = rng.below(self.peers.len() as u64) as usize;
-        match rng.below(1000) {
+        let id = rand::random_range(0..self.peers.len());
+        match rand::random_range(0..1000) {
             draw if draw < self.crashes => {
-                let loses_disk = rng.chance(self.lost_disks, 1000);
+                let loses_disk = rand::random_range(0..1000) < self.lost_disks;
                 self.crash(id, loses_disk);
             }
-            draw if draw < 100 => self.start(id, rng.below(INSTANCES)),
+            draw if draw < 100 => self.start(id, rand::random_range(0..INSTANCES)),
             draw if draw < 130 => self.done(id),
             draw if draw < 180 && self.lost_disks > 0 => {
                 let asker = self.peers.iter().position(|peer| !peer.state.remembers());

@@ -97,6 +97,10 @@
 //! * Snapshots inside Paxos. A peer that was away must learn all instances that it has
 //!   missed. Only a service can copy its state instead, see [`Replica::install`].
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod acceptor;
 #[cfg(test)]
 mod fuzz;

@@ -1,12 +1,12 @@
 //! One peer: its methods, its handler and its threads.
 
 use std::sync::{Arc, Weak};
+use std::thread;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use labrpc::{ClientEnd, Service};
-use labrt::sync::{Condvar, Mutex};
-use labrt::thread;
-use labrt::time::{Duration, Instant};
+use parking_lot::{Condvar, Mutex};
 
 use crate::messages::{PaxosClient, PaxosService, Reply, Request, paxos_service};
 use crate::state::{Fate, State};
@@ -74,7 +74,7 @@ impl Paxos {
         // Save the limits before the first vote.
         if paxos.step(|state| state.remembers()) == Some(false) {
             let rejoining = Arc::clone(&paxos);
-            thread::go("rejoin", move || rejoining.rejoin(me));
+            thread::spawn(move || rejoining.rejoin(me));
         }
         paxos
     }
@@ -97,7 +97,7 @@ impl Paxos {
         let value = value.into();
         if self.step(|state| state.propose(seq, value)) == Some(true) {
             let peer = self.weak.upgrade().expect("the caller holds a reference to this peer");
-            thread::go("proposer", move || peer.run_proposer(seq));
+            thread::spawn(move || peer.run_proposer(seq));
         }
     }
 
@@ -155,7 +155,8 @@ impl Paxos {
     /// Returns the state as one line of `key=value` pairs, for reports. This
     /// method never waits, so it works even after a simulation has failed.
     pub fn describe(&self) -> String {
-        self.state.peek(ToString::to_string).unwrap_or_else(|| "(its lock is held)".to_owned())
+        let state = self.state.try_lock();
+        state.map_or_else(|| "(its lock is held)".to_owned(), |state| state.to_string())
     }
 }
 
@@ -188,7 +189,7 @@ impl Paxos {
             self.progress.notify_all();
             // Report the error on another thread. This thread must not panic, because threads of
             // the service may wait for it.
-            thread::go("failed storage", move || {
+            thread::spawn(move || {
                 panic!("this peer has stopped, because it cannot save its votes: {error}")
             });
             return None;
@@ -203,7 +204,7 @@ impl Paxos {
     /// Sends a message to a peer, and handles the reply.
     fn send(&self, peer: usize, request: Request) {
         let (client, paxos) = (self.peers[peer].clone(), Weak::clone(&self.weak));
-        thread::go("paxos call", move || {
+        thread::spawn(move || {
             let reply = client.receive(&request).flatten();
             if let Some(paxos) = paxos.upgrade() {
                 paxos.step(|state| state.handle_reply(peer, &request, reply));
@@ -235,7 +236,7 @@ impl Paxos {
             // Usually another proposer has a higher ballot. It needs about as much time as this
             // round has taken to finish its own round.
             let pause = (SHORTEST_PAUSE + begin.elapsed()).as_nanos() as u64;
-            thread::sleep(Duration::from_nanos(labrt::rng().between(pause, 2 * pause)));
+            thread::sleep(Duration::from_nanos(rand::random_range(pause..=2 * pause)));
         }
     }
 

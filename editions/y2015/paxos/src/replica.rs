@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
 use bytes::Bytes;
 use labrpc::{ClientEnd, Service, codec};
-use labrt::sync::{Condvar, Mutex};
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::{Condvar, Mutex};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -90,7 +90,7 @@ impl<S: StateMachine> Replica<S> {
             answered: Condvar::new(),
         });
         let follower = Arc::clone(&replica);
-        thread::go("replica", move || follower.keep_up());
+        thread::spawn(move || follower.keep_up());
         replica
     }
 
@@ -108,7 +108,7 @@ impl<S: StateMachine> Replica<S> {
     /// long as no majority of the servers can communicate. Returns `None` if
     /// this server is killed; the operation may still be executed.
     pub fn submit(&self, op: S::Op) -> Option<S::Reply> {
-        let ticket = labrt::rng().next_u64();
+        let ticket: u64 = rand::random();
         let mut calls = self.calls.lock();
         calls.queue.push((ticket, op));
         while !self.paxos.is_killed() {

@@ -8,7 +8,6 @@ use std::fmt;
 use std::io;
 
 use bytes::Bytes;
-use labrt::thread;
 
 use crate::acceptor::Acceptor;
 use crate::messages::{Answer, Ballot, Proposal, Reply, Request, Step};
@@ -85,7 +84,7 @@ impl State {
     /// The id of this peer in log lines. It differs from `me` if a test has several
     /// groups.
     fn id(&self) -> usize {
-        thread::server().unwrap_or(self.me)
+        labrt::thread::server().unwrap_or(self.me)
     }
 
     /// The number of peers.

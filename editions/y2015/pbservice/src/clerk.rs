@@ -1,8 +1,9 @@
 //! The client's side of the service.
 
+use std::thread;
+
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 use viewservice::PING_INTERVAL;
 
 use crate::messages::{GetArgs, MakeEnd, PbError, PbServerClient, WriteArgs, WriteKind};
@@ -30,7 +31,7 @@ impl Clerk {
     /// `make_end` makes connections to the servers.
     pub fn new(view_service: ClientEnd, make_end: MakeEnd) -> Self {
         let view_service = viewservice::Clerk::new("", view_service);
-        Clerk { id: labrt::rng().next_u64(), view_service, make_end, session: Mutex::default() }
+        Clerk { id: rand::random(), view_service, make_end, session: Mutex::default() }
     }
 
     /// Returns the value of a key, or an empty string if the key does not exist.

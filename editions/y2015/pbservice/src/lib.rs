@@ -81,6 +81,10 @@
 //! `replica.rs` has the rules of both roles, without threads. `server.rs` adds the
 //! threads and the calls to other servers, and `clerk.rs` is the client.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod clerk;
 mod database;
 mod messages;

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
 
 use labrpc::{ClientEnd, Service};
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 use viewservice::PING_INTERVAL;
 
 use crate::messages::{
@@ -62,14 +62,16 @@ impl PbServer {
 
     /// Starts a thread that calls `work` once per ping interval until the server is
     /// killed.
-    fn repeat(self: &Arc<Self>, name: &'static str, work: fn(&Self)) {
+    fn repeat(self: &Arc<Self>, name: &str, work: fn(&Self)) {
         let server = Arc::clone(self);
-        thread::go(name, move || {
+        let body = move || {
             while !server.is_killed() {
                 work(&server);
                 thread::sleep(PING_INTERVAL);
             }
-        });
+        };
+        let builder = thread::Builder::new().name(name.to_owned());
+        builder.spawn(body).expect("the system can start a thread");
     }
 
     /// Pings the view service. If the server enters a new view as its primary, it pings

@@ -80,7 +80,11 @@
 //! course's test has nine parts, which build on each other. In `tests/`, each part is
 //! a test, which runs the earlier parts first.
 
-use labrt::time::Duration;
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
+use std::time::Duration;
 
 mod clerk;
 mod messages;

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
 
 use labrpc::Service;
-use labrt::sync::Mutex;
-use labrt::thread;
+use parking_lot::Mutex;
 
 use crate::PING_INTERVAL;
 use crate::messages::{PingArgs, View, ViewServerService, view_server_service};
@@ -23,7 +23,7 @@ impl ViewServer {
     pub fn make() -> Arc<Self> {
         let server = Arc::<Self>::default();
         let ticker = Arc::clone(&server);
-        thread::go("ticker", move || {
+        thread::spawn(move || {
             while !ticker.is_killed.load(Ordering::Relaxed) {
                 ticker.succession.lock().tick();
                 thread::sleep(PING_INTERVAL);

@@ -93,6 +93,10 @@
 //!
 //! The messages and the map itself are those of [`kvsrv1`].
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod clerk;
 mod map;
 mod server;

@@ -69,6 +69,10 @@
 //! | `clerk.rs` | the client's side |
 //! | `lock.rs` | the lock |
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod clerk;
 pub mod lock;
 pub mod rpc;

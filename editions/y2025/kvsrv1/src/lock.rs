@@ -8,8 +8,8 @@
 //! A put can end with [`KvError::Maybe`]. Then the client reads the key again: if it
 //! finds its own id, its put took effect, and it holds the lock.
 
-use labrt::thread::sleep;
-use labrt::time::Duration;
+use std::thread::sleep;
+use std::time::Duration;
 
 use crate::clerk::KvClerk;
 use crate::rpc::{KvError, Version};
@@ -31,7 +31,7 @@ impl<'a> Lock<'a> {
     /// Creates the client's access to the lock of this name. The clerk must not be used
     /// by another thread while a call on the lock runs.
     pub fn new(clerk: &'a dyn KvClerk, name: &str) -> Self {
-        let id = format!("{:016x}", labrt::rng().next_u64());
+        let id = format!("{:016x}", rand::random::<u64>());
         Lock { clerk, name: name.to_owned(), id }
     }
 

@@ -1,12 +1,12 @@
 //! The client's side of the service.
 
 use std::cell::Cell;
+use std::thread;
+use std::time::Duration;
 
 use kvsrv1::rpc::PutArgs;
 use kvsrv1::{KvClerk, KvError, Version};
-use labrt::sync::Mutex;
-use labrt::thread;
-use labrt::time::Duration;
+use parking_lot::Mutex;
 
 use crate::groups::{Groups, MakeEnd};
 use crate::shardcfg::{ShardConfig, key2shard};

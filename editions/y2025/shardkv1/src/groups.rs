@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 
 use crate::shardcfg::{Gid, ShardConfig};
 use crate::shardgrp;

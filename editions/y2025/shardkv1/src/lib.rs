@@ -106,6 +106,10 @@
 //! | `groups.rs` | the groups that a client or controller knows |
 //! | `clerk.rs` | the client of the service |
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 mod clerk;
 mod config_store;
 mod groups;

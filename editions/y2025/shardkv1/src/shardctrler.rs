@@ -1,11 +1,11 @@
 //! The controller: the administrator's access to the configurations and the groups.
 
 use std::fmt;
+use std::thread;
+use std::time::Duration;
 
 use kvsrv1::KvError;
 use labrpc::ClientEnd;
-use labrt::thread;
-use labrt::time::Duration;
 
 use crate::config_store::{ConfigStore, Stored};
 use crate::groups::{Groups, MakeEnd};

@@ -3,7 +3,7 @@
 use kvsrv1::rpc::{GetArgs, KvClient, PutArgs};
 use kvsrv1::{KvError, Version};
 use labrpc::ClientEnd;
-use labrt::sync::Mutex;
+use parking_lot::Mutex;
 
 use super::shardrpc::{DeleteShardArgs, FreezeShardArgs, InstallShardArgs, ShardGrpClient};
 use crate::shardcfg::Num;

@@ -3,14 +3,18 @@
 //! The course has had the argument SOCKET since 2026. Without it, the coordinator and its
 //! workers use a socket that belongs to your user.
 
+// Makes the threads, locks and clocks of `std` run in the simulator.
+#[macro_use]
+extern crate labstd as std;
+
 use std::error::Error;
 use std::path::Path;
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
 use labrpc::Server;
 use labrpc_socket::{Address, Listener, Options};
-use labrt::thread;
-use labrt::time::Duration;
 use mapreduce::{Coordinator, coordinator_service};
 
 /// The number of reduce tasks.
