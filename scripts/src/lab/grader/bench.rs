@@ -167,7 +167,7 @@ impl Bench {
         let items = self.install(code)?;
         let copy = tempfile::tempdir_in(self.copies());
         let copy = copy.with_context(|| cannot("write", &self.copies()))?;
-        // The tester reads the sources and `clippy.toml` to explain a failure.
+        // The tester reads the sources and the manifests to explain a failure.
         let is_read = |item: &&Item| {
             let name = item.path.file_name().unwrap_or_default().to_string_lossy();
             (self.handout.lab_at(&item.path).is_some() || item.path.iter().count() == 1)
