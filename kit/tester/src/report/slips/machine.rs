@@ -56,21 +56,24 @@ pub(super) fn find(
 ) -> Vec<String> {
     let Some(root) = sources.first() else { return Vec::new() };
     let line = Line::of(&root.tokens);
+    let mut uses = Vec::new();
+    for source in sources.iter().filter(|source| !source.text.contains(ALLOWED)) {
+        let paths = paths::find(source.tokens.clone());
+        uses.extend(paths.into_iter().map(|(number, path)| (&source.name, number, path)));
+    }
+    // A real hash map only spoils the replay, so another item is the likelier cause of a failure.
+    uses.sort_by_key(|(_, _, path)| path.starts_with("std::collections::"));
     // The first slip for each remedy.
     let mut slips = BTreeMap::new();
-    for source in sources.iter().filter(|source| !source.text.contains(ALLOWED)) {
-        for (number, path) in paths::find(source.tokens.clone()) {
-            let remedy = if line.misses(&path) {
-                Some(line.remedy(&root.name, manifest, dependencies))
-            } else {
-                let (name, item) = path.split_once("::").unwrap_or((&path, ""));
-                dependencies.get(name).and_then(|it| remedy(&it.package, item, manifest))
-            };
-            if let Some(remedy) = remedy {
-                slips
-                    .entry(remedy)
-                    .or_insert_with(|| format!("{}:{number} uses the real {path}", source.name));
-            }
+    for (file, number, path) in uses {
+        let remedy = if line.misses(&path) {
+            Some(line.remedy(&root.name, manifest, dependencies))
+        } else {
+            let (name, item) = path.split_once("::").unwrap_or((&path, ""));
+            dependencies.get(name).and_then(|it| remedy(&it.package, item, manifest))
+        };
+        if let Some(remedy) = remedy {
+            slips.entry(remedy).or_insert_with(|| format!("{file}:{number} uses the real {path}"));
         }
     }
     let describe = |(remedy, slip)| format!("{slip}, which the simulator cannot see\n  {remedy}");

@@ -33,7 +33,8 @@ fn uses(dependencies: &str, root: &str, server: &str) -> Vec<String> {
 
 #[test]
 fn a_missing_line_is_reported_once_with_its_remedy() {
-    let server = "use std::sync::{Arc,\n    Mutex};\nfn f() { std::thread::sleep(T); }";
+    let server =
+        "use std::{collections::HashMap,\n sync::Mutex};\nfn f() { std::thread::sleep(T); }";
     let files = [("src/lib.rs", "// extern crate labstd as std;"), ("src/a/server.rs", server)];
     let start = "kv/src/a/server.rs:2 uses the real std::sync::Mutex, which the simulator cannot \
                  see\n  add the line `#[macro_use] extern crate labstd as std;` to kv/src/lib.rs";
