@@ -129,7 +129,7 @@ mod tests {
         write("course/hidden/raft/more.rs".as_ref(), secret.as_bytes());
         write(
             CRATES.as_ref(),
-            b"[dependencies]\nitertools = '0.14'\nrand = '0.9'\nlazy-static = '1'",
+            b"[dependencies]\nitertools = '0.14'\nrand = '0.9.1'\nlazy-static = '1'",
         );
         git::create(kit, "The kit").unwrap();
         write("raft/tests/raft/exam.rs".as_ref(), secret.as_bytes());
@@ -150,7 +150,7 @@ mod tests {
         assert_eq!(with(&items, "itertools = '0.14'"), "kit/originals/raft.toml raft/Cargo.toml");
         assert_eq!(with(&items, "allows `itertools`."), "README.md kit/originals/README.txt");
         let items = handout.items_with_hidden_tests(kit).unwrap();
-        assert_eq!(with(&items, "rand = '0.9'") + &with(&items, "lazy-static = '1'"), "");
+        assert_eq!(with(&items, "rand = '0.9.1'") + &with(&items, "lazy-static = '1'"), "");
         assert_eq!(with(&items, &secret), "raft/tests/raft/exam.rs raft/tests/raft/hidden_more.rs");
         assert_eq!(with(&items, "\nmod hidden_more;\n"), "raft/tests/raft/main.rs");
 

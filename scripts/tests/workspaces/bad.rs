@@ -92,6 +92,10 @@ fn bad_submissions_get_no_points() {
         let code = code.replace("KIT", kit().to_str().unwrap());
         let code = code.replace("FOLDER", folder.to_str().unwrap());
         submissions.write(name, "raft/src/raft.rs", &skeleton.replace(LINE, &code));
+        // Only without labstd does the code sleep in real time.
+        if code.contains("std::thread::sleep") {
+            submissions.write(name, "raft/src/lib.rs", "mod raft; pub use raft::*;");
+        }
     }
     // This student has also handed in another tester, other tests and a build script.
     submissions.copy("tests", "starter/raft");

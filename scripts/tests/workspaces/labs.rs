@@ -43,7 +43,10 @@ fn code_with_and_without_labstd_is_graded() {
     files.extract(folder.join("mixed")).unwrap();
     let root = fs::read_to_string(folder.join("mixed/kvsrv/src/lib.rs")).unwrap();
     submissions.write("mixed", "kvsrv/src/lib.rs", &(root + "extern crate labstd as std;\n"));
-    let report = submissions.grade(&["kvsrv:unreliable_one_key_2", "--fair", "--seeds", "2"]);
+    let secret = folder.with_file_name("secret");
+    fs::write(&secret, "of this term").unwrap();
+    let fairly = ["--fair", "--secret", secret.to_str().unwrap(), "--seeds", "2"];
+    let report = submissions.grade(&[&["kvsrv:unreliable_one_key_2"], &fairly[..]].concat());
     let grades = report["submissions"].as_array().unwrap();
     assert_eq!(grades.len(), 3, "{report}");
     for grade in grades {
