@@ -3,7 +3,6 @@
 use std::io;
 use std::panic::Location;
 
-use super::handle::Thread;
 use super::join::JoinHandle;
 use super::name::{ThreadName, after_place};
 use crate::real;
@@ -58,7 +57,7 @@ impl Builder {
         body: impl FnOnce() -> T + Send + 'static,
     ) -> io::Result<JoinHandle<T>> {
         let name = self.name.as_deref().map(|name| ThreadName::Shared(name.into()));
-        let (mut handle, start) = JoinHandle::new(Thread::of_next(name.clone()));
+        let (mut handle, start) = JoinHandle::new(name.clone());
         match sim::current() {
             Some(sim) => {
                 let job = Box::new(move || start.run_simulated(body));

@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::name::ThreadName;
 use super::process::stop_if_crashed;
 use crate::monitor::Monitor;
-use crate::sim::{self, Sim, ThreadOperation};
+use crate::sim::{self, ThreadOperation};
 
 /// The number of a thread. In a simulation it is the number that reports have after `#`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -30,25 +30,28 @@ crate::thread_local! {
     static CURRENT: OnceCell<Thread> = OnceCell::new();
 }
 
-impl Thread {
+impl ThreadId {
     /// `serial` is the thread's number if it is simulated.
-    fn new(serial: Option<u32>, name: Option<ThreadName>) -> Self {
+    pub(super) fn new(serial: Option<u32>) -> Self {
         /// Begins above the numbers of simulated threads.
         static NEXT_REAL: AtomicU64 = AtomicU64::new(1 << 32);
-        let id = ThreadId(serial.map_or_else(|| NEXT_REAL.fetch_add(1, Relaxed), u64::from));
+        ThreadId(serial.map_or_else(|| NEXT_REAL.fetch_add(1, Relaxed), u64::from))
+    }
+}
+
+impl Thread {
+    pub(super) fn new(id: ThreadId, name: Option<ThreadName>) -> Self {
         Thread(Arc::new(Shared { id, name, has_token: Monitor::new(false) }))
     }
 
-    /// Returns the handle of the thread that the caller starts next.
-    pub(super) fn of_next(name: Option<ThreadName>) -> Self {
-        Self::new(sim::current().map(Sim::next_serial), name)
-    }
-
-    /// Returns a handle for the calling thread, which no [`Builder`](super::Builder) has started.
+    /// Returns a handle for the calling thread, which has not got one at its start.
     fn of_caller() -> Self {
         match sim::current() {
-            Some(sim) => Self::new(Some(sim.current_serial()), None),
-            None => Self::new(None, std::thread::current().name().map(|it| it.to_owned().into())),
+            Some(sim) => Self::new(ThreadId::new(Some(sim.current_serial())), None),
+            None => {
+                let name = std::thread::current().name().map(|name| name.to_owned().into());
+                Self::new(ThreadId::new(None), name)
+            }
         }
     }
 

@@ -1,12 +1,13 @@
 //! Waits for the end of a thread, and takes its result.
 
 use std::panic::{AssertUnwindSafe, Location, catch_unwind};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::{fmt, thread};
 
 use super::exit::Exit;
-use super::handle::Thread;
+use super::handle::{Thread, ThreadId};
 use super::left_over;
+use super::name::ThreadName;
 use super::process::stop_if_crashed;
 use crate::monitor::Monitor;
 use crate::real;
@@ -16,13 +17,19 @@ use crate::sim::{self, Awaited, CallSite, LastUser, Sim, ThreadOperation};
 struct Packet<T> {
     /// The simulation of the thread, if it has one.
     sim: Option<u32>,
-    thread: Thread,
+    id: ThreadId,
+    /// Made on demand, because most threads have no name and are detached at once.
+    thread: OnceLock<Thread>,
     /// The thread, for reports about threads that join it.
     user: LastUser,
     result: Monitor<Option<thread::Result<T>>>,
 }
 
 impl<T> Packet<T> {
+    fn thread(&self) -> &Thread {
+        self.thread.get_or_init(|| Thread::new(self.id, None))
+    }
+
     #[track_caller]
     fn join(&self) -> thread::Result<T> {
         let sim = sim::current();
@@ -58,16 +65,23 @@ pub(super) struct Start<T> {
 }
 
 impl<T> Start<T> {
+    fn is_detached(&self) -> bool {
+        Arc::strong_count(&self.packet) == 1
+    }
+
     pub(super) fn run_simulated(mut self, body: impl FnOnce() -> T) {
-        if let Some(sim) = sim::current() {
+        // Otherwise nobody else can refer to the thread, and `current` makes an equal handle.
+        if (!self.is_detached() || self.packet.thread.get().is_some())
+            && let Some(sim) = sim::current()
+        {
             self.packet.user.set(sim.current_serial(), self.spawned_at);
+            self.packet.thread().make_current();
         }
-        self.packet.thread.make_current();
         self.result = Some(Ok(body()));
     }
 
     pub(super) fn run_real(mut self, body: impl FnOnce() -> T) {
-        self.packet.thread.make_current();
+        self.packet.thread().make_current();
         // As with std, the thread-local values are dropped before `join` returns.
         self.result = Some(real::with_own_locals(|| catch_unwind(AssertUnwindSafe(body))));
     }
@@ -75,6 +89,9 @@ impl<T> Start<T> {
 
 impl<T> Drop for Start<T> {
     fn drop(&mut self) {
+        if self.is_detached() {
+            return;
+        }
         let result = self.result.take().unwrap_or_else(|| Err(Box::new(Exit::new())));
         self.packet.result.update(|place| *place = Some(result));
     }
@@ -90,14 +107,21 @@ pub struct JoinHandle<T> {
 }
 
 impl<T> JoinHandle<T> {
+    /// Returns the handle of the thread that the caller starts next.
     #[track_caller]
-    pub(super) fn new(thread: Thread) -> (Self, Start<T>)
+    pub(super) fn new(name: Option<ThreadName>) -> (Self, Start<T>)
     where
         T: 'static,
     {
-        let sim = sim::current().map(Sim::id);
-        let packet =
-            Arc::new(Packet { sim, thread, user: LastUser::new(), result: Monitor::new(None) });
+        let sim = sim::current();
+        let id = ThreadId::new(sim.map(Sim::next_serial));
+        let packet = Arc::new(Packet {
+            sim: sim.map(Sim::id),
+            id,
+            thread: name.map_or_else(OnceLock::new, |name| Thread::new(id, Some(name)).into()),
+            user: LastUser::new(),
+            result: Monitor::new(None),
+        });
         let start =
             Start { packet: Arc::clone(&packet), spawned_at: Location::caller(), result: None };
         (JoinHandle { packet, os_thread: None, unit: left_over::unit }, start)
@@ -131,7 +155,7 @@ impl<T> JoinHandle<T> {
 
     /// Returns the thread.
     pub fn thread(&self) -> &Thread {
-        &self.packet.thread
+        self.packet.thread()
     }
 }
 

@@ -69,6 +69,20 @@ fn unpark_ends_a_present_or_a_later_park() {
 }
 
 #[test]
+fn a_detached_thread_can_be_unparked() {
+    check(|| {
+        let (tx, rx) = mpsc::channel();
+        let report = move || {
+            thread::park();
+            tx.send(thread::current().id()).unwrap();
+        };
+        let detached = thread::spawn(report).thread().clone();
+        detached.unpark();
+        assert_eq!(rx.recv(), Ok(detached.id()));
+    });
+}
+
+#[test]
 fn park_timeout_returns_without_an_unpark() {
     check(|| {
         let (start, mut parks) = (Instant::now(), 0);
