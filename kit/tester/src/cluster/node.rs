@@ -16,7 +16,7 @@ pub fn watch<T: Any + Send + Sync>(shared: &Arc<T>) -> Watch {
 }
 
 /// One server of a cluster. A lab's tests implement this trait on a newtype, usually
-/// with [`node!`](crate::cluster::node!).
+/// with [`node!`](crate::node!).
 ///
 /// The cluster holds no lock while it calls these methods. So a server under
 /// test that blocks in a method does not block the harness.

@@ -39,7 +39,7 @@ macro_rules! lab_test {
 /// Defines a `#[test]` which checks that broken servers fail a test of the lab.
 ///
 /// The first three arguments are the name, the body and the factory, as for
-/// [`lab_test!`](crate::run::lab_test!). The fourth argument is a number of seeds:
+/// [`lab_test!`](crate::lab_test!). The fourth argument is a number of seeds:
 /// the test must fail with at least one of them. The last arguments are the
 /// texts that the failure report must contain. `"a" | "b"` means that one of
 /// the two texts is enough.
