@@ -1,4 +1,4 @@
-//! The module [`distr`](crate::distr) as it was in 0.8.
+//! The module [`distr`] as it was in 0.8.
 
 use std::fmt;
 use std::ops::{Range, RangeInclusive};
