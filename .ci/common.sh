@@ -18,6 +18,12 @@ fail() {
     exit 1
 }
 
+# labs_with KEY: prints the labs that set a key in course.toml, one in a line.
+labs_with() {
+    awk -F '[].[ ]' -v key="$1" '/^\[/ { lab = $3 } $1 == key && $3 != "false" { print lab }' \
+        course/course.toml | grep . || fail "no lab of course.toml has the key $1"
+}
+
 # step COMMAND...: prints the command, runs it, and prints how long it took.
 step() {
     printf '\n== %s\n' "$*"

@@ -26,21 +26,11 @@ use crate::runner::stop::Stop;
 use crate::runner::workspace::{Test, Workspace};
 use crate::runner::{Clock, Purpose, Runner, Seeds};
 use crate::stdout;
+use handout::course::{Lab, split};
 use handout::edition::OTHER;
 
 /// The lab's package.
 const LAB: &str = "mapreduce";
-
-/// The tests in the course's order. Each row has the course's name and our name.
-const TESTS: [(&str, &str); 7] = [
-    ("wc", "wc_MR"),
-    ("indexer", "indexer_MR"),
-    ("map parallelism", "map_parallel_MR"),
-    ("reduce parallelism", "reduce_parallel_MR"),
-    ("job count", "job_count_MR"),
-    ("early exit", "early_exit_MR"),
-    ("crash", "crash_worker_MR"),
-];
 
 /// The time limit for all tests together, as in the course.
 const LIMIT: Duration = Duration::from_secs(900);
@@ -158,8 +148,10 @@ impl BuiltTests {
 /// Returns the tests with their titles, without those that the workspace's year did not have.
 fn of_year(tests: &[Test]) -> Result<Vec<(&'static str, Test)>> {
     let find = |name: &str| tests.iter().find(|test| test.name() == name);
-    let rows = TESTS.into_iter().filter(|(_, name)| find(&name.replace("MR", OTHER)).is_none());
-    rows.map(|(title, name)| {
+    let is_of_year = |name| find(&format!("{}_{OTHER}", split(name).0)).is_none();
+    let lab = Lab::of(LAB).expect("the course has this lab");
+    let rows = lab.script.iter().filter(|(name, _)| is_of_year(name));
+    rows.map(|&(name, title)| {
         let test = find(name).with_context(|| format!("the package {LAB} has no test {name}"))?;
         Ok((title, test.clone()))
     })
@@ -180,7 +172,8 @@ mod tests {
     fn the_script_of_2020_had_five_tests() {
         let edition = Edition::of(2020).unwrap();
         let lab = edition.lab(LAB).unwrap();
-        let tests = TESTS.map(|(_, name)| Test::new(LAB, &edition.test_name(lab, name)));
+        let names = lab.list("MR").unwrap().iter().map(|test| edition.test_name(lab, test.name));
+        let tests: Vec<_> = names.map(|name| Test::new(LAB, &name)).collect();
         let titles: Vec<_> = of_year(&tests).unwrap().iter().map(|(title, _)| *title).collect();
         assert_eq!(titles, ["wc", "indexer", "map parallelism", "reduce parallelism", "crash"]);
         assert_eq!(

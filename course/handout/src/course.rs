@@ -55,12 +55,32 @@ pub struct Lab {
     pub points: Vec<(&'static str, f64)>,
     /// The Go names that follow no rule, each with its test or list.
     pub go_names: Vec<(&'static str, &'static str)>,
+    /// Whether the servers can be processes.
+    pub has_processes: bool,
+    /// Whether `lab cluster` can run the lab.
+    pub has_store: bool,
+    /// The words of the parts whose tests run in real time with both clocks.
+    pub real_time: Vec<&'static str>,
+    /// The tests in the order of the course's shell script, each with its title there.
+    pub script: Vec<(&'static str, &'static str)>,
+    /// The tests that were measured in Go.
+    pub in_go: Vec<(&'static str, InGo)>,
     chapters: Vec<(&'static str, &'static str)>,
     /// Some years, and the words that they replace.
     pub(crate) words: Vec<(&'static str, Vec<(&'static str, &'static str)>)>,
     /// Some years, and the files of the reference solution that their students get.
     pub(crate) given: Vec<(&'static str, Vec<&'static str>)>,
     lists: Vec<(&'static str, Vec<Entry>)>,
+}
+
+/// What one run of a test takes in Go.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct InGo {
+    /// The time on the wall clock.
+    pub seconds: f64,
+    /// The number of requests.
+    pub rpcs: u16,
 }
 
 /// A test in a list.
@@ -165,6 +185,11 @@ impl Lab {
             is_extra: false,
             points: Vec::new(),
             go_names: Vec::new(),
+            has_processes: false,
+            has_store: false,
+            real_time: Vec::new(),
+            script: Vec::new(),
+            in_go: Vec::new(),
             chapters: Vec::new(),
             words: Vec::new(),
             given: Vec::new(),
@@ -175,7 +200,12 @@ impl Lab {
                 "title" => lab.title = text(item)?,
                 "builds_on" => lab.builds_on = texts(item)?.leak(),
                 "aliases" => lab.aliases = texts(item)?,
-                "extra" => lab.is_extra = item.as_bool().ok_or("expected true or false")?,
+                "extra" => lab.is_extra = flag(item)?,
+                "processes" => lab.has_processes = flag(item)?,
+                "store" => lab.has_store = flag(item)?,
+                "real_time" => lab.real_time = texts(item)?,
+                "script" => lab.script = pairs(item)?,
+                "in_go" => lab.in_go = table(item, |_, item| in_go(item))?,
                 "points" => lab.points = table(item, |_, item| Ok(number(item)?.into()))?,
                 "go_names" => lab.go_names = pairs(item)?,
                 "chapters" => lab.chapters = pairs(item)?,
@@ -319,6 +349,16 @@ fn texts(item: &'static Item) -> Result<Vec<&'static str>, String> {
     Ok(Option::ok_or(texts, "expected a list of texts")?)
 }
 
+fn in_go(item: &Item) -> Result<InGo, String> {
+    let seconds = item.get("seconds").and_then(Item::as_float).ok_or("seconds is missing")?;
+    let rpcs = number(item.get("rpcs").ok_or("rpcs is missing")?)?;
+    Ok(InGo { seconds, rpcs })
+}
+
+fn flag(item: &Item) -> Result<bool, String> {
+    Ok(item.as_bool().ok_or("expected true or false")?)
+}
+
 fn number(item: &Item) -> Result<u16, String> {
     Ok(item.as_integer().and_then(|number| number.try_into().ok()).ok_or("expected a number")?)
 }
@@ -351,6 +391,8 @@ mod tests {
             ("raft = { 3A = '3A' }", "2040: raft: 3A is not a list whose name begins"),
             ("raft = ['2A']", "2040: raft: expected a table"),
             ("[labs.new]\nlists.1 = ['-a_1']", "new: lists: 1: a_1 is not in the list"),
+            ("[labs.new]\nstore = 'yes'", "new: store: expected true or false"),
+            ("[labs.new]\nin_go.a_1.seconds = 0.5", "new: in_go: a_1: rpcs is missing"),
             ("[labs.new]\ntitel = ''", "new: titel: unknown key"),
         ] {
             let message = with(entry).map(drop).unwrap_err();

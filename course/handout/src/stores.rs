@@ -12,11 +12,9 @@ use crate::manifest;
 /// The folder of the package in a workspace.
 pub(crate) const FOLDER: &str = "kit/stores";
 
-const LABS: [&str; 3] = ["kvraft", "kvraft1", "shardkv"];
-
 /// Returns whether a workspace has the package.
 pub(crate) fn is_in(handout: &Handout) -> bool {
-    LABS.iter().any(|lab| handout.has(lab))
+    handout.labs.iter().any(|lab| lab.has_store)
 }
 
 /// Returns whether a workspace has the file with this path in the package.
@@ -49,6 +47,8 @@ pub(crate) fn adapt(handout: &Handout, path: &Path, mut text: String) -> Result<
         }
         text = kit.to_string();
     }
-    let controller = Lab::of("shardctrler").expect("the course has this lab");
-    Ok(handout.edition.with_words(controller, &text))
+    // A program also uses the labs below its own.
+    let stores = handout.labs.iter().filter(|lab| lab.has_store);
+    let below = stores.flat_map(|lab| lab.builds_on).filter_map(|package| Lab::of(package));
+    Ok(below.fold(text, |text, lab| handout.edition.with_words(lab, &text)))
 }

@@ -236,8 +236,8 @@ fn next_step(parts: &[Part]) -> String {
     }
     let _ = writeln!(text, "  read:       {}", chapter.display());
     let _ = writeln!(text, "  test:       cargo test -p {package} {word}");
-    // MapReduce's tests start processes, which take seconds, so a few runs must do.
-    let runs = if lab.package == "mapreduce" { 3 } else { ENOUGH_RUNS };
+    // Tests in real time take seconds, so a few runs must do.
+    let runs = if lab.real_time.contains(&word.as_str()) { 3 } else { ENOUGH_RUNS };
     let _ = writeln!(text, "  then:       {DSTEST} -n {runs} {package}:{word}");
     text
 }

@@ -7,6 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use handout::course::Lab;
 
 use super::bench::{Bench, Built};
 use super::machine::Machine;
@@ -25,10 +26,6 @@ pub(super) const LIMITS: Limits = Limits { cpu: 20, memory: 1 << 10, files: 64, 
 
 /// The CPU seconds of a run in real time. Clients work as fast as they can there, on all cores.
 const REAL_CPU: u64 = 600;
-
-/// The labs whose servers can be processes.
-const WITH_PROCESSES: [&str; 7] =
-    ["raft", "rsm", "kvsrv1", "kvraft", "kvraft1", "shardkv", "shardkv1"];
 
 /// How many times more processes and memory a run may use if its servers are processes.
 const FOR_PROCESSES: u8 = 4;
@@ -109,8 +106,8 @@ impl<'a> Trial<'a> {
         let processes = processes.transpose()?;
         in_parallel(self.usable(), |test| {
             let once = starts_processes(&test.0.test).then_some((&runners[0], 1));
-            let own =
-                processes.as_ref().filter(|_| WITH_PROCESSES.contains(&&*test.0.test.package));
+            let lab = Lab::of(&test.0.test.package);
+            let own = processes.as_ref().filter(|_| lab.is_some_and(|lab| lab.has_processes));
             let real = (1..=test.0.real).map(|number| (own.unwrap_or(&runners[1]), number));
             for (runner, number) in once.into_iter().chain(real) {
                 let _slot = self.grader.machine.waiting.take();
@@ -242,7 +239,7 @@ fn attempt(runner: &Runner, test: &Test, seed: u64) -> Result<Option<Attempt>> {
 
 /// Returns whether a test runs in real time with both clocks. One run takes many seconds.
 pub(super) fn starts_processes(test: &Test) -> bool {
-    test.last_word() == "MR"
+    Lab::of(&test.package).is_some_and(|lab| lab.real_time.contains(&test.last_word()))
 }
 
 /// Does the work for each item on a thread of its own, and returns the first error.
