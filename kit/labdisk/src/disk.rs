@@ -3,13 +3,13 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use bytes::{Buf, Bytes};
 use labrt::storage::{Change, Persister, SaveObserver};
 use labrt::sync::{Condvar, Mutex, MutexGuard};
 
 use crate::error::DiskError;
 use crate::folder::Folder;
-use crate::journal::{self, PAYLOAD};
-use crate::record::{Image, Written};
+use crate::record::{Image, Written, take_bytes};
 
 /// The folder of one server. See the [crate's front page](crate).
 #[derive(Debug)]
@@ -32,6 +32,8 @@ struct State {
     synced: u64,
     /// `None` while a thread writes the batch `synced + 1`.
     folder: Option<Folder>,
+    /// The stamp that the next batch writes, if it has changed.
+    new_stamp: Option<String>,
     /// After a failed sync, the system may have dropped the data. So no later sync succeeds.
     failure: Option<DiskError>,
 }
@@ -49,18 +51,89 @@ impl Disk {
     ///
     /// If `owner` has several lines, or more than 493 bytes.
     pub fn open(folder: &Path, owner: &str) -> Result<(Arc<Disk>, Persister), DiskError> {
-        let fits = journal::label(owner).len() <= PAYLOAD && !owner.contains('\n');
-        assert!(fits, "the owner of a disk is one short line, not {owner:?}");
-        let (folder, image) = Folder::open(folder, owner)?;
+        Self::open_stamped(folder, owner, |found| Ok(found.unwrap_or_default().to_owned()))
+    }
+
+    /// Opens or creates a folder as [`open`](Self::open) does, and gives it a *stamp*: a line
+    /// that is part of the journal, so that no copy or crash can separate it from the state.
+    ///
+    /// `stamp` gets the old stamp, and returns the new one. It gets `None` for a new folder, and
+    /// an empty text for a journal without a stamp.
+    ///
+    /// # Errors
+    ///
+    /// As `open`, and the error of `stamp`. The journal then stays as it is.
+    ///
+    /// # Panics
+    ///
+    /// As `open`, and if the stamp has several lines.
+    pub fn open_stamped<E: From<DiskError>>(
+        folder: &Path,
+        owner: &str,
+        stamp: impl FnOnce(Option<&str>) -> Result<String, E>,
+    ) -> Result<(Arc<Disk>, Persister), E> {
+        let mut folder = Folder::lock(folder, owner)?;
+        let (old_stamp, image) = folder.read()?.unzip();
+        let image = image.unwrap_or_default();
+        folder.begin(stamp(old_stamp.as_deref())?, &image)?;
         let persister = Persister::new();
         let snapshot = Some(image.snapshot.clone());
         persister.save_delta(&image.head, 0, snapshot, |log| log.extend_from_slice(&image.log));
         let (written, folder) = (Written::default(), Some(folder));
-        let mut state = State { image, written, saved: 0, synced: 0, folder, failure: None };
+        let mut state =
+            State { image, written, saved: 0, synced: 0, folder, new_stamp: None, failure: None };
         state.note_written();
         let disk = Arc::new(Disk { state: Mutex::new(state), synced: Default::default() });
         persister.observe(Arc::clone(&disk) as _);
         Ok((disk, persister))
+    }
+
+    /// Returns whether a folder has a journal, or may have one that this user cannot see.
+    pub fn exists(folder: &Path) -> bool {
+        folder.join("journal").try_exists().unwrap_or(true)
+    }
+
+    /// Replaces the stamp, and syncs.
+    ///
+    /// # Errors
+    ///
+    /// As [`sync`](Self::sync).
+    pub fn set_stamp(&self, stamp: String) -> Result<(), DiskError> {
+        let mut state = self.state.lock();
+        state.new_stamp = Some(stamp);
+        state.note_saved();
+        drop(state);
+        self.sync()
+    }
+
+    /// Returns the state after the last save, for [`import`](Self::import).
+    pub fn export(&self) -> Bytes {
+        let mut record = self.state.lock().image.record_since(&Written::default());
+        record.copy_to_bytes(record.remaining())
+    }
+
+    /// Gives a folder the state that another disk has exported. A journal that the folder has
+    /// stays there as `journal.replaced`.
+    ///
+    /// # Errors
+    ///
+    /// If another process uses the folder, if `state` is malformed, or if the system fails.
+    ///
+    /// # Panics
+    ///
+    /// As [`open_stamped`](Self::open_stamped).
+    pub fn import(
+        folder: &Path,
+        owner: &str,
+        stamp: String,
+        mut state: &[u8],
+    ) -> Result<(), DiskError> {
+        let mut image = Image::default();
+        let applied = take_bytes(&mut state).and_then(|record| image.apply(record));
+        applied.ok_or_else(|| DiskError::at(folder, "cannot take a malformed state"))?;
+        let mut folder = Folder::lock(folder, owner)?;
+        folder.set_aside()?;
+        folder.begin(stamp, &image)
     }
 
     /// Returns when all saves that have ended before this call are on the disk.
@@ -88,7 +161,10 @@ impl Disk {
     /// Writes all saves so far as one record. Other threads can save meanwhile.
     fn write_batch(&self, state: &mut MutexGuard<'_, State>, mut folder: Folder) {
         let mut record = state.image.record_since(&state.written);
-        let fits = folder.has_room(&record);
+        let fits = folder.has_room(&record) && state.new_stamp.is_none();
+        if let Some(stamp) = state.new_stamp.take() {
+            folder.stamp = stamp;
+        }
         if !fits {
             record = state.image.record_since(&Written::default());
         }
@@ -114,6 +190,11 @@ impl Disk {
 }
 
 impl State {
+    /// Lets the next batch that no thread has begun to write take a change.
+    fn note_saved(&mut self) {
+        self.saved = self.synced + if self.folder.is_some() { 1 } else { 2 };
+    }
+
     fn note_written(&mut self) {
         self.written.head.clone_from(&self.image.head);
         (self.written.log, self.written.has_snapshot) = (self.image.log.len(), true);
@@ -127,9 +208,8 @@ impl SaveObserver for Disk {
         let state = &mut *self.state.lock();
         let State { image, written, .. } = state;
         // Most servers pass the same snapshot with every save, usually at the same address.
-        let is_new = |new: &&bytes::Bytes| {
-            !std::ptr::eq(&new[..], &image.snapshot[..]) && **new != image.snapshot
-        };
+        let is_new =
+            |new: &&Bytes| !std::ptr::eq(&new[..], &image.snapshot[..]) && **new != image.snapshot;
         let snapshot = change.snapshot.filter(is_new);
         let keeps_log = change.kept == image.log.len() && change.appended.is_empty();
         if snapshot.is_none() && keeps_log && image.head == change.head {
@@ -143,6 +223,6 @@ impl SaveObserver for Disk {
         if let Some(snapshot) = snapshot {
             (image.snapshot, written.has_snapshot) = (snapshot.clone(), false);
         }
-        state.saved = state.synced + if state.folder.is_some() { 1 } else { 2 };
+        state.note_saved();
     }
 }

@@ -1,15 +1,16 @@
 //! The files of a server: the lock and the journal.
 
 use std::fs::{self, File, TryLockError};
-use std::io::{self, ErrorKind, Seek, SeekFrom, Write};
+use std::io::{ErrorKind, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use labrt::thread;
 use labrt::time::{Duration, Instant};
 
-use crate::error::{DiskError, cannot};
+use crate::error::{DiskError, cannot, cannot_sync};
+use crate::files::{create_file, create_folder};
 use crate::journal::{self, End, SECTOR, sectors_of};
-use crate::platform::sync_folder;
+use crate::platform::{make_private, private_file, sync_folder};
 use crate::record::{Image, Record, Written};
 
 /// The zeros in the first journal after a start, in sectors. Each later journal has twice as
@@ -26,7 +27,9 @@ const LOCK_WAIT: Duration = Duration::from_millis(500);
 #[derive(Debug)]
 pub(crate) struct Folder {
     path: PathBuf,
-    label: String,
+    owner: String,
+    /// The stamp of the next journal.
+    pub(crate) stamp: String,
     lock: File,
     /// `None` only while there is no usable journal.
     journal: Option<File>,
@@ -38,29 +41,58 @@ pub(crate) struct Folder {
 }
 
 impl Folder {
-    /// Locks a folder, and returns it with the state that it holds.
-    pub(crate) fn open(path: &Path, owner: &str) -> Result<(Folder, Image), DiskError> {
-        create(path).map_err(cannot("create", path))?;
-        let (lock_path, journal_path) = (path.join("lock"), path.join("journal"));
-        let lock = lock(&lock_path)?;
-        let was_used = lock.metadata().map_err(cannot("read", &lock_path))?.len() > 0;
-        let image = match fs::read(&journal_path) {
-            Ok(bytes) => {
-                journal::read(&bytes, owner).map_err(|how| DiskError::at(&journal_path, how))
+    /// Creates a folder if it is missing, and locks it.
+    pub(crate) fn lock(path: &Path, owner: &str) -> Result<Folder, DiskError> {
+        let fits = journal::label(owner, "").len() <= journal::PAYLOAD && !owner.contains('\n');
+        assert!(fits, "the owner of a disk is one short line, not {owner:?}");
+        create_folder(path)?;
+        make_private(path);
+        Ok(Folder {
+            path: path.to_owned(),
+            owner: owner.to_owned(),
+            stamp: String::new(),
+            lock: lock(&path.join("lock"))?,
+            journal: None,
+            end: End::default(),
+            size: 0,
+            room: FIRST_ROOM,
+        })
+    }
+
+    /// Returns the stamp and the state in the journal, or `None` if the folder is new.
+    pub(crate) fn read(&self) -> Result<Option<(String, Image)>, DiskError> {
+        let path = self.path.join("journal");
+        let was_used = self.lock.metadata().map_err(cannot("read", &self.path))?.len() > 0;
+        let bytes = match fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound && !was_used => return Ok(None),
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                return Err(DiskError::at(&path, "is missing from a used folder: put it back"));
             }
-            Err(error) if error.kind() == ErrorKind::NotFound && !was_used => Ok(Image::default()),
-            Err(error) => Err(cannot("read", &journal_path)(error)),
-        }?;
-        let (path, label, end) = (path.to_owned(), journal::label(owner), End::default());
-        let mut folder =
-            Folder { path, label, lock, journal: None, end, size: 0, room: FIRST_ROOM };
-        // The file may end in a torn record. After a kill or a failed sync, it may also have
+            read => read.map_err(cannot("read", &path))?,
+        };
+        let refusal = |how| DiskError::at(&path, how);
+        let stamp = journal::stamp(&bytes, &self.owner).map_err(refusal)?;
+        let image = journal::read(&bytes, &self.owner).map_err(refusal)?;
+        Ok(Some((stamp, image)))
+    }
+
+    /// Writes the first journal of this process.
+    pub(crate) fn begin(&mut self, stamp: String, image: &Image) -> Result<(), DiskError> {
+        self.stamp = stamp;
+        // The old file may end in a torn record. After a kill or a failed sync, it may also have
         // records that only the system's cache holds. A new journal has neither.
-        folder
-            .replace(image.record_since(&Written::default()), image.head.len() + image.log.len())?;
+        self.replace(image.record_since(&Written::default()), image.head.len() + image.log.len())?;
         let id = format!("{:<10}\n", std::process::id());
-        folder.lock.write_all(id.as_bytes()).map_err(cannot("write", &lock_path))?;
-        Ok((folder, image))
+        self.lock.write_all(id.as_bytes()).map_err(cannot("write", &self.path.join("lock")))
+    }
+
+    /// Renames the journal to `journal.replaced`, if there is one.
+    pub(crate) fn set_aside(&self) -> Result<(), DiskError> {
+        let path = self.path.join("journal");
+        match fs::rename(&path, self.path.join("journal.replaced")) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+            renamed => renamed.map_err(cannot("rename", &path)),
+        }
     }
 
     /// Returns whether the journal has room for a record.
@@ -73,7 +105,7 @@ impl Folder {
         let (file, path) = (self.journal.as_mut(), self.path.join("journal"));
         let file = file.expect("a disk does not write after a failure");
         self.end.write(file, record).map_err(cannot("write", &path))?;
-        file.sync_data().map_err(cannot("sync", &path))
+        file.sync_data().map_err(cannot_sync(&path))
     }
 
     /// Replaces the journal by one with a record of the whole state. The new journal has at
@@ -83,32 +115,21 @@ impl Folder {
         let room = self.room.max(least_room / SECTOR);
         // Windows does not replace an open file.
         self.journal = None;
-        let (file, end) = write_journal(&new, &self.label, whole, room).inspect_err(|_| {
+        let label = journal::label(&self.owner, &self.stamp);
+        let (file, end) = write_journal(&new, &label, whole, room).inspect_err(|_| {
             // Give the space back. If that fails too, the next start overwrites the file.
             let _ = fs::remove_file(&new);
         })?;
         fs::rename(&new, &path).map_err(cannot("replace", &path))?;
-        sync_folder(&self.path).map_err(cannot("sync", &self.path))?;
+        sync_folder(&self.path).map_err(cannot_sync(&self.path))?;
         (self.journal, self.end, self.size) = (Some(file), end, end.sector + room);
         self.room = (2 * self.room).min(MOST_ROOM);
         Ok(())
     }
 }
 
-/// Creates a folder and its missing parents, so that they survive a power cut.
-fn create(folder: &Path) -> io::Result<()> {
-    let folder = std::path::absolute(folder)?;
-    let missing = folder.ancestors().take_while(|path| !path.exists()).count();
-    fs::create_dir_all(&folder)?;
-    // The caller may have created the parent a moment ago, so sync its name too. A folder that
-    // we may not read is not a new one.
-    let parents = folder.ancestors().skip(1).take(if missing > 0 { missing + 2 } else { 0 });
-    let mut errors = parents.filter_map(|parent| sync_folder(parent).err());
-    errors.find(|error| error.kind() != ErrorKind::PermissionDenied).map_or(Ok(()), Err)
-}
-
 fn lock(path: &Path) -> Result<File, DiskError> {
-    let file = File::options().write(true).create(true).truncate(false).open(path);
+    let file = private_file().write(true).create(true).truncate(false).open(path);
     let (file, begin) = (file.map_err(cannot("open", path))?, Instant::now());
     loop {
         match file.try_lock() {
@@ -134,8 +155,8 @@ fn write_journal(
     room: usize,
 ) -> Result<(File, End), DiskError> {
     let mut end = End::default();
+    let mut file = create_file(path)?;
     let write = || {
-        let mut file = File::create(path)?;
         end.write(&mut file, label.as_bytes())?;
         end.write(&mut file, whole)?;
         // Real zeros, and not a hole: a later sync then changes no data of the file system.
@@ -147,6 +168,6 @@ fn write_journal(
         Ok(file)
     };
     let file = write().map_err(cannot("write", path))?;
-    file.sync_all().map_err(cannot("sync", path))?;
+    file.sync_all().map_err(cannot_sync(path))?;
     Ok((file, end))
 }

@@ -15,8 +15,11 @@ pub(crate) const PAYLOAD: usize = SECTOR - 8;
 /// The first word of a journal.
 const MAGIC: &str = "labdisk ";
 
-/// The version of the format.
-const VERSION: &str = "1";
+/// The version of the format, for a journal without a stamp.
+const PLAIN: &str = "1";
+
+/// The version of the format, for a journal with a stamp.
+const STAMPED: &str = "2";
 
 /// The most sectors in one write.
 const BATCH: usize = 512;
@@ -31,8 +34,12 @@ pub(crate) struct End {
 }
 
 /// Returns the record that begins a journal.
-pub(crate) fn label(owner: &str) -> String {
-    format!("{MAGIC}{VERSION}\n{owner}\n")
+pub(crate) fn label(owner: &str, stamp: &str) -> String {
+    assert!(!stamp.contains(['\n', '\0']), "the stamp of a disk is one line, not {stamp:?}");
+    match stamp {
+        "" => format!("{MAGIC}{PLAIN}\n{owner}\n"),
+        _ => format!("{MAGIC}{STAMPED}\n{owner}\n{stamp}\n"),
+    }
 }
 
 /// Returns the number of sectors that a record takes.
@@ -69,12 +76,12 @@ fn checksum(index: usize, sector: &[u8]) -> [u8; 4] {
 /// Returns the state in the journal of `owner`. An error continues a sentence that begins with
 /// the name of the file.
 pub(crate) fn read(journal: &[u8], owner: &str) -> Result<Image, String> {
-    check_label(journal, owner)?;
+    let label_sectors = sectors_of(&label(owner, &stamp(journal, owner)?).as_bytes());
     let mut image = Image::default();
     let (mut number, mut record) = (1_u32, Vec::new());
     // Whether a sector was never written. Only sectors of the same record may follow it.
     let mut has_gap = false;
-    for (index, sector) in journal.chunks_exact(SECTOR).enumerate().skip(1) {
+    for (index, sector) in journal.chunks_exact(SECTOR).enumerate().skip(label_sectors) {
         if sector[PAYLOAD..] == [0; 8] {
             has_gap = true;
             continue;
@@ -95,24 +102,34 @@ pub(crate) fn read(journal: &[u8], owner: &str) -> Result<Image, String> {
     match (has_gap, number) {
         (false, _) => Err(damaged(journal.len() / SECTOR, "the end of the file is missing")),
         // The first record was synced before the file got its name.
-        (true, 1) => Err(damaged(1, "the first record is incomplete")),
+        (true, 1) => Err(damaged(label_sectors, "the first record is incomplete")),
         (true, _) => Ok(image),
     }
 }
 
-fn check_label(journal: &[u8], owner: &str) -> Result<(), String> {
+/// Checks the label of the journal of `owner`, and returns its stamp.
+pub(crate) fn stamp(journal: &[u8], owner: &str) -> Result<String, String> {
     let label = String::from_utf8_lossy(&journal[..journal.len().min(PAYLOAD)]);
     let mut lines = label.strip_prefix(MAGIC).ok_or("is not a journal of a server")?.split('\n');
     let (version, found) = (lines.next().unwrap_or_default(), lines.next().unwrap_or_default());
-    if version != VERSION && version.parse::<u32>().is_ok() {
-        return Err(format!("has version {version} of the format, not {VERSION}: update the kit"));
+    if ![PLAIN, STAMPED].contains(&version) && version.parse::<u32>().is_ok() {
+        return Err(format!("has version {version} of the format, not {STAMPED}: update the kit"));
     }
-    let sector = journal.get(..SECTOR).ok_or_else(|| damaged(0, "the file is too short"))?;
-    check_sector(0, sector)?;
-    if found != owner {
-        return Err(format!("belongs to {found}, not to {owner}: use another folder"));
+    let line_count = if version == STAMPED { 3 } else { 2 };
+    let mut whole = Vec::new();
+    for (index, sector) in journal.chunks_exact(SECTOR).enumerate() {
+        check_sector(index, sector)?;
+        if found != owner {
+            return Err(format!("belongs to {found}, not to {owner}: put the right folder back"));
+        }
+        whole.extend_from_slice(&sector[..PAYLOAD]);
+        let text = String::from_utf8_lossy(&whole);
+        let lines = Vec::from_iter(text.split('\n'));
+        if lines.len() > line_count && !lines[..line_count].concat().contains('\0') {
+            return Ok(lines[2..line_count].concat());
+        }
     }
-    Ok(())
+    Err(damaged(journal.len() / SECTOR, "the file is too short"))
 }
 
 fn check_sector(index: usize, sector: &[u8]) -> Result<(), String> {

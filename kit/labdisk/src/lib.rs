@@ -11,9 +11,12 @@
 //! |---|---|
 //! | `journal` | the state, and its changes since the file was written |
 //! | `journal.new` | the next journal, until it is complete and renamed |
+//! | `journal.replaced` | the journal before the last [`Disk::import`] |
 //! | `lock` | locked by the process that uses the folder; its id, once there is a journal |
 //!
-//! # The journal, version 1
+//! On Unix, only their user can read the folder and its files.
+//!
+//! # The journal, versions 1 and 2
 //!
 //! The file consists of sectors of 512 bytes. Numbers are little-endian.
 //!
@@ -21,6 +24,7 @@
 //! journal = label  record...  zeros           at least one sector of zeros
 //! sector  = payload:504  record:u32  crc:u32  CRC-32 of the sector's index (u64) and 508 bytes
 //! label   = "labdisk 1\n" OWNER "\n"          one sector, as record 0
+//!         | "labdisk 2\n" OWNER "\n" STAMP "\n"   as many sectors as it needs, as record 0
 //! record  = length:u64  head  log  snapshot   the payloads of whole sectors, filled with zeros
 //! head    = size:u64  count:u64  (offset:u64  bytes)...   the parts that have changed
 //! log     = kept:u64  bytes                   what follows the kept bytes
@@ -34,10 +38,12 @@
 //! Everything else is damage: a wrong checksum, a gap before a later record, a file that was cut.
 //! The reader cannot detect a disk that has replaced synced sectors at the end by zeros.
 //!
-//! A new journal replaces the old one at each start, and when a record does not fit.
+//! A new journal replaces the old one at each start, when a record does not fit, and when the
+//! [stamp](Disk::open_stamped) changes.
 
 mod disk;
 mod error;
+mod files;
 mod folder;
 mod journal;
 mod platform;
@@ -47,3 +53,4 @@ mod tests;
 
 pub use disk::Disk;
 pub use error::DiskError;
+pub use files::{create_file, create_folder, write_file};

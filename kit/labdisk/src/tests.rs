@@ -133,12 +133,13 @@ fn a_folder_that_is_in_use_foreign_or_damaged_is_refused_and_kept() {
     assert!(refusal(folder, OWNER).starts_with("lock is held by "));
     drop((disk, persister));
     let intact = fs::read(&journal).unwrap();
-    let foreign = "journal belongs to kvraft server s0 of 3, not to another: use another folder";
+    let foreign =
+        "journal belongs to kvraft server s0 of 3, not to another: put the right folder back";
     assert_eq!(refusal(folder, "another"), foreign);
     assert_eq!(fs::read(&journal).unwrap(), intact);
     for (at, byte, error) in [
         (0, b'x', "journal is not a journal of a server"),
-        (8, b'2', "journal has version 2 of the format, not 1: update the kit"),
+        (8, b'3', "journal has version 3 of the format, not 2: update the kit"),
         (1030, 0xff, "journal is damaged at byte 1024: the checksum is wrong"),
     ] {
         let mut changed = intact.clone();
@@ -148,7 +149,33 @@ fn a_folder_that_is_in_use_foreign_or_damaged_is_refused_and_kept() {
         assert_eq!(fs::read(&journal).unwrap(), changed);
     }
     fs::remove_file(&journal).unwrap();
-    assert!(refusal(folder, OWNER).starts_with("cannot read journal: "));
+    assert_eq!(refusal(folder, OWNER), "journal is missing from a used folder: put it back");
+}
+
+#[test]
+fn a_stamp_stays_with_the_state_and_a_copy_gets_its_own() {
+    let temporary = tempfile::tempdir().unwrap();
+    let [original, copy] = ["original", "copy"].map(|name| temporary.path().join(name));
+    let reopen = |folder: &Path, expected: Option<&str>| {
+        let stamp = |found: Option<&str>| {
+            assert_eq!(found, expected);
+            Ok::<_, crate::DiskError>("opened".to_owned())
+        };
+        Disk::open_stamped(folder, OWNER, stamp).unwrap()
+    };
+    let (disk, persister) = reopen(&original, None);
+    persister.save(vec![1], vec![2]);
+    let long = "longer than a sector ".repeat(80);
+    disk.set_stamp(long.clone()).unwrap();
+    drop(open(&copy));
+    Disk::import(&copy, OWNER, "copied".to_owned(), &disk.export()).unwrap();
+    assert!(copy.join("journal.replaced").exists());
+    drop((disk, persister));
+    drop(open(&original));
+    for (folder, stamp) in [(&original, &long[..]), (&copy, "copied")] {
+        let (_, persister) = reopen(folder, Some(stamp));
+        assert_eq!((&persister.raft_state()[..], &persister.snapshot()[..]), (&[1][..], &[2][..]));
+    }
 }
 
 #[test]

@@ -16,9 +16,9 @@ struct Sample {
     end: usize,
 }
 
-fn labelled() -> (Vec<u8>, End) {
+fn labelled(stamp: &str) -> (Vec<u8>, End) {
     let (mut bytes, mut end) = (Vec::new(), End::default());
-    end.write(&mut bytes, label(OWNER).as_bytes()).unwrap();
+    end.write(&mut bytes, label(OWNER, stamp).as_bytes()).unwrap();
     (bytes, end)
 }
 
@@ -26,7 +26,7 @@ fn for_samples(check: impl Fn(&mut Generator, Sample)) {
     let runs: u64 = std::env::var("LAB_RUNS").map_or(1, |runs| runs.parse().unwrap());
     for seed in 0..300 * runs {
         let rng = &mut Generator::from_seed(seed);
-        let (mut bytes, mut end) = labelled();
+        let (mut bytes, mut end) = labelled(&"s".repeat(seed as usize % 3 * 400));
         let (mut image, mut written) = (Image::default(), Written::default());
         let mut records = Vec::new();
         for _ in 0..rng.between(2, 5) {
@@ -107,7 +107,7 @@ fn a_wrong_record_with_right_checksums_makes_no_more_state_than_it_has_bytes() {
             let within = if rng.chance(2, 3) { 40 } else { record.len() as u64 };
             record[rng.below(within) as usize] = rng.next_u64() as u8;
         }
-        let (mut bytes, mut end) = labelled();
+        let (mut bytes, mut end) = labelled("");
         end.write(&mut bytes, &record[..]).unwrap();
         bytes.extend([0; SECTOR]);
         if let Ok(Image { head, log, snapshot }) = read(&bytes, OWNER) {
