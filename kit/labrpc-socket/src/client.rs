@@ -44,6 +44,15 @@ pub enum DialError {
     },
 }
 
+impl DialError {
+    /// Returns whether the server has another token. A server that crashes at the end of the
+    /// greeting looks the same, so try again before you rely on it.
+    pub fn is_wrong_token(&self) -> bool {
+        let wrong_token = GreetingError::WrongToken.to_string();
+        matches!(self, DialError::Refused { reason, .. } if *reason == wrong_token)
+    }
+}
+
 impl fmt::Display for DialError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
