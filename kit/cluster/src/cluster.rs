@@ -14,13 +14,10 @@ use crate::layout::{Layout, Named};
 use crate::link::Link;
 use crate::options::Command;
 use crate::processes::Processes;
-use crate::protocol::{Status, separates};
-use crate::{bench, status};
+use crate::protocol::{QUESTION, Status, separates};
+use crate::{bench, identity, replace, status};
 
-/// How long a node may take to answer a question about itself.
-const QUESTION: Duration = Duration::from_secs(2);
-
-/// The pause between two such questions.
+/// The pause between two questions to a node.
 pub(crate) const POLL: Duration = Duration::from_millis(10);
 
 /// A running cluster. Several commands can run on it at the same time.
@@ -75,14 +72,14 @@ impl Cluster {
             Command::Restart { nodes } => {
                 let nodes =
                     if nodes.is_empty() { self.down()? } else { self.choose(&nodes, limit)? };
-                self.processes()?.restart(&nodes)?;
-                nodes.iter().try_for_each(|&node| self.await_start(node, limit))?;
+                self.restart(&nodes, limit)?;
                 Ok(if nodes.is_empty() {
                     "no node is down\n".into()
                 } else {
                     said("restarted", nodes)
                 })
             }
+            Command::Replace { node } => replace::run(self, self.layout.node(&node)?, limit),
             Command::Partition { nodes } => {
                 let side = self.choose(&nodes, limit)?;
                 if side.len() == self.links.len() {
@@ -117,10 +114,17 @@ impl Cluster {
                 bail!(reason);
             }
         }
-        self.links[node]
-            .ask(QUESTION, |node| node.status(&()))
-            .map_err(Error::msg)?
-            .context("starting")
+        match self.links[node].ask(QUESTION, |node| node.status(&())).map_err(Error::msg)? {
+            Ok(status) => Ok(status),
+            Err(awaited) if awaited.is_empty() => bail!("starting"),
+            Err(awaited) => bail!(identity::waiting(&self.layout, &awaited)),
+        }
+    }
+
+    /// Starts nodes again, and waits until they serve.
+    pub(crate) fn restart(&self, nodes: &[usize], limit: Duration) -> Result<()> {
+        self.processes()?.restart(nodes)?;
+        nodes.iter().try_for_each(|&node| self.await_start(node, limit))
     }
 
     /// Says why a node has ended by itself, if it has.
@@ -136,6 +140,11 @@ impl Cluster {
             if let Some(failure) = self.failure(node) {
                 bail!(failure);
             }
+            if let Some(peer) = self.awaited_in_vain(node) {
+                let name = self.layout.name(node);
+                let waits = identity::waiting(&self.layout, &[peer]);
+                bail!(self.failure(peer).unwrap_or(format!("{name} {waits}")));
+            }
             // A short limit is meant for operations. A start reads and writes the whole state.
             if begin.elapsed() > limit.max(Duration::from_secs(10)) {
                 bail!("{} has not started in time: {reason:#}", self.layout.name(node));
@@ -143,6 +152,26 @@ impl Cluster {
             thread::sleep(POLL);
         }
         Ok(())
+    }
+
+    /// Returns a node that is down, and without which this one cannot start.
+    fn awaited_in_vain(&self, node: usize) -> Option<usize> {
+        let down = self.down().ok().filter(|down| !down.is_empty())?;
+        let awaited = self.links[node].ask(QUESTION, |node| node.status(&())).ok()?.err()?;
+        awaited.into_iter().find(|peer| down.contains(peer))
+    }
+
+    /// Waits until a group has a leader, and returns it.
+    pub(crate) fn await_leader(&self, group: usize, limit: Duration) -> Result<usize> {
+        let begin = Instant::now();
+        loop {
+            if let Some(leader) = self.leader(group) {
+                return Ok(leader);
+            } else if begin.elapsed() > limit {
+                bail!("{} has no leader", self.layout.group_name(group));
+            }
+            thread::sleep(POLL);
+        }
     }
 
     /// Returns the leader of a group. A leader in a minority may not know that it is deposed.
@@ -187,19 +216,11 @@ impl Cluster {
 
     /// Returns the nodes that these words name.
     fn choose(&self, words: &[String], limit: Duration) -> Result<Vec<usize>> {
-        let (mut nodes, begin) = (BTreeSet::new(), Instant::now());
+        let mut nodes = BTreeSet::new();
         for word in words {
             match self.layout.named(word)? {
                 Named::Nodes(range) => nodes.extend(range),
-                Named::Leader(group) => loop {
-                    if let Some(leader) = self.leader(group) {
-                        nodes.insert(leader);
-                        break;
-                    } else if begin.elapsed() > limit {
-                        bail!("{} has no leader", self.layout.group_name(group));
-                    }
-                    thread::sleep(POLL);
-                },
+                Named::Leader(group) => _ = nodes.insert(self.await_leader(group, limit)?),
             }
         }
         Ok(Vec::from_iter(nodes))

@@ -3,13 +3,14 @@
 //! | name | contents |
 //! |---|---|
 //! | `s0/`, ... | the disk of each node |
+//! | `disk-of-s0`, ... | the witness of each disk: see `identity.rs` |
 //! | `s0.log`, ... | what each node has printed since the cluster has started |
 //! | `cluster` | `cluster 1: LAB, N servers, N groups`; the first number is the format's version |
 //! | `lock` | locked by the supervisor |
 //! | `running` | the address and the token of the supervisor, for other shells |
 
 use std::fs::{self, File, TryLockError};
-use std::io::{ErrorKind, Write};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
@@ -17,7 +18,6 @@ use labrpc_socket::Address;
 
 use crate::lab::Lab;
 use crate::options::Options;
-use crate::platform;
 
 /// The folder of a cluster.
 #[derive(Clone, Debug)]
@@ -48,7 +48,7 @@ impl Home {
 
     /// Locks the folder. Returns `None` if a supervisor has it.
     pub(crate) fn try_lock(&self) -> Result<Option<File>> {
-        fs::create_dir_all(&self.0).with_context(|| cannot("create", &self.0))?;
+        labdisk::create_folder(&self.0)?;
         let path = self.0.join("lock");
         let file = File::options().append(true).create(true).open(&path);
         let file = file.with_context(|| cannot("open", &path))?;
@@ -114,17 +114,8 @@ impl Home {
         let _ = fs::remove_file(self.0.join("running"));
     }
 
-    /// Writes a file, so that no reader and no power cut finds a part of it.
     fn write(&self, name: &str, text: &str) -> Result<()> {
-        let (new, path) = (self.0.join(format!("{name}.new")), self.0.join(name));
-        let write = || {
-            let mut options = platform::private_file();
-            let mut file = options.write(true).create(true).truncate(true).open(&new)?;
-            file.write_all(text.as_bytes())?;
-            file.sync_all()?;
-            fs::rename(&new, &path)
-        };
-        write().with_context(|| cannot("write", &path))
+        Ok(labdisk::write_file(&self.0.join(name), text)?)
     }
 }
 

@@ -70,6 +70,11 @@ impl Layout {
         group * self.servers..(group + 1) * self.servers
     }
 
+    /// Returns whether these nodes include a majority of a group.
+    pub(crate) fn is_majority(&self, group: usize, nodes: &[usize]) -> bool {
+        2 * self.members(group).filter(|member| nodes.contains(member)).count() > self.servers
+    }
+
     pub(crate) fn group_name(&self, group: usize) -> String {
         match (&self.lab.sharding, group) {
             (None, _) => "the cluster".to_owned(),

@@ -17,9 +17,10 @@
 //! | file | contents |
 //! |---|---|
 //! | `lab` | what a lab supplies |
-//! | `options` | the command line, and the commands |
+//! | `options`, `operands` | the command line, and the commands |
 //! | `layout` | the nodes, their names and their groups |
 //! | `protocol`, `link`, `node` | the calls to a node, their sender, and their receiver |
+//! | `identity`, `replace` | keeps a node with a lost or foreign disk out, and gives it a new one |
 //! | `shell` | reads commands, and finds the cluster that runs them |
 //! | `home` | the folder of a cluster |
 //! | `supervisor`, `processes` | starts a cluster, and serves other shells |
@@ -30,14 +31,17 @@ mod bench;
 mod clerks;
 mod cluster;
 mod home;
+mod identity;
 mod lab;
 mod layout;
 mod link;
 mod node;
+mod operands;
 mod options;
 mod platform;
 mod processes;
 mod protocol;
+mod replace;
 mod shell;
 mod status;
 mod supervisor;
@@ -55,7 +59,10 @@ pub use link::connect;
 /// Runs the program. Its exit status is 0 after success, 1 if a command has failed, and 2 if the
 /// command line is wrong.
 pub fn main(lab: &'static Lab) -> ExitCode {
-    match shell::run(lab, arguments::parse(std::env::args_os(), 2)) {
+    let mut words = std::env::args_os();
+    let program = words.next();
+    let words = program.into_iter().chain(operands::protect::<options::Options>(words));
+    match shell::run(lab, arguments::parse(words, 2)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             printing::error_line!("error: {error:#}");

@@ -12,7 +12,10 @@ use labrt::{channel, thread};
 
 use crate::lab::Ends;
 use crate::layout::Layout;
-use crate::protocol::{Answer, Body, Call, NodeClient, PIECE, socket_options};
+use crate::options::TOKEN;
+use crate::protocol::{
+    Answer, Body, Call, MAX_REQUEST, NodeClient, PIECE, Sender, VERSION, Voucher, socket_options,
+};
 
 /// How a caller waits.
 #[derive(Clone, Copy)]
@@ -40,6 +43,8 @@ pub(crate) struct Link {
     state: Mutex<State>,
     /// Held while a long request travels. It has the number of the last one.
     long: Mutex<u64>,
+    /// Whether the node has replied to a call of the lab.
+    has_replied: AtomicBool,
 }
 
 enum State {
@@ -51,7 +56,14 @@ enum State {
 
 impl Link {
     fn new(address: Address, token: Option<String>, identity: String) -> Self {
-        Link { address, token, identity, state: Mutex::new(State::New), long: Mutex::new(0) }
+        Link {
+            address,
+            token,
+            identity,
+            state: Mutex::new(State::New),
+            long: Mutex::new(0),
+            has_replied: AtomicBool::new(false),
+        }
     }
 
     pub(crate) fn to(layout: &Layout, node: usize) -> Self {
@@ -76,6 +88,12 @@ impl Link {
         })
     }
 
+    /// Returns whether the node has another token. One refusal could also be a crash.
+    pub(crate) fn refuses_token(&self) -> bool {
+        let dial = || labrpc_socket::dial(&self.address, socket_options(self.token.clone()));
+        (0..2).all(|_| dial().is_err_and(|error| error.is_wrong_token()))
+    }
+
     fn client(&self) -> Result<Arc<NodeClient>, String> {
         let arrival = Instant::now();
         let mut state = self.state.lock();
@@ -96,10 +114,11 @@ impl Link {
         let limit = options.greeting_limit;
         let end = labrpc_socket::dial(address, options).map_err(|error| error.to_string())?;
         let client = NodeClient::new(end);
-        match client.with_timeout(limit).identity(&()) {
+        let found = client.with_timeout(limit).identity(&());
+        match found.ok_or_else(|| format!("{address} does not reply"))?.strip_prefix(VERSION) {
             Some(found) if found == self.identity => Ok(Arc::new(client)),
             Some(found) => Err(format!("{address} is {found}, not {}", self.identity)),
-            None => Err(format!("{address} does not reply")),
+            None => Err(format!("{address} runs another release of the kit")),
         }
     }
 
@@ -115,7 +134,7 @@ impl Link {
         *number += 1;
         for start in (0..bytes.len()).step_by(PIECE) {
             let piece = bytes.slice(start..bytes.len().min(start + PIECE));
-            self.ask(limit, |node| node.push(&(*number, piece))).ok()?;
+            self.ask(limit, |node| node.push(&(call.from, *number, piece))).ok()?;
         }
         let size = bytes.len();
         drop(bytes);
@@ -123,7 +142,7 @@ impl Link {
         self.ask(limit * size.div_ceil(PIECE) as u32, |node| node.call(&call)).ok()
     }
 
-    fn receive(&self, reply: Body, limit: Duration) -> Option<Vec<u8>> {
+    pub(crate) fn receive(&self, reply: Body, limit: Duration) -> Option<Vec<u8>> {
         match reply {
             Body::Whole(bytes) => Some(bytes.into()),
             Body::Pieces { number, size } => {
@@ -139,10 +158,46 @@ impl Link {
     }
 }
 
+/// Fails if nodes refuse the token, and none accepts it. A clerk would try them forever.
+pub(crate) fn check_token(layout: &Layout) -> anyhow::Result<()> {
+    let (done, results) = channel::unbounded();
+    for node in layout.nodes() {
+        let (link, done) = (Link::to(layout, node), done.clone());
+        thread::go("token", move || {
+            let accepts = link.client().is_ok();
+            let _ = done.send((node, accepts, !accepts && link.refuses_token()));
+        });
+    }
+    drop(done);
+    let mut refusing = Vec::new();
+    while !layout.is_majority(0, &refusing)
+        && let Ok((node, accepts, refuses)) = results.recv()
+    {
+        if accepts {
+            return Ok(());
+        }
+        refusing.extend(refuses.then_some(node));
+    }
+    refusing.sort_unstable();
+    anyhow::ensure!(refusing.is_empty(), wrong_token(layout, &refusing));
+    Ok(())
+}
+
+/// Returns the line for nodes that refuse the token.
+pub(crate) fn wrong_token(layout: &Layout, nodes: &[usize]) -> String {
+    let names = layout.names(nodes.iter().copied()).join(" ");
+    let token = if layout.token.is_some() { "this token" } else { "a call without a token" };
+    format!("{token} is refused by {names}: set {TOKEN} as it was at their start")
+}
+
 /// A node or a clerk, with its own connections to all nodes.
 pub(crate) struct Caller {
     /// The node; `None` for a clerk.
-    from: Option<usize>,
+    from: Option<Voucher>,
+    /// The number of nodes in group 0, which is the controller if there are others.
+    first_group: usize,
+    /// The node of group 0 that has replied last.
+    referrer: Mutex<Option<Voucher>>,
     /// Runs before a request leaves.
     gate: Box<dyn Fn() + Send + Sync>,
     links: Vec<Arc<Link>>,
@@ -152,24 +207,49 @@ pub(crate) struct Caller {
 impl Caller {
     pub(crate) fn node(
         layout: &Layout,
-        node: usize,
+        node: Voucher,
         gate: impl Fn() + Send + Sync + 'static,
     ) -> Arc<Self> {
         let links = layout.nodes().map(|to| Link::to(layout, to));
-        Self::new(Some(node), Box::new(gate), links)
+        Self::new(Some(node), layout.servers, Box::new(gate), links)
     }
 
     pub(crate) fn clerk(layout: &Layout) -> Arc<Self> {
-        Self::new(None, Box::new(|| ()), layout.nodes().map(|to| Link::to(layout, to)))
+        Self::new(
+            None,
+            layout.servers,
+            Box::new(|| ()),
+            layout.nodes().map(|to| Link::to(layout, to)),
+        )
     }
 
     fn new(
-        from: Option<usize>,
+        from: Option<Voucher>,
+        first_group: usize,
         gate: Box<dyn Fn() + Send + Sync>,
         links: impl Iterator<Item = Link>,
     ) -> Arc<Self> {
         let links = links.map(Arc::new).collect();
-        Arc::new(Caller { from, gate, links, is_abandoned: AtomicBool::new(false) })
+        let referrer = Mutex::new(None);
+        let is_abandoned = AtomicBool::new(false);
+        Arc::new(Caller { from, first_group, referrer, gate, links, is_abandoned })
+    }
+
+    /// Returns the nodes that have replied to a call of the lab.
+    pub(crate) fn heard(&self) -> Vec<usize> {
+        (0..self.links.len()).filter(|&node| self.links[node].has_replied.load(Relaxed)).collect()
+    }
+
+    fn sender_to(&self, node: usize) -> Sender {
+        let clerk = || Sender::Clerk(self.referrer.lock().filter(|_| node >= self.first_group));
+        self.from.map_or_else(clerk, Sender::Node)
+    }
+
+    fn note_reply(&self, node: usize, voucher: Voucher) {
+        self.links[node].has_replied.store(true, Relaxed);
+        if node < self.first_group {
+            *self.referrer.lock() = Some(voucher);
+        }
     }
 
     /// Ends each thread that makes a call from now on. A clerk never gives up by itself.
@@ -178,14 +258,14 @@ impl Caller {
     }
 
     pub(crate) fn end(self: &Arc<Self>, node: usize) -> ClientEnd {
-        ClientEnd::new(End { caller: Arc::clone(self), link: Some(Arc::clone(&self.links[node])) })
+        ClientEnd::new(End { caller: Arc::clone(self), node: Some(node) })
     }
 
     pub(crate) fn ends(self: &Arc<Self>, layout: &Layout) -> Ends {
         let (caller, names) = (Arc::clone(self), layout.names(layout.nodes()));
         let by_name = move |name: &str| match names.iter().position(|known| known == name) {
             Some(node) => caller.end(node),
-            None => ClientEnd::new(End { caller: Arc::clone(&caller), link: None }),
+            None => ClientEnd::new(End { caller: Arc::clone(&caller), node: None }),
         };
         let first = layout.members(0).map(|node| self.end(node)).collect();
         Ends { first, by_name: Arc::new(by_name) }
@@ -199,7 +279,7 @@ pub fn connect(lab: &str, peers: &[Address], token: Option<&str>) -> Vec<ClientE
         let identity = crate::layout::identity(lab, &format!("s{node}"), peers.len());
         Link::new(address.clone(), token.map(str::to_owned), identity)
     });
-    let caller = Caller::new(None, Box::new(|| ()), links);
+    let caller = Caller::new(None, peers.len(), Box::new(|| ()), links);
     (0..peers.len()).map(|node| caller.end(node)).collect()
 }
 
@@ -207,7 +287,7 @@ pub fn connect(lab: &str, peers: &[Address], token: Option<&str>) -> Vec<ClientE
 struct End {
     caller: Arc<Caller>,
     /// `None` for a name that no node has.
-    link: Option<Arc<Link>>,
+    node: Option<usize>,
 }
 
 impl End {
@@ -219,8 +299,8 @@ impl End {
         limit: Duration,
         left: impl Fn(Duration) -> Duration,
     ) -> Option<Answer> {
-        let link = self.link.as_ref()?;
-        let (from, method) = (self.caller.from, method.to_owned());
+        let link = &self.caller.links[self.node?];
+        let (from, method) = (self.caller.sender_to(self.node?), method.to_owned());
         let call = |bytes| Call { from, method, argument: Body::Whole(bytes) };
         if bytes.len() <= PIECE {
             return link.ask(left(limit), |node| node.call(&call(bytes))).ok();
@@ -249,8 +329,15 @@ impl Transport for End {
             deadline.map_or(time, |deadline| time.min(deadline.duration_since(Instant::now())))
         };
         let begin = Instant::now();
-        let reply = match self.send(method.as_str(), argument.into_bytes().into(), limit, left) {
-            Some(Answer::Reply(body)) => self.link.as_ref().and_then(|it| it.receive(body, limit)),
+        let bytes = Bytes::from(argument.into_bytes());
+        if self.caller.from.is_none() && bytes.len() > MAX_REQUEST {
+            return Err(CallError::TooLong { bytes: bytes.len(), limit: MAX_REQUEST });
+        }
+        let reply = match self.send(method.as_str(), bytes, limit, left) {
+            Some(Answer::Reply(voucher, body)) => self.node.and_then(|node| {
+                self.caller.note_reply(node, voucher);
+                self.caller.links[node].receive(body, limit)
+            }),
             Some(Answer::Mistake(text)) => return Err(CallError::Remote { text }),
             Some(Answer::Lost) | None => None,
         };

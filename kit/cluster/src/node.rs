@@ -2,25 +2,27 @@
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use anyhow::{Context, Result};
 use bytes::Bytes;
 use labdisk::Disk;
-use labrpc::Payload;
+use labrpc::{CallError, Payload};
 use labrpc_socket::{Listener, Serving};
 use labrt::storage::Persister;
 use labrt::sync::{Mutex, RwLock};
 use labrt::thread;
 use labrt::time::Duration;
 
+use crate::home::Home;
+use crate::identity::{Identity, Place, Stamp};
 use crate::lab::Setup;
 use crate::layout::Layout;
 use crate::link::Caller;
 use crate::protocol::{
-    Answer, Body, Call, NodeService, PIECE, Status, node_service, separates, socket_options,
+    Answer, Body, Call, MAX_REQUEST, NodeService, PIECE, Sender, Status, VERSION, node_service,
+    separates, socket_options,
 };
 
 /// The size of the Raft state above which servers take a snapshot, unless the user sets one.
@@ -31,7 +33,8 @@ const LONG_REPLIES: usize = 4;
 
 struct Node {
     number: usize,
-    identity: String,
+    title: String,
+    identity: Identity,
     disk: Arc<Disk>,
     persister: Arc<Persister>,
     /// The nodes on one side of the partition.
@@ -42,22 +45,22 @@ struct Node {
 
 struct Started {
     services: labrpc::Server,
+    caller: Arc<Caller>,
     look: Box<dyn Fn() -> (bool, String) + Send + Sync>,
 }
 
-/// Starts a node with its folder in `data`. It serves until the result is dropped.
+/// Starts a node, and waits until it has joined its cluster. It serves until the result is dropped.
 pub(crate) fn start(
     layout: &Layout,
     number: usize,
-    data: &Path,
+    home: &Home,
     max_raft_state: Option<u32>,
     side: Vec<usize>,
 ) -> Result<Serving> {
-    let identity = layout.identity(number);
-    let opened = Disk::open(&data.join(layout.name(number)), &identity);
-    let (disk, persister) = opened?;
+    let title = layout.identity(number);
+    let (identity, disk, persister) = Place::of(layout, number, home).open()?;
     let (persister, side, server) = (Arc::new(persister), RwLock::new(side), RwLock::new(None));
-    let node = Arc::new(Node { number, identity, disk, persister, side, server });
+    let node = Arc::new(Node { number, title, identity, disk, persister, side, server });
 
     let listener = Listener::bind(&layout.addresses[number], socket_options(layout.token.clone()));
     let served = Arc::clone(&node);
@@ -67,8 +70,14 @@ pub(crate) fn start(
     });
     let serving = serving.context("cannot start a thread")?;
 
+    node.identity.join()?;
+    let confirmed = Arc::clone(&node);
+    thread::go("confirm", move || {
+        confirmed.identity.confirm().unwrap_or_else(|error| stop(&format!("{error:#}")));
+    });
+
     let (group, disk) = (layout.group_of(number), Arc::clone(&node.disk));
-    let caller = Caller::node(layout, number, move || sync(&disk));
+    let caller = Caller::node(layout, node.identity.voucher(), move || sync(&disk));
     let max_raft_state = max_raft_state.unwrap_or(MAX_RAFT_STATE) as usize;
     let setup = Setup {
         peers: layout.members(group).map(|peer| caller.end(peer)).collect(),
@@ -82,7 +91,7 @@ pub(crate) fn start(
     let server = controller.map_or(layout.lab.server, |controller| controller.server)(setup);
     let services =
         server.services.into_iter().fold(labrpc::Server::new(), labrpc::Server::with_service);
-    *node.server.write() = Some(Arc::new(Started { services, look: server.look }));
+    *node.server.write() = Some(Arc::new(Started { services, caller, look: server.look }));
     Ok(serving)
 }
 
@@ -137,7 +146,19 @@ struct Long {
 impl Connection {
     fn answer(&self, Call { from, method, argument }: Call) -> Option<Answer> {
         let node = &self.node;
-        let is_cut = || from.is_some_and(|from| separates(&node.side.read(), from, node.number));
+        let (peer, voucher) = match from {
+            Sender::Node(voucher) => (Some(voucher.node), Some(voucher)),
+            Sender::Clerk(referrer) => (None, referrer),
+        };
+        let is_cut = || peer.is_some_and(|peer| separates(&node.side.read(), peer, node.number));
+        let size = match &argument {
+            Body::Whole(bytes) => bytes.len(),
+            Body::Pieces { size, .. } => *size,
+        };
+        if from.exceeds_limit(size) {
+            let mistake = CallError::TooLong { bytes: size, limit: MAX_REQUEST };
+            return Some(Answer::Mistake(mistake.to_string()));
+        }
         let argument = match argument {
             Body::Whole(bytes) => bytes.into(),
             Body::Pieces { number, size } => {
@@ -146,13 +167,14 @@ impl Connection {
                 (found == number && bytes.len() == size).then_some(bytes)?
             }
         };
-        let server = node.server.read().clone().filter(|_| !is_cut())?;
+        let is_member = voucher.is_none_or(|voucher| node.identity.knows(voucher));
+        let server = node.server.read().clone().filter(|_| is_member && !is_cut())?;
         let reply = match server.services.answer(&method, Payload::from_wire(argument)) {
             Ok(reply) => Bytes::from(reply.into_bytes()),
             Err(mistake) => return Some(Answer::Mistake(mistake.to_string())),
         };
         sync(&node.disk);
-        (!is_cut()).then(|| Answer::Reply(self.body_of(reply)))
+        (!is_cut()).then(|| Answer::Reply(node.identity.voucher(), self.body_of(reply)))
     }
 
     fn body_of(&self, reply: Bytes) -> Body {
@@ -173,15 +195,25 @@ impl Connection {
 
 impl NodeService for Connection {
     fn identity(&self, (): ()) -> String {
-        self.node.identity.clone()
+        format!("{VERSION}{}", self.node.title)
     }
 
-    fn push(&self, (number, piece): (u64, Bytes)) {
+    fn stamp(&self, (): ()) -> Stamp {
+        self.node.identity.stamp()
+    }
+
+    fn export(&self, (): ()) -> (Stamp, Body) {
+        let state = self.node.disk.export();
+        sync(&self.node.disk);
+        (self.node.identity.stamp(), self.body_of(state))
+    }
+
+    fn push(&self, (from, number, piece): (Sender, u64, Bytes)) {
         let request = &mut self.long.lock().request;
         if number > request.0 {
             *request = (number, Vec::new());
         }
-        if number == request.0 {
+        if number == request.0 && !from.exceeds_limit(request.1.len() + piece.len()) {
             request.1.extend_from_slice(&piece);
         }
     }
@@ -201,17 +233,18 @@ impl NodeService for Connection {
         Some(piece)
     }
 
-    fn status(&self, (): ()) -> Option<Status> {
+    fn status(&self, (): ()) -> Result<Status, Vec<usize>> {
         let node = &self.node;
-        let server = node.server.read().clone()?;
+        let server = node.server.read().clone().ok_or_else(|| node.identity.awaited())?;
         let (is_leader, description) = (server.look)();
-        Some(Status {
+        Ok(Status {
             process: std::process::id(),
             is_leader,
             description,
             raft_state: node.persister.raft_state_size(),
             snapshot: node.persister.snapshot_size(),
             syncs: node.disk.syncs(),
+            heard: server.caller.heard(),
             side: node.side.read().clone(),
         })
     }

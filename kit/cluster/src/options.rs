@@ -7,6 +7,8 @@ use labrpc_socket::Address;
 use labrt::time::Duration;
 use serde::{Deserialize, Serialize};
 
+use crate::protocol::MAX_DATA;
+
 /// The variable with the secret that all nodes and clients of a cluster share.
 pub(crate) const TOKEN: &str = "CLUSTER_TOKEN";
 
@@ -48,6 +50,8 @@ pub(crate) struct Options {
 const AFTER: &str = "\
 A command uses the cluster that runs in the folder. If none runs, it starts one for itself.
 NODES are names that `status` shows, `leader` or `all`; with shards also `g1` or `g1-leader`.
+A key and a value may have 1.5 MiB together. They may begin with `-`; write `--` before one that
+is a long option of this program.
 Addresses other than loopback need the same secret in CLUSTER_TOKEN on all machines.
 
 Exit status: 0 after success, 1 if a command has failed, 2 if the command line is wrong.";
@@ -91,6 +95,7 @@ pub(crate) enum Line {
     Quit,
 }
 
+// A new command goes to the end: a supervisor of an older release knows them by their numbers.
 /// A command for a running cluster.
 #[derive(Clone, Debug, Subcommand, Serialize, Deserialize)]
 pub(crate) enum Command {
@@ -99,18 +104,13 @@ pub(crate) enum Command {
     /// Replace the value of a key.
     Put {
         key: String,
-        #[arg(allow_negative_numbers = true)]
         value: String,
         /// In a lab with versions, the version that the key must have [default: its current one].
         #[arg(value_parser = version)]
         version: Option<u64>,
     },
     /// Append to the value of a key.
-    Append {
-        key: String,
-        #[arg(allow_negative_numbers = true)]
-        value: String,
-    },
+    Append { key: String, value: String },
     /// Show the nodes.
     Status,
     /// Kill nodes, as `kill -9` does.
@@ -141,6 +141,27 @@ pub(crate) enum Command {
     Bench(Load),
     /// Stop the cluster. Its data stays.
     Stop,
+    /// Give a node that has lost its data a copy of its leader's.
+    Replace { node: String },
+}
+
+impl Command {
+    /// Fails if the command would send more than a node takes.
+    pub(crate) fn check_size(&self) -> anyhow::Result<()> {
+        let size = match self {
+            Command::Get { key } => key.len(),
+            Command::Put { key, value, .. } | Command::Append { key, value } => {
+                key.len() + value.len()
+            }
+            Command::Bench(load) => load.value_size.unwrap_or(0) as usize,
+            _ => 0,
+        };
+        anyhow::ensure!(
+            size <= MAX_DATA,
+            "a key and its value may have {MAX_DATA} bytes together, not {size}: nothing was sent"
+        );
+        Ok(())
+    }
 }
 
 /// The load of a benchmark.

@@ -1,6 +1,5 @@
 //! All code that differs between operating systems.
 
-use std::fs::{File, OpenOptions};
 use std::process::Command;
 
 /// Keeps Ctrl-C at this terminal away from a process.
@@ -10,13 +9,4 @@ pub(crate) fn detach(command: &mut Command) {
     // CREATE_NEW_PROCESS_GROUP and CREATE_NO_WINDOW.
     #[cfg(windows)]
     std::os::windows::process::CommandExt::creation_flags(command, 0x0800_0200);
-}
-
-/// Returns the options for a file that only this user may read. On Windows, the folder decides.
-pub(crate) fn private_file() -> OpenOptions {
-    #[allow(unused_mut, reason = "Windows has no mode")]
-    let mut options = File::options();
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options
 }

@@ -1,6 +1,6 @@
 //! The processes of the nodes that this program has started.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -33,7 +33,7 @@ impl Processes {
     /// Prepares the processes, and starts none.
     pub(crate) fn new(layout: &Layout, home: &Home, max_raft_state: Option<u32>) -> Result<Self> {
         for log in layout.nodes().map(|node| home.log(&layout.name(node))) {
-            fs::write(&log, "").with_context(|| cannot("write", &log))?;
+            labdisk::create_file(&log)?;
         }
         let children = layout.nodes().map(|_| None).collect();
         let (layout, home) = (layout.clone(), home.clone());
@@ -87,9 +87,10 @@ impl Processes {
 /// Starts this program on a folder, with its output in the log of this name.
 pub(crate) fn spawn(command: &mut Command, home: &Home, name: &str) -> Result<Child> {
     let path = home.log(name);
-    let log = || {
-        File::options().append(true).create(true).open(&path).with_context(|| cannot("open", &path))
-    };
+    if !path.exists() {
+        labdisk::create_file(&path)?;
+    }
+    let log = || File::options().append(true).open(&path).with_context(|| cannot("open", &path));
     let mut data = std::ffi::OsString::from("--data=");
     data.push(&home.0);
     let child = command.arg(data).stdout(log()?).stderr(log()?).spawn();

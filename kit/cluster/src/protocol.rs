@@ -4,6 +4,20 @@ use bytes::Bytes;
 use labrt::time::Duration;
 use serde::{Deserialize, Serialize};
 
+use crate::identity::Stamp;
+
+/// The version of these calls. It precedes the identity of a node.
+pub(crate) const VERSION: &str = "protocol 2: ";
+
+/// How long a node may take to answer a question about itself.
+pub(crate) const QUESTION: Duration = Duration::from_secs(2);
+
+/// The most bytes that the key and the value of a command may have together, as in etcd.
+pub(crate) const MAX_DATA: usize = 3 << 19;
+
+/// The longest request that a node takes from a clerk. The lab's own fields need some room.
+pub(crate) const MAX_REQUEST: usize = MAX_DATA + (1 << 16);
+
 /// A longer request or reply travels in pieces of this size. So it can be longer than a frame,
 /// and heartbeats can pass between its pieces.
 pub(crate) const PIECE: usize = 1 << 20;
@@ -12,24 +26,50 @@ labrpc::service! {
     pub(crate) service Node {
         /// Returns the identity of the node.
         fn identity(()) -> String;
+        /// Returns the stamp of the node's disk.
+        fn stamp(()) -> Stamp;
+        /// Returns the stamp and the state of the node's disk.
+        fn export(()) -> (Stamp, Body);
         /// Takes the next piece of the long request with this number.
-        fn push((u64, Bytes)) -> ();
+        fn push((Sender, u64, Bytes)) -> ();
         /// Runs a handler of the lab.
         fn call(Call) -> Answer;
         /// Returns the piece at an offset of the long reply with this number.
         fn pull((u64, usize)) -> Option<Bytes>;
-        /// Returns `None` while the server starts.
-        fn status(()) -> Option<Status>;
+        /// While the server starts, returns the peers that it waits for.
+        fn status(()) -> Result<Status, Vec<usize>>;
         /// Separates these nodes from all others, in place of an earlier partition.
         fn partition(Vec<usize>) -> ();
+    }
+}
+
+/// A node and the number of its disk. Only a node of the same cluster knows the pair.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Voucher {
+    pub(crate) node: usize,
+    pub(crate) disk: u64,
+}
+
+/// Who sends a request.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) enum Sender {
+    Node(Voucher),
+    /// A clerk that calls a group names the node of the controller that has sent it there. So it
+    /// cannot read from a group of another cluster.
+    Clerk(Option<Voucher>),
+}
+
+impl Sender {
+    /// Returns whether a request is too long. Those of nodes have logs and snapshots.
+    pub(crate) fn exceeds_limit(self, size: usize) -> bool {
+        matches!(self, Sender::Clerk(_)) && size > MAX_REQUEST
     }
 }
 
 /// A request of the lab.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Call {
-    /// The node that calls; `None` for a clerk.
-    pub(crate) from: Option<usize>,
+    pub(crate) from: Sender,
     pub(crate) method: String,
     pub(crate) argument: Body,
 }
@@ -37,7 +77,7 @@ pub(crate) struct Call {
 /// How a call ends.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Answer {
-    Reply(Body),
+    Reply(Voucher, Body),
     /// The request or the reply was dropped, for example by a partition.
     Lost,
     /// The caller's program is wrong, as this text says.
@@ -65,6 +105,8 @@ pub(crate) struct Status {
     pub(crate) raft_state: usize,
     pub(crate) snapshot: usize,
     pub(crate) syncs: u64,
+    /// The nodes that have replied to the server since its start.
+    pub(crate) heard: Vec<usize>,
     /// The nodes on one side of the partition.
     pub(crate) side: Vec<usize>,
 }

@@ -11,12 +11,12 @@ use labrt::time::{Duration, Instant};
 use labrt::{channel, thread};
 
 use crate::cluster::{Cluster, POLL};
-use crate::home::{Home, cannot};
+use crate::home::Home;
 use crate::lab::Lab;
 use crate::layout::Layout;
 use crate::options::{Command, Line, Options, Task};
 use crate::supervisor::{self, ControlClient, Supervisor};
-use crate::{node, platform, processes};
+use crate::{link, node, operands, platform, processes};
 
 /// What runs the commands.
 enum Target {
@@ -48,7 +48,7 @@ pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
             });
         }
         node::stop_at_panics();
-        let serving = node::start(&layout, number, &home.0, options.max_raft_state, side.clone())?;
+        let serving = node::start(&layout, number, &home, options.max_raft_state, side.clone())?;
         printing::error_line!("{} serves at {}", layout.identity(number), serving.address());
         node::wait_forever();
     }
@@ -58,7 +58,9 @@ pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
             Found::Free(lock) => return run_new(lab, &options, lock),
         }
     } else {
-        Target::Here(Arc::new(Cluster::new(Layout::of_peers(lab, &options)?, home.clone(), None)))
+        let layout = Layout::of_peers(lab, &options)?;
+        link::check_token(&layout)?;
+        Target::Here(Arc::new(Cluster::new(layout, home.clone(), None)))
     };
     match options.task {
         None => read_commands(lab, &target, limit),
@@ -129,7 +131,7 @@ fn start_in_background(lab: &Lab, options: &Options, lock: File) -> Result<()> {
     let home = Home::of(lab, options);
     home.settle_shape(lab, options)?;
     let log = home.log("supervisor");
-    fs::write(&log, "").with_context(|| cannot("write", &log))?;
+    labdisk::create_file(&log)?;
     drop(lock);
     let mut command = std::process::Command::new(processes::program()?);
     command.args(["supervise", "--timeout", &options.timeout.as_secs_f64().to_string()]);
@@ -155,6 +157,7 @@ fn start_in_background(lab: &Lab, options: &Options, lock: File) -> Result<()> {
 impl Target {
     /// Runs a command, and prints its output.
     fn run(&self, command: Command, limit: Duration) -> Result<()> {
+        command.check_size()?;
         printing::to_stdout(match self {
             Target::Here(cluster) => cluster.run(command, limit)?,
             Target::There(control) => control
@@ -204,7 +207,7 @@ fn run_line(line: &str, target: &Target, limit: Duration) -> Result<bool> {
     if words.is_empty() {
         return Ok(true);
     }
-    match Line::try_parse_from(words) {
+    match Line::try_parse_from(operands::protect::<Line>(words.into_iter().map(Into::into))) {
         Ok(Line::Run(Command::Stop)) => return target.run(Command::Stop, limit).map(|()| false),
         Ok(Line::Run(command)) => target.run(command, limit)?,
         Ok(Line::Sleep { seconds }) => thread::sleep(seconds),

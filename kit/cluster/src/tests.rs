@@ -4,13 +4,17 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use clap::{CommandFactory, Parser};
+use labrpc_socket::Serving;
 use labrt::time::Duration;
+use tempfile::TempDir;
 
 use crate::bench::{Entry, check, figures};
 use crate::home::{Home, Shape};
 use crate::layout::{Layout, Named};
-use crate::options::{Line, Options};
-use crate::{Lab, Reply, Request, Server, Setup, Sharding, node};
+use crate::link::{Caller, Link};
+use crate::options::{Command, Line, Options, Task};
+use crate::protocol::{Answer, Body, Call, Sender, Voucher};
+use crate::{Lab, Reply, Request, Server, Setup, Sharding, node, operands};
 
 labrpc::service! {
     service Echo {
@@ -105,23 +109,110 @@ fn a_folder_of_version_1_keeps_its_lab_and_its_shape() {
     assert!(refusal(&Lab { name: "other", ..PLAIN }, "").contains("has the data of echo: "));
 }
 
-#[test]
-fn requests_and_replies_may_be_longer_than_a_frame() {
-    let folder = tempfile::tempdir().unwrap();
+/// Starts a node, and returns it with a layout that has its address.
+fn echo_node(folder: &TempDir) -> (Serving, Layout) {
     let addresses = vec!["tcp:127.0.0.1:0".parse().unwrap()];
     let layout = Layout { lab: &PLAIN, servers: 1, addresses, token: Some("secret".to_owned()) };
-    let serving = node::start(&layout, 0, folder.path(), None, Vec::new()).unwrap();
-    let client = |lab, token| {
-        EchoClient::new(crate::connect(lab, &[serving.address().clone()], token).remove(0))
-    };
+    let home = Home(folder.path().to_owned());
+    let serving = node::start(&layout, 0, &home, None, Vec::new()).unwrap();
+    let addresses = vec![serving.address().clone()];
+    (serving, Layout { addresses, ..layout })
+}
+
+/// Calls a node without the checks of a caller.
+fn raw_call(layout: &Layout, from: Sender, argument: Body) -> Answer {
+    let call = Call { from, method: "Echo.Echo".to_owned(), argument };
+    Link::to(layout, 0).ask(Duration::from_secs(60), |node| node.call(&call)).unwrap()
+}
+
+/// Returns the voucher of the node, from its witness.
+fn voucher_of(folder: &TempDir) -> Voucher {
+    let witness = std::fs::read_to_string(folder.path().join("disk-of-s0")).unwrap();
+    let disk = witness.split([' ', ',']).nth(1).unwrap();
+    Voucher { node: 0, disk: u64::from_str_radix(disk, 16).unwrap() }
+}
+
+#[test]
+fn requests_and_replies_of_nodes_may_be_longer_than_a_frame() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_serving, layout) = echo_node(&folder);
+    let peer = EchoClient::new(Caller::node(&layout, voucher_of(&folder), || ()).end(0));
     let pattern: Vec<u8> = (0..251).collect();
     for size in [0, (1 << 20) - 8, (1 << 20) - 7, 17 << 20] {
         let bytes = Bytes::from(pattern.repeat(size / 251 + 1)).slice(..size);
-        let reply = client("echo", Some("secret")).echo(&bytes).unwrap();
+        let reply = peer.echo(&bytes).unwrap();
         assert!(reply.strip_suffix(b"!") == Some(&bytes[..]), "{size} bytes");
     }
-    assert_eq!(client("echo", None).echo(&Bytes::new()), None);
-    assert_eq!(client("other", Some("secret")).echo(&Bytes::new()), None);
+}
+
+#[test]
+fn a_node_answers_only_its_own_cluster() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_serving, layout) = echo_node(&folder);
+    let echo = |end| EchoClient::new(end).echo(&Bytes::new());
+    let clerk = |lab, token| crate::connect(lab, &layout.addresses, token).remove(0);
+    assert_eq!(echo(clerk("echo", Some("secret"))), Some(Bytes::from("!")));
+    assert_eq!(echo(clerk("echo", None)), None);
+    assert_eq!(echo(clerk("other", Some("secret"))), None);
+    let foreign = Voucher { node: 0, disk: voucher_of(&folder).disk ^ 2 };
+    for from in [Sender::Node(foreign), Sender::Clerk(Some(foreign))] {
+        let answer = raw_call(&layout, from, Body::Whole(Bytes::new()));
+        assert!(matches!(answer, Answer::Lost), "{answer:?}");
+    }
+}
+
+#[test]
+fn both_sides_refuse_a_long_request_of_a_clerk() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_serving, layout) = echo_node(&folder);
+    let long = Bytes::from(vec![0; 2_000_000]);
+    for body in [Body::Whole(long.clone()), Body::Pieces { number: 1, size: long.len() }] {
+        let Answer::Mistake(text) = raw_call(&layout, Sender::Clerk(None), body) else { panic!() };
+        assert_eq!(text, "a request of 2000000 bytes is longer than the limit of 1638400");
+    }
+    let clerk = EchoClient::new(Caller::clerk(&layout).end(0));
+    let panic = labrt::catch_panic(|| clerk.echo(&long)).unwrap_err();
+    assert!(panic.contains("is longer than the limit of 1638400"), "{panic}");
+}
+
+#[test]
+fn keys_and_values_may_begin_with_a_hyphen() {
+    let parse = |line: &str| {
+        let words = operands::protect::<Options>(line.split(' ').map(Into::into));
+        match Options::try_parse_from(["cluster".into()].into_iter().chain(words)) {
+            Ok(Options { task: Some(Task::Run(command)), timeout, .. }) => match command {
+                Command::Get { key } => format!("{key} {timeout:?}"),
+                Command::Put { key, value, .. } | Command::Append { key, value } => {
+                    format!("{key} {value} {timeout:?}")
+                }
+                other => panic!("{other:?}"),
+            },
+            Ok(other) => panic!("{other:?}"),
+            Err(error) => if error.use_stderr() { "error" } else { "help" }.to_owned(),
+        }
+    };
+    for (line, expected) in [
+        ("put k -h", "k -h 10s"),
+        ("append k --help", "k --help 10s"),
+        ("put --help -hV", "--help -hV 10s"),
+        ("get -h", "-h 10s"),
+        ("--timeout 1 put -k --timeout 2 --v", "-k --v 2s"),
+        ("--data put get --timeout=3 -", "- 3s"),
+        ("put k -- --data", "k --data 10s"),
+        ("get -- --help", "--help 10s"),
+        ("put k --data", "error"),
+        ("put k --timeout 1", "error"),
+        ("put k v -h", "error"),
+        ("append k v -h", "error"),
+        ("put k v --timout 1", "error"),
+        ("put -h", "help"),
+        ("get --help", "help"),
+        ("put k v --help", "help"),
+        ("kill -h", "help"),
+        ("-h", "help"),
+    ] {
+        assert_eq!(parse(line), expected, "{line}");
+    }
 }
 
 /// Returns operations on one key. Each takes 1 ms, and begins 10 ms after the one before.

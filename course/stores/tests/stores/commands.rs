@@ -2,8 +2,8 @@
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
-use std::net::TcpListener;
 
+use crate::machines::Machines;
 use crate::support::{KVRAFT, KVRAFT1, SHARDKV, Store, eventually};
 
 #[test]
@@ -68,18 +68,88 @@ fn a_damaged_node_stops_and_the_others_serve() {
 
 #[test]
 fn nodes_that_start_alone_find_each_other() {
-    let store = Store::new(KVRAFT);
-    // Outgoing connections do not take these ports.
-    let ports = (10_000 + labrt::rng().below(9000)..).map(|port| format!("127.0.0.1:{port}"));
-    let free: Vec<String> = ports.filter(|it| TcpListener::bind(it).is_ok()).take(3).collect();
-    let peers = format!("--peers {}", free.join(","));
-    // Such a node ends with this test, even if the test fails.
-    let start = |name| store.command(&format!("{peers} node {name} --supervised")).spawn().unwrap();
-    let nodes = ["s0", "s2"].map(start);
-    assert_eq!(store.script(&peers, "put k v\nget k").unwrap(), "ok\nv\n");
-    let swapped = store.ok(&format!("--peers {},{},{} status", free[2], free[1], free[0]));
+    let mut machines = Machines::new(KVRAFT, &["s0", "s1", "s2"]);
+    machines.start(&[0, 1, 2]);
+    machines.await_status("down", 0);
+    // Only the first start needs all nodes.
+    machines.kill(&[1]);
+    machines.start(&[0, 2]);
+    assert_eq!(machines.client().script("", "put k v\nget k").unwrap(), "ok\nv\n");
+    let mut client = Store::new(KVRAFT);
+    client.token.clone_from(&machines.client().token);
+    machines.addresses.reverse();
+    let swapped = client.ok(&format!("--peers {} status", machines.addresses.join(",")));
     assert!(swapped.contains("is kvraft server s2 of 3, not kvraft server s0 of 3"), "{swapped}");
-    nodes.into_iter().for_each(|mut node| assert!(node.wait().unwrap().success()));
+}
+
+#[test]
+fn each_command_names_a_wrong_token() {
+    let mut machines = Machines::new(KVRAFT, &["s0", "s1", "s2"]);
+    machines.start(&[0, 1, 2]);
+    machines.await_status("down", 0);
+    machines.kill(&[2]);
+    let refusal = "is refused by s0 s1: set CLUSTER_TOKEN as it was at their start";
+    machines.stores[2].token = None;
+    let error = machines.stores[2].error("get k");
+    assert_eq!(error, format!("error: a call without a token {refusal}\n"));
+    machines.stores[2].token = Some("wrong".to_owned());
+    let expected = format!("error: this token {refusal}");
+    for line in ["put k v", "append k v", "status", "heal", "bench", "replace s2", ""] {
+        assert_eq!(machines.stores[2].error(line).trim_end(), expected, "{line}");
+    }
+    machines.start(&[2]);
+    assert_eq!(machines.last_words(2), expected);
+}
+
+#[test]
+fn keys_and_values_may_look_like_options() {
+    let store = Store::new(KVRAFT);
+    store.ok("start --servers 1");
+    assert_eq!(store.ok("put k -h") + &store.ok("append k --help"), "ok\nok\n");
+    let output = store.script("", "get k\nput -h --timeout\nappend -h '-a b'").unwrap();
+    assert_eq!(output, "-h--help\nok\nok\n");
+    assert_eq!(store.ok("get -h"), "--timeout-a b\n");
+}
+
+#[test]
+fn a_request_has_a_limit() {
+    let store = Store::new(KVRAFT);
+    store.ok("start --servers 1");
+    let most = "x".repeat(1_572_863);
+    assert_eq!(store.script("", &format!("put k {most}")).unwrap(), "ok\n");
+    let refusal = "a key and its value may have 1572864 bytes together, not 1572865";
+    for line in [format!("put kk {most}"), format!("append k y{most}"), format!("get kk{most}")] {
+        assert!(store.script("", &line).unwrap_err().contains(refusal));
+    }
+    assert!(store.error("bench --value-size 1572865").contains(refusal));
+    assert!(store.ok("get k").trim_end() == most);
+}
+
+/// Checks the folders and the logs of the nodes.
+#[cfg(unix)]
+pub(crate) fn assert_nodes_are_private(store: &Store) {
+    for path in fs::read_dir(store.path("")).unwrap().map(|entry| entry.unwrap().path()) {
+        if path.is_dir() {
+            assert_eq!((mode(&path), mode(&path.join("journal"))), (0o700, 0o600), "{path:?}");
+        } else if path.extension().is_some_and(|it| it == "log") {
+            assert_eq!(mode(&path), 0o600, "{path:?}");
+        }
+    }
+}
+
+#[cfg(unix)]
+fn mode(path: &std::path::Path) -> u32 {
+    std::os::unix::fs::PermissionsExt::mode(&fs::metadata(path).unwrap().permissions()) & 0o777
+}
+
+#[cfg(unix)]
+#[test]
+fn other_users_cannot_read_the_data() {
+    let store = Store::new(KVRAFT);
+    fs::remove_dir(store.path("")).unwrap();
+    store.ok("start --servers 1");
+    assert_eq!(mode(&store.path("")), 0o700);
+    assert_nodes_are_private(&store);
 }
 
 #[test]

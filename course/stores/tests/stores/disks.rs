@@ -59,6 +59,21 @@ fn no_reply_leaves_before_the_sync_and_a_failure_stops_the_node() {
 }
 
 #[test]
+fn a_file_system_without_sync_is_named() {
+    let store = with_power_cuts();
+    fs::create_dir(store.path("s1")).unwrap();
+    for (folder, file) in [("", "cluster"), ("s1", "s1/journal.new")] {
+        let fault = store.path(folder).join("sync-is-unsupported");
+        fs::write(&fault, "").unwrap();
+        let error = store.error("put k v");
+        assert!(error.contains(&format!("{file} is on a file system that cannot sync")), "{error}");
+        assert!(error.ends_with(": keep the data on a local disk\n"), "{error}");
+        fs::remove_file(fault).unwrap();
+    }
+    store.ok("put k v");
+}
+
+#[test]
 fn no_request_leaves_before_the_sync() {
     let store = with_power_cuts();
     store.ok("start");

@@ -1,7 +1,11 @@
 //! Starts the programs as a user does. `.ci/store` has the slow checks.
 
+#[cfg(unix)]
+mod chapter;
 mod commands;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod disks;
+mod identity;
+mod machines;
 mod releases;
 mod support;

@@ -3,7 +3,8 @@
 //! The system's cache survives SIGKILL. So this library keeps the writes to a journal in the
 //! memory of the process until it syncs the file, and a rename until it syncs the folder. A sync
 //! is slow and writes its pieces in any order, so that a kill can tear it. Files beside the
-//! journal switch faults on: `sync-hangs`, `sync-fails` and `is-full`.
+//! journal switch faults on: `sync-hangs`, `sync-fails` and `is-full`. Beside any file,
+//! `sync-is-unsupported` makes its syncs fail as on a network share.
 
 use std::ffi::{CStr, c_char, c_int, c_void};
 use std::hash::{BuildHasher, RandomState};
@@ -70,8 +71,12 @@ extern "C" fn rename(from: *const c_char, to: *const c_char) -> c_int {
 
 #[unsafe(no_mangle)]
 extern "C" fn fsync(fd: c_int) -> c_int {
+    let file = std::fs::read_link(format!("/proc/self/fd/{fd}")).unwrap();
+    if file.with_file_name("sync-is-unsupported").exists() {
+        return fail(95);
+    }
     let Some(path) = journal(fd) else {
-        // A node syncs nothing but its journal and folders.
+        // After the rename, a node syncs the folder before any other file.
         let Some(to) = RENAME.lock().unwrap().take() else { return 0 };
         let from = [to.to_bytes(), b".new\0"].concat();
         let rename = real!(c"rename": extern "C" fn(*const u8, *const c_char) -> c_int);

@@ -1,30 +1,28 @@
 //! The data and the command lines of the releases keep working. Never change a sample or a line.
 //!
-//! `--servers 1 --max-raft-state 800` wrote the samples, so no peer can make up for a journal that
+//! `--servers 1 --max-raft-state 800` wrote most samples, so no peer can make up for a journal that
 //! is misread. Each server with keys has a snapshot, and a log after it. In shardkv, g2 has joined
 //! and left; the controller takes no snapshots.
 
 use std::fs::{self, File};
 use std::path::Path;
 
-use crate::support::{KVRAFT, KVRAFT1, SHARDKV, Store};
+use crate::support::{KVRAFT, KVRAFT1, SHARDKV, Store, copy, remove};
 
 /// The size of each journal. The samples lack the sectors of zeros at their ends.
 const JOURNAL_SIZE: u64 = 328_704;
 
-fn copy(from: &Path, to: &Path) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
-        let (from, to) = (entry.path(), to.join(entry.file_name()));
-        if from.is_dir() {
-            copy(&from, &to);
-            continue;
-        }
-        fs::write(&to, fs::read(from).unwrap()).unwrap();
-        if to.ends_with("journal") {
-            File::options().write(true).open(to).unwrap().set_len(JOURNAL_SIZE).unwrap();
-        }
+/// Returns a store with the folder of a sample.
+fn with_sample(program: &'static str, sample: &str) -> Store {
+    let store = Store::new(program);
+    let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stores/releases");
+    copy(&samples.join(sample), &store.path(""));
+    let entries = fs::read_dir(store.path("")).unwrap().map(|entry| entry.unwrap().path());
+    for node in entries.filter(|path| path.is_dir()) {
+        let journal = File::options().write(true).open(node.join("journal")).unwrap();
+        journal.set_len(JOURNAL_SIZE).unwrap();
     }
+    store
 }
 
 #[test]
@@ -47,12 +45,27 @@ fn a_cluster_continues_with_the_data_of_a_release() {
              configuration 5: g2 has 0 1 2 3 4 5 6 7 8 9\nLONG\none more\n",
         ),
     ] {
-        let store = Store::new(program);
-        let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stores/releases");
-        copy(&samples.join(sample), &store.path(""));
+        let store = with_sample(program, sample);
         let output = store.script("", &format!("get a\nget b\nget c\n{script}")).unwrap();
         assert_eq!(output.replace(&"x".repeat(800), "LONG"), expected, "{sample}");
+        #[cfg(unix)]
+        crate::commands::assert_nodes_are_private(&store);
     }
+}
+
+#[test]
+fn a_cluster_of_a_release_migrates_without_a_node_that_has_lost_its_disk() {
+    // This sample has three servers and the default limit of the log. s1 lacks the last write.
+    let store = with_sample(KVRAFT, "5b7197e4/kvraft-3");
+    remove(&store.path("s2"));
+    store.ok("start");
+    assert_eq!(store.ok("get k"), "250\n");
+    assert!(store.error("restart s2").contains("so the node has lost its data"));
+    store.ok("replace s2");
+    assert!(store.script("", "kill s0\nget k").unwrap().ends_with("\n250\n"));
+    // From now on, a folder of the release is as wrong as any other.
+    copy(&with_sample(KVRAFT, "5b7197e4/kvraft-3").path("s0"), &store.path("s0"));
+    assert!(store.error("restart s0").contains("s0 is not the disk that this node had"));
 }
 
 const LINES: &str = "\

@@ -1,7 +1,8 @@
 //! A program and the folder of its cluster.
 
+use std::fs;
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use labrt::thread;
@@ -17,23 +18,39 @@ pub(crate) struct Store {
     pub(crate) program: &'static str,
     /// The library that replaces the system's calls.
     pub(crate) preload: Option<PathBuf>,
+    /// The options of each command.
+    pub(crate) options: String,
+    pub(crate) token: Option<String>,
     folder: TempDir,
 }
 
 impl Store {
     pub(crate) fn new(program: &'static str) -> Self {
-        Store { program, preload: None, folder: tempfile::tempdir().unwrap() }
+        let folder = tempfile::tempdir().unwrap();
+        Store { program, preload: None, options: String::new(), token: None, folder }
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 
+    /// Deletes everything in the folder.
+    pub(crate) fn wipe(&self) {
+        remove(self.folder.path());
+        fs::create_dir(self.folder.path()).unwrap();
+    }
+
+    /// Returns a text without the path of the folder.
+    pub(crate) fn shortened(&self, text: &str) -> String {
+        text.replace(&format!("{}{}", self.folder.path().display(), std::path::MAIN_SEPARATOR), "")
+    }
+
     pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = Command::new(self.program);
         // The machine may be busy. Only a test that fails waits so long.
         command.args(["--timeout", "60", "--data"]).arg(self.folder.path());
-        command.args(line.split_whitespace()).env_remove("CLUSTER_TOKEN");
+        command.args(self.options.split_whitespace()).args(line.split_whitespace());
+        command.env("CLUSTER_TOKEN", self.token.as_deref().unwrap_or_default());
         command.envs(self.preload.iter().map(|library| ("LD_PRELOAD", library)));
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command
@@ -44,8 +61,7 @@ impl Store {
         let mut child = self.command(line).spawn().unwrap();
         child.stdin.take().unwrap().write_all(script.as_bytes()).unwrap();
         let output = child.wait_with_output().unwrap();
-        let folder = format!("{}{}", self.folder.path().display(), std::path::MAIN_SEPARATOR);
-        let text = |bytes| String::from_utf8(bytes).unwrap().replace(&folder, "");
+        let text = |bytes| self.shortened(&String::from_utf8(bytes).unwrap());
         if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
     }
 
@@ -63,6 +79,27 @@ impl Store {
 impl Drop for Store {
     fn drop(&mut self) {
         let _ = self.script("stop", "");
+    }
+}
+
+/// Deletes a file or a folder, if it exists.
+pub(crate) fn remove(path: &Path) {
+    if path.is_dir() {
+        fs::remove_dir_all(path).unwrap();
+    } else if path.exists() {
+        fs::remove_file(path).unwrap();
+    }
+}
+
+/// Replaces a file or a folder by a copy of another one, with the modes of new files.
+pub(crate) fn copy(from: &Path, to: &Path) {
+    remove(to);
+    if !from.is_dir() {
+        return fs::write(to, fs::read(from).unwrap()).unwrap();
+    }
+    fs::create_dir(to).unwrap();
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        copy(&entry.path(), &to.join(entry.file_name()));
     }
 }
 

@@ -114,9 +114,9 @@ fn verdict<M: Model>(
         Verdict::Illegal => {
             let report = porcupine::check_operations_verbose(model, history, LIMITS);
             let why = porcupine::explain(model, history, &report).map(|why| format!(": {why}"));
-            // With --peers, this machine may have no folder yet.
-            let saved = page.parent().map_or(Ok(()), std::fs::create_dir_all);
-            let shown = match saved.and_then(|()| Page::new(model, history, &report).save(page)) {
+            // With --peers, this machine may have no folder yet. After an error, `save` fails too.
+            let _ = page.parent().map(labdisk::create_folder);
+            let shown = match Page::new(model, history, &report).save(page) {
                 Ok(()) => format!("see {}", page.display()),
                 Err(error) => format!("{}: {error}", crate::home::cannot("write", page)),
             };

@@ -1,0 +1,52 @@
+//! Runs the commands that the chapter "Run your store" gives for backups and lost disks.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+use crate::support::{KVRAFT, Store, remove};
+
+const CHAPTER: &str = include_str!("../../../../book/src/run-your-store.md");
+
+/// Returns a store whose folder is a workspace.
+fn workspace() -> Store {
+    let mut store = Store::new(KVRAFT);
+    store.options = format!("--data={}", store.path("cluster-data/kvraft").display());
+    fs::create_dir(store.path("scripts")).unwrap();
+    let lab = format!("shift 2\nexec '{KVRAFT}' --timeout 60 \"$@\"\n");
+    fs::write(store.path("scripts/lab"), lab).unwrap();
+    store
+}
+
+/// Runs the block of the chapter that begins with this comment.
+fn follow(store: &Store, comment: &str) {
+    let (_, rest) = CHAPTER.split_once(&format!("```sh\n# {comment}\n")).unwrap();
+    let (block, _) = rest.split_once("```").unwrap();
+    let block = block.replace("scripts/lab", "sh scripts/lab");
+    let output = Command::new("sh").args(["-ec", &block]).current_dir(store.path("")).output();
+    assert!(output.as_ref().unwrap().status.success(), "{output:?}");
+}
+
+#[test]
+fn a_backup_brings_a_cluster_back() {
+    let store = workspace();
+    store.ok("start");
+    store.ok("put k saved");
+    follow(&store, "Back up");
+    let mode = fs::metadata(store.path("backup.tar.gz")).unwrap().permissions().mode();
+    assert_eq!(mode & 0o077, 0);
+    store.script("", "put k later\nkill s0 s1").unwrap();
+    remove(&store.path("cluster-data/kvraft/s0"));
+    follow(&store, "Restore");
+    assert_eq!(store.script("", "restart all\nget k").unwrap(), "restarted s0 s1 s2\nsaved\n");
+}
+
+#[test]
+fn a_cluster_goes_on_after_a_lost_disk() {
+    let store = workspace();
+    // Only s0 and s2 have the write, and in the end s0 is down.
+    store.script("", "put k 100\nkill s1\nput k 250").unwrap();
+    remove(&store.path("cluster-data/kvraft/s2"));
+    follow(&store, "Replace the disk of s2");
+    assert_eq!(store.script("", "kill s0\nget k").unwrap(), "killed s0\n250\n");
+}

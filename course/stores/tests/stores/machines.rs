@@ -1,0 +1,80 @@
+//! Nodes that are started by hand with `--peers`, each with a data folder of its own.
+
+use std::io::Read;
+use std::net::TcpListener;
+use std::process::Child;
+
+use crate::support::{Store, eventually};
+
+pub(crate) struct Machines {
+    pub(crate) names: &'static [&'static str],
+    pub(crate) stores: Vec<Store>,
+    pub(crate) addresses: Vec<String>,
+    children: Vec<Option<Child>>,
+}
+
+impl Machines {
+    /// Prepares the machines, and starts no node.
+    pub(crate) fn new(program: &'static str, names: &'static [&'static str]) -> Self {
+        // Outgoing connections do not take these ports.
+        let ports = (10_000 + labrt::rng().below(9000)..).map(|port| format!("127.0.0.1:{port}"));
+        let free = ports.filter(|it| TcpListener::bind(it).is_ok());
+        let addresses = Vec::from_iter(free.take(names.len()));
+        let servers = names.iter().filter(|name| name[..1] == names[0][..1]).count();
+        // Without its own token, a node could meet one of another test.
+        let token = labrt::rng().next_u64().to_string();
+        let store = |_| {
+            let mut store = Store::new(program);
+            store.options = format!("--servers {servers} --peers {}", addresses.join(","));
+            store.token = Some(token.clone());
+            store
+        };
+        let stores = names.iter().map(store).collect();
+        Machines { names, stores, addresses, children: names.iter().map(|_| None).collect() }
+    }
+
+    /// Starts nodes, after it has killed them if they run.
+    pub(crate) fn start(&mut self, nodes: &[usize]) {
+        self.kill(nodes);
+        for &node in nodes {
+            // Such a node ends with this test, even if the test is killed.
+            let line = format!("node {} --supervised", self.names[node]);
+            self.children[node] = Some(self.stores[node].command(&line).spawn().unwrap());
+        }
+    }
+
+    pub(crate) fn kill(&mut self, nodes: &[usize]) {
+        for mut child in nodes.iter().filter_map(|&node| self.children[node].take()) {
+            child.kill().unwrap();
+            child.wait().unwrap();
+        }
+    }
+
+    /// Waits until a node stops by itself, and returns its last line.
+    #[track_caller]
+    pub(crate) fn last_words(&mut self, node: usize) -> String {
+        let child = self.children[node].as_mut().unwrap();
+        eventually("the node stops", || child.try_wait().unwrap().is_some());
+        assert_eq!(child.wait().unwrap().code(), Some(1));
+        let mut errors = String::new();
+        child.stderr.as_mut().unwrap().read_to_string(&mut errors).unwrap();
+        self.stores[node].shortened(errors.lines().last().unwrap())
+    }
+
+    /// Returns the machine that sends the commands.
+    pub(crate) fn client(&self) -> &Store {
+        &self.stores[0]
+    }
+
+    /// Waits until `status` has a text so many times.
+    #[track_caller]
+    pub(crate) fn await_status(&self, text: &str, count: usize) {
+        eventually(text, || self.client().ok("status --timeout 0").matches(text).count() == count);
+    }
+}
+
+impl Drop for Machines {
+    fn drop(&mut self) {
+        self.kill(&Vec::from_iter(0..self.names.len()));
+    }
+}
