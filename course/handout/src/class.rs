@@ -1,11 +1,14 @@
 //! What an instructor adds to the kit, and what must not reach the students.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::{self, Command, Output};
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::{env, fs};
 
-use toml_edit::{Item as Setting, Table};
+use toml_edit::{Document, Item as Setting, Table};
 
 use crate::contents::{Handout, Item};
+use crate::course::Lab;
 use crate::{checkout, facades, failed, git, links, manifest};
 
 /// The folder with a subfolder of hidden tests for each lab.
@@ -17,13 +20,22 @@ pub const HIDDEN_MODULE: &str = "hidden_";
 /// The file with the crates that the instructor allows.
 const CRATES: &str = "course/crates.toml";
 
+/// The manifest of the package with which Cargo tries such a crate.
+const TRIAL_PACKAGE: &str = "\
+package = { name = 'lab', edition = '2024' }
+lib.path = 'lib.rs'
+[workspace]
+[dependencies]
+";
+
 /// Returns the crates that every lab may use in addition to those of its skeleton.
 pub(crate) fn crates(kit: &Path) -> Result<Table, String> {
     let path = kit.join(CRATES);
     if !path.exists() {
         return Ok(Table::new());
     }
-    let mut file = manifest::read(&path)?;
+    let text = checkout::read_text(&path)?;
+    let mut file = manifest::parse(Path::new(CRATES), &text)?;
     let crates = file.remove("dependencies").map(Setting::into_table);
     let mut crates = match (crates, file.iter().next()) {
         (None, None) => Table::new(),
@@ -33,14 +45,72 @@ pub(crate) fn crates(kit: &Path) -> Result<Table, String> {
     // Every lab has the facades under these names.
     crates.retain(|key, _| !facades::has_name(key));
     for (key, source) in &crates {
-        if let Some(name) = facades::real_crate(key, source) {
-            return Err(format!(
-                "{CRATES}: `{key}` is the real crate {name}, which the simulator does not \
-                 control: remove it, because every lab has a {name} for the simulator"
-            ));
+        if let Some(problem) = problem(kit, key, source)? {
+            return Err(format!("{CRATES}:{}: `{key}` {problem}", line_of(&text, key)));
         }
     }
     Ok(crates)
+}
+
+/// Returns the number of the line that names a crate.
+fn line_of(text: &str, key: &str) -> usize {
+    let start = || {
+        let file = Document::parse(text).ok()?;
+        Some(file.get("dependencies")?.as_table_like()?.key(key)?.span()?.start)
+    };
+    text[..start().unwrap_or_default()].matches('\n').count() + 1
+}
+
+/// Returns why the labs cannot have a dependency.
+fn problem(kit: &Path, key: &str, source: &Setting) -> Result<Option<String>, String> {
+    if let Some(name) = facades::real_crate(key, source) {
+        return Ok(Some(format!(
+            "is the real crate {name}, which the simulator does not control: remove it, because \
+             every lab has a {name} for the simulator"
+        )));
+    }
+    let is_set = |field: &str| source.get(field).is_some_and(|is| is.as_bool() != Some(false));
+    if let Some(field) = ["path", "optional"].into_iter().find(|field| is_set(field)) {
+        return Ok(Some(format!("has `{field}`, so the grader could not build with it")));
+    }
+    if !is_set("workspace") {
+        return objection_of_cargo(kit, key, source);
+    }
+    let manifest = manifest::read(&kit.join("Cargo.toml"))?;
+    let is_shared =
+        manifest["workspace"]["dependencies"].get(key).is_some() && Lab::of(key).is_none();
+    Ok((!is_shared).then(|| "is not a crate of every workspace: write its version".to_owned()))
+}
+
+/// Lets Cargo resolve a package with only this dependency, and returns its complaint. Cargo uses
+/// the network only if its own copy of the registry is not enough.
+fn objection_of_cargo(kit: &Path, key: &str, source: &Setting) -> Result<Option<String>, String> {
+    static CALLS: AtomicU32 = AtomicU32::new(0);
+    let name = format!("handout-{}-{}-crate", process::id(), CALLS.fetch_add(1, Relaxed));
+    let scratch = env::temp_dir().join(name);
+    fs::create_dir(&scratch).map_err(|error| failed("create", &scratch, &error))?;
+    let path = scratch.join("Cargo.toml");
+    let mut package = manifest::parse(&path, TRIAL_PACKAGE)?;
+    package["dependencies"][key] = source.clone();
+    let resolve = |options: &[&str]| {
+        let mut cargo = Command::new("cargo");
+        cargo.args(["generate-lockfile", "--quiet", "--color=never", "--manifest-path"]).arg(&path);
+        let output = cargo.args(options).current_dir(kit).output();
+        output.map_err(|error| format!("cannot run cargo: {error}"))
+    };
+    let output = checkout::write(&path, package.to_string().as_bytes(), false)
+        .and_then(|()| resolve(&["--offline"]))
+        .and_then(|output| if output.status.success() { Ok(output) } else { resolve(&[]) });
+    // An error only leaves a small temporary folder.
+    let _ = fs::remove_dir_all(&scratch);
+    let Output { status, stderr, .. } = output?;
+    let messages = String::from_utf8_lossy(&stderr);
+    // Cargo's first line may only name the temporary package.
+    let mut causes = messages.lines().map(str::trim).filter(|line| {
+        !["", "Caused by:"].contains(line) && !line.contains(&*scratch.to_string_lossy())
+    });
+    let cause = causes.next().unwrap_or("no message").trim_start_matches("error: ");
+    Ok((!status.success()).then(|| format!("is refused by Cargo: {}", printing::escaped(cause))))
 }
 
 impl Handout {
@@ -80,7 +150,7 @@ impl Handout {
         let mut items = self.items(kit)?;
         for folder in entries(&kit.join(HIDDEN))?.iter().filter(|path| path.is_dir()) {
             let name = folder.file_name().unwrap_or_default().to_string_lossy();
-            let lab = crate::course::Lab::of(&name).map_or_else(|| self.edition.lab(&name), Ok);
+            let lab = Lab::of(&name).map_or_else(|| self.edition.lab(&name), Ok);
             let lab = lab.map_err(|error| format!("{HIDDEN}: {error}"))?;
             let package = self.edition.package(lab);
             let main = PathBuf::from(format!("{package}/tests/{package}/main.rs"));
@@ -165,6 +235,35 @@ mod tests {
             write(CRATES.as_ref(), format!("[dependencies]\n{other_name}").as_bytes());
             let error = handout.items(kit).unwrap_err();
             assert!(error.contains("` is the real crate rand, "), "{error}");
+        }
+    }
+
+    /// No case makes Cargo ask a registry.
+    #[test]
+    fn a_crate_that_cannot_work_is_named_with_its_line() {
+        let kit = tempfile::tempdir().unwrap();
+        let write = |name: &str, text: &str| {
+            checkout::write(&kit.path().join(name), text.as_bytes(), false).unwrap();
+        };
+        write("Cargo.toml", "[workspace.dependencies]\nlibc = '0.2'\nraft.path = 'raft'");
+        for (line, cause) in [
+            ("strsim = 0.11", "invalid type: floating point `0.11`"),
+            ("strsim = ['0.11']", "invalid type: sequence"),
+            ("strsim = 'latest'", "version requirement `latest`"),
+            ("strsim = { versoin = '0.11' }", "without providing a local path"),
+            ("strsim = { version = '0.11', features = 'std' }", "expected a sequence"),
+            ("[dependencies.strsim]\nversion = 1", "invalid type: integer `1`"),
+            ("'str sim' = '0.11'", "invalid character ` `"),
+            ("strsim = { version = '0.11', optional = true }", "has `optional`"),
+            ("mine.path = '../mine'", "has `path`"),
+            ("strsim.workspace = true", "is not a crate of every workspace"),
+            ("raft.workspace = true", "is not a crate of every workspace"),
+            ("strsim: 0.11", "key"),
+        ] {
+            write(CRATES, &format!("# Ours\r\n[dependencies]\r\nlibc.workspace = true\r\n{line}"));
+            let error = crates(kit.path()).unwrap_err();
+            assert!(error.starts_with("course/crates.toml:4: "), "{line}: {error}");
+            assert!(error.contains(cause) && !error.contains('\n'), "{line}: {error}");
         }
     }
 }
