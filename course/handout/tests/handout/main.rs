@@ -5,6 +5,7 @@ mod commands;
 mod facades;
 mod leaks;
 mod lints;
+mod pulls;
 mod settings;
 mod support;
 mod tables;
