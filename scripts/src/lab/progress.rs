@@ -70,6 +70,7 @@ fn table_of_points(parts: &[Part]) -> String {
         |name: &str, points: &str, of: &str| format!("| {name:<24} | {points:>6} | {of:>4} |\n");
     let mut text = row("part", "points", "of") + &row("---", "---:", "---:");
     let (mut sum, mut sum_of) = (0.0, 0.0);
+    let mut notes = String::new();
     for part in parts.iter().filter(|part| !part.is_solved) {
         let (mut points, mut of) = (0.0, 0.0);
         for (test, worth) in part.tests.iter().zip(&part.points) {
@@ -79,8 +80,17 @@ fn table_of_points(parts: &[Part]) -> String {
         }
         text += &row(&part.name(), &points.to_string(), &of.to_string());
         (sum, sum_of) = (sum + points, sum_of + of);
+        let outdated = part.ran().filter(|test| test.is_outdated).count();
+        if outdated > 0 {
+            let Part { package, word, .. } = part;
+            let _ = writeln!(
+                notes,
+                "\n{package} {word}: {outdated} of its tests ran before your last change, which \
+                 gives no points; run `cargo test -p {package} {word}`"
+            );
+        }
     }
-    text + &row("all", &sum.to_string(), &sum_of.to_string())
+    text + &row("all", &sum.to_string(), &sum_of.to_string()) + &notes
 }
 
 /// Returns the parts of the student's workspace.
@@ -314,5 +324,9 @@ mod tests {
         assert!(next(&batches).contains("all parts are done"));
         change("raft/src/raft.rs");
         assert!(next(&batches).contains("Raft, part 3A\n  its tests passed before"));
+        let table = table_of_points(&parts(folder.path(), &batches).unwrap());
+        let note = "|\n\nraft 3A: 3 of its tests ran before your last change, which gives no \
+                    points; run `cargo test -p raft 3A`\n";
+        assert!(table.contains(note) && !table.contains("kvsrv 2:"), "{table}");
     }
 }
