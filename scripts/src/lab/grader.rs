@@ -4,8 +4,9 @@
 //! |---|---|
 //! | `submit` | a student's archive |
 //! | `grade` | checks the grader, and grades the submissions |
-//! | `class` | finds the submissions and their year |
+//! | `class`, `downloads` | find the submissions and their year |
 //! | `submission`, `archive` | read the files of a student |
+//! | `letter_case` | names of files that work only on macOS and Windows |
 //! | `rules` | what a student's code may use |
 //! | `bench` | the workspace with the pristine tests, in which submissions are built |
 //! | `scheme`, `points` | the tests that count, their seeds and their points |
@@ -17,8 +18,10 @@
 mod archive;
 mod bench;
 mod class;
+mod downloads;
 mod grade;
 mod gradescope;
+mod letter_case;
 mod machine;
 mod points;
 #[cfg(test)]

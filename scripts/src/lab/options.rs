@@ -64,7 +64,8 @@ pub(super) struct Options {
     #[arg(value_name = "DIR")]
     pub(super) folder: PathBuf,
 
-    /// DIR contains many submissions, each in a folder or an archive of its own.
+    /// DIR contains many submissions, each in a folder or an archive of its own. It may be the
+    /// download of Blackboard, Moodle or Gradescope, also as one archive.
     #[arg(long)]
     pub(super) all: bool,
 

@@ -41,6 +41,27 @@ fn wrong_input_is_one_line() {
     }
 }
 
+/// The refusal comes before the build, which would succeed on macOS and Windows.
+#[test]
+fn submit_refuses_a_file_with_other_capitals() {
+    let folder = tempfile::tempdir().unwrap();
+    let record = r#"{"year": 2024, "labs": ["kvsrv"], "with_solution": [], "kit": {}}"#;
+    for (name, text) in [
+        (".handout.json", record),
+        ("Cargo.toml", "[workspace]"),
+        ("kvsrv/src/lib.rs", "mod common;"),
+        ("kvsrv/src/Common.rs", ""),
+    ] {
+        handout::checkout::write(&folder.path().join(name), text.as_bytes(), false).unwrap();
+    }
+    let mut lab = std::process::Command::new(env!("CARGO_BIN_EXE_lab"));
+    let output =
+        lab.args(["submit", "2"]).env("SCRIPTS_WORKSPACE", folder.path()).output().unwrap();
+    let stderr = String::from_utf8(output.stderr).unwrap();
+    assert_eq!(output.status.code(), Some(2), "{stderr}");
+    assert!(stderr.contains("Common.rs must have the name"), "{stderr}");
+}
+
 #[cfg(target_os = "linux")]
 #[test]
 fn a_blocked_bubblewrap_gives_its_reason() {

@@ -1,6 +1,7 @@
 //! Lists what a folder or an archive contains, and writes archives.
 //!
-//! Nothing is unpacked to the disk, so no name in an archive can lead to a file of this machine.
+//! Only the download of a class is unpacked to the disk, and without links. So no name in an
+//! archive can lead to a file of this machine.
 
 use std::fs::{self, File};
 use std::io::{self, Cursor, Read, Seek, Write};
@@ -13,8 +14,8 @@ use zip::write::SimpleFileOptions;
 /// The largest number of entries in a submission.
 const MAX_ENTRIES: usize = 100_000;
 
-/// The largest size of an unpacked tar archive in bytes. Unlike a zip archive, it must be read
-/// from its start to its end.
+/// The largest size in bytes of an archive that must be read from its start to its end: a tar
+/// archive, or the download of a class.
 const MAX_STREAM: u64 = 2 << 30;
 
 /// The ends of the names of archives, the longest first.
@@ -81,14 +82,45 @@ pub(super) fn of_archive(mut file: impl Read + Seek, visit: Visitor<'_>) -> io::
     }
 }
 
+/// Writes the files of an archive into an empty folder.
+pub(super) fn unpack(file: impl Read + Seek, folder: &Path) -> io::Result<()> {
+    let mut room = MAX_STREAM;
+    of_archive(file, &mut |path, kind, contents| {
+        let place = folder.join(path);
+        match kind {
+            Kind::Folder => fs::create_dir_all(place),
+            Kind::Other => Err(io::Error::other("it is a link")),
+            Kind::File => {
+                let bytes = contents(room)?.ok_or(io::Error::other("there are more than 2 GiB"))?;
+                room -= bytes.len() as u64;
+                fs::create_dir_all(place.parent().unwrap_or(folder))?;
+                // The file of one student must not replace that of another.
+                File::create_new(place)?.write_all(&bytes)
+            }
+        }
+    })
+}
+
 fn of_zip(file: impl Read + Seek, visit: Visitor<'_>) -> io::Result<()> {
     let mut archive = zip::ZipArchive::new(file)?;
     check_count(archive.len())?;
     for index in 0..archive.len() {
         let entry = archive.by_index_raw(index)?;
-        let (path, kind) = (inside(entry.name_raw())?, kind(entry.is_dir(), !entry.is_symlink()));
+        // Many programs write UTF-8 without saying so. Windows writes an old code page.
+        let path = match str::from_utf8(entry.name_raw()) {
+            Ok(name) => inside(name.as_bytes())?,
+            Err(_) => inside(entry.name()?.as_bytes())?,
+        };
+        let kind = kind(entry.is_dir(), !entry.is_symlink());
+        let method = entry.compression();
         drop(entry);
-        let mut contents = |limit| up_to(archive.by_index(index)?, limit);
+        let mut contents = |limit| {
+            if !zip::SUPPORTED_COMPRESSION_METHODS.contains(&method) {
+                let advice = "pack it again with the usual one, Deflate";
+                return Err(io::Error::other(format!("its compression is unusual: {advice}")));
+            }
+            up_to(archive.by_index(index)?, limit)
+        };
         visit(&path, kind, &mut contents).map_err(|error| at(&path, &error))?;
     }
     Ok(())
@@ -101,9 +133,9 @@ fn of_tar(stream: impl Read, visit: Visitor<'_>) -> io::Result<()> {
             check_count(index + 1)?;
             let mut entry = entry?;
             let (path, form) = (inside(&entry.path_bytes())?, entry.header().entry_type());
-            visit(&path, kind(form.is_dir(), form.is_file()), &mut |limit| {
-                up_to(&mut entry, limit)
-            })?;
+            let kind = kind(form.is_dir(), form.is_file());
+            let mut contents = |limit| up_to(&mut entry, limit);
+            visit(&path, kind, &mut contents).map_err(|error| at(&path, &error))?;
         }
         // The checksum is at the end.
         io::copy(&mut stream, &mut io::sink()).map(drop)

@@ -1,7 +1,7 @@
 //! Reads the code of one student from a folder or an archive.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, Cursor};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 use anyhow::{Result, anyhow, bail};
 
 use super::archive::{self, Contents, Kind, Visitor};
+use super::letter_case;
 use handout::course::COURSE;
 use handout::record;
 
@@ -50,6 +51,8 @@ struct Found {
     /// For each folder that has labs, its code.
     tops: BTreeMap<PathBuf, Submission>,
     years: BTreeMap<PathBuf, u16>,
+    /// For the `src` folder of each lab, its path as the student has spelled it.
+    spellings: BTreeMap<PathBuf, PathBuf>,
     /// The files and bytes of Rust code, and of other files.
     totals: [(usize, usize); 2],
     archives: Vec<PathBuf>,
@@ -101,6 +104,9 @@ impl Submission {
         if let Some((path, why)) = self.left_out.iter().find(|(path, _)| is_code(path)) {
             return Some(format!("{} is left out: {why}", printing::escaped_name(path)));
         }
+        if let Some(mismatch) = letter_case::mismatch(&self.files, lab) {
+            return Some(mismatch);
+        }
         let has_root = self.files.contains_key(&Path::new(lab).join("src/lib.rs"));
         (self.labs.contains(lab) && !has_root).then(|| format!("{lab}/src/lib.rs is missing"))
     }
@@ -133,6 +139,12 @@ impl Found {
             }
             return Ok(());
         };
+        let spelled: PathBuf = path.iter().take(folder.iter().count() + 2).collect();
+        let other = self.spellings.insert(folder.join(&lab), spelled.clone());
+        if let Some(other) = other.filter(|other| *other != spelled) {
+            let other = printing::escaped_name(&other);
+            return Err(io::Error::other(format!("there is also {other}: keep one of them")));
+        }
         let code = self.tops.entry(folder).or_default();
         code.labs.insert(lab);
         let (count, size) = &mut self.totals[usize::from(!is_rust(&source))];
@@ -171,21 +183,28 @@ impl Found {
 }
 
 /// Splits `a/raft/src/lib.rs` into `a`, the lab, and `raft/src/lib.rs`. Returns other paths whole.
+/// `Raft/Src` works on macOS and Windows, so it means the same.
 fn split(path: &Path) -> (PathBuf, Option<(String, PathBuf)>) {
-    let names: Vec<_> = path.iter().map(|name| name.to_string_lossy()).collect();
-    let lab = names.windows(2).position(|pair| LABS.contains(&*pair[0]) && pair[1] == "src");
+    let names: Vec<_> = path.iter().map(|name| name.to_string_lossy().to_lowercase()).collect();
+    let lab = names.windows(2).position(|pair| LABS.contains(&pair[0]) && pair[1] == "src");
     let Some(lab) = lab else { return (path.to_owned(), None) };
-    (
-        path.iter().take(lab).collect(),
-        Some((names[lab].to_string(), path.iter().skip(lab).collect())),
-    )
+    let mut source = Path::new(&names[lab]).join("src");
+    source.extend(path.iter().skip(lab + 2));
+    (path.iter().take(lab).collect(), Some((names[lab].clone(), source)))
+}
+
+/// Returns whether a folder has the name of a lab, and its `src`.
+pub(super) fn is_lab(folder: &Path) -> bool {
+    let name = Path::new(folder.file_name().unwrap_or_default());
+    let is_source = |inside: &Path| split(&name.join(inside)).1.is_some();
+    let entries = || fs::read_dir(folder).into_iter().flatten().flatten();
+    is_source("src".as_ref()) && entries().any(|entry| is_source(entry.file_name().as_ref()))
 }
 
 /// Keeps the entries of a folder that may lead to code, so that logs and builds cost no time.
 fn choose(top: &Path, folder: &Path, entries: &mut Vec<PathBuf>) {
     let is_source = |path: &Path| split(path).1.is_some();
-    let is_lab =
-        |path: &PathBuf| is_source(&path.join("src")) && top.join(path).join("src").exists();
+    let is_lab = |path: &PathBuf| is_lab(&top.join(path));
     if is_source(folder) {
         return;
     }
@@ -212,14 +231,13 @@ fn is_rust(path: &Path) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::fs;
+pub(super) mod tests {
     use std::io::Write;
 
     use super::*;
     use handout::contents::Item;
 
-    fn items(files: &[(&str, &[u8])]) -> Vec<Item> {
+    pub(in crate::lab::grader) fn items(files: &[(&str, &[u8])]) -> Vec<Item> {
         let item = |&(path, contents): &(&str, &[u8])| Item {
             path: path.into(),
             contents: contents.to_vec(),
@@ -296,10 +314,52 @@ mod tests {
             let error = open(bytes).unwrap_err().to_string();
             assert!(error.contains(reason), "{error}");
         }
+        let files = [("raft/src/lib.rs", &b"mod a;"[..]), ("raft/src/A.rs", b"")];
+        let gap = open(&tar_gz(&files)).unwrap().gap("raft").unwrap();
+        assert!(gap.contains("A.rs must have the name"), "{gap}");
         let names: Vec<_> = (0..=1000).map(|number| format!("raft/src/{number}.rs")).collect();
         let many: Vec<_> = names.iter().map(|name| (&**name, &b""[..])).collect();
         let gap = open(&tar_gz(&many)).unwrap().gap("raft").unwrap();
         assert!(gap.ends_with("1000.rs is left out: too many files"), "{gap}");
+    }
+
+    /// Returns a zip archive of 70 times `//`, which claims this method. The data are in Deflate64,
+    /// where the last code for a length has 16 more bits. In Deflate it has none.
+    fn zip_with_method(method: u8) -> Vec<u8> {
+        let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
+        let stored = zip::write::SimpleFileOptions::default();
+        let stored = stored.compression_method(zip::CompressionMethod::Stored);
+        zip.start_file("raft/src/lib.rs", stored).unwrap();
+        zip.write_all(b"\xd3\x1f\x45\x04\x00\x00").unwrap();
+        let mut bytes = zip.finish().unwrap().into_inner();
+        let directory = bytes.windows(4).position(|word| word == b"PK\x01\x02").unwrap();
+        for start in [8, directory + 10] {
+            bytes[start] = method;
+            bytes[start + 6..][..4].copy_from_slice(&0x583c_c955_u32.to_le_bytes());
+            bytes[start + 14] = 140;
+        }
+        bytes
+    }
+
+    #[test]
+    fn deflate64_is_read_and_another_method_gets_advice() {
+        let code = open(&zip_with_method(9)).unwrap();
+        assert_eq!(code.files[Path::new("raft/src/lib.rs")], b"//".repeat(70));
+        let error = open(&zip_with_method(14)).unwrap_err().to_string();
+        assert!(error.contains("lib.rs: its compression is unusual: pack it again"), "{error}");
+    }
+
+    #[test]
+    fn the_folders_of_a_lab_may_have_capitals() {
+        let files: [(&str, &[u8]); 2] = [("KVRaft/Src/lib.rs", b""), ("raft/src/lib.rs", b"")];
+        let folder = tempfile::tempdir().unwrap();
+        items(&files).iter().try_for_each(|item| item.write(folder.path())).unwrap();
+        for code in [open(&tar_gz(&files)), Submission::open(folder.path())] {
+            let paths = code.unwrap().files.into_keys();
+            assert!(paths.eq(["kvraft/src/lib.rs", "raft/src/lib.rs"].map(PathBuf::from)));
+        }
+        let error = open(&tar_gz(&[files[1], ("Raft/src/a.rs", b"")])).unwrap_err().to_string();
+        assert!(error.ends_with("Raft/src/a.rs: there is also raft/src: keep one of them"));
     }
 
     #[cfg(unix)]

@@ -7,7 +7,7 @@ use std::process::Stdio;
 use anyhow::{Context, Error, Result, anyhow, bail};
 
 use super::submission::Submission;
-use super::{archive, rules};
+use super::{archive, letter_case, rules};
 use crate::files::cannot;
 use crate::runner::workspace::Workspace;
 use crate::{cargo, root, stdout};
@@ -31,6 +31,9 @@ pub(in crate::lab) fn run(name: &str) -> Result<()> {
     code.left_out.retain(|path, _| needed.iter().any(|lab| path.starts_with(lab)));
     if let Some(lab) = needed.iter().find(|lab| !code.labs.contains(*lab)) {
         bail!("{lab}/src is missing");
+    }
+    if let Some(mismatch) = needed.iter().find_map(|lab| letter_case::mismatch(&code.files, lab)) {
+        bail!("no archive is written: for the grader, {mismatch}");
     }
     let changed = record.changed(&root, &[]).map_err(Error::msg)?;
     let changed = changed.first().map(|path| {

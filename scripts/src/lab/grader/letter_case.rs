@@ -1,0 +1,169 @@
+//! Finds a file whose name differs only in capitals from the name in the code.
+//!
+//! Such code compiles on macOS and Windows, and not for the grader. So `lab submit` cannot ask
+//! the student's compiler, and follows the modules itself.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Component, Path, PathBuf};
+
+use proc_macro2::TokenTree::{self, Group, Ident, Literal, Punct};
+use proc_macro2::{Delimiter, TokenStream};
+
+/// The longest path of a module's folder in bytes. Hostile code could nest modules without end.
+const MAX_FOLDER: usize = 255;
+
+/// A file that the code needs.
+struct Need {
+    /// The paths at which the compiler looks for it.
+    paths: Vec<PathBuf>,
+    /// The folder of its own modules. `None` if it is not Rust.
+    modules: Option<PathBuf>,
+}
+
+/// Returns a line about the first such file of a lab.
+pub(super) fn mismatch(files: &BTreeMap<PathBuf, Vec<u8>>, lab: &str) -> Option<String> {
+    let lower = |path: &Path| printing::with_slashes(&path.to_string_lossy()).to_lowercase();
+    let by_lower: BTreeMap<_, _> = files.keys().map(|path| (lower(path), path)).collect();
+    let source = Path::new(lab).join("src");
+    let is_program = |path: &&PathBuf| {
+        path.parent() == Some(&source.join("bin"))
+            || path.starts_with(&source) && path.ends_with("main.rs")
+    };
+    let roots = files.keys().filter(is_program).cloned().chain([source.join("lib.rs")]);
+    let mut needs: Vec<Need> = roots.map(Need::with_modules_beside).collect();
+    let mut seen = BTreeSet::new();
+    while let Some(Need { paths, modules }) = needs.pop() {
+        if let Some((path, text)) = paths.iter().find_map(|path| files.get_key_value(path)) {
+            if let Some(modules) = modules.filter(|_| seen.insert(path)) {
+                needs.extend(needs_of(path, &String::from_utf8_lossy(text), modules));
+            }
+            continue;
+        }
+        let similar = paths.iter().find_map(|path| Some([*by_lower.get(&lower(path))?, path]));
+        if let Some([is, needed]) = similar.map(|both| both.map(printing::escaped_name)) {
+            return Some(format!("{is} must have the name {needed}, with the same capitals"));
+        }
+    }
+    None
+}
+
+impl Need {
+    /// Returns the need of a crate's root, or of a file that `#[path]` names.
+    fn with_modules_beside(path: PathBuf) -> Self {
+        Need { modules: path.parent().map(Path::to_owned), paths: vec![path] }
+    }
+}
+
+/// Returns the files that a file names with `mod`, `#[path]` and the macros `include`.
+fn needs_of(file: &Path, text: &str, modules: PathBuf) -> Vec<Need> {
+    let beside = file.parent().unwrap_or(file);
+    let mut needs = Vec::new();
+    // Each group of tokens has the folder of its modules, and that at which `#[path]` begins.
+    let tokens: TokenStream = text.parse().unwrap_or_default();
+    let mut groups = vec![(tokens, modules, beside.to_owned())];
+    while let Some((tokens, modules, base)) = groups.pop() {
+        let tokens: Vec<TokenTree> = tokens.into_iter().collect();
+        let mut named: Option<PathBuf> = None;
+        for end in 1..=tokens.len() {
+            match &tokens[..end] {
+                [.., Ident(word), Ident(name), last] if word == "mod" => {
+                    let own = modules.join(name.to_string().trim_start_matches("r#"));
+                    match (last, named.take()) {
+                        (Group(body), named) => {
+                            let own = named.unwrap_or(own);
+                            let is_short = own.as_os_str().len() <= MAX_FOLDER;
+                            groups.extend(is_short.then(|| (body.stream(), own.clone(), own)));
+                        }
+                        (_, Some(path)) => needs.push(Need::with_modules_beside(path)),
+                        (_, None) => {
+                            let paths = vec![own.with_extension("rs"), own.join("mod.rs")];
+                            needs.push(Need { paths, modules: Some(own) });
+                        }
+                    }
+                }
+                [.., Ident(name), Punct(_), Group(arguments)]
+                    if name == "include" || name == "include_str" || name == "include_bytes" =>
+                {
+                    let path = arguments.stream().into_iter().next();
+                    let paths = Vec::from_iter(path.and_then(|path| joined(beside, &path)));
+                    needs.push(Need { paths, modules: (name == "include").then(|| beside.into()) });
+                }
+                [.., Group(group)] => match &Vec::from_iter(group.stream())[..] {
+                    [Ident(key), Punct(_), path]
+                        if key == "path" && group.delimiter() == Delimiter::Bracket =>
+                    {
+                        named = joined(&base, path);
+                    }
+                    _ => groups.push((group.stream(), modules.clone(), base.clone())),
+                },
+                _ => {}
+            }
+        }
+    }
+    needs
+}
+
+/// Returns the path that a string literal means in a folder.
+fn joined(folder: &Path, token: &TokenTree) -> Option<PathBuf> {
+    let Literal(literal) = token else { return None };
+    let mut path = folder.to_owned();
+    for part in Path::new(literal.to_string().split('"').nth(1)?).components() {
+        match part {
+            Component::CurDir => {}
+            Component::ParentDir => _ = path.pop(),
+            part => path.push(part),
+        }
+    }
+    Some(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `files` are the other files in `src`. Those that end in `a.rs` have a module `b`.
+    fn found(root: &str, files: &[&str]) -> Option<String> {
+        let text = |name: &str| if name.ends_with("a.rs") { "pub mod b;" } else { "" };
+        let files = files.iter().map(|name| (*name, text(name))).chain([("lib.rs", root)]);
+        let files = files.map(|(name, text)| (Path::new("raft/src").join(name), text.into()));
+        mismatch(&files.collect(), "raft").map(|line| printing::with_slashes(&line).into_owned())
+    }
+
+    #[test]
+    fn other_capitals_are_found_at_any_depth() {
+        for (root, files, needed) in [
+            ("mod common;", &["Common.rs"][..], "common.rs"),
+            ("mod common;", &["common.RS"], "common.rs"),
+            ("\u{feff}mod Common;", &["common.rs"], "Common.rs"),
+            ("mod r#type;", &["Type/mod.rs"], "type/mod.rs"),
+            ("mod log;", &["log/Mod.rs"], "log/mod.rs"),
+            ("mod a; mod b;", &["a.rs", "b.rs", "a/B.rs"], "a/b.rs"),
+            ("mod a;", &["a.rs", "A/b.rs"], "a/b.rs"),
+            ("mod x { pub(crate) mod y { mod z; } }", &["x/Y/z.rs"], "x/y/z.rs"),
+            ("#[path = \"x/a.rs\"] #[cfg(all())] pub mod c;", &["x/a.rs", "x/B.rs"], "x/b.rs"),
+            ("#[path = r\"./X.rs\"] mod c;", &["x.rs"], "X.rs"),
+            ("fn f() { g(include_str!(\"../src/ü.txt\")) }", &["Ü.txt"], "ü.txt"),
+            ("", &["bin/a.rs", "bin/B.rs"], "bin/b.rs"),
+        ] {
+            let is = files[files.len() - 1];
+            let line = format!("raft/src/{is} must have the name raft/src/{needed}, with the same");
+            assert_eq!(found(root, files), Some(line + " capitals"), "{root}");
+        }
+        let root = BTreeMap::from([("raft/src/Lib.rs".into(), Vec::new())]);
+        assert!(mismatch(&root, "raft").unwrap().contains("Lib.rs must have the name"));
+    }
+
+    #[test]
+    fn files_that_the_compiler_finds_or_does_not_need_are_right() {
+        for (root, files) in [
+            ("mod Common;", &["Common.rs"][..]),
+            ("mod common;", &["Common.rs", "common.rs"]),
+            ("// mod old;\nconst A: &str = \"mod old;\";", &["Old.rs"]),
+            ("#[path = \"Common.rs\"] mod common;", &["Common.rs"]),
+            ("#[path = \"lib.rs\"] mod again; mod missing;", &[]),
+            (&format!("{}{}", "mod a {".repeat(50_000), "}".repeat(50_000)), &[]),
+        ] {
+            assert_eq!(found(root, files), None);
+        }
+    }
+}
