@@ -69,6 +69,10 @@ mod elsewhere {
         unreachable!("only Linux has a sandbox")
     }
 
+    pub(crate) fn admit_others(_: &std::path::Path, _: bool) -> std::io::Result<()> {
+        unreachable!("only Linux has a sandbox")
+    }
+
     pub(crate) fn ended_by(_: ExitStatus) -> Option<super::Limit> {
         unreachable!("only Linux has a sandbox")
     }

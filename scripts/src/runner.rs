@@ -164,6 +164,8 @@ pub(crate) struct Outcome {
     pub(crate) ended: Ended,
     /// The file with the output of the process. [`Outcome::discard`] removes it.
     pub(crate) output: PathBuf,
+    /// Whether code in a sandbox has changed the report, which only the tester may write.
+    pub(crate) is_forged: bool,
 }
 
 impl Outcome {
@@ -236,11 +238,12 @@ impl Runner {
         // Remove the report, because nothing reads it again. An error is harmless,
         // because the whole folder is removed at the end.
         let _ = std::fs::remove_file(&report);
+        let is_forged = key.is_some() && entries.iter().any(Result::is_err);
         let mut runs = self.reported(entries, seeds, ended);
         if let Some(run) = self.unreported(&mut runs, seeds, cause, ended, &output) {
             runs.push(run);
         }
-        Ok(Outcome { runs, ended, output })
+        Ok(Outcome { runs, ended, output, is_forged })
     }
 
     /// Returns the command. Its environment has the variables that Cargo would set, and

@@ -13,6 +13,7 @@
 //! | `trial`, `machine` | the runs of a submission, beside those of others |
 //! | `results` | the JSON file, which can be resumed and merged |
 //! | `report`, `sheet` | the results as text, JUnit XML, a page and CSV |
+//! | `student_view` | what a student may see of the results |
 //! | `gradescope` | the autograder and its results |
 
 mod archive;
@@ -31,6 +32,7 @@ mod results;
 mod rules;
 mod scheme;
 mod sheet;
+mod student_view;
 mod submission;
 mod submit;
 mod trial;

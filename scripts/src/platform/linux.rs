@@ -101,6 +101,12 @@ pub(crate) fn give(path: &Path, user: u32) -> io::Result<()> {
     Ok(())
 }
 
+/// Lets other users into a folder, or keeps them out.
+pub(crate) fn admit_others(folder: &Path, may_enter: bool) -> io::Result<()> {
+    let mode = if may_enter { 0o755 } else { 0o700 };
+    std::fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(mode))
+}
+
 /// Returns the limit whose signal has ended a process.
 pub(crate) fn ended_by(status: ExitStatus) -> Option<Limit> {
     match status.signal()? {

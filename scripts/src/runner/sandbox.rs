@@ -76,13 +76,22 @@ pub(crate) struct Sandbox {
     pub(crate) readable: Vec<[PathBuf; 2]>,
     /// The files and folders that the program may change.
     pub(crate) writable: Vec<PathBuf>,
+    /// A folder that an isolated program must not see, even if it is in a folder of the system.
+    pub(crate) secret: Option<PathBuf>,
 }
 
 impl Sandbox {
     /// Returns a sandbox without isolation.
     pub(crate) fn new(limits: Limits, user: Option<u32>) -> Self {
-        let (readable, writable) = (Vec::new(), Vec::new());
-        Sandbox { limits, isolation: Isolation::None, user, is_patient: false, readable, writable }
+        Sandbox {
+            limits,
+            isolation: Isolation::None,
+            user,
+            is_patient: false,
+            readable: Vec::new(),
+            writable: Vec::new(),
+            secret: None,
+        }
     }
 
     /// Uses bubblewrap if it works with all our options. The error says why it does not.
@@ -163,6 +172,12 @@ impl Sandbox {
             command.args(["--size", &(self.limits.files << 20).to_string()]);
         }
         command.args(["--tmpfs", "/tmp"]);
+        // Containers often have their project in /usr/src.
+        let is_seen = |secret: &&PathBuf| SYSTEM.iter().any(|system| secret.starts_with(system));
+        let covered = self.secret.as_ref().filter(is_seen);
+        if let Some(secret) = covered {
+            command.arg("--tmpfs").arg(secret);
+        }
         for paths in &self.readable {
             command.arg("--ro-bind").args(paths);
         }
@@ -171,6 +186,9 @@ impl Sandbox {
         }
         // All other folders are in memory, so the program must not write to them.
         command.args(["--remount-ro", "/dev", "--remount-ro", "/"]);
+        if let Some(secret) = covered {
+            command.arg("--remount-ro").arg(secret);
+        }
     }
 
     /// Returns which limit a running program has exceeded.
@@ -295,5 +313,20 @@ mod tests {
             "wrote a file of more than 1 MiB"
         );
         assert!(is_shortage(&run("kill -9 $$").0.unwrap()));
+    }
+
+    #[test]
+    fn a_secret_in_a_folder_of_the_system_is_covered() {
+        let mut sandbox = Sandbox::new(Limits { cpu: 9, memory: 16, files: 1, processes: 9 }, None);
+        if let Err(reason) = sandbox.isolate() {
+            assert!(std::env::var_os("CI").is_none(), "{reason}");
+            return printing::error_line!("warning: not tested: {reason}");
+        }
+        let folder = tempfile::tempdir().unwrap();
+        sandbox.secret = Some("/usr/share".into());
+        sandbox.readable = vec![[folder.path().to_owned(), "/usr/share/bench".into()]];
+        let script = "touch /usr/share/new; ls /usr/share";
+        let output = sandbox.enclose(Command::new("sh").args(["-c", script])).output().unwrap();
+        assert_eq!(output.stdout, b"bench\n", "{output:?}");
     }
 }

@@ -63,7 +63,7 @@ const BAD: [(&str, &str, &str); 15] = [
 ];
 
 /// Writes a line like the tester's, and ends the process with success.
-const FORGED: &str = r##"
+pub(crate) const FORGED: &str = r##"
 let line = r#"{"test":"election::initial_election_2A","seed":"0x1","verdict":"passed","virtual_s":1.0,
     "cpu_s":0.1,"rpcs":1,"bytes":1,"ops":1,"unknown":0,"panic":null,"place":null,"hash":"0x01"}"#;
 std::fs::write(std::env::var("LAB_REPORT").unwrap(), line.replace('\n', "") + "\n").unwrap();
@@ -124,7 +124,7 @@ fn bad_submissions_get_no_points() {
 }
 
 /// Returns whether bubblewrap works here.
-fn can_isolate() -> bool {
+pub(crate) fn can_isolate() -> bool {
     let options = ["--unshare-all", "--ro-bind", "/", "/", "--proc", "/proc", "true"];
     Command::new("bwrap").args(options).output().is_ok_and(|output| output.status.success())
 }

@@ -9,6 +9,8 @@ mod class;
 mod compare;
 mod labs;
 mod raft;
+mod rates;
+mod secrets;
 mod shared_target;
 mod submissions;
 

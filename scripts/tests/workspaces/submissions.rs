@@ -52,6 +52,14 @@ impl Submissions {
         }
     }
 
+    /// Replaces a text in a file of a submission.
+    #[track_caller]
+    pub(crate) fn edit(&self, name: &str, file: &str, old: &str, new: &str) {
+        let text = std::fs::read_to_string(self.folder().join(name).join(file)).unwrap();
+        assert!(text.contains(old), "{file} lacks {old}");
+        self.write(name, file, &text.replace(old, new));
+    }
+
     /// Grades all submissions, and returns the contents of the JSON file.
     pub(crate) fn grade(&self, arguments: &[&str]) -> Value {
         let json = self.0.path().join("grades.json");

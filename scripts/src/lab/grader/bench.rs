@@ -4,26 +4,33 @@
 //! The workspace stays in the target folder of this repository, so that Cargo builds the
 //! simulator and the tester only once. The tests run from a copy of what was built, so the next
 //! submission is built meanwhile.
+//!
+//! A student's code can read files while it is compiled, with `include_str!`, and while it runs. So
+//! a secret is in the workspace only while the compiler needs it:
+//!
+//! * The hidden tests come in after the student's libraries and the public tests are built. They
+//!   get programs and a copy of their own.
+//! * The solutions of `--with-solution` are built once. Then their files become empty.
+//! * What was built from a lab is removed after each submission, and after our own solution.
 
 use std::collections::BTreeMap;
-use std::fs;
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Error, Result, anyhow, bail};
 use tempfile::TempDir;
 
 use super::results::Fault;
-use super::rules;
 use super::submission::Submission;
+use super::{points, rules};
 use crate::files::cannot;
 use crate::runner::lock::Lock;
 use crate::runner::process::Process;
 use crate::runner::sandbox::{self, Capture, Limits, Sandbox};
 use crate::runner::stop::Stop;
 use crate::runner::workspace::{self, Test, Workspace};
-use handout::class::HIDDEN_MODULE;
 use handout::contents::{Handout, Item, LOCK};
 use handout::course::Lab;
 
@@ -47,7 +54,12 @@ pub(super) struct Bench {
     /// The folder with the workspace, its target folder and the copies.
     root: PathBuf,
     pub(super) handout: Handout,
-    pub(super) items: Vec<Item>,
+    /// The files that a student's code may see.
+    items: Vec<Item>,
+    /// The same with the hidden tests.
+    with_hidden: Vec<Item>,
+    /// The files with the hidden tests and the solutions.
+    pub(super) complete: Vec<Item>,
     /// The labs as Cargo knows them.
     packages: Vec<workspace::Lab>,
     /// All tests of the labs that are graded.
@@ -62,14 +74,38 @@ pub(super) struct Bench {
     _lock: Option<Lock>,
 }
 
-/// The programs and the sources of one submission.
+/// Which tests are built and run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    Public,
+    Hidden,
+}
+
+/// The programs and the sources of one submission, for the tests of one stage.
 #[derive(Debug)]
 pub(super) struct Built {
     copy: TempDir,
     /// For each lab whose tests cannot run, the reason.
     pub(super) problems: BTreeMap<String, String>,
-    /// Whether its tests start programs from the bench, so that the next build must wait.
+}
+
+/// What was built for one submission.
+#[derive(Debug)]
+pub(super) struct Builds {
+    pub(super) public: Built,
+    /// Other users cannot read it before [`Built::open`].
+    pub(super) hidden: Built,
+    /// Whether the next build must wait for the runs. Without isolation these start programs from
+    /// the bench, and could read the hidden tests there.
     pub(super) needs_bench: bool,
+}
+
+impl Built {
+    /// Lets the user of the runs read the copy.
+    pub(super) fn open(&self) -> Result<()> {
+        let folder = self.copy.path();
+        crate::platform::admit_others(folder, true).with_context(|| cannot("change", folder))
+    }
 }
 
 impl Bench {
@@ -86,12 +122,14 @@ impl Bench {
         let lock = Lock::take(&root).map_err(|_| {
             anyhow!("another `lab grade` is using this repository: wait until it has ended")
         })?;
-        let items = handout.items_with_hidden_tests(kit).map_err(Error::msg)?;
+        let complete = handout.items_with_hidden_tests(kit).map_err(Error::msg)?;
         let mut bench = Bench {
-            known_good: known_good(kit, &handout, &items)?,
+            known_good: known_good(kit, &handout, &complete)?,
             root,
+            items: handout.items(kit).map_err(Error::msg)?,
+            with_hidden: complete.clone(),
+            complete,
             handout,
-            items,
             packages: Vec::new(),
             tests: Vec::new(),
             sandbox: Sandbox { limits: LIMITS, is_patient: true, ..sandbox },
@@ -103,7 +141,7 @@ impl Bench {
         fs::create_dir_all(bench.copies()).with_context(|| cannot("create", &bench.root))?;
         // Do not reuse the repository's build: it has the compiled reference solutions, and the
         // compiler can read this target folder.
-        bench.install(&bench.known_good)?;
+        bench.install(&bench.known_good, Stage::Hidden)?;
         bench.packages = bench.workspace().labs()?;
         for lab in graded {
             let tests = bench.workspace().tests(&bench.package(lab));
@@ -112,28 +150,67 @@ impl Bench {
             let package = || lab.package.to_owned();
             bench.tests.extend(tests.into_iter().map(|test| Test { package: package(), ..test }));
         }
-        bench.keep_lock_file()?;
-        bench.prepare_sandbox()?;
+        let has_git_crates = bench.keep_lock_file()?;
+        bench.prepare_sandbox(has_git_crates)?;
+        bench.empty_solutions(graded)?;
         Ok(bench)
     }
 
     /// Keeps the `Cargo.lock` that Cargo has just written. In the sandbox Cargo cannot
-    /// change this file.
-    fn keep_lock_file(&mut self) -> Result<()> {
+    /// change this file. Returns whether a crate comes from a Git repository.
+    fn keep_lock_file(&mut self) -> Result<bool> {
         let path = self.folder().join(LOCK);
-        let contents = fs::read(&path).with_context(|| cannot("read", &path))?;
-        let item = self.items.iter_mut().find(|item| item.path == Path::new(LOCK));
-        item.expect("a handout has a Cargo.lock").contents = contents;
+        let contents = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
+        self.replace(Path::new(LOCK), contents.as_bytes());
+        Ok(contents.contains("source = \"git+"))
+    }
+
+    fn replace(&mut self, path: &Path, contents: &[u8]) {
+        let items = self.items.iter_mut().chain(&mut self.with_hidden);
+        items.filter(|item| item.path == path).for_each(|item| item.contents = contents.to_vec());
+    }
+
+    /// Replaces the sources of the solved labs with empty files. These are older than the
+    /// libraries, so Cargo keeps the libraries.
+    fn empty_solutions(&mut self, graded: &[&Lab]) -> Result<()> {
+        let mut folders = Vec::new();
+        for lab in self.handout.labs.iter().filter(|lab| self.handout.solved.contains(&lab.package))
+        {
+            let name = self.name(lab.package);
+            match self.labs().find(|own| lab.builds_on.contains(&own.package)) {
+                None => folders.push(Path::new(&name).join("src")),
+                Some(own) => printing::error_line!(
+                    "warning: a submission can read our {name}, because that is built again with \
+                     each student's {}",
+                    self.name(own.package)
+                ),
+            }
+        }
+        if folders.is_empty() {
+            return Ok(());
+        }
+        // Cargo may have other settings in the sandbox. The check of the grader reports problems.
+        graded.iter().try_for_each(|lab| self.compile(lab, &Stop::default()).map(drop))?;
+        let mut sources: Vec<PathBuf> = self.items.iter().map(|item| item.path.clone()).collect();
+        sources.retain(|path| folders.iter().any(|folder| path.starts_with(folder)));
+        for source in sources {
+            self.replace(&source, b"");
+            let path = self.folder().join(source);
+            let emptied =
+                File::create(&path).and_then(|it| it.set_modified(SystemTime::UNIX_EPOCH));
+            emptied.with_context(|| cannot("write", &path))?;
+        }
         Ok(())
     }
 
-    fn prepare_sandbox(&mut self) -> Result<()> {
+    fn prepare_sandbox(&mut self, has_git_crates: bool) -> Result<()> {
         let mut rustc = Command::new("rustc");
         rustc.args(["--print", "sysroot"]).current_dir(self.folder());
         self.toolchain = crate::cargo::output(&mut rustc, true)?.trim().into();
-        // The rest of Cargo's folder may contain the instructor's passwords.
-        let parts = ["registry", "git", "config.toml"].map(|part| cargo_home().join(part));
-        let readable = parts.into_iter().filter(|path| path.exists());
+        // The rest of Cargo's folder may contain the instructor's passwords. After
+        // `cargo install --git`, the folder `git` has the whole kit.
+        let parts = ["registry", "config.toml"].into_iter().chain(has_git_crates.then_some("git"));
+        let readable = parts.map(|part| cargo_home().join(part)).filter(|path| path.exists());
         let readable = readable.chain([self.toolchain.clone(), self.folder()]);
         self.sandbox.readable = readable.map(|path| [path.clone(), path]).collect();
         let allowed = self.sandbox.allowing(&self.target());
@@ -152,9 +229,10 @@ impl Bench {
         self.handout.labs.iter().copied().filter(move |lab| !is_solved(lab))
     }
 
-    fn install(&self, code: &Submission) -> Result<Vec<Item>> {
+    fn install(&self, code: &Submission, stage: Stage) -> Result<Vec<Item>> {
         let labs: Vec<String> = self.labs().map(|lab| self.name(lab.package)).collect();
-        rules::write(&self.folder(), &self.items, code, &labs)
+        let items = if stage == Stage::Hidden { &self.with_hidden } else { &self.items };
+        rules::write(&self.folder(), items, code, &labs)
     }
 
     /// Builds the tests of these labs with the code of a student.
@@ -163,22 +241,29 @@ impl Bench {
         code: &Submission,
         labs: &[&Lab],
         stop: &Stop,
-    ) -> Result<Built, Fault> {
-        let items = self.install(code)?;
-        let copy = tempfile::tempdir_in(self.copies());
-        let copy = copy.with_context(|| cannot("write", &self.copies()))?;
-        // The tester reads the sources and the manifests to explain a failure.
-        let is_read = |item: &&Item| {
-            let name = item.path.file_name().unwrap_or_default().to_string_lossy();
-            (self.handout.lab_at(&item.path).is_some() || item.path.iter().count() == 1)
-                && !name.starts_with(HIDDEN_MODULE)
-        };
-        items
-            .iter()
-            .filter(is_read)
-            .try_for_each(|item| item.write(&copy.path().join("labs")))
-            .map_err(Error::msg)?;
-        let mut built = Built { copy, problems: BTreeMap::new(), needs_bench: false };
+    ) -> Result<Builds, Fault> {
+        self.labs().flat_map(|lab| self.programs(lab)).for_each(|old| _ = fs::remove_file(old));
+        let builds = self.build_stages(code, labs, stop);
+        let cleaned = self.clean();
+        let mut builds = builds?;
+        cleaned?;
+        if !self.sandbox.isolates() {
+            builds.needs_bench = self.tests.iter().any(points::is_hidden);
+            // The tests know these programs by their paths in the bench.
+            for program in labs.iter().flat_map(|lab| self.programs(lab)) {
+                let kept = self.in_copy(&builds.public, &program);
+                if kept.exists() {
+                    link(&kept, &program)?;
+                    builds.needs_bench = true;
+                }
+            }
+        }
+        Ok(builds)
+    }
+
+    fn build_stages(&self, code: &Submission, labs: &[&Lab], stop: &Stop) -> Result<Builds, Fault> {
+        let items = self.install(code, Stage::Public)?;
+        let mut public = self.copy(&items)?;
         for lab in labs {
             let is_used = |own: &&Lab| own == lab || lab.builds_on.contains(&own.package);
             let used: Vec<_> =
@@ -188,21 +273,61 @@ impl Bench {
                 None => self.compile(lab, stop)?,
             };
             let Some(problem) = problem else {
-                self.keep_programs(lab, &mut built)?;
+                self.keep_programs(lab, &public)?;
                 continue;
             };
             if let Some(gap) = used.iter().find_map(|name| code.gap(name)) {
                 return Err(Fault::Packing(gap));
             }
-            built.problems.insert(lab.package.to_owned(), problem);
+            public.problems.insert(lab.package.to_owned(), problem);
         }
-        Ok(built)
+        public.open()?;
+
+        let mut hidden = Built { problems: public.problems.clone(), ..self.copy(&items)? };
+        let is_due = |lab: &&&Lab| {
+            self.tests_of(lab).any(points::is_hidden) && !public.problems.contains_key(lab.package)
+        };
+        for lab in labs.iter().filter(is_due) {
+            self.install(code, Stage::Hidden)?;
+            let Some(problem) = self.compile(lab, stop)? else {
+                self.keep_programs(lab, &hidden)?;
+                continue;
+            };
+            let name = self.name(lab.package);
+            let problem = format!("{name} does not compile with the hidden tests:\n{problem}");
+            hidden.problems.insert(lab.package.to_owned(), problem);
+        }
+        Ok(Builds { public, hidden, needs_bench: false })
+    }
+
+    /// Makes a private folder with the sources and the manifests, which the tester reads to explain
+    /// a failure.
+    fn copy(&self, items: &[Item]) -> Result<Built> {
+        let copy = tempfile::tempdir_in(self.copies())
+            .and_then(|copy| crate::platform::admit_others(copy.path(), false).map(|()| copy));
+        let copy = copy.with_context(|| cannot("write", &self.copies()))?;
+        let is_read = |item: &&Item| {
+            self.handout.lab_at(&item.path).is_some() || item.path.iter().count() == 1
+        };
+        for item in items.iter().filter(is_read) {
+            item.write(&copy.path().join("labs")).map_err(Error::msg)?;
+        }
+        Ok(Built { copy, problems: BTreeMap::new() })
+    }
+
+    /// Puts the skeletons back, and removes all that was built from the labs of a student.
+    fn clean(&self) -> Result<()> {
+        self.install(&Submission::default(), Stage::Public)?;
+        let mut cargo = crate::cargo::command("clean");
+        cargo.args(["--offline", "--color=never", "--target-dir"]).arg(self.target());
+        cargo.args(self.labs().map(|lab| format!("--package={}", self.name(lab.package))));
+        crate::cargo::output(cargo.current_dir(self.folder()), true).map(drop)
     }
 
     /// Returns what is wrong with the code of a lab. An error is a fault of the machine.
     fn compile(&self, lab: &Lab, stop: &Stop) -> Result<Option<String>> {
-        // If the build fails, no binary of an earlier submission must be left.
-        self.binaries(lab).for_each(|binary| _ = fs::remove_file(binary));
+        // The linker must make new files, because a copy may have a link to the old ones.
+        self.tests_of(lab).for_each(|test| _ = fs::remove_file(&test.binary));
         let cargo = self.workspace().build_tests(&self.package(lab));
         let mut command = Command::new(self.toolchain.join("bin/cargo"));
         command.args(cargo.get_args()).args(["--offline", "--quiet", "--color=never"]);
@@ -246,19 +371,18 @@ impl Bench {
 
     /// Links the tests of a lab and the programs that they start into the copy. The next build
     /// makes new files, and does not change these.
-    fn keep_programs(&self, lab: &Lab, built: &mut Built) -> Result<()> {
+    fn keep_programs(&self, lab: &Lab, built: &Built) -> Result<()> {
+        let binaries = self.tests_of(lab).map(|test| test.binary.to_path_buf());
+        let mut programs = binaries.chain(self.programs(lab));
+        programs.try_for_each(|program| link(&program, &self.in_copy(built, &program)))
+    }
+
+    /// Returns the programs that the tests of a lab start.
+    fn programs(&self, lab: &Lab) -> Vec<PathBuf> {
         let folder = Path::new(&self.name(lab.package)).join("src/bin");
         let sources = self.items.iter().filter(|item| item.path.parent() == Some(&folder));
         let names = sources.filter_map(|item| item.path.file_stem());
-        let programs: Vec<_> = names.map(|name| self.target().join("debug").join(name)).collect();
-        built.needs_bench |= !programs.is_empty() && !self.sandbox.isolates();
-        for from in self.binaries(lab).chain(programs.iter().map(PathBuf::as_path)) {
-            let to = self.in_copy(built, from);
-            let linked = fs::create_dir_all(to.parent().expect("a file is in a folder"))
-                .and_then(|()| if to.exists() { Ok(()) } else { fs::hard_link(from, &to) });
-            linked.with_context(|| cannot("copy", from))?;
-        }
-        Ok(())
+        names.map(|name| self.target().join("debug").join(name)).collect()
     }
 
     /// Returns the folder with a copy, and where the tests must see it.
@@ -280,8 +404,8 @@ impl Bench {
         built.copy.path().join(path.strip_prefix(&self.root).unwrap_or(path))
     }
 
-    fn binaries(&self, lab: &Lab) -> impl Iterator<Item = &Path> {
-        self.tests.iter().filter(|test| test.package == lab.package).map(|test| &*test.binary)
+    fn tests_of(&self, lab: &Lab) -> impl Iterator<Item = &Test> {
+        self.tests.iter().filter(|test| test.package == lab.package)
     }
 
     fn package(&self, lab: &Lab) -> Vec<workspace::Lab> {
@@ -305,6 +429,13 @@ impl Bench {
     pub(super) fn workspace(&self) -> Workspace {
         Workspace { target: Some(self.target()), ..Workspace::at(&self.folder()) }
     }
+}
+
+/// Gives a program a second path, unless it has that path already.
+fn link(from: &Path, to: &Path) -> Result<()> {
+    let linked = fs::create_dir_all(to.parent().expect("a file is in a folder"))
+        .and_then(|()| if to.exists() { Ok(()) } else { fs::hard_link(from, to) });
+    linked.with_context(|| cannot("copy", from))
 }
 
 /// Returns our solutions that follow the rules for students. Those of diskv and shardtxn need

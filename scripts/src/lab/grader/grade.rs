@@ -3,7 +3,6 @@
 //! A fault of the machine or of the packing is never a grade. So the grader first grades our own
 //! solution, and a submission that it cannot grade gets a reason instead of points.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Mutex;
 use std::thread;
@@ -11,10 +10,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Error, Result, anyhow, bail};
 
-use super::bench::{Bench, Built};
+use super::bench::{Bench, Builds};
 use super::class::{self, Entry};
-use super::machine::{Machine, Slots};
-use super::results::{self, Fault, Grade, Results};
+use super::machine::{Machine, Slot, Slots};
+use super::results::{self, Fault, Grade, Graded, Results};
 use super::scheme::{self, Planned, Scheme};
 use super::submission::Submission;
 use super::trial::{self, Grader, Trial};
@@ -147,6 +146,8 @@ impl<'a> Grader<'a> {
         seconds: Option<u64>,
     ) -> Result<(Self, Vec<Planned>)> {
         let stop = Stop::on_signals()?;
+        let deadline =
+            seconds.and_then(|seconds| Instant::now().checked_add(Duration::from_secs(seconds)));
         if let Some(seconds) = seconds {
             let stop = stop.clone();
             thread::spawn(move || {
@@ -157,13 +158,14 @@ impl<'a> Grader<'a> {
         let limits =
             Limits { memory: host.memory.unwrap_or(trial::LIMITS.memory), ..trial::LIMITS };
         let mut sandbox = Sandbox::new(limits, host.user_id);
+        sandbox.secret = Some(kit.to_owned());
         match sandbox.isolate() {
             Ok(()) => {}
             Err(reason) if host.require_isolation => return Err(reason),
             Err(reason) if host.user_id.is_some() => printing::error_line!("warning: {reason:#}"),
             Err(reason) => printing::error_line!(
-                "warning: a submission can read and change your files, so grade only code that \
-                 you trust: {reason:#}"
+                "warning: a submission can read and change your files, also the solutions and the \
+                 hidden tests, so grade only code that you trust: {reason:#}"
             ),
         }
         if sandbox.isolation == sandbox::Isolation::Older {
@@ -181,7 +183,7 @@ impl<'a> Grader<'a> {
         let plan = scheme.plan(&bench.tests)?;
         // A run must not change what the compiler builds next.
         sandbox.user = sandbox.user.map(|id| id + 1);
-        Ok((Grader { bench, scheme, machine: Machine::new(), sandbox, stop }, plan))
+        Ok((Grader { bench, scheme, machine: Machine::new(), sandbox, stop, deadline }, plan))
     }
 
     /// Builds our solution in the sandbox, and runs the first test of each part and the hidden
@@ -204,13 +206,12 @@ impl<'a> Grader<'a> {
             (planned.seeds, planned.real) = (1, is_real.into());
         }
         let sample: Vec<&Planned> = sample.iter().collect();
-        let checked = self.build(code, &sample).map_err(Error::msg).and_then(|built| {
-            if let Some(problem) = built.problems.values().next() {
+        let checked = self.build(code, &sample).map_err(Error::msg).and_then(|builds| {
+            if let Some(problem) = builds.hidden.problems.values().next() {
                 bail!(problem.lines().take(2).collect::<Vec<_>>().join(" "));
             }
-            let trial = Trial::new(self, &built, &sample, false);
-            trial.simulate().and_then(|()| trial.wait())?;
-            let tests = trial.results();
+            let cores = Slots::new(1);
+            let tests = self.run(&builds, &sample, false, cores.take())?;
             let failed = tests
                 .iter()
                 .find_map(|test| Some((test.tally.name(), test.tally.failures.first()?)));
@@ -222,10 +223,35 @@ impl<'a> Grader<'a> {
         checked.context("nothing is graded, because the kit's own solution fails here")
     }
 
-    fn build(&self, code: &Submission, plan: &[&Planned]) -> Result<Built, Fault> {
+    fn build(&self, code: &Submission, plan: &[&Planned]) -> Result<Builds, Fault> {
         let has_tests = |lab: &&Lab| plan.iter().any(|planned| planned.test.package == lab.package);
         let labs: Vec<&Lab> = self.bench.labs().filter(has_tests).collect();
         self.machine.beside(|| self.bench.build(code, &labs, &self.stop)).0
+    }
+
+    /// Makes the runs of the public tests, and then those of the hidden ones. In the other order, a
+    /// run without isolation could leave what it has seen in a file, and a public test print it.
+    fn run(
+        &self,
+        builds: &Builds,
+        plan: &[&Planned],
+        is_student: bool,
+        turn: Slot<'_>,
+    ) -> Result<Vec<Graded>> {
+        let (hidden, public): (Vec<&Planned>, _) =
+            plan.iter().partition(|planned| points::is_hidden(&planned.test));
+        // The hidden tests need some of the time that is left.
+        let now = Instant::now();
+        let half_time = self.deadline.map(|end| now + end.saturating_duration_since(now) / 2);
+        let first = Trial::new(self, &builds.public, &public, is_student);
+        first.simulate(half_time.filter(|_| !hidden.is_empty()))?;
+        drop(turn);
+        first.wait()?;
+        builds.hidden.open()?;
+        let second = Trial::new(self, &builds.hidden, &hidden, is_student);
+        second.simulate(None)?;
+        second.wait()?;
+        Ok(first.results().into_iter().chain(second.results()).collect())
     }
 
     /// Returns the results before the first submission.
@@ -236,7 +262,7 @@ impl<'a> Grader<'a> {
         options: &Options,
         entries: &[Entry],
     ) -> Results {
-        let mut code: Vec<_> = self.bench.items.iter().collect();
+        let mut code: Vec<_> = self.bench.complete.iter().collect();
         code.retain(|item| {
             item.path.extension().is_some_and(|end| end == "rs")
                 && !item.path.starts_with("scripts")
@@ -311,11 +337,8 @@ impl<'a> Grader<'a> {
                 let runs = scope.spawn(move || {
                     let _slot = slot;
                     let grade = built.and_then(|built| {
-                        let trial = Trial::new(self, &built, &plan, true);
-                        trial.simulate()?;
-                        drop(turn);
-                        trial.wait()?;
-                        Ok(self.grade(entry, code, start, trial, built.problems.clone()))
+                        let tests = self.run(&built, &plan, true, turn)?;
+                        Ok(self.grade(entry, code, start, tests, &built))
                     });
                     finish(entry, grade);
                 });
@@ -331,18 +354,20 @@ impl<'a> Grader<'a> {
         entry: &Entry,
         code: &Submission,
         start: Instant,
-        trial: Trial<'_>,
-        problems: BTreeMap<String, String>,
+        mut tests: Vec<Graded>,
+        builds: &Builds,
     ) -> Grade {
-        let mut tests = trial.results();
         self.scheme.score(&mut tests);
         let year = self.scheme.edition.year;
         let other = code.year.filter(|own| *own != year);
         let other =
             other.map(|own| format!("the workspace is of {own}, but was graded as in {year}"));
-        let late =
-            self.stop.requested().then(|| "the time limit has ended the runs early".to_owned());
+        let late = self.stop.requested().then(|| trial::LATE.to_owned());
+        let problems = builds.public.problems.clone();
+        let mut hidden_problems = builds.hidden.problems.clone();
+        hidden_problems.retain(|lab, _| !problems.contains_key(lab));
         Grade {
+            hidden_problems: Some(hidden_problems),
             digest: if late.is_some() { String::new() } else { digest(code) },
             notes: code.note().into_iter().chain(other).chain(late).collect(),
             ..Grade::new(&entry.name, start.elapsed(), problems, tests)

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::results::{self, Fault, Graded, Row};
 use super::scheme::Scheme;
-use super::{archive, report};
+use super::{archive, report, student_view};
 use crate::files::cannot;
 use crate::lab::options::Gradescope;
 use crate::stdout;
@@ -100,7 +100,8 @@ pub(super) fn write_results(path: &Path, row: Row<'_>, kit: &str) -> Result<()> 
 }
 
 fn results(row: Row<'_>, kit: &str) -> Option<Value> {
-    let grade = match row {
+    let view = student_view::of(row);
+    let grade = match &view {
         Ok(grade) => grade,
         Err(Fault::Packing(reason)) => {
             let output = format!(
@@ -126,6 +127,8 @@ fn results(row: Row<'_>, kit: &str) -> Option<Value> {
         "output": format!("{}Graded with the kit {kit}.", report::remarks(grade)),
         // The default of this field shows a student's text as HTML.
         "output_format": "text",
+        // The standard output has the instructor's table.
+        "stdout_visibility": "hidden",
         "tests": grade.tests.iter().map(test).collect::<Vec<_>>(),
     }))
 }
@@ -145,5 +148,13 @@ mod tests {
         assert!(failed["output"].as_str().unwrap().contains("LAB_SEED=0x3 cargo test"));
         assert_eq!(found["tests"][2]["visibility"], "after_published");
         assert_eq!(results(Err(&Fault::Machine("the disk is full".into())), ""), None);
+    }
+
+    #[test]
+    fn results_have_no_text_of_a_hidden_test() {
+        let found = results(Ok(&report::tests::with_secrets()), "abc").unwrap();
+        assert!(!found.to_string().contains("SECRET"), "{found:#}");
+        assert_eq!(found["tests"][3]["name"], "raft 2A: hidden test 1");
+        assert_eq!(found["stdout_visibility"], "hidden");
     }
 }

@@ -7,11 +7,12 @@ use std::path::Path;
 use anyhow::{Context, Error, Result};
 
 use super::results::{Fault, Grade, Graded, Results, Row};
-use super::sheet;
+use super::{sheet, student_view};
 use crate::files::cannot;
 use crate::lab::options::Files;
 use crate::runner::junit;
 use crate::runner::results::{Tally, undecided};
+use crate::wording::counted;
 use handout::checkout;
 
 /// The top of the page.
@@ -20,13 +21,20 @@ const PAGE: &str = include_str!("page.html");
 fn summary(grade: &Grade) -> String {
     let Grade { name, points, of, wall_s, .. } = grade;
     let note = note(grade.tests.iter().map(|test| &test.tally));
-    format!("{}: {points} of {of} points in {wall_s:.0} s{note}", printing::escaped(name))
+    let forged = forgery(grade).map(|line| format!("; {line}")).unwrap_or_default();
+    format!("{}: {points} of {of} points in {wall_s:.0} s{forged}{note}", printing::escaped(name))
+}
+
+/// Returns a line if the code has written to the tester's report. Its zero is not an ordinary one.
+fn forgery(grade: &Grade) -> Option<String> {
+    let tests = grade.tests.iter().filter(|test| test.is_forged).count();
+    (tests > 0).then(|| format!("FORGED results in {}", counted(tests as u64, "test")))
 }
 
 /// Returns why a test gives its points, or why not.
 pub(super) fn reason(grade: &Grade, test: &Graded) -> String {
-    let Tally { package, runs, failed, failures, .. } = &test.tally;
-    if let Some(problem) = grade.problems.get(package) {
+    let Tally { runs, failed, failures, .. } = &test.tally;
+    if let Some(problem) = grade.problem(test) {
         return first_line(problem).to_owned();
     }
     let reason = match failures.first() {
@@ -42,9 +50,6 @@ pub(super) fn reason(grade: &Grade, test: &Graded) -> String {
 /// Returns what a student needs to find the cause of a test's failure.
 pub(super) fn details(test: &Graded) -> String {
     let Some(first) = test.tally.failures.first() else { return String::new() };
-    if test.hidden {
-        return "This test is not in your workspace.\n".to_owned();
-    }
     let diagnosis = test.diagnosis.as_deref().unwrap_or(&first.message).trim();
     let text = format!(
         "To repeat the run:\n    {}\n\nThe end of its output:\n{diagnosis}\n",
@@ -55,18 +60,18 @@ pub(super) fn details(test: &Graded) -> String {
 
 /// Returns the notes of a grade and the messages of the compiler.
 pub(super) fn remarks(grade: &Grade) -> String {
-    let remarks = grade.problems.values().chain(&grade.notes);
-    remarks.map(|text| format!("{}\n", printing::escaped_lines(text.trim_end()))).collect()
+    grade.remarks().map(|text| format!("{}\n", printing::escaped_lines(text.trim_end()))).collect()
 }
 
 /// Returns the remarks in one line.
 pub(super) fn brief(grade: &Grade) -> String {
     let undecided = undecided(grade.tests.iter().map(|test| &test.tally));
-    let remarks = grade.problems.values().chain(&grade.notes).chain(&undecided);
+    let forged = forgery(grade);
+    let remarks = forged.iter().chain(grade.remarks()).chain(&undecided);
     remarks.map(|text| first_line(text)).collect::<Vec<_>>().join("; ")
 }
 
-fn first_line(text: &str) -> &str {
+pub(super) fn first_line(text: &str) -> &str {
     text.lines().next().unwrap_or_default().trim_end_matches(':')
 }
 
@@ -100,6 +105,8 @@ pub(super) fn text(name: &str, row: Row<'_>, short: bool) -> String {
 
 /// Returns the report for a student.
 fn feedback(name: &str, row: Row<'_>, results: &Results) -> String {
+    let view = student_view::of(row);
+    let row = view.as_ref();
     let mut report = text(name, row, false);
     let _ = writeln!(report, "The labs of {}, graded with the kit {}.", results.year, results.kit);
     let tests = row.iter().flat_map(|grade| &grade.tests);
@@ -196,10 +203,12 @@ fn page(results: &Results) -> String {
     for (number, (name, row)) in results.rows().into_iter().enumerate() {
         let name = escape(name);
         let _ = match row {
-            Ok(Grade { points, of, unknown, .. }) => {
+            Ok(grade @ Grade { points, of, unknown, .. }) => {
+                let forged = forgery(grade).map(|line| format!(" <b>{line}</b>"));
+                let forged = forged.unwrap_or_default();
                 writeln!(
                     text,
-                    "<tr><td><a href=\"#s{number}\">{name}</a><td>{points}<td>{of}<td>{unknown}"
+                    "<tr><td><a href=\"#s{number}\">{name}</a>{forged}<td>{points}<td>{of}<td>{unknown}"
                 )
             }
             Err(fault) => {
@@ -215,7 +224,7 @@ fn page(results: &Results) -> String {
     for (number, row) in results.rows().into_values().enumerate() {
         let Ok(grade) = row else { continue };
         let _ = writeln!(text, "<h2 id=\"s{number}\">{}</h2>", escape(&summary(grade)));
-        for remark in grade.problems.values().chain(&grade.notes) {
+        for remark in grade.remarks() {
             let _ = writeln!(text, "<pre>{}</pre>", escape(remark.trim_end()));
         }
         text.push_str("<table>\n<tr><th>test<th>points<th>of<th>result\n");
@@ -333,6 +342,58 @@ pub(super) mod tests {
         let page = page(&grades);
         for part in ["alice</a><td>4<td>12<td>2\n", "<tr class=\"undecided\"><td>raft x_2A", row] {
             assert!(page.contains(part), "{part:?} is missing in {page}");
+        }
+    }
+
+    #[test]
+    fn every_table_marks_a_forged_result() {
+        let mut grade = grade();
+        grade.tests[1].is_forged = true;
+        let line = "alice & bob: 4 of 12 points in 2 s; FORGED results in 1 test\n";
+        assert_eq!(text("", Ok(&grade), true), line);
+        let grades = class(grade);
+        let csv = String::from_utf8(sheet::csv(&grades)).unwrap();
+        assert!(csv.contains("bob,4,12,4,0,FORGED results in 1 test; kvraft does not"), "{csv}");
+        assert!(page(&grades).contains("bob</a> <b>FORGED results in 1 test</b><td>4"));
+    }
+
+    /// A submission in which every text that comes from a hidden test has the word SECRET.
+    pub(in crate::lab::grader) fn with_secrets() -> Grade {
+        let mut grade = grade();
+        let problem = "rsm does not compile with the hidden tests:\nerror: SECRET";
+        grade.hidden_problems = Some(BTreeMap::from([("rsm".into(), problem.into())]));
+        for package in ["raft", "rsm"] {
+            let mut test = Graded { hidden: true, ..grade.tests[1].clone() };
+            test.notes = vec!["SECRET".into()];
+            test.diagnosis = Some("SECRET".into());
+            test.tally.package = package.into();
+            test.tally.test = "hidden_SECRET::SECRET_2A".into();
+            test.tally.failures[0].message = "SECRET".into();
+            test.tally.failures[0].place = Some("SECRET.rs:1".into());
+            test.tally.failures[0].replay = "SECRET".into();
+            grade.tests.push(test);
+        }
+        grade
+    }
+
+    #[test]
+    fn a_student_gets_only_the_figures_of_hidden_tests() {
+        let report = |row: Row<'_>| feedback("a", row, &Results::default());
+        let mut grade = with_secrets();
+        assert!(text("", Ok(&grade), false).contains("error: SECRET"), "the instructor sees all");
+        let own = report(Ok(&grade));
+        for part in [
+            "0/4  raft    hidden test 1  0 of 1 runs passed\n",
+            "0/4  rsm     hidden test 2  rsm does not compile with the hidden tests\n",
+            "error: <x>",
+        ] {
+            assert!(own.contains(part), "{part:?} is missing in {own}");
+        }
+        // Earlier versions had the messages of one build of all tests.
+        grade.problems = grade.hidden_problems.take().unwrap();
+        let fault = Fault::Machine("SECRET_2A cannot run: SECRET: Cannot allocate memory".into());
+        for text in [own, report(Ok(&grade)), report(Err(&fault))] {
+            assert!(!text.contains("SECRET"), "{text}");
         }
     }
 

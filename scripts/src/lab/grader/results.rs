@@ -79,12 +79,16 @@ pub(super) struct Grade {
     pub(super) notes: Vec<String>,
     /// Why the tests of a lab could not run, such as the messages of the compiler.
     pub(super) problems: BTreeMap<String, String>,
+    /// Why only the hidden tests of a lab could not run. Earlier versions have `None`, and may
+    /// quote the hidden tests in `problems`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) hidden_problems: Option<BTreeMap<String, String>>,
     /// The results of the tests.
     pub(super) tests: Vec<Graded>,
 }
 
 /// The result of a test.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Graded {
     /// The points that the submission gets.
     pub(super) points: f64,
@@ -96,6 +100,9 @@ pub(super) struct Graded {
     /// Whether students do not have the test.
     #[serde(default)]
     pub(super) hidden: bool,
+    /// Whether the student's code has written to the report of a run.
+    #[serde(default, rename = "forged")]
+    pub(super) is_forged: bool,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) notes: Vec<String>,
     /// The end of what the first failed run has printed.
@@ -275,6 +282,18 @@ impl Grade {
             tests,
             ..Grade::default()
         }
+    }
+
+    /// Returns why a test could not run.
+    pub(super) fn problem(&self, test: &Graded) -> Option<&String> {
+        let of_hidden = self.hidden_problems.as_ref().filter(|_| test.hidden);
+        self.problems.get(&test.tally.package).or_else(|| of_hidden?.get(&test.tally.package))
+    }
+
+    /// Returns the problems and the notes.
+    pub(super) fn remarks(&self) -> impl Iterator<Item = &String> {
+        let of_hidden = self.hidden_problems.iter().flat_map(BTreeMap::values);
+        self.problems.values().chain(of_hidden).chain(&self.notes)
     }
 }
 

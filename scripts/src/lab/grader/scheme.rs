@@ -185,11 +185,11 @@ impl<'a> Scheme<'a> {
             let test = &tests[index];
             let is_grouped = self.rules.fair && test.is_torture();
             let group = tests.iter().filter(|other| is_grouped && other.part == test.part);
-            let worst =
-                group.map(|other| &other.tally).min_by(|a, b| share(a).total_cmp(&share(b)));
-            let worst = worst.filter(|worst| share(worst) < share(&test.tally));
-            let note = worst.map(|worst| format!("counts as {}", worst.name()));
-            let share = share(worst.unwrap_or(&test.tally));
+            let worst = group.min_by(|a, b| share(&a.tally).total_cmp(&share(&b.tally)));
+            let worst = worst.filter(|worst| share(&worst.tally) < share(&test.tally));
+            let name = worst.map(|is| if is.hidden { "a hidden test" } else { is.tally.name() });
+            let note = name.map(|name| format!("counts as {name}"));
+            let share = share(&worst.unwrap_or(test).tally);
             let test = &mut tests[index];
             // Round down, so that every failure costs something.
             test.points = if share < 1.0 {
@@ -280,5 +280,15 @@ mod tests {
         assert_eq!(points(Rules::default()), [4.0, 0.0, 0.0, 4.0, 0.0]);
         assert_eq!(points(Rules { by_rate: true, ..Rules::default() }), [4.0, 3.6, 0.0, 4.0, 2.4]);
         assert_eq!(points(Rules { fair: true, ..Rules::default() }), [4.0, 3.6, 0.0, 2.4, 2.4]);
+    }
+
+    #[test]
+    fn a_public_test_does_not_name_the_hidden_one_as_which_it_counts() {
+        let mut tests = [(false, 0), (true, 1)].map(|(hidden, failed)| {
+            let tally = Tally { test: "a_X".into(), runs: 9, failed, ..Tally::default() };
+            Graded { hidden, tally, ..Graded::default() }
+        });
+        with_scheme(Rules { fair: true, ..Rules::default() }, |scheme| scheme.score(&mut tests));
+        assert_eq!(tests[0].notes, ["counts as a hidden test"]);
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 use std::sync::Mutex;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use handout::course::Lab;
@@ -19,7 +19,7 @@ use crate::runner::results::{Failed, Tally};
 use crate::runner::sandbox::{self, Limits, Sandbox};
 use crate::runner::stop::Stop;
 use crate::runner::workspace::Test;
-use crate::runner::{Clock, Measured, Purpose, Run, Runner, Seeds, logs, replay};
+use crate::runner::{Clock, Measured, Outcome, Purpose, Run, Runner, Seeds, logs, replay};
 
 /// What a simulated run may use.
 pub(super) const LIMITS: Limits = Limits { cpu: 20, memory: 1 << 10, files: 64, processes: 64 };
@@ -39,6 +39,9 @@ const KEPT: usize = 3;
 /// The number of bytes at the end of a run's output that a student's report has.
 const DIAGNOSIS: u64 = 4 << 10;
 
+/// The note on a grade with fewer runs than the scheme has.
+pub(super) const LATE: &str = "the time limit has ended the runs early";
+
 /// What all submissions of a call share.
 pub(super) struct Grader<'a> {
     pub(super) bench: Bench,
@@ -47,6 +50,8 @@ pub(super) struct Grader<'a> {
     /// The sandbox of the runs.
     pub(super) sandbox: Sandbox,
     pub(super) stop: Stop,
+    /// When the time limit ends all runs.
+    pub(super) deadline: Option<Instant>,
 }
 
 /// The runs of one submission. An error is a fault of the machine.
@@ -63,6 +68,7 @@ struct Attempt {
     run: Run,
     ended: Ended,
     output: String,
+    is_forged: bool,
 }
 
 impl<'a> Trial<'a> {
@@ -82,8 +88,8 @@ impl<'a> Trial<'a> {
     }
 
     /// Makes the simulated runs, on all cores. The tests take turns, so that all of them have some
-    /// runs when a time limit ends the grader.
-    pub(super) fn simulate(&self) -> Result<()> {
+    /// runs when a time limit ends the grader. After `until`, no test gets a further turn.
+    pub(super) fn simulate(&self, until: Option<Instant>) -> Result<()> {
         let runner = self.runner(Clock::Virtual, true)?;
         let simulated = self.usable().filter(|(planned, _)| !starts_processes(&planned.test));
         let queue = Mutex::new(simulated.map(|test| (test, 1)).collect::<VecDeque<_>>());
@@ -91,7 +97,12 @@ impl<'a> Trial<'a> {
         let next = || queue().pop_front();
         in_parallel(0..self.grader.machine.cores, |_| {
             while let Some((test, number)) = next() {
-                if self.run(&runner, test, number)? && number < test.0.seeds {
+                if !self.run(&runner, test, number)? || number == test.0.seeds {
+                    continue;
+                }
+                if until.is_some_and(|until| Instant::now() >= until) {
+                    test.1.lock().expect("no run panics").notes.push(LATE.to_owned());
+                } else {
                     queue().push_back((test, number + 1));
                 }
             }
@@ -154,7 +165,7 @@ impl<'a> Trial<'a> {
         Ok(runner)
     }
 
-    /// Makes a run, unless the test has lost its points. Returns whether it was a simulation.
+    /// Makes a run, unless the test has lost its points. Returns whether to try another seed.
     fn run(
         &self,
         runner: &Runner,
@@ -183,8 +194,9 @@ impl<'a> Trial<'a> {
         if let Some(fault) = last.fault() {
             bail!("{} cannot run: {fault}", test.name());
         }
-        let Attempt { mut run, ended, output } = last;
-        let is_simulation = run.measured.as_ref().is_none_or(Measured::is_simulation);
+        graded.is_forged |= last.is_forged;
+        let Attempt { mut run, ended, output, .. } = last;
+        let needs_more_seeds = needs_more_seeds(&run);
         graded.tally.process(&ended);
         graded.tally.run(&run);
         // The results must not give the secret seeds away.
@@ -202,7 +214,7 @@ impl<'a> Trial<'a> {
             graded.tally.failure(Failed::new(run, command.line(&named, seed)));
             graded.diagnosis.get_or_insert(output);
         }
-        Ok(is_simulation)
+        Ok(needs_more_seeds)
     }
 }
 
@@ -233,8 +245,14 @@ fn attempt(runner: &Runner, test: &Test, seed: u64) -> Result<Option<Attempt>> {
     let output = logs::end_of(&outcome.output, DIAGNOSIS).unwrap_or_default();
     let output = String::from_utf8_lossy(&output).into_owned();
     outcome.discard();
-    let ended = outcome.ended;
-    Ok(outcome.runs.into_iter().next().map(|run| Attempt { run, ended, output }))
+    let Outcome { runs, ended, is_forged, .. } = outcome;
+    Ok(runs.into_iter().next().map(|run| Attempt { run, ended, output, is_forged }))
+}
+
+/// Returns false if a run shows that its test starts processes, so that seeds mean nothing. Only a
+/// run that has passed can show this: one that is stuck or ends its process has no trace either.
+fn needs_more_seeds(run: &Run) -> bool {
+    run.failure.is_some() || run.measured.as_ref().is_none_or(Measured::is_simulation)
 }
 
 /// Returns whether a test runs in real time with both clocks. One run takes many seconds.
