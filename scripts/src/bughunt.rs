@@ -11,6 +11,9 @@
 //! torture tests (`_X`) until one fails. A failure counts only if the same test passes
 //! with the same seed without the bug.
 //!
+//! The catalogue also has patches with other verdicts, such as correct variations. bughunt tries
+//! them if the user names them: see `course/bugs/README.md`.
+//!
 //! # Source files
 //!
 //! | file | contents |
@@ -19,6 +22,7 @@
 //! | `tree` | a copy of the workspace |
 //! | `queue` | which copy gets which bug |
 //! | `hunt` | the hunt for one bug |
+//! | `verify` | the patches that are not bugs |
 //! | `table` | the table, for a terminal and in Markdown |
 //! | `check`, `refresh` | `--check` and `--refresh`, which maintain the patches |
 //! | `stories` | `--explain`, which measures `lab explain` |
@@ -33,6 +37,7 @@ mod refresh;
 mod stories;
 mod table;
 mod tree;
+mod verify;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -43,7 +48,7 @@ use std::time::Duration;
 use anyhow::{Context, Error, Result, anyhow, bail};
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::catalogue::{self, Bug, Kind};
+use crate::catalogue::{self, Bug, Kind, Patch};
 use crate::runner::stop::Stop;
 use crate::runner::workspace::Workspace;
 use crate::runner::{Clock, Runner};
@@ -55,7 +60,8 @@ use options::Options;
 use queue::Queue;
 use tree::Tree;
 
-/// The exit status if the tests did not catch a bug, or if a report names a wrong cause.
+/// The exit status if the tests did not catch a bug, if a report names a wrong cause, or if
+/// another patch has an unexpected result.
 const ESCAPED: u8 = 1;
 
 /// The exit status if the arguments or a patch are wrong, or the tests could not run.
@@ -86,22 +92,60 @@ fn run(options: &Options) -> Result<ExitCode> {
     }
     let stop = Stop::on_signals()?;
     let root = options.root()?;
-    let bugs = catalogue::read(&root)?;
-    let chosen = catalogue::select(&bugs, &options.bugs)?;
+    let all = catalogue::read(&root)?;
+    let mut chosen = catalogue::select(&all, &options.bugs)?;
     if options.refresh {
         return refresh::run(&root, options.folder.as_deref(), &chosen, &stop);
     }
+    if options.bugs.is_empty() && !options.check {
+        chosen.retain(|patch| patch.bug().is_some());
+    }
+    verify::check_splits(&chosen, &options.split)?;
     check::applies(&root, &chosen)?;
     if let Some(values) = &options.play {
-        play::play(&root, chosen, values)?;
+        play::play(&root, catalogue::bugs(&chosen), values)?;
     } else if let Some(count) = options.explain {
-        stories::run(&root, options, chosen, count, stop)?;
+        stories::run(&root, options, catalogue::bugs(&chosen), count, stop)?;
     } else if options.check {
-        check::compile(&root, options, chosen, &stop)?;
+        check::compile(&root, options, &chosen, &stop)?;
+    } else if options.copy {
+        copy(&root, options, &chosen)?;
     } else {
-        return hunt_all(&root, options, &bugs, &chosen, stop);
+        return try_all(&root, options, &all, &chosen, stop);
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Makes the lasting copy with one patch, and prints its path.
+fn copy(root: &Path, options: &Options, chosen: &[Patch]) -> Result<()> {
+    let [patch] = chosen else { bail!("--copy needs the name of one patch") };
+    let tree = Tree::copy(root, options.folder.as_deref())?;
+    tree.plant(&patch.text)?;
+    let folder = Workspace::at(root).target_folder()?.join("variations/tree");
+    tree.keep(&folder)?;
+    stdout::print([folder.as_os_str().as_encoded_bytes(), b"\n"].concat())
+}
+
+/// Hunts for the chosen bugs, and verifies the other chosen patches.
+fn try_all(
+    root: &Path,
+    options: &Options,
+    all: &[Patch],
+    chosen: &[Patch],
+    stop: Stop,
+) -> Result<ExitCode> {
+    let bugs = catalogue::bugs(chosen);
+    let others: Vec<&Patch> = chosen.iter().filter(|patch| patch.bug().is_none()).collect();
+    let mut status = ExitCode::SUCCESS;
+    if !bugs.is_empty() {
+        status = hunt_all(root, options, &catalogue::bugs(all), &bugs, stop.clone())?;
+    } else if others.is_empty() || options.output.is_some() {
+        bail!("no bug is chosen, and the table has only bugs");
+    }
+    if !others.is_empty() && !verify::run(root, options, &others, &stop)? {
+        status = ExitCode::from(ESCAPED);
+    }
+    Ok(status)
 }
 
 /// Hunts for all chosen bugs and shows the table.
@@ -121,9 +165,7 @@ fn hunt_all(
     let folder = options.folder.as_deref();
     let clean = Tree::copy(root, folder)?;
     let hunter = prepare(root, options, chosen, &clean, stop)?;
-    let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u64);
-    // MapReduce's tests mostly wait, so their copy needs no core of its own.
-    let jobs = options.jobs.unwrap_or(cores + 1).min(chosen.len() as u64);
+    let jobs = options.jobs().min(chosen.len() as u64);
     let copies = (0..jobs).map(|_| {
         let copy = Tree::copy(root, folder)?;
         copy.seed(&clean.workspace())?;

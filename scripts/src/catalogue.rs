@@ -1,8 +1,9 @@
-//! The catalogue: a patch for each planted bug, in `course/bugs/<package>/<name>.patch`.
+//! The catalogue: patches of the solutions, in `course/bugs/<folder>/<name>.patch`. The folder of
+//! a planted bug is its package.
 
 pub(crate) mod cause;
+mod header;
 
-use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
@@ -10,86 +11,47 @@ use handout::course::FOLDERS_OF_YEARS;
 
 use crate::files::cannot;
 use crate::runner::workspace::PLAIN;
+pub(crate) use header::{Bug, Expect, Filter, Kind, Split};
 
 /// The folder of the catalogue in the workspace.
 pub(crate) const FOLDER: &str = "course/bugs";
 
+/// All files and folders of a workspace that describe the bugs.
+pub(crate) const SPOILERS: [&str; 2] = [FOLDER, "docs/bugs.md"];
+
 /// The number of names that the error for an unknown name suggests.
 const SUGGESTED: usize = 3;
 
-/// A planted bug.
+/// A patch of the catalogue.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Bug {
-    /// The package that contains the bug.
-    pub(crate) package: String,
-    /// Package and file name: `raft/forgets-vote`.
+pub(crate) struct Patch {
+    /// Folder and file name: `raft/forgets-vote`.
     pub(crate) name: String,
-    /// The patch.
+    /// The file.
     pub(crate) path: PathBuf,
     /// The text of the patch, with its header.
     pub(crate) text: String,
-    /// The promise that the bug breaks.
-    pub(crate) breaks: String,
-    /// What kind of promise this is.
-    pub(crate) kind: Kind,
-    /// The only cause that a failure report may name. Without it, a report may name any.
-    pub(crate) cause: Option<String>,
+    /// What the tests must find.
+    pub(crate) expect: Expect,
 }
 
-/// The kind of promise that a bug breaks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
-    /// Something wrong happens.
-    Safety,
-    /// Something that must happen never happens.
-    Liveness,
-    /// Everything happens, but slower.
-    Cost,
-}
-
-impl Kind {
-    const ALL: [Kind; 3] = [Kind::Safety, Kind::Liveness, Kind::Cost];
-}
-
-impl fmt::Display for Kind {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Kind::Safety => "safety",
-            Kind::Liveness => "liveness",
-            Kind::Cost => "cost",
-        })
+impl Patch {
+    /// Reads a patch: its header, an empty line and a diff of the sources of solutions.
+    fn parse(folder: &str, path: &Path, text: String) -> Result<Self> {
+        let name = format!("{folder}/{}", path.file_stem().unwrap_or_default().to_string_lossy());
+        let expect = Expect::parse(&name, &text)?;
+        let patch = Patch { name, path: path.to_owned(), text, expect };
+        check_files(patch.bug(), patch.text.split_once("\n\n").map_or("", |(_, diff)| diff))?;
+        Ok(patch)
     }
-}
 
-impl Bug {
-    /// Reads a patch: its header, an empty line and a diff of sources of the package.
-    fn parse(package: &str, path: &Path, text: String) -> Result<Self> {
-        let (header, diff) = text.split_once("\n\n").context("no empty line after the header")?;
-        let mut lines = header.lines().peekable();
-        let mut field = |name: &str| {
-            let value = lines.next().and_then(|line| line.strip_prefix(name)?.strip_prefix(": "));
-            let value = value.map(str::trim).filter(|value| !value.is_empty());
-            value
-                .map(str::to_owned)
-                .with_context(|| format!("the header lacks the line `{name}: ...`"))
-        };
-        let _title = field("Title")?;
-        let breaks = field("Breaks")?;
-        let (_source, _mistake, kind) = (field("Source")?, field("Mistake")?, field("Kind")?);
-        let kind = Kind::ALL.into_iter().find(|known| known.to_string() == kind);
-        let kind = kind.context("`Kind:` is not safety, liveness or cost")?;
-        let cause = lines.next_if(|line| line.starts_with("Cause: "));
-        let cause = cause.map(|line| line["Cause: ".len()..].trim().to_owned());
-        if cause.as_deref().is_some_and(|cause| !cause::NAMES.contains(&cause)) {
-            bail!("`Cause:` is not one of {}", cause::NAMES.join(", "));
-        }
-        if let Some(line) = lines.next() {
-            bail!("unexpected line `{line}` after `Kind:`");
-        }
-        check_files(package, diff)?;
-        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-        let (name, path) = (format!("{package}/{stem}"), path.to_owned());
-        Ok(Bug { package: package.to_owned(), name, path, text, breaks, kind, cause })
+    /// Returns the bug, if the patch plants one.
+    pub(crate) fn bug(&self) -> Option<&Bug> {
+        if let Expect::Caught(bug) = &self.expect { Some(bug) } else { None }
+    }
+
+    fn folder(&self) -> &str {
+        self.name.split('/').next().unwrap_or_default()
     }
 
     /// Returns the header of the patch.
@@ -98,15 +60,19 @@ impl Bug {
     }
 }
 
-/// Checks that a diff changes only sources of a package.
-fn check_files(package: &str, diff: &str) -> Result<()> {
+/// Checks that a diff changes only sources: of the bug's package, or else of plain solutions.
+fn check_files(bug: Option<&Bug>, diff: &str) -> Result<()> {
     let files: Vec<&str> =
         diff.lines().filter_map(|line| line.strip_prefix("diff --git ")).collect();
     if files.is_empty() || !diff.starts_with("diff --git ") {
         bail!("no `diff --git` follows the header");
     }
+    let package = bug.map_or("course/plain/*", |bug| &bug.package);
     let sources = format!("/{package}/src/");
     let is_source = |files: &str| {
+        if bug.is_none() {
+            return files.starts_with("a/course/plain/") && files.contains("/src/");
+        }
         if let Some(lab) = package.strip_prefix(PLAIN) {
             return files.starts_with(&format!("a/course/plain/{lab}/src/"));
         }
@@ -122,25 +88,31 @@ fn check_files(package: &str, diff: &str) -> Result<()> {
 }
 
 /// Reads the whole catalogue of a workspace, in the order of the names.
-pub(crate) fn read(root: &Path) -> Result<Vec<Bug>> {
-    let mut bugs = Vec::new();
-    for package in entries(&root.join(FOLDER))? {
+pub(crate) fn read(root: &Path) -> Result<Vec<Patch>> {
+    let mut patches = Vec::new();
+    for folder in entries(&root.join(FOLDER))? {
         // The folder may also contain a file that explains the catalogue.
-        for path in if package.is_dir() { entries(&package)? } else { Vec::new() } {
+        for path in if folder.is_dir() { entries(&folder)? } else { Vec::new() } {
             if path.extension().is_none_or(|extension| extension != "patch") {
                 continue;
             }
             let text = std::fs::read_to_string(&path);
             let text = text.with_context(|| cannot("read", &path))?;
-            let package = package.file_name().unwrap_or_default().to_string_lossy();
+            let folder = folder.file_name().unwrap_or_default().to_string_lossy();
             let shown = || printing::escaped_name(path.strip_prefix(root).unwrap_or(&path));
-            bugs.push(Bug::parse(&package, &path, text).with_context(|| format!("{}", shown()))?);
+            patches
+                .push(Patch::parse(&folder, &path, text).with_context(|| format!("{}", shown()))?);
         }
     }
-    if bugs.is_empty() {
+    if patches.is_empty() {
         bail!("{} has no patch", printing::escaped_name(&root.join(FOLDER)));
     }
-    Ok(bugs)
+    Ok(patches)
+}
+
+/// Returns the bugs among some patches.
+pub(crate) fn bugs(patches: &[Patch]) -> Vec<Bug> {
+    patches.iter().filter_map(Patch::bug).cloned().collect()
 }
 
 /// Returns what a folder contains, sorted by name.
@@ -152,22 +124,22 @@ fn entries(folder: &Path) -> Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
-/// Returns the bugs that the names select, or all bugs if there are no names.
-pub(crate) fn select(bugs: &[Bug], names: &[String]) -> Result<Vec<Bug>> {
-    let is = |bug: &Bug, name: &str| {
-        let short = bug.name.split_once('/').map_or("", |(_, short)| short);
-        [&*bug.package, &*bug.name, short].contains(&name)
+/// Returns the patches that the names select, or all patches if there are no names.
+pub(crate) fn select(patches: &[Patch], names: &[String]) -> Result<Vec<Patch>> {
+    let is = |patch: &Patch, name: &str| {
+        let short = patch.name.split_once('/').map_or("", |(_, short)| short);
+        [patch.folder(), &*patch.name, short].contains(&name)
     };
-    if let Some(unknown) = names.iter().find(|name| !bugs.iter().any(|bug| is(bug, name))) {
-        bail!("no bug is called `{unknown}`; {}", nearest(bugs, unknown));
+    if let Some(unknown) = names.iter().find(|name| !patches.iter().any(|patch| is(patch, name))) {
+        bail!("no bug is called `{unknown}`; {}", nearest(patches, unknown));
     }
-    let chosen = |bug: &&Bug| names.is_empty() || names.iter().any(|name| is(bug, name));
-    Ok(bugs.iter().filter(chosen).cloned().collect())
+    let chosen = |patch: &&Patch| names.is_empty() || names.iter().any(|name| is(patch, name));
+    Ok(patches.iter().filter(chosen).cloned().collect())
 }
 
 /// Returns the names that look most like an unknown name.
-fn nearest(bugs: &[Bug], unknown: &str) -> String {
-    let mut names: Vec<&str> = bugs.iter().flat_map(|bug| [&*bug.package, &*bug.name]).collect();
+fn nearest(patches: &[Patch], unknown: &str) -> String {
+    let mut names: Vec<&str> = patches.iter().flat_map(|it| [it.folder(), &*it.name]).collect();
     names.sort_by_key(|name| {
         let short = name.rsplit('/').next().unwrap_or(name);
         strsim::damerau_levenshtein(name, unknown).min(strsim::damerau_levenshtein(short, unknown))
@@ -198,15 +170,16 @@ mod tests {
                           Source: section 5.2\nMistake: a student\nKind: safety";
     const DIFF: &str = "diff --git a/raft/src/a.rs b/raft/src/a.rs\n--- a/raft/src/a.rs\n";
 
-    fn parse(text: &str) -> Result<Bug> {
-        Bug::parse("raft", Path::new("course/bugs/raft/forgets-vote.patch"), text.to_owned())
+    fn parse(text: &str) -> Result<Patch> {
+        Patch::parse("raft", Path::new("course/bugs/raft/forgets-vote.patch"), text.to_owned())
     }
 
     #[test]
     fn a_patch_has_a_header_and_changes_one_package() {
-        let bug = parse(&format!("{HEADER}\n\n{DIFF}")).unwrap();
+        let patch = parse(&format!("{HEADER}\n\n{DIFF}")).unwrap();
+        let bug = patch.bug().unwrap();
         assert_eq!((&*bug.name, &*bug.breaks), ("raft/forgets-vote", "Election Safety"));
-        assert_eq!((bug.kind, bug.header()), (Kind::Safety, HEADER));
+        assert_eq!((bug.kind, patch.header()), (Kind::Safety, HEADER));
         let error = |text: &str| parse(text).unwrap_err().to_string();
         assert_eq!(error(DIFF), "no empty line after the header");
         let lacks = error(&format!("{}\n\n{DIFF}", HEADER.replace("Source", "Sauce")));
@@ -218,7 +191,8 @@ mod tests {
             "unexpected line `X: y` after `Kind:`"
         );
         let with_cause = parse(&format!("{HEADER}\nCause: votes\n\n{DIFF}")).unwrap();
-        assert_eq!((bug.cause, with_cause.cause.as_deref()), (None, Some("votes")));
+        assert_eq!(bug.cause, None);
+        assert_eq!(with_cause.bug().unwrap().cause.as_deref(), Some("votes"));
         let cause = error(&format!("{HEADER}\nCause: vote\n\n{DIFF}"));
         assert!(cause.starts_with("`Cause:` is not one of acceptors, "), "{cause}");
         assert_eq!(error(&format!("{HEADER}\n\n")), "no `diff --git` follows the header");
@@ -230,23 +204,44 @@ mod tests {
     }
 
     #[test]
+    fn a_mistake_in_another_header_is_named() {
+        let diff = DIFF.replace("/raft/", "/course/plain/raft/");
+        let split = format!("{diff}+  split!(state, breaks \"a\");\n");
+        let unlabelled = split.replace("breaks", "brakes");
+        for (expect, more, diff, error) in [
+            ("wins", "", &*diff, "`Expect:` is not caught, passes, "),
+            ("passes", "", DIFF, " is outside course/plain/*/src"),
+            ("passes", "Report: a\n", &diff, "unexpected line `Report: a` after `Tests:`"),
+            ("fails with processes", "", &diff, "the header lacks the line `Report: ...`"),
+            ("as labelled", "", &diff, "the patch adds no line `split!(...)`"),
+            ("as labelled", "", &unlabelled, "lacks a name or the label"),
+            ("as labelled", "Missed: a b\n", &split, "`Missed:` names b, which is not a split"),
+        ] {
+            let text = format!("Expect: {expect}\nVaries: a\nTests: raft\n{more}\n{diff}");
+            let message = parse(&text).unwrap_err().to_string();
+            assert!(message.contains(error), "{message}");
+        }
+    }
+
+    #[test]
     fn every_bug_of_the_catalogue_has_a_cause() {
-        for bug in read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("..")).unwrap() {
+        for bug in bugs(&read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("..")).unwrap()) {
             assert!(bug.cause.is_some(), "{} lacks the line `Cause: ...`", bug.name);
         }
     }
 
     #[test]
     fn names_select_packages_and_single_bugs() {
-        let bug = |name: &str| {
-            let package = name.split('/').next().unwrap().to_owned();
-            let bug = parse(&format!("{HEADER}\n\n{DIFF}")).unwrap();
-            Bug { package, name: name.to_owned(), ..bug }
+        let patch = |name: &str| {
+            let text = format!("{HEADER}\n\n{DIFF}");
+            let expect = Expect::parse(name, &text).unwrap();
+            Patch { name: name.to_owned(), path: PathBuf::new(), text, expect }
         };
-        let mut bugs = ["kvraft/stale", "raft/forgets-vote", "raft/slow"].map(bug);
+        let patches = ["kvraft/stale", "raft/forgets-vote", "raft/slow"].map(patch);
+        let mut bugs = bugs(&patches);
         let selected = |names: &[&str]| -> Result<Vec<String>> {
             let names: Vec<String> = names.iter().map(|&name| name.to_owned()).collect();
-            Ok(select(&bugs, &names)?.into_iter().map(|bug| bug.name).collect())
+            Ok(select(&patches, &names)?.into_iter().map(|bug| bug.name).collect())
         };
         assert_eq!(selected(&[]).unwrap().len(), 3);
         assert_eq!(selected(&["raft"]).unwrap(), ["raft/forgets-vote", "raft/slow"]);

@@ -7,7 +7,7 @@ use anyhow::{Context, Error, Result, anyhow};
 use super::options::Options;
 use super::tree::Tree;
 use super::unless_interrupted;
-use crate::catalogue::{self, Bug};
+use crate::catalogue::{self, Patch};
 use crate::runner::stop::Stop;
 use crate::runner::workspace::Workspace;
 use crate::stdout;
@@ -15,10 +15,10 @@ use crate::wording::counted;
 use handout::git;
 
 /// Checks that each patch applies to the working tree, without changing a file.
-pub(crate) fn applies(root: &Path, bugs: &[Bug]) -> Result<()> {
-    bugs.iter().try_for_each(|bug| {
-        git::apply(root, &["--check"], &bug.text).map_err(|error| {
-            anyhow!("{} does not apply ({error}); rebase it with bughunt --refresh", bug.name)
+pub(crate) fn applies(root: &Path, patches: &[Patch]) -> Result<()> {
+    patches.iter().try_for_each(|patch| {
+        git::apply(root, &["--check"], &patch.text).map_err(|error| {
+            anyhow!("{} does not apply ({error}); rebase it with bughunt --refresh", patch.name)
         })
     })
 }
@@ -29,10 +29,14 @@ pub(crate) fn applies(root: &Path, bugs: &[Bug]) -> Result<()> {
 pub(crate) fn compile(
     root: &Path,
     options: &Options,
-    mut bugs: Vec<Bug>,
+    patches: &[Patch],
     stop: &Stop,
 ) -> Result<()> {
-    let count = bugs.len() as u64;
+    let mut bugs = catalogue::bugs(patches);
+    let mut count = counted(bugs.len() as u64, "bug");
+    if patches.len() > bugs.len() {
+        count += &format!(" and {} more", patches.len() - bugs.len());
+    }
     let commit = git::run(root, ["rev-parse", "HEAD"], "").map_err(Error::msg)?;
     catalogue::shuffle(&mut bugs, &String::from_utf8_lossy(&commit));
     bugs.truncate(options.compile.unwrap_or(0));
@@ -43,15 +47,15 @@ pub(crate) fn compile(
         // package.
         bugs.sort_by(|one, other| one.name.cmp(&other.name));
         for bug in &bugs {
-            copy.plant(bug)?;
+            copy.plant(&bug.text)?;
             let checked = copy.workspace().check(&bug.package);
             let checked = checked.with_context(|| format!("{} does not compile", bug.name));
             unless_interrupted(stop, checked)?;
-            copy.remove(bug)?;
+            copy.remove(&bug.text)?;
         }
     }
     let names: Vec<&str> = bugs.iter().map(|bug| &*bug.name).collect();
     let compiled =
         if names.is_empty() { String::new() } else { format!("; compiled {}", names.join(", ")) };
-    stdout::print(format!("{}: every patch applies{compiled}\n", counted(count, "bug")))
+    stdout::print(format!("{count}: every patch applies{compiled}\n"))
 }

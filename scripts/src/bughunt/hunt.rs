@@ -35,7 +35,7 @@ const TORTURE: Suite = Suite { contains: names::is_torture, seeds: 50, limit: 15
 pub(crate) const ENOUGH_SEEDS: [u64; 2] = [COURSE.seeds, TORTURE.seeds];
 
 /// The number of bytes at the end of a test's output that contain its failure report.
-const REPORT_BYTES: u64 = 8 << 20;
+pub(super) const REPORT_BYTES: u64 = 8 << 20;
 
 /// The result of the hunt for a bug.
 #[derive(Clone, Debug, PartialEq)]
@@ -125,7 +125,7 @@ pub(crate) struct Hunter {
 impl Hunter {
     /// Plants a bug in a copy, hunts for it, and removes it from the copy.
     pub(crate) fn hunt(&self, tree: &Tree, bug: &Bug) -> Result<Finding> {
-        tree.plant(bug)?;
+        tree.plant(&bug.text)?;
         let workspace = tree.workspace();
         let labs = Vec::from_iter(workspace.metadata()?.tested(&bug.package));
         let finding = match unless_interrupted(&self.runner.stop, Ok(workspace.tests(&labs)))? {
@@ -135,7 +135,7 @@ impl Hunter {
             }
             Err(error) => Finding::DoesNotCompile(format!("{error:#}")),
         };
-        tree.remove(bug)?;
+        tree.remove(&bug.text)?;
         Ok(finding)
     }
 

@@ -6,21 +6,30 @@ use anyhow::{Context, Result};
 use clap::Parser;
 
 use crate::files::cannot;
+use crate::shared_options::parse_seed;
 
 /// Plants the bugs of the catalogue one by one in a copy of the workspace, and reports
 /// which tests catch them.
 #[derive(Debug, Parser)]
 #[command(name = "bughunt", version, after_help = AFTER)]
 pub(crate) struct Options {
-    /// Bugs to plant: packages (raft) or names (raft/half-elects, half-elects)
-    /// [default: all].
+    /// Bugs to plant: packages (raft) or names (raft/half-elects, half-elects). Also other
+    /// patches: variations, splits, statics, or their names [default: all bugs].
     #[arg(value_name = "BUGS")]
     pub(crate) bugs: Vec<String>,
 
     /// Maximum number of seeds per test [default: 300 for the course's tests, 50 for the
-    /// torture tests].
+    /// torture tests; 3 for a variation, 50 for a split, 30 for a static].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) seeds: Option<u64>,
+
+    /// The first seed for a variation, a split or a static. Bugs always begin with 1.
+    #[arg(long, value_name = "SEED", default_value = "1", value_parser = parse_seed)]
+    pub(crate) first_seed: u64,
+
+    /// Try only this split. You can repeat the option.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) split: Vec<String>,
 
     /// Time limit in seconds to find a bug. The course's tests and the torture tests
     /// each get this time. The limit is on CPU time for simulations, and on wall-clock
@@ -28,10 +37,10 @@ pub(crate) struct Options {
     #[arg(long, value_name = "N")]
     pub(crate) seconds: Option<f64>,
 
-    /// Number of bugs to test at the same time, each in its own copy [default: one more
-    /// than the number of cores].
+    /// Number of bugs to test at the same time, each in its own copy. For other patches,
+    /// the number of tests [default: one more than the number of cores].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    pub(crate) jobs: Option<u64>,
+    jobs: Option<u64>,
 
     /// Write the table as Markdown into this file, between the lines
     /// `<!-- bughunt: begin -->` and `<!-- bughunt: end -->`. The rows of bugs that this
@@ -56,6 +65,10 @@ pub(crate) struct Options {
     /// patches these are.
     #[arg(long, value_name = "N", requires = "check")]
     pub(crate) compile: Option<usize>,
+
+    /// Only make a copy with one patch, in target/variations/tree, and print its path.
+    #[arg(long, group = "mode")]
+    pub(crate) copy: bool,
 
     /// Run `lab explain` on N safety bugs, half of them in plain solutions, and print a table.
     /// The stories go to bundles/stories. --seconds is the time of each search [default: 30].
@@ -86,12 +99,20 @@ three options write files: --refresh rewrites patches, --output writes the table
 the stories. \
 docs/bugs.md explains the catalogue and the table.
 
-Exit status: 0 if tests caught every bug; 1 if a bug escaped, or if a failure report \
+Exit status: 0 if tests caught every bug; 1 if a bug escaped, if another patch has an \
+unexpected result, or if a failure report \
 names another cause than that of the bug; 2 if the arguments or \
 a patch are wrong, if bughunt could not run the tests, or on Ctrl-C. Bugs that only cost time do \
 not affect the status if they escape.";
 
 impl Options {
+    /// Returns the number of jobs that run at the same time.
+    pub(crate) fn jobs(&self) -> u64 {
+        let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u64);
+        // MapReduce's tests mostly wait, so their copy needs no core of its own.
+        self.jobs.unwrap_or(cores + 1)
+    }
+
     /// Returns the top folder of the workspace.
     pub(crate) fn root(&self) -> Result<PathBuf> {
         let Some(manifest) = &self.manifest_path else { return Ok(crate::root::find()?.folder) };

@@ -18,12 +18,12 @@ use handout::git;
 /// answer by accident.
 const ANSWER: &str = ".answer";
 
-/// The files that the copy does not contain, because they describe the bugs.
-const SPOILERS: [&str; 2] = [catalogue::FOLDER, "docs/bugs.md"];
-
 /// Creates the copy. `values` are the values of the option `--play`: a number, a folder,
 /// or both.
 pub(crate) fn play(root: &Path, mut bugs: Vec<Bug>, values: &[String]) -> Result<()> {
+    if bugs.is_empty() {
+        bail!("these patches are not bugs");
+    }
     // Leave out bugs that only cost time, because no test fails for them.
     bugs.retain(|bug| bug.kind != Kind::Cost);
     if bugs.is_empty() {
@@ -86,7 +86,7 @@ fn create(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
 
 fn fill(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
     copies::copy_files(root, folder)?;
-    for name in SPOILERS.into_iter().chain([handout::class::HIDDEN]) {
+    for name in catalogue::SPOILERS.into_iter().chain([handout::class::HIDDEN]) {
         let path = folder.join(name);
         let removed =
             if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };

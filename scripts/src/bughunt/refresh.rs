@@ -14,7 +14,7 @@ use anyhow::{Context, Error, Result, bail};
 
 use super::tree::Tree;
 use super::{ESCAPED, unless_interrupted};
-use crate::catalogue::Bug;
+use crate::catalogue::Patch;
 use crate::files::cannot;
 use crate::runner::stop::Stop;
 use crate::stdout;
@@ -33,29 +33,30 @@ const DIFF: &str = "diff -U1 --no-color --no-ext-diff --src-prefix=a/ --dst-pref
 pub(crate) fn run(
     root: &Path,
     folder: Option<&Path>,
-    bugs: &[Bug],
+    patches: &[Patch],
     stop: &Stop,
 ) -> Result<ExitCode> {
     let copy = Tree::copy(root, folder)?;
     let repository = copy.root();
     commit(root, &repository)?;
-    let rebased: Vec<_> = bugs.iter().map(|bug| (bug, rebased(&repository, bug))).collect();
+    let rebased: Vec<_> =
+        patches.iter().map(|patch| (patch, rebased(&repository, patch))).collect();
     let (mut rewritten, mut conflicts) = (0, 0);
-    for (bug, text) in unless_interrupted(stop, Ok(rebased))? {
+    for (patch, text) in unless_interrupted(stop, Ok(rebased))? {
         match text {
-            Ok(text) if text == bug.text => {}
+            Ok(text) if text == patch.text => {}
             Ok(text) => {
-                let written = std::fs::write(&bug.path, text);
-                written.with_context(|| cannot("write", &bug.path))?;
+                let written = std::fs::write(&patch.path, text);
+                written.with_context(|| cannot("write", &patch.path))?;
                 rewritten += 1;
             }
             Err(error) => {
-                stdout::print(format!("{} must be rebased by hand: {error:#}\n", bug.name))?;
+                stdout::print(format!("{} must be rebased by hand: {error:#}\n", patch.name))?;
                 conflicts += 1;
             }
         }
     }
-    let unchanged = bugs.len() - rewritten - conflicts;
+    let unchanged = patches.len() - rewritten - conflicts;
     let counts = format!("{unchanged} unchanged, {rewritten} rewritten, {conflicts} in conflict\n");
     stdout::print(counts)?;
     Ok(if conflicts > 0 { ExitCode::from(ESCAPED) } else { ExitCode::SUCCESS })
@@ -74,10 +75,10 @@ fn commit(root: &Path, repository: &Path) -> Result<()> {
 }
 
 /// Returns the text of a patch that applies to the files of the repository.
-fn rebased(repository: &Path, bug: &Bug) -> Result<String> {
-    let applied = git::apply(repository, &["--index"], &bug.text)
-        .or_else(|_| git::apply(repository, &["--3way"], &bug.text))
-        .or_else(|conflict| without_context(repository, bug).map_err(|_| conflict));
+fn rebased(repository: &Path, patch: &Patch) -> Result<String> {
+    let applied = git::apply(repository, &["--index"], &patch.text)
+        .or_else(|_| git::apply(repository, &["--3way"], &patch.text))
+        .or_else(|conflict| without_context(repository, patch).map_err(|_| conflict));
     let diff = applied.and_then(|()| git::run(repository, DIFF.split(' '), ""));
     run_git(repository, ["reset", "--quiet", "--hard"])?;
     let diff = diff.map_err(Error::msg)?;
@@ -85,19 +86,19 @@ fn rebased(repository: &Path, bug: &Bug) -> Result<String> {
         bail!("the code already has this bug");
     }
     let diff = String::from_utf8(diff)?;
-    Ok(format!("{}\n\n{diff}", bug.header()))
+    Ok(format!("{}\n\n{diff}", patch.header()))
 }
 
 /// Applies a patch without its context, where the code has the lines that the patch
 /// removes. If a part of the patch only adds lines, there is nothing to search for, so
 /// this returns an error.
-fn without_context(repository: &Path, bug: &Bug) -> Result<()> {
+fn without_context(repository: &Path, patch: &Patch) -> Result<()> {
     run_git(repository, ["reset", "--quiet", "--hard"])?;
     let removes = |part: &str| part.lines().skip(1).any(|line| line.starts_with('-'));
-    if !bug.text.split("\n@@ ").skip(1).all(removes) {
+    if !patch.text.split("\n@@ ").skip(1).all(removes) {
         bail!("the patch only adds lines");
     }
-    git::apply(repository, &["--index", "-C0"], &bug.text).map_err(Error::msg)
+    git::apply(repository, &["--index", "-C0"], &patch.text).map_err(Error::msg)
 }
 
 /// Runs Git without any input, and returns its output.

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Error, Result};
 use tempfile::TempDir;
 
-use crate::catalogue::Bug;
 use crate::copies;
 use crate::files::cannot;
 use crate::runner::workspace::Workspace;
-use handout::git;
+use handout::contents::Item;
+use handout::{git, sync};
 
 /// A copy of the workspace in a temporary folder. Dropping this value removes the folder.
 #[derive(Debug)]
@@ -52,13 +52,28 @@ impl Tree {
         copies::seed(other, &self.workspace())
     }
 
-    /// Plants a bug.
-    pub(crate) fn plant(&self, bug: &Bug) -> Result<()> {
-        git::apply(&self.root(), &[], &bug.text).map_err(Error::msg)
+    /// Applies a patch.
+    pub(crate) fn plant(&self, patch: &str) -> Result<()> {
+        git::apply(&self.root(), &[], patch).map_err(Error::msg)
     }
 
-    /// Removes a planted bug.
-    pub(crate) fn remove(&self, bug: &Bug) -> Result<()> {
-        git::apply(&self.root(), &["--reverse"], &bug.text).map_err(Error::msg)
+    /// Takes a patch back.
+    pub(crate) fn remove(&self, patch: &str) -> Result<()> {
+        git::apply(&self.root(), &["--reverse"], patch).map_err(Error::msg)
+    }
+
+    /// Makes a lasting folder equal to this copy. Only the files that differ are
+    /// written, so Cargo builds only these again.
+    pub(crate) fn keep(&self, folder: &Path) -> Result<()> {
+        // Git lists the files, with those that a patch has added.
+        git::run(&self.root(), ["init", "--quiet"], "").map_err(Error::msg)?;
+        let mut items = Vec::new();
+        for path in git::files(&self.root()).map_err(Error::msg)? {
+            let source = self.root().join(&path);
+            let contents = fs::read(&source).with_context(|| cannot("read", &source))?;
+            let is_program = contents.starts_with(b"#!/");
+            items.push(Item { path, contents, is_students: false, is_program });
+        }
+        sync::write(folder, &Vec::from_iter(&items)).map_err(Error::msg)
     }
 }

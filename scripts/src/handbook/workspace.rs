@@ -13,7 +13,7 @@ use std::time::SystemTime;
 use anyhow::{Context, Error, Result, anyhow};
 
 use super::chapter::Place;
-use crate::catalogue::{self, Bug};
+use crate::catalogue::{self, Patch};
 use crate::copies;
 use crate::files::cannot;
 use crate::root::OF_LAUNCHER;
@@ -32,8 +32,8 @@ pub(crate) struct Workspaces {
     folder: PathBuf,
     skeleton: PathBuf,
     reference: PathBuf,
-    bugs: Vec<Bug>,
-    planted: Option<Bug>,
+    bugs: Vec<Patch>,
+    planted: Option<Patch>,
     /// Keeps other runs of this program out of the workspaces.
     _lock: Option<Lock>,
 }

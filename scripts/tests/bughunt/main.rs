@@ -6,6 +6,7 @@ mod hunt;
 mod patches;
 mod play;
 mod support;
+mod verdicts;
 
 /// Bugs of the small workspace: name, kind, old code, new code.
 const TWO_LEADERS: (&str, &str, &str, &str) = ("two-leaders", "safety", "/ 2 + 1", "/ 2");

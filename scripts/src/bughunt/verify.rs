@@ -1,0 +1,237 @@
+//! The patches that are not bugs: runs the tests that a header names, and compares the result
+//! with its line `Expect:`.
+
+use std::fs;
+use std::path::Path;
+use std::sync::Mutex;
+use std::thread;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+
+use super::hunt::REPORT_BYTES;
+use super::options::Options;
+use super::tree::Tree;
+use super::unless_interrupted;
+use crate::catalogue::{Expect, Filter, Patch, Split};
+use crate::files::cannot;
+use crate::runner::stop::Stop;
+use crate::runner::workspace::{PLAIN, Test, Workspace};
+use crate::runner::{Clock, Purpose, Runner, Seeds, logs};
+use crate::stdout;
+use crate::wording::counted;
+
+/// The time limit for a run on the wall clock. Correct code may be slow, so it only ends a hang.
+const TIMEOUT: Duration = Duration::from_secs(20 * 60);
+
+/// The default number of seeds with which correct code must pass.
+const SEEDS_TO_PASS: u64 = 3;
+
+/// The default number of runs with processes, of which one must fail.
+const RUNS_WITH_PROCESSES: u64 = 30;
+
+/// The default number of seeds for a split.
+const SEEDS_FOR_SPLIT: u64 = 50;
+
+/// The file in the folder of the tests from which a patch reads the name of its active split.
+const ACTIVE_SPLIT: &str = "SPLIT";
+
+/// A failed run.
+struct Failed<'a> {
+    test: &'a Test,
+    seed: u64,
+    output: String,
+}
+
+/// Runs tests in a copy. The methods with the names of verdicts print what has happened, and
+/// return whether this was expected.
+struct Verifier<'a> {
+    options: &'a Options,
+    workspace: Workspace,
+    simulation: Runner,
+    processes: Runner,
+}
+
+/// Tries the patches one after the other. Returns whether all results were expected.
+pub(super) fn run(root: &Path, options: &Options, patches: &[&Patch], stop: &Stop) -> Result<bool> {
+    let tree = Tree::copy(root, options.folder.as_deref())?;
+    tree.seed(&Workspace::at(root))?;
+    let runner = |clock| {
+        Runner::new(clock, Some(TIMEOUT), stop.clone()).context("cannot create a temporary folder")
+    };
+    let simulation = runner(Clock::Virtual)?;
+    let mut processes = runner(Clock::Real)?;
+    processes.has_processes = true;
+    let verifier = Verifier { options, workspace: tree.workspace(), simulation, processes };
+    let mut unexpected = Vec::new();
+    for patch in patches {
+        stdout::print(format!("== {}\n", patch.name))?;
+        tree.plant(&patch.text)?;
+        let is_expected = unless_interrupted(stop, verifier.verify(&patch.expect));
+        if !is_expected.with_context(|| patch.name.clone())? {
+            unexpected.push(&*patch.name);
+        }
+        tree.remove(&patch.text)?;
+    }
+    stdout::print(match unexpected.is_empty() {
+        true => "== every result is as expected\n".to_owned(),
+        false => format!("== not as expected: {}\n", unexpected.join(", ")),
+    })?;
+    Ok(unexpected.is_empty())
+}
+
+/// Checks that `--split` names only splits of these patches.
+pub(super) fn check_splits(patches: &[Patch], names: &[String]) -> Result<()> {
+    let has = |patch: &Patch, name: &str| match &patch.expect {
+        Expect::AsLabelled { splits, .. } => splits.iter().any(|split| split.name == name),
+        _ => false,
+    };
+    match names.iter().find(|name| !patches.iter().any(|patch| has(patch, name))) {
+        Some(name) => bail!("the chosen patches have no split `{}`", printing::escaped(name)),
+        None => Ok(()),
+    }
+}
+
+impl Verifier<'_> {
+    fn verify(&self, expect: &Expect) -> Result<bool> {
+        match expect {
+            Expect::Caught(_) => unreachable!("bugs are hunted"),
+            Expect::Passes(tests) => self.passes(&self.build(tests)?, self.seeds(SEEDS_TO_PASS)),
+            Expect::FailsWithProcesses { tests, reports } => {
+                let tests = self.build(tests)?;
+                let once = Seeds { start: self.options.first_seed, count: 1 };
+                Ok(self.passes(&tests, once)? && self.fails_with_processes(&tests, reports)?)
+            }
+            Expect::AsLabelled { tests, splits } => self.as_labelled(&self.build(tests)?, splits),
+        }
+    }
+
+    fn passes(&self, tests: &[Test], seeds: Seeds) -> Result<bool> {
+        let failures = self.failures(&self.simulation, tests, seeds)?;
+        for Failed { test, seed, output } in &failures {
+            printing::to_stderr(output);
+            stdout::print(format!("FAILED {} {}, seed {seed}\n", test.package, test.path))?;
+        }
+        let passed = tests.len() - failures.len();
+        let seeds = counted(seeds.count, "seed");
+        stdout::print(format!("{passed} of {} tests pass with {seeds}\n", tests.len()))?;
+        Ok(failures.is_empty())
+    }
+
+    fn fails_with_processes(&self, tests: &[Test], reports: &[String]) -> Result<bool> {
+        let seeds = self.seeds(RUNS_WITH_PROCESSES);
+        let Some(Failed { test, seed, output }) = self.first(&self.processes, tests, seeds)? else {
+            stdout::print(format!(
+                "with processes: not caught in {}\n",
+                counted(seeds.count, "run")
+            ))?;
+            return Ok(false);
+        };
+        let line = output.lines().find(|line| reports.iter().any(|text| line.contains(text)));
+        if line.is_none() {
+            printing::to_stderr(&output);
+        }
+        let reason = printing::escaped(line.map_or("fails for another reason", str::trim));
+        stdout::print(format!("with processes: {}, seed {seed}: {reason}\n", test.name()))?;
+        Ok(line.is_some())
+    }
+
+    fn as_labelled(&self, tests: &[Test], splits: &[Split]) -> Result<bool> {
+        let chosen = &self.options.split;
+        let active = tests[0].folder.join(ACTIVE_SPLIT);
+        let mut is_expected = true;
+        stdout::print("| split | label | result |\n|---|---|---|\n")?;
+        for split in splits.iter().filter(|it| chosen.is_empty() || chosen.contains(&it.name)) {
+            fs::write(&active, &split.name).with_context(|| cannot("write", &active))?;
+            let failed = self.first(&self.simulation, tests, self.seeds(SEEDS_FOR_SPLIT))?;
+            is_expected &= match failed {
+                Some(_) => !split.is_harmless,
+                None => split.is_harmless || split.is_missed,
+            };
+            let result = match failed {
+                Some(Failed { test, seed, .. }) => format!("{}, seed {seed}", test.name()),
+                None => "not caught".to_owned(),
+            };
+            let label = if split.is_harmless { "harmless" } else { "breaks" };
+            stdout::print(format!("| {} | {label} | {result} |\n", split.name))?;
+        }
+        Ok(is_expected)
+    }
+
+    fn seeds(&self, default: u64) -> Seeds {
+        Seeds { start: self.options.first_seed, count: self.options.seeds.unwrap_or(default) }
+    }
+
+    /// Builds the tests. Each filter must select at least one.
+    fn build(&self, filters: &[Filter]) -> Result<Vec<Test>> {
+        let metadata = self.workspace.metadata()?;
+        let mut chosen = Vec::new();
+        for Filter { program, text } in filters {
+            let lab = metadata.tested(&format!("{PLAIN}{program}"));
+            let lab = lab.with_context(|| format!("plain-tests has no test program {program}"))?;
+            let mut tests = self.workspace.tests(&[lab])?;
+            tests.retain(|test| test.path.contains(text));
+            if tests.is_empty() {
+                bail!("`{program}:{text}` selects no test");
+            }
+            chosen.extend(tests);
+        }
+        Ok(chosen)
+    }
+
+    /// Returns a failure with the earliest seed that has one.
+    fn first<'t>(
+        &self,
+        runner: &Runner,
+        tests: &'t [Test],
+        seeds: Seeds,
+    ) -> Result<Option<Failed<'t>>> {
+        for offset in 0..seeds.count {
+            let one = Seeds { start: seeds.at(offset), count: 1 };
+            if let Some(failed) = self.failures(runner, tests, one)?.into_iter().next() {
+                return Ok(Some(failed));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Runs the tests side by side, and returns the first failure of each.
+    fn failures<'t>(
+        &self,
+        runner: &Runner,
+        tests: &'t [Test],
+        seeds: Seeds,
+    ) -> Result<Vec<Failed<'t>>> {
+        let queue = Mutex::new(tests.iter());
+        let next = || queue.lock().expect("no worker panics here").next();
+        let work = || -> Result<Vec<Failed<'t>>> {
+            let results = std::iter::from_fn(next).map(|test| failure(runner, test, seeds));
+            results.filter_map(Result::transpose).collect()
+        };
+        let mut failures = Vec::new();
+        thread::scope(|scope| {
+            let workers: Vec<_> = (0..self.options.jobs()).map(|_| scope.spawn(work)).collect();
+            for worker in workers {
+                failures.extend(worker.join().expect("no worker panics")?);
+            }
+            anyhow::Ok(())
+        })?;
+        failures.sort_by_key(|failed| (&failed.test.package, &failed.test.path));
+        Ok(failures)
+    }
+}
+
+/// Runs a test in one process, and returns its first failure.
+fn failure<'t>(runner: &Runner, test: &'t Test, seeds: Seeds) -> Result<Option<Failed<'t>>> {
+    let outcome = runner.run(test, seeds, Purpose::Batch);
+    let outcome = outcome.with_context(|| format!("cannot run {}", test.name()))?;
+    let output = logs::end_of(&outcome.output, REPORT_BYTES);
+    let output = output.with_context(|| cannot("read", &outcome.output))?;
+    outcome.discard();
+    let failed = outcome.runs.into_iter().find_map(|run| {
+        // Only the runner knows of a timeout or a crash, so its message comes too.
+        let output = format!("{}{}\n", String::from_utf8_lossy(&output), run.failure?.message);
+        Some(Failed { test, seed: run.seed, output })
+    });
+    unless_interrupted(&runner.stop, Ok(failed))
+}

@@ -1,0 +1,184 @@
+//! The header of a patch, which says what the tests must find. `course/bugs/README.md` lists
+//! its lines.
+
+use std::fmt;
+use std::iter::Peekable;
+use std::str::Lines;
+
+use anyhow::{Context, Result, bail};
+
+use super::cause;
+
+/// What the tests must find after a patch.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Expect {
+    /// A test of its package catches the bug.
+    Caught(Bug),
+    /// The code is correct, so these tests pass.
+    Passes(Vec<Filter>),
+    /// The tests pass with threads, and fail if the servers are processes.
+    FailsWithProcesses {
+        tests: Vec<Filter>,
+        /// The report of the failure has one of these texts.
+        reports: Vec<String>,
+    },
+    /// The patch has several splits, and the tests treat each as its label says.
+    AsLabelled { tests: Vec<Filter>, splits: Vec<Split> },
+}
+
+/// The tests of a program of `plain-tests` whose paths contain a text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Filter {
+    pub(crate) program: String,
+    pub(crate) text: String,
+}
+
+/// A place at which a server releases its lock and takes it again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Split {
+    pub(crate) name: String,
+    /// Whether it breaks no promise, so that no test may fail.
+    pub(crate) is_harmless: bool,
+    /// Whether the tests are known to miss it.
+    pub(crate) is_missed: bool,
+}
+
+/// A planted bug.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Bug {
+    /// The package that contains the bug.
+    pub(crate) package: String,
+    /// Package and file name: `raft/forgets-vote`.
+    pub(crate) name: String,
+    /// The text of the patch, with its header.
+    pub(crate) text: String,
+    /// The promise that the bug breaks.
+    pub(crate) breaks: String,
+    /// What kind of promise this is.
+    pub(crate) kind: Kind,
+    /// The only cause that a failure report may name. Without it, a report may name any.
+    pub(crate) cause: Option<String>,
+}
+
+/// The kind of promise that a bug breaks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// Something wrong happens.
+    Safety,
+    /// Something that must happen never happens.
+    Liveness,
+    /// Everything happens, but slower.
+    Cost,
+}
+
+impl Kind {
+    const ALL: [Kind; 3] = [Kind::Safety, Kind::Liveness, Kind::Cost];
+}
+
+impl fmt::Display for Kind {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Kind::Safety => "safety",
+            Kind::Liveness => "liveness",
+            Kind::Cost => "cost",
+        })
+    }
+}
+
+impl Expect {
+    /// Reads the header of the patch with this name and text.
+    pub(super) fn parse(name: &str, text: &str) -> Result<Self> {
+        let (header, diff) = text.split_once("\n\n").context("no empty line after the header")?;
+        let mut fields = Fields { lines: header.lines().peekable(), last: "" };
+        let expect = match fields.optional("Expect").unwrap_or("caught") {
+            "caught" => Expect::Caught(fields.bug(name, text)?),
+            "passes" => Expect::Passes(fields.tests()?),
+            "fails with processes" => {
+                let tests = fields.tests()?;
+                let reports = fields.required("Report")?.split(" | ").map(str::to_owned);
+                Expect::FailsWithProcesses { tests, reports: reports.collect() }
+            }
+            "as labelled" => {
+                let tests = fields.tests()?;
+                let missed = fields.optional("Missed").unwrap_or_default();
+                Expect::AsLabelled { tests, splits: splits(diff, missed)? }
+            }
+            _ => bail!("`Expect:` is not caught, passes, fails with processes or as labelled"),
+        };
+        if let Some(line) = fields.lines.next() {
+            bail!("unexpected line `{line}` after `{}:`", fields.last);
+        }
+        Ok(expect)
+    }
+}
+
+/// The lines of a header that are not read yet.
+struct Fields<'a> {
+    lines: Peekable<Lines<'a>>,
+    /// The name of the latest field.
+    last: &'static str,
+}
+
+impl<'a> Fields<'a> {
+    fn optional(&mut self, name: &'static str) -> Option<&'a str> {
+        let value = self.lines.peek()?.strip_prefix(name)?.strip_prefix(": ")?;
+        self.lines.next();
+        self.last = name;
+        Some(value.trim())
+    }
+
+    fn required(&mut self, name: &'static str) -> Result<&'a str> {
+        let value = self.optional(name).filter(|value| !value.is_empty());
+        value.with_context(|| format!("the header lacks the line `{name}: ...`"))
+    }
+
+    /// Reads the lines of a bug.
+    fn bug(&mut self, name: &str, text: &str) -> Result<Bug> {
+        self.required("Title")?;
+        let breaks = self.required("Breaks")?.to_owned();
+        self.required("Source")?;
+        self.required("Mistake")?;
+        let kind = self.required("Kind")?;
+        let kind = Kind::ALL.into_iter().find(|known| known.to_string() == kind);
+        let kind = kind.context("`Kind:` is not safety, liveness or cost")?;
+        let cause = self.optional("Cause").map(str::to_owned);
+        if cause.as_deref().is_some_and(|cause| !cause::NAMES.contains(&cause)) {
+            bail!("`Cause:` is not one of {}", cause::NAMES.join(", "));
+        }
+        let package = name.split('/').next().unwrap_or(name).to_owned();
+        Ok(Bug { package, name: name.to_owned(), text: text.to_owned(), breaks, kind, cause })
+    }
+
+    /// Reads the lines that all other patches have.
+    fn tests(&mut self) -> Result<Vec<Filter>> {
+        self.required("Varies")?;
+        let filter = |word: &str| {
+            let (program, text) = word.split_once(':').unwrap_or((word, ""));
+            Filter { program: program.to_owned(), text: text.to_owned() }
+        };
+        Ok(self.required("Tests")?.split_whitespace().map(filter).collect())
+    }
+}
+
+/// Returns the splits of a diff, which are lines such as `split!(state, breaks "vote-log");`.
+fn splits(diff: &str, missed: &str) -> Result<Vec<Split>> {
+    let missed: Vec<&str> = missed.split_whitespace().collect();
+    let added = diff.lines().filter_map(|line| line.strip_prefix('+'));
+    let mut splits = Vec::new();
+    for line in added.map(str::trim).filter(|line| line.starts_with("split!(")) {
+        let (is_harmless, name) = match line.split('"').collect::<Vec<_>>()[..] {
+            [start, name, _] if start.ends_with(", breaks ") => (false, name),
+            [start, name, _] if start.ends_with(", harmless ") => (true, name),
+            _ => bail!("`{line}` lacks a name or the label breaks or harmless"),
+        };
+        let is_missed = missed.contains(&name);
+        splits.push(Split { name: name.to_owned(), is_harmless, is_missed });
+    }
+    if splits.is_empty() {
+        bail!("the patch adds no line `split!(...)`");
+    }
+    match missed.iter().find(|name| splits.iter().all(|split| split.name != **name)) {
+        Some(name) => bail!("`Missed:` names {name}, which is not a split"),
+        None => Ok(splits),
+    }
+}

@@ -1,0 +1,90 @@
+//! The patches that are not bugs.
+
+use crate::TWO_LEADERS;
+use crate::support::Sandbox;
+
+const SOURCE: &str = "course/plain/tests/src/lib.rs";
+
+/// A plain solution. It is correct if `is_wrong` returns false.
+const PLAIN: &str = "pub fn is_wrong() -> bool {\n    false\n}\n";
+
+/// Code in which only the split `bad` does harm.
+const SPLITS: &str = r#"macro_rules! split {
+        ($all:ident, $label:ident $name:literal) => { $all |= std::fs::read_to_string("SPLIT").unwrap() == $name && $name == "bad" };
+    }
+    let mut all = false;
+    split!(all, breaks "bad");
+    split!(all, breaks "rare");
+    split!(all, harmless "fine");
+    all"#;
+
+const WITH_PROCESSES: &str = "std::env::var(\"LAB_SERVERS\").is_ok()";
+
+/// Creates a workspace with one bug and these patches: name, verdict, more lines, new code.
+fn sandbox(patches: &[(&str, &str, &str, &str)]) -> Sandbox {
+    let sandbox = Sandbox::new(&[TWO_LEADERS]);
+    let members =
+        sandbox.read("Cargo.toml").replace("\"raft\"", "\"raft\", \"course/plain/tests\"");
+    sandbox.write("Cargo.toml", &members);
+    let manifest = sandbox.read("raft/Cargo.toml").replace("raft", "plain-tests");
+    sandbox.write("course/plain/tests/Cargo.toml", &manifest);
+    let test = "#[test]\nfn votes_X() { assert!(!plain_tests::is_wrong(), \"two leaders\"); }";
+    sandbox.write("course/plain/tests/tests/raft.rs", test);
+    sandbox.write(SOURCE, PLAIN);
+    sandbox.git("add --all");
+    for (name, expect, more, code) in patches {
+        sandbox.write(SOURCE, &PLAIN.replace("false", code));
+        let diff = sandbox.git("diff -U1");
+        let text = format!("Expect: {expect}\nVaries: a\nTests: raft:votes\n{more}\n{diff}");
+        sandbox.write(&format!("course/bugs/{name}.patch"), &text);
+    }
+    sandbox.write(SOURCE, PLAIN);
+    sandbox
+}
+
+#[test]
+fn each_verdict_is_compared_with_the_tests() {
+    let processes = "fails with processes";
+    let mislabelled = SPLITS.replace("breaks \"bad", "harmless \"bad");
+    let sandbox = sandbox(&[
+        ("good/splits", "as labelled", "Missed: rare\n", SPLITS),
+        ("good/static", processes, "Report: lost | two leaders\n", WITH_PROCESSES),
+        ("good/variation", "passes", "", "1 > 2"),
+        ("wrong/always", processes, "Report: two leaders\n", "true"),
+        ("wrong/harmless", "as labelled", "Missed: rare\n", &mislabelled),
+        ("wrong/missed", "as labelled", "", SPLITS),
+        ("wrong/never", processes, "Report: two leaders\n", "1 > 2"),
+        ("wrong/reason", processes, "Report: lost\n", WITH_PROCESSES),
+        ("wrong/variation", "passes", "", "true"),
+    ]);
+    let stdout = sandbox.run(1, "good wrong --seeds 1 --first-seed 7").stdout;
+    let rows = "| bad | breaks | votes_X, seed 7 |\n| rare | breaks | not caught |\n";
+    assert!(stdout.contains(rows), "{stdout}");
+    let last = "== not as expected: wrong/always, wrong/harmless, wrong/missed, wrong/never, \
+                wrong/reason, wrong/variation\n";
+    assert!(stdout.ends_with(last), "{stdout}");
+    let stdout = sandbox.run(0, "missed --split fine --seeds 1").stdout;
+    assert!(stdout.contains("---|\n| fine | harmless | not caught |\n== every"), "{stdout}");
+}
+
+#[test]
+fn other_patches_are_checked_and_copied_but_not_counted_as_bugs() {
+    let sandbox = sandbox(&[("good/a", "passes", "", "1 > 2"), ("good/b", "passes", "", "2 > 3")]);
+    assert_eq!(sandbox.run(0, "--check").stdout, "1 bug and 2 more: every patch applies\n");
+    for (name, code) in [("a", "1 > 2"), ("b", "2 > 3")] {
+        let copy = sandbox.run(0, &format!("--copy {name}")).stdout;
+        assert_eq!(
+            sandbox.read(&format!("{}/{SOURCE}", copy.trim())),
+            PLAIN.replace("false", code)
+        );
+    }
+    for (arguments, message) in [
+        ("--play 2", "there is no bug 2: there are 1"),
+        ("good --play", "these patches are not bugs"),
+        ("good --output ../table.md", "no bug is chosen, and the table has only bugs"),
+        ("good --copy", "--copy needs the name of one patch"),
+        ("good --split x", "the chosen patches have no split `x`"),
+    ] {
+        assert_eq!(sandbox.run(2, arguments).stderr, format!("error: {message}\n"));
+    }
+}
