@@ -54,6 +54,7 @@ extern crate labstd as std;
 
 mod client;
 mod common;
+#[path = "../../../../editions/y2015/diskv/src/disk.rs"]
 mod disk;
 mod server;
 

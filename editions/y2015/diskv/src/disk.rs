@@ -1,7 +1,8 @@
-//! The disk of one server.
+//! The disk of one server. This file is complete.
 
-use std::fmt;
-use std::io;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
 
 /// The files of one server. A server keeps everything that it must remember in these files.
 ///
@@ -55,63 +56,79 @@ pub trait Disk: Send + Sync + 'static {
     fn list(&self) -> io::Result<Vec<String>>;
 }
 
-/// The reason why a server cannot start from its disk. What the server has saved before is
-/// unchanged.
-#[derive(Debug)]
-pub enum DiskError {
-    /// The disk has failed.
-    Io(io::Error),
-    /// The disk has the files of another server.
-    OtherServer {
-        /// The server that has written the files.
-        found: String,
-        /// The server that was to start.
-        expected: String,
-    },
-    /// A file contains bytes that no server has written.
-    Damaged {
-        /// The name of the file.
-        file: String,
-        /// The position of the first record that is wrong.
-        at: usize,
-    },
-    /// The disk has a file that belongs to no server, and no files of a server.
-    UnknownFile(String),
+/// A directory. Its files survive the crash of the server's process, but not always the crash
+/// of the machine: no method waits until the operating system has written the bytes to the
+/// hardware.
+#[derive(Clone, Debug)]
+pub struct Directory(PathBuf);
+
+impl Directory {
+    /// Uses this directory. Creates it if there is none.
+    ///
+    /// # Errors
+    ///
+    /// If the directory cannot be created.
+    pub fn open(path: impl AsRef<Path>) -> io::Result<Self> {
+        fs::create_dir_all(&path)?;
+        Ok(Directory(path.as_ref().to_owned()))
+    }
 }
 
-/// Says what to do, in one line.
-impl fmt::Display for DiskError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            DiskError::Io(error) => write!(f, "cannot use the disk: {error}"),
-            DiskError::OtherServer { found, expected } => write!(
-                f,
-                "the disk belongs to {found}, not to {expected}: give each server a disk of its own"
-            ),
-            DiskError::Damaged { file, at } => write!(
-                f,
-                "the file {file} is damaged at byte {at}: restore it from a copy, or start the \
-                 server with an empty disk to copy the data from the other servers"
-            ),
-            DiskError::UnknownFile(file) => write!(
-                f,
-                "the disk has a file {file:?}, but no files of a server: choose an empty disk"
-            ),
+/// Adds the path to an error, because the operating system's errors do not name it.
+fn name<T>(path: &Path, result: io::Result<T>) -> io::Result<T> {
+    result.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
+}
+
+impl Disk for Directory {
+    fn read(&self, file: &str) -> io::Result<Option<Vec<u8>>> {
+        let path = self.0.join(file);
+        match fs::read(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            result => name(&path, result).map(Some),
         }
     }
-}
 
-impl std::error::Error for DiskError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            DiskError::Io(error) => Some(error),
-            _ => None,
-        }
+    fn write(&self, file: &str, bytes: &[u8]) -> io::Result<()> {
+        let path = self.0.join(file);
+        name(&path, fs::write(&path, bytes))
+    }
+
+    fn append(&self, file: &str, bytes: &[u8]) -> io::Result<()> {
+        let path = self.0.join(file);
+        let opened = File::options().append(true).create(true).open(&path);
+        name(&path, opened.and_then(|mut file| file.write_all(bytes)))
+    }
+
+    fn rename(&self, from: &str, to: &str) -> io::Result<()> {
+        let path = self.0.join(from);
+        name(&path, fs::rename(&path, self.0.join(to)))
+    }
+
+    fn remove(&self, file: &str) -> io::Result<()> {
+        let path = self.0.join(file);
+        name(&path, fs::remove_file(&path))
+    }
+
+    fn list(&self) -> io::Result<Vec<String>> {
+        let files = name(&self.0, fs::read_dir(&self.0))?;
+        let name = |file: io::Result<fs::DirEntry>| {
+            file.map(|file| file.file_name().to_string_lossy().into_owned())
+        };
+        let mut names = files.map(name).collect::<io::Result<Vec<String>>>()?;
+        names.sort();
+        Ok(names)
     }
 }
 
-impl From<io::Error> for DiskError {
-    fn from(error: io::Error) -> Self {
-        DiskError::Io(error)
-    }
+/// Returns a file name for a key. Keys may contain characters that file names must not have.
+/// In Go: `encodeKey`.
+pub fn encode_key(key: &str) -> String {
+    key.bytes().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Returns the key of a file name that [`encode_key`] has made. In Go: `decodeKey`.
+pub fn decode_key(name: &str) -> Option<String> {
+    let byte = |i| u8::from_str_radix(name.get(i..i + 2)?, 16).ok();
+    let bytes: Option<Vec<u8>> = (0..name.len()).step_by(2).map(byte).collect();
+    String::from_utf8(bytes?).ok()
 }

@@ -15,7 +15,8 @@ use parking_lot::Mutex;
 use paxos::{Acceptor, Limits, Saved, Storage};
 use paxos_shardkv::Group;
 
-use crate::disk::{Disk, DiskError};
+use crate::disk::Disk;
+use crate::error::DiskError;
 use crate::record::{Checkpoint, Record, ServerId};
 
 /// The name of the journal.
@@ -180,7 +181,7 @@ mod tests {
     use tempfile::TempDir;
 
     use super::*;
-    use crate::directory::Directory;
+    use crate::disk::Directory;
 
     const OWNER: ServerId = ServerId { gid: 100, index: 1 };
 

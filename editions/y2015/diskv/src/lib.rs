@@ -75,7 +75,7 @@
 //!
 //! # Source files
 //!
-//! `disk.rs` defines what a disk can do, and `directory.rs` is a real one. `record.rs` has the
+//! `disk.rs` defines what a disk can do, and has a real one. `record.rs` has the
 //! format of the journal, and `journal.rs` the journal itself. `server.rs` starts a server from
 //! its disk. `keeper.rs` is the thread that writes the checkpoints and copies the state of other
 //! servers. The rest of the server is that of [`paxos_shardkv`].
@@ -84,8 +84,9 @@
 #[macro_use]
 extern crate labstd as std;
 
-mod directory;
+#[expect(dead_code, unreachable_pub, reason = "students get this file, with two helpers for them")]
 mod disk;
+mod error;
 mod journal;
 mod keeper;
 mod record;
@@ -93,7 +94,7 @@ mod server;
 
 pub use paxos_shardkv::Clerk;
 
-pub use crate::directory::Directory;
-pub use crate::disk::{Disk, DiskError};
+pub use crate::disk::{Directory, Disk};
+pub use crate::error::DiskError;
 pub use crate::record::Checkpoint;
 pub use crate::server::{DiskKv, DiskKvClient, DiskKvService, disk_kv_service};

@@ -8,7 +8,8 @@ use paxos::{Paxos, Replica};
 use paxos_shardkv::{Group, MakeEnd, ShardKv};
 use paxos_shardmaster::Gid;
 
-use crate::disk::{Disk, DiskError};
+use crate::disk::Disk;
+use crate::error::DiskError;
 use crate::journal::Journal;
 use crate::keeper::Keeper;
 use crate::record::{Checkpoint, ServerId};
