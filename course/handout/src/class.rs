@@ -1,15 +1,14 @@
 //! What an instructor adds to the kit, and what must not reach the students.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{self, Command, Output};
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::{env, fs};
 
 use toml_edit::{Document, Item as Setting, Table};
 
-use crate::contents::{Handout, Item};
 use crate::course::Lab;
-use crate::{checkout, facades, failed, git, links, manifest};
+use crate::{checkout, facades, failed, manifest};
 
 /// The folder with a subfolder of hidden tests for each lab.
 pub const HIDDEN: &str = "course/hidden";
@@ -113,78 +112,12 @@ fn objection_of_cargo(kit: &Path, key: &str, source: &Setting) -> Result<Option<
     Ok((!status.success()).then(|| format!("is refused by Cargo: {}", printing::escaped(cause))))
 }
 
-impl Handout {
-    /// Returns the files for students, and a line about the files that it has left out. A file
-    /// that is not in Git may be a secret test or a table of grades, so it stays in the kit.
-    pub(crate) fn published(&self, kit: &Path) -> Result<(Vec<Item>, String), String> {
-        let (mut files, untracked) = (git::files(kit)?, git::untracked(kit)?);
-        files.retain(|file| !untracked.contains(file));
-        let items = self.items_of(kit, &files)?;
-        let mut left_out = Vec::new();
-        for source in &untracked {
-            let Some(path) = self.place_of(kit, source, &files)? else { continue };
-            let (shown, name) = (printing::escaped_name(source), path.file_stem());
-            let declaration = format!("mod {};", name.unwrap_or_default().to_string_lossy());
-            let parent = path.parent().unwrap_or(&path);
-            let needs_it = |item: &&Item| {
-                (item.path.parent() == Some(parent) || item.path.with_extension("") == parent)
-                    && item.path.extension() == path.extension()
-                    && String::from_utf8_lossy(&item.contents).contains(&declaration)
-            };
-            if let Some(user) = items.iter().find(needs_it) {
-                return Err(format!(
-                    "{shown} is not in Git, but {} needs it: hand it out with git add, or move a \
-                     secret test to {HIDDEN}",
-                    links::shown(&user.path)
-                ));
-            }
-            left_out.push(shown);
-        }
-        let note = format!("Not in Git, so not handed out: {}\n", left_out.join(", "));
-        Ok((items, if left_out.is_empty() { String::new() } else { note }))
-    }
-
-    /// Returns the files for the grader: those of [`Handout::items`], and the hidden tests. Each
-    /// of their files becomes a module of its lab's tests.
-    pub fn items_with_hidden_tests(&self, kit: &Path) -> Result<Vec<Item>, String> {
-        let mut items = self.items(kit)?;
-        for folder in entries(&kit.join(HIDDEN))?.iter().filter(|path| path.is_dir()) {
-            let name = folder.file_name().unwrap_or_default().to_string_lossy();
-            let lab = Lab::of(&name).map_or_else(|| self.edition.lab(&name), Ok);
-            let lab = lab.map_err(|error| format!("{HIDDEN}: {error}"))?;
-            let package = self.edition.package(lab);
-            let main = PathBuf::from(format!("{package}/tests/{package}/main.rs"));
-            let Some(index) = items.iter().position(|item| item.path == main) else { continue };
-            for file in entries(folder)? {
-                let name = file.file_name().unwrap_or_default().to_string_lossy();
-                let Some(stem) = name.strip_suffix(".rs") else { continue };
-                let module = format!("{HIDDEN_MODULE}{}", stem.replace('-', "_"));
-                items[index].contents.extend(format!("mod {module};\n").bytes());
-                let path = main.with_file_name(format!("{module}.rs"));
-                let contents = checkout::read(&file)?;
-                items.push(Item { path, contents, is_students: false, is_program: false });
-            }
-        }
-        Ok(items)
-    }
-}
-
-/// Returns what a folder contains, without the files of editors. The folder may be missing.
-fn entries(folder: &Path) -> Result<Vec<PathBuf>, String> {
-    if !folder.exists() {
-        return Ok(Vec::new());
-    }
-    let entries = fs::read_dir(folder).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let mut entries = entries.map_err(|error| failed("read", folder, &error))?;
-    entries.retain(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
-    entries.sort_by_key(fs::DirEntry::file_name);
-    Ok(entries.iter().map(fs::DirEntry::path).collect())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::contents::{Handout, Item};
     use crate::edition::Edition;
+    use crate::{git, links};
 
     #[test]
     fn students_get_the_allowed_crates_and_no_secrets() {

@@ -6,11 +6,13 @@ use std::path::{Path, PathBuf};
 
 use toml_edit::Table;
 
-use crate::course::{FOLDERS_OF_YEARS, Lab, Part, includes};
-use crate::edition::Edition;
+pub use crate::choice::Handout;
+use crate::course::{FOLDERS_OF_YEARS, Lab, includes};
+pub use crate::item::Item;
 use crate::names::{Modules, Names};
 use crate::{
-    checkout, class, facades, git, links, lists, manifest, originals, pages, settings, sources,
+    checkout, class, facades, git, links, lists, manifest, originals, packages, pages, settings,
+    sources,
 };
 
 /// The files in the top folder of the kit that a handout also contains.
@@ -93,50 +95,7 @@ pub const LOCK: &str = "Cargo.lock";
 /// The package that compiles the tests against the skeletons.
 const FOR_SKELETONS: &str = "course/starter/tests/Cargo.toml";
 
-/// What a handout contains.
-#[derive(Debug)]
-pub struct Handout {
-    /// The year, with its labs and names.
-    pub edition: &'static Edition,
-    /// The labs of the workspace.
-    pub labs: Vec<&'static Lab>,
-    /// The packages of the labs that come with a solution.
-    pub solved: Vec<&'static str>,
-}
-
-/// A file of a handout.
-#[derive(Clone, Debug)]
-pub struct Item {
-    /// The path in the handout.
-    pub path: PathBuf,
-    /// The bytes of the file, with the names of the year.
-    pub contents: Vec<u8>,
-    /// Whether the file belongs to the student. An update changes it only if it is unedited.
-    pub is_students: bool,
-    /// Whether the system may execute the file.
-    pub is_program: bool,
-}
-
-impl Item {
-    /// Writes the file into the folder of the handout.
-    pub fn write(&self, folder: &Path) -> Result<(), String> {
-        checkout::write(&folder.join(&self.path), &self.contents, self.is_program)
-    }
-}
-
 impl Handout {
-    /// Returns a handout with the skeletons of all years, for the handbook. It has the names
-    /// that the labs have in the kit.
-    pub fn of_all_labs() -> Self {
-        let edition = Edition::of_repository();
-        Handout { edition, labs: edition.labs_and_extras().collect(), solved: Vec::new() }
-    }
-
-    /// Returns the parts of the workspace, in the order of the course.
-    pub fn parts(&self) -> impl Iterator<Item = &'static Part> {
-        self.labs.iter().flat_map(|lab| self.edition.parts_of(lab))
-    }
-
     /// Returns all files, made from the working tree of the kit.
     pub fn items(&self, kit: &Path) -> Result<Vec<Item>, String> {
         self.items_of(kit, &git::files(kit)?)
@@ -207,7 +166,7 @@ impl Handout {
             items.push(Item { path: self.renamed(&path), contents, is_students, is_program });
         }
         let of_kit = manifest::read(&kit.join("Cargo.toml"))?;
-        let contents = manifest::workspace(of_kit, &self.members(), self.edition.year).into_bytes();
+        let contents = packages::workspace(of_kit, &self.members(), self.edition.year).into_bytes();
         let path = "Cargo.toml".into();
         items.push(Item { path, contents, is_students: false, is_program: false });
         items.push(settings::aliases(kit)?);
@@ -235,20 +194,6 @@ impl Handout {
 
     fn has_applications(&self) -> bool {
         self.has("mapreduce") || self.has("mapreduce-library")
-    }
-
-    pub(crate) fn has(&self, package: &str) -> bool {
-        self.labs.iter().any(|lab| lab.package == package)
-    }
-
-    /// Returns the lab in whose folder a file of the handout is.
-    fn lab_of(&self, path: &Path) -> Option<&'static Lab> {
-        self.labs.iter().copied().find(|lab| path.starts_with(lab.package))
-    }
-
-    /// Returns the lab in whose folder a file is. The path has the names of the year.
-    pub fn lab_at(&self, path: &Path) -> Option<&'static Lab> {
-        self.labs.iter().copied().find(|lab| path.starts_with(self.edition.package(lab)))
     }
 
     /// Returns a path with the words of the year, if it is a lab's file or chapter.
@@ -331,10 +276,6 @@ impl Handout {
         })
     }
 
-    pub(crate) fn is_solved(&self, package: &str) -> bool {
-        self.solved.contains(&package)
-    }
-
     /// Returns the text that a file has in the handout. `for_tests` are the dependencies
     /// of the labs' tests.
     fn adapt(
@@ -352,7 +293,7 @@ impl Handout {
             return Ok(if path == Path::new("README.md") || path.starts_with(".github") {
                 lists::fill(self, &text)
             } else if is_manifest {
-                manifest::without_tests(manifest::parse(path, &text)?)
+                packages::without_tests(manifest::parse(path, &text)?)
             } else {
                 text
             });
@@ -366,7 +307,7 @@ impl Handout {
         };
         let names = Names { edition: self.edition, labs: &[lab] };
         Ok(if is_manifest {
-            manifest::lab(manifest::parse(path, &names.in_prose(modules, &text))?, for_tests)
+            packages::lab(manifest::parse(path, &names.in_prose(modules, &text))?, for_tests)
         } else if path.starts_with(Path::new(lab.package).join("tests")) {
             let module = path.file_stem().unwrap_or_default().to_string_lossy();
             without_kit_checks(&names.in_tests(&module, &text))

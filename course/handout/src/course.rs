@@ -5,8 +5,6 @@ use std::sync::LazyLock;
 
 use toml_edit::{DocumentMut, Item};
 
-use crate::edition::Edition;
-
 /// The year whose tags the tests in this repository have, except the tests of packages
 /// that this year does not have.
 pub const USUAL_YEAR: u16 = 2023;
@@ -36,6 +34,19 @@ pub struct Course {
     pub editions: Vec<Edition>,
     /// The labs of all years, with the tags and tests that they have in this repository.
     pub repository: Edition,
+}
+
+/// A year of the course.
+#[derive(Debug)]
+pub struct Edition {
+    /// The year.
+    pub year: u16,
+    /// The address of the folder with MIT's handouts. `None` in the edition of the repository.
+    pub handouts: Option<&'static str>,
+    /// The parts in the order of the course, with those of the extra labs.
+    pub parts: Vec<Part>,
+    /// Tests that help with a part, although the course did not have them yet.
+    pub helpers: Vec<Part>,
 }
 
 /// A lab of the course.

@@ -1,24 +1,12 @@
 //! One year of the course: its labs, and the names that packages and tests have in its
 //! workspaces.
 
+pub use crate::course::Edition;
 use crate::course::{COURSE, Entry, Lab, Part, includes, leaf, split};
 
 /// In a workspace, the last word of the course's tests that its year did not have. It has no
 /// digit, so the filter of no part selects it.
 pub const OTHER: &str = "OTHER";
-
-/// A year of the course.
-#[derive(Debug)]
-pub struct Edition {
-    /// The year.
-    pub year: u16,
-    /// The address of the folder with MIT's handouts. `None` in the edition of the repository.
-    pub handouts: Option<&'static str>,
-    /// The parts in the order of the course, with those of the extra labs.
-    pub parts: Vec<Part>,
-    /// Tests that help with a part, although the course did not have them yet.
-    pub helpers: Vec<Part>,
-}
 
 impl Edition {
     /// Returns the edition of a year, or an error that lists the years.

@@ -19,6 +19,7 @@
 //! | `options` | the command line |
 //! | `course` | reads `course.toml`, the table of all labs and years |
 //! | `edition` | one year: its labs, and the names of packages and tests |
+//! | `choice`, `item` | the labs of a handout, and one of its files |
 //! | `names` | translates these names in a text |
 //! | `pages` | the markers in the Markdown files |
 //! | `lists` | the parts in the README and the workflow, the chapters in the book |
@@ -26,32 +27,37 @@
 //! | `contents` | which file of the kit goes where |
 //! | `checkout` | line ends and permissions |
 //! | `links` | the links in the Markdown files |
-//! | `manifest` | the `Cargo.toml` files |
+//! | `manifest`, `packages` | read and make the `Cargo.toml` files |
 //! | `settings` | the profile, the aliases and the other settings of the daily work |
 //! | `facades` | labstd and the packages beside it |
 //! | `stores` | the programs behind `lab cluster` |
 //! | `record` | `.handout.json` |
-//! | `update` | `--update` |
+//! | `update`, `readme` | `--update`, and its merge of the README |
 //! | `originals` | the README and the labs' manifests as the kit has them |
-//! | `class` | an instructor's crates and hidden tests |
+//! | `class`, `secrets` | an instructor's crates and hidden tests, and who gets them |
 //! | `sync` | brings a folder up to date, for `lab grade` and `handbook` |
 //! | `git` | calls Git |
 
 pub mod checkout;
+mod choice;
 pub mod class;
 pub mod contents;
 pub mod course;
 pub mod edition;
 pub mod facades;
 pub mod git;
+mod item;
 pub mod links;
 mod lists;
 pub mod manifest;
 mod names;
 mod options;
 pub mod originals;
+mod packages;
 mod pages;
+mod readme;
 pub mod record;
+mod secrets;
 mod settings;
 pub mod sources;
 mod stores;

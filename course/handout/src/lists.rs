@@ -1,6 +1,6 @@
 //! The lists of parts and chapters that a handout gets from the table of the course.
 
-use crate::contents::Handout;
+use crate::choice::Handout;
 use crate::course::{COURSE, Part};
 use crate::edition::Edition;
 use crate::names::{Modules, Names};

@@ -3,7 +3,7 @@
 //! They are HTML comments, so the repository's own pages do not show them. CONTRIBUTING.md
 //! lists them.
 
-use crate::contents::Handout;
+use crate::choice::Handout;
 use crate::course::{COURSE, Lab, includes, split};
 use crate::names::{Modules, Names};
 

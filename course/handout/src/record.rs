@@ -8,8 +8,9 @@ use serde::de::DeserializeOwned;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::{Map, Value};
 
-use crate::contents::{Handout, Item};
+use crate::choice::Handout;
 use crate::edition::Edition;
+use crate::item::Item;
 use crate::originals::{OF_README, README};
 use crate::{checkout, git, links};
 

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use toml_edit::{DocumentMut, Item as Setting, Table, value};
 
-use crate::contents::Item;
+use crate::item::Item;
 use crate::{checkout, facades, links, manifest};
 
 /// The file with the aliases.

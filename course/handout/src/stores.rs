@@ -5,7 +5,7 @@ use std::path::Path;
 
 use toml_edit::value;
 
-use crate::contents::Handout;
+use crate::choice::Handout;
 use crate::course::Lab;
 use crate::manifest;
 

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use crate::contents::Item;
 use crate::failed;
+use crate::item::Item;
 
 /// The subfolder in which Cargo builds. It always stays.
 pub const TARGET: &str = "target";

@@ -17,7 +17,7 @@ use crate::contents::{Handout, Item, LOCK};
 use crate::course::Lab;
 use crate::options::Options;
 use crate::record::Record;
-use crate::{checkout, facades, failed, git, links, originals, settings};
+use crate::{facades, failed, git, links, readme, settings};
 
 /// A workspace before its update.
 struct Old<'a> {
@@ -48,7 +48,7 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
     old.check_kit(&items)?;
     old.renew_labs(&handout, &items)?;
     let plan = old.plan(&handout, &items)?;
-    let readme = originals::merged_readme(folder, &old.record, &items)?;
+    let readme = readme::merged_readme(folder, &old.record, &items)?;
 
     // The README comes before its original: a merge with the new original would change nothing.
     readme.item.write(folder)?;
@@ -227,11 +227,4 @@ fn remove(folder: &Path, name: &Path) -> Result<(), String> {
         let _ = fs::remove_dir(folder.join(parent));
     }
     Ok(())
-}
-
-impl Item {
-    /// Returns whether a folder has this file with these contents.
-    pub(crate) fn is_in(&self, folder: &Path) -> bool {
-        checkout::read(&folder.join(&self.path)).is_ok_and(|is| is == self.contents)
-    }
 }

@@ -1,0 +1,49 @@
+//! The year, the labs and the solutions that somebody has chosen for a handout.
+
+use std::path::Path;
+
+use crate::course::{Lab, Part};
+use crate::edition::Edition;
+
+/// What a handout contains.
+#[derive(Debug)]
+pub struct Handout {
+    /// The year, with its labs and names.
+    pub edition: &'static Edition,
+    /// The labs of the workspace.
+    pub labs: Vec<&'static Lab>,
+    /// The packages of the labs that come with a solution.
+    pub solved: Vec<&'static str>,
+}
+
+impl Handout {
+    /// Returns a handout with the skeletons of all years, for the handbook. It has the names
+    /// that the labs have in the kit.
+    pub fn of_all_labs() -> Self {
+        let edition = Edition::of_repository();
+        Handout { edition, labs: edition.labs_and_extras().collect(), solved: Vec::new() }
+    }
+
+    /// Returns the parts of the workspace, in the order of the course.
+    pub fn parts(&self) -> impl Iterator<Item = &'static Part> {
+        self.labs.iter().flat_map(|lab| self.edition.parts_of(lab))
+    }
+
+    pub(crate) fn has(&self, package: &str) -> bool {
+        self.labs.iter().any(|lab| lab.package == package)
+    }
+
+    /// Returns the lab in whose folder a file of the handout is.
+    pub(crate) fn lab_of(&self, path: &Path) -> Option<&'static Lab> {
+        self.labs.iter().copied().find(|lab| path.starts_with(lab.package))
+    }
+
+    /// Returns the lab in whose folder a file is. The path has the names of the year.
+    pub fn lab_at(&self, path: &Path) -> Option<&'static Lab> {
+        self.labs.iter().copied().find(|lab| path.starts_with(self.edition.package(lab)))
+    }
+
+    pub(crate) fn is_solved(&self, package: &str) -> bool {
+        self.solved.contains(&package)
+    }
+}

@@ -1,0 +1,30 @@
+//! One file of a handout.
+
+use std::path::{Path, PathBuf};
+
+use crate::checkout;
+
+/// A file of a handout.
+#[derive(Clone, Debug)]
+pub struct Item {
+    /// The path in the handout.
+    pub path: PathBuf,
+    /// The bytes of the file, with the names of the year.
+    pub contents: Vec<u8>,
+    /// Whether the file belongs to the student. An update changes it only if it is unedited.
+    pub is_students: bool,
+    /// Whether the system may execute the file.
+    pub is_program: bool,
+}
+
+impl Item {
+    /// Writes the file into the folder of the handout.
+    pub fn write(&self, folder: &Path) -> Result<(), String> {
+        checkout::write(&folder.join(&self.path), &self.contents, self.is_program)
+    }
+
+    /// Returns whether a folder has this file with these contents.
+    pub(crate) fn is_in(&self, folder: &Path) -> bool {
+        checkout::read(&folder.join(&self.path)).is_ok_and(|is| is == self.contents)
+    }
+}

@@ -1,0 +1,52 @@
+//! Merges an instructor's edits of the README into its new text.
+
+use std::path::Path;
+use std::{env, fs, process};
+
+use crate::item::Item;
+use crate::originals::{OF_README, README};
+use crate::record::Record;
+use crate::{checkout, failed, git};
+
+/// The README after an update.
+pub(crate) struct Readme {
+    pub(crate) item: Item,
+    /// A line for the user, or nothing.
+    pub(crate) note: String,
+}
+
+/// Returns the new README with the edits that the old one has. If both have changed a line, the
+/// edit wins.
+pub(crate) fn merged_readme(folder: &Path, old: &Record, new: &[Item]) -> Result<Readme, String> {
+    let new = new.iter().find(|item| item.path == Path::new(README)).expect("there is a README");
+    let readme = |contents, note| Ok(Readme { item: Item { contents, ..new.clone() }, note });
+    if !folder.join(README).exists() || new.is_in(folder) {
+        return readme(new.contents.clone(), String::new());
+    }
+    let own = checkout::read(&folder.join(README))?;
+    // An older workspace has no originals, but its history may have the text.
+    let hash = old.hash_of_kit_file(README.as_ref()).unwrap_or_default();
+    let base = checkout::read(&folder.join(OF_README))
+        .or_else(|_| git::run(folder, ["cat-file", "blob", hash], ""));
+    if base.as_ref() == Ok(&own) || git::hash(folder, &own)? == hash {
+        return readme(new.contents.clone(), String::new());
+    }
+    let note =
+        format!("{README} keeps your edits, but lacks some of the new text: see {OF_README}\n");
+    let Ok(base) = base else { return readme(own, note) };
+    let scratch = env::temp_dir().join(format!("handout-{}-merge", process::id()));
+    fs::create_dir(&scratch).map_err(|error| failed("create", &scratch, &error))?;
+    let merge = |options: &[&str]| {
+        for (name, text) in [("own", &own), ("base", &base), ("new", &new.contents)] {
+            checkout::write(&scratch.join(name), text, false)?;
+        }
+        git::run(&scratch, [&["merge-file", "-p"], options, &["own", "base", "new"]].concat(), "")
+    };
+    let merged = match merge(&[]) {
+        Ok(text) => readme(text, String::new()),
+        Err(_) => merge(&["--ours"]).and_then(|text| readme(text, note)),
+    };
+    // An error only leaves a small temporary folder.
+    let _ = fs::remove_dir_all(&scratch);
+    merged
+}
