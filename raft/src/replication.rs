@@ -9,12 +9,12 @@
 //! A peer is idle if no call to it is in flight. The leader sends new entries
 //! immediately, but only to as many idle peers as it needs for a majority.
 //! After at most [`timing::BATCHING_DELAY`] it sends the entries to the other
-//! idle peers, and the commit index to all followers. In a measurement on two
-//! cores, clients that make one call after another were faster with this delay
-//! than without it. Entries that arrive during a call are sent together when
-//! the call ends. A call to a dead peer can take seconds, so the leader sends
-//! the next message after one heartbeat interval, even if the call has not
-//! ended. After a refusal it sends the next message immediately.
+//! idle peers, and the commit index to all followers. The delay saves messages,
+//! and so leaves more CPU time for the calls of clients. It holds up no commit
+//! while the first peers reply. Entries that arrive during a call are sent
+//! together when the call ends. A call to a dead peer can take seconds, so the
+//! leader sends the next message after one heartbeat interval, even if the call
+//! has not ended. After a refusal it sends the next message immediately.
 //!
 //! One mechanism does all of this. The rules only set the time at which a
 //! peer's next message is due. Every step ends with [`State::send_due`], which
