@@ -32,7 +32,7 @@ pub(crate) fn write_text(folder: &Path, bytes: usize) -> io::Result<Vec<String>>
     Ok(names)
 }
 
-/// The programs of MapReduce, built with optimizations.
+/// The programs of MapReduce, built with the profile of the benchmark.
 pub(crate) struct Programs {
     folder: PathBuf,
 }
@@ -43,16 +43,18 @@ impl Programs {
     /// package `mapreduce`.
     pub(crate) fn build() -> Programs {
         let this = std::env::current_exe().expect("the system knows the path of a running program");
-        // The path of this program is TARGET/release/deps/NAME.
-        let target = this.ancestors().nth(3).expect("Cargo keeps programs in its target folder");
+        // The path of this program is TARGET/PROFILE/deps/NAME.
+        let folder = this.ancestors().nth(2).expect("Cargo keeps programs in its target folder");
+        let target = folder.parent().expect("the folder of a profile is in the target folder");
         let mut cargo = Command::new(env!("CARGO"));
-        cargo.args(["build", "--quiet", "--release", "-p", "mapreduce", "--bins"]);
+        cargo.args(["build", "--quiet", "-p", "mapreduce", "--bins"]);
+        cargo.args(folder.ends_with("release").then_some("--release"));
         cargo.current_dir(env!("CARGO_MANIFEST_DIR")).arg("--target-dir").arg(target);
         assert!(
             cargo.status().expect("Cargo starts").success(),
             "the programs of mapreduce do not build"
         );
-        Programs { folder: target.join("release") }
+        Programs { folder: folder.to_owned() }
     }
 
     /// Returns a command that runs a program in a folder.
