@@ -1,7 +1,7 @@
 //! The catalogue: patches of the solutions, in `course/bugs/<folder>/<name>.patch`. The folder of
 //! a planted bug is its package.
 
-pub(crate) mod cause;
+mod cause;
 mod header;
 
 use std::path::{Path, PathBuf};

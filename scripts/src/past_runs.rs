@@ -1,55 +1,12 @@
 //! The results that `cargo test` and dstest have kept, and their sum for each test.
-//!
-//! `dstest/latest.rs` and the tester's `past_runs.rs` write them.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::SystemTime;
 
-use serde::Deserialize;
+use record::batch::{Batch, Failure, OF_DSTEST, OF_TESTER};
 
 use crate::cargo::Folders;
-
-/// dstest's file in the target folder: a list of batches.
-pub(crate) const OF_DSTEST: &str = "dstest.json";
-
-/// The tester's folder in the build folder. Each line of its files is a batch.
-const OF_TESTER: &str = "lab-runs";
-
-/// The runs that one command has made of one test.
-#[derive(Clone, Debug, Deserialize)]
-pub(crate) struct Batch {
-    /// The tested code has all changes before this time. Earlier versions kept the end instead.
-    #[serde(alias = "ended")]
-    pub(crate) began: SystemTime,
-    /// Workspaces can share a target folder. Files of earlier versions name no workspace.
-    workspace: Option<PathBuf>,
-    pub(crate) package: String,
-    /// The path of the test in its binary.
-    pub(crate) test: String,
-    runs: u64,
-    failed: u64,
-    #[serde(default)]
-    pub(crate) unknown: u64,
-    virtual_s: Mean,
-    rpcs: Mean,
-    failures: Vec<Failure>,
-}
-
-#[derive(Clone, Copy, Debug, Deserialize)]
-struct Mean {
-    mean: f64,
-}
-
-/// A failed run.
-#[derive(Clone, Debug, Default, Deserialize)]
-pub(crate) struct Failure {
-    pub(crate) seed: String,
-    pub(crate) message: String,
-    pub(crate) place: Option<String>,
-    /// The command that repeats the run.
-    pub(crate) replay: String,
-}
 
 /// The runs of a test with the student's present code. If there are none, its latest batch.
 #[derive(Debug, Default)]
@@ -79,9 +36,7 @@ pub(crate) fn read(root: &Path, folders: &Folders) -> Vec<Batch> {
     let build = folders.build_directory.as_ref().unwrap_or(&folders.target_directory);
     let files = fs::read_dir(build.join(OF_TESTER)).into_iter().flatten().flatten();
     for file in files.map(|file| file.path()).filter(|file| file.is_file()) {
-        let text = fs::read(file).unwrap_or_default();
-        let lines = text.split(|&byte| byte == b'\n');
-        batches.extend(lines.filter_map(|line| serde_json::from_slice::<Batch>(line).ok()));
+        batches.extend(Batch::of_lines(&fs::read(file).unwrap_or_default()));
     }
     let real = |folder: &Path| folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
     let root = real(root);
@@ -91,28 +46,22 @@ pub(crate) fn read(root: &Path, folders: &Folders) -> Vec<Batch> {
     batches
 }
 
+/// Returns a batch of the test `a::NAME`, in which at most one run has failed.
 #[cfg(test)]
-impl Batch {
-    pub(crate) fn example(
-        package: &str,
-        name: &str,
-        began: SystemTime,
-        runs: u64,
-        failure: Option<Failure>,
-    ) -> Self {
-        let (package, test, one) = (package.to_owned(), format!("a::{name}"), Mean { mean: 1.0 });
-        let (failed, failures) = (failure.is_some().into(), Vec::from_iter(failure));
-        let (workspace, unknown, virtual_s, rpcs) = (None, 0, one, one);
-        Batch { began, workspace, package, test, runs, failed, unknown, virtual_s, rpcs, failures }
-    }
-}
-
-impl Failure {
-    /// Returns the first line of the message, and the place.
-    pub(crate) fn headline(&self) -> String {
-        let place = self.place.as_ref().map(|place| format!(" (at {place})"));
-        self.message.lines().next().unwrap_or_default().to_owned() + &place.unwrap_or_default()
-    }
+pub(crate) fn example(
+    package: &str,
+    name: &str,
+    began: SystemTime,
+    runs: u64,
+    failure: Option<Failure>,
+) -> Batch {
+    let mut batch = Batch::new(began, package, &format!("a::{name}"));
+    batch.runs = runs;
+    batch.failed = failure.is_some().into();
+    batch.failures.extend(failure);
+    batch.virtual_s.mean = 1.0;
+    batch.rpcs.mean = 1.0;
+    batch
 }
 
 impl Total {
@@ -159,9 +108,9 @@ mod tests {
     #[test]
     fn the_batches_of_the_present_code_add_up() {
         let at = |seconds| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
-        let failure = || Some(Failure { seed: "0x2a".to_owned(), ..Failure::default() });
+        let failure = || Some(Failure::new(0x2a, "", None, String::new(), Default::default()));
         let batches = [(1, 50, None), (3, 1000, failure()), (4, 1, failure()), (5, 10, None)]
-            .map(|(time, runs, failure)| Batch::example("raft", "x_2A", at(time), runs, failure));
+            .map(|(time, runs, failure)| example("raft", "x_2A", at(time), runs, failure));
         let total = |changed| {
             let total = Total::of(String::new(), &batches, Some(at(changed)));
             (total.runs, total.failed, total.failure.is_some(), total.is_outdated)
@@ -171,12 +120,9 @@ mod tests {
         assert_eq!(total(6), (10, 0, false, true));
     }
 
-    /// The tester has a test that writes the same sample.
     #[test]
     fn the_lines_of_the_tester_are_read() {
-        let sample = fs::read_to_string(
-            handout::kit().unwrap().join("kit/tester/src/report/past_runs.jsonl"),
-        );
+        let sample = fs::read_to_string(handout::kit().unwrap().join("kit/record/src/batch.jsonl"));
         let (sample, build) = (sample.unwrap(), tempfile::tempdir().unwrap());
         fs::create_dir(build.path().join("lab-runs")).unwrap();
         fs::write(build.path().join("lab-runs/1.jsonl"), format!("{sample}{}", &sample[..90]))

@@ -11,7 +11,6 @@
 //! | `process` | a child process that can be killed with all its descendants |
 //! | `sandbox` | limits and isolates code that nobody trusts |
 //! | `stop` | Ctrl-C, and other reasons to end early |
-//! | `report` | the lines of `LAB_REPORT` |
 //! | `libtest` | the output of Rust's test harness, for tests without a report |
 //! | `replay` | repeats a failed run |
 //! | `logs` | the folder of logs and bundles |
@@ -33,7 +32,6 @@ mod origin;
 pub(crate) mod packages;
 pub(crate) mod process;
 pub(crate) mod replay;
-mod report;
 pub(crate) mod results;
 pub(crate) mod sandbox;
 mod seeds;
@@ -48,12 +46,13 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use record::line::{self, Coverage, Line};
+use record::{FailureKind, Finding};
 use tempfile::TempDir;
 
 pub(crate) use clock::Clock;
-use coverage::Coverage;
 use process::{Ended, Process};
-use report::Entry;
+pub(crate) use record::line::Failure;
 use sandbox::{Capture, Sandbox};
 pub(crate) use seeds::Seeds;
 use stop::Stop;
@@ -146,15 +145,6 @@ impl Measured {
     }
 }
 
-/// Why a run failed.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Failure {
-    /// The panic's message, or what happened to the process.
-    pub(crate) message: String,
-    /// The panic's file, line and column.
-    pub(crate) place: Option<String>,
-}
-
 /// The outcome of a process.
 #[derive(Debug)]
 pub(crate) struct Outcome {
@@ -216,7 +206,7 @@ impl Runner {
         let mut command = self.command(test, seeds, purpose, &report);
         let (mut key, mut capture) = (None, None);
         if let Some(sandbox) = &self.sandbox {
-            key = Some(report::create_with_key(&report)?);
+            key = Some(line::create_with_key(&report)?);
             command = sandbox.allowing(&report)?.enclose(&command);
             capture = Some(Capture::of(&mut command)?);
         } else {
@@ -234,7 +224,7 @@ impl Runner {
             }
             std::fs::write(&output, capture.finish())?;
         }
-        let entries = report::read(&report, key.as_deref());
+        let entries = line::read(&report, key.as_deref());
         // Remove the report, because nothing reads it again. An error is harmless,
         // because the whole folder is removed at the end.
         let _ = std::fs::remove_file(&report);
@@ -243,6 +233,7 @@ impl Runner {
         if let Some(run) = self.unreported(&mut runs, seeds, cause, ended, &output) {
             runs.push(run);
         }
+        runs.iter_mut().filter_map(|run| run.failure.as_mut()).for_each(notice_shortage);
         Ok(Outcome { runs, ended, output, is_forged })
     }
 
@@ -331,21 +322,13 @@ impl Runner {
     }
 
     /// Returns the runs in the report.
-    fn reported(
-        &self,
-        entries: Vec<Result<Entry, String>>,
-        seeds: Seeds,
-        ended: Ended,
-    ) -> Vec<Run> {
+    fn reported(&self, entries: Vec<Result<Line, String>>, seeds: Seeds, ended: Ended) -> Vec<Run> {
         let wall = self.wall(ended);
-        let run = |(entry, offset): (Result<Entry, String>, u64)| match entry {
+        let run = |(entry, offset): (Result<Line, String>, u64)| match entry {
             Ok(entry) => Run {
                 seed: seeds.at(offset),
                 seconds: wall.or(Some(entry.cpu_s)),
-                failure: (!entry.passed()).then(|| Failure {
-                    message: entry.panic.unwrap_or_else(|| "no message".to_owned()),
-                    place: entry.place,
-                }),
+                failure: entry.failure(),
                 measured: Some(Measured {
                     lab_seconds: entry.virtual_s,
                     rpcs: entry.rpcs,
@@ -359,7 +342,7 @@ impl Runner {
                 seed: seeds.at(offset),
                 seconds: wall,
                 measured: None,
-                failure: Some(Failure { message, place: None }),
+                failure: Some(because(FailureKind::Forged, message)),
             },
         };
         entries.into_iter().zip(0..seeds.count).map(run).collect()
@@ -397,14 +380,21 @@ impl Runner {
             let run = Run { seed: seeds.start, seconds, measured: None, failure: None };
             return runs.is_empty().then_some(run);
         }
-        let because = |message| Failure { message, place: None };
         let status = ended.status;
         let failure = match cause {
-            Cause::TimedOut(limit) => because(format!("timed out after {} s", limit.as_secs_f64())),
-            Cause::Exceeded(limit) => because(format!("the run {limit}")),
-            _ if all => because(format!("the process failed after its last run: {status}")),
+            Cause::TimedOut(limit) => {
+                because(FailureKind::TimedOut, format!("timed out after {} s", limit.as_secs_f64()))
+            }
+            Cause::Exceeded(limit) => because(FailureKind::Exceeded, format!("the run {limit}")),
+            _ if all => because(
+                FailureKind::Crashed,
+                format!("the process failed after its last run: {status}"),
+            ),
             _ => libtest::panic(&text).unwrap_or_else(|| {
-                because(format!("the run ended without a result, {status}{}", last_line(&text)))
+                because(
+                    FailureKind::Crashed,
+                    format!("the run ended without a result, {status}{}", last_line(&text)),
+                )
             }),
         };
         let failure = Some(failure);
@@ -418,6 +408,22 @@ impl Runner {
                 Some(Run { seed, seconds: self.wall(ended), measured: None, failure })
             }
         }
+    }
+}
+
+/// Returns a failure that the runner has found itself.
+fn because(kind: FailureKind, message: String) -> Failure {
+    Failure { message, place: None, finding: Finding::new(kind) }
+}
+
+/// Corrects the kind of a failure that the machine has caused. The errors of the system reach us
+/// only as its own words, in a panic or in the last line of a process.
+fn notice_shortage(failure: &mut Failure) {
+    use FailureKind::{Assertion, Crashed, Exceeded, Panic};
+    let line = failure.message.lines().next().unwrap_or_default();
+    let kind = &mut failure.finding.kind;
+    if matches!(kind, Assertion | Crashed | Exceeded | Panic) && sandbox::is_shortage(line) {
+        *kind = FailureKind::Shortage;
     }
 }
 

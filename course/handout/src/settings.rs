@@ -23,8 +23,8 @@ const PRINTING_LINTS: [&str; 3] = ["dbg_macro", "print_stderr", "print_stdout"];
 /// if these are not optimised. Cargo warns about a package that a workspace lacks.
 const NOT_OPTIMISED: &str = "anstream anstyle-parse anyhow arguments chrono clap_builder clap_lex \
     cluster comfy-table console crossterm csv env_filter env_logger handout indexmap indicatif \
-    linux-raw-sys proc-macro2 procfs procfs-core pulldown-cmark quick-junit quick-xml rustix scripts \
-    signal-hook strsim tar tempfile timeline toml toml_datetime toml_edit toml_parser toml_writer \
+    linux-raw-sys proc-macro2 procfs procfs-core pulldown-cmark quick-junit quick-xml record rustix \
+    scripts signal-hook strsim tar tempfile timeline toml toml_datetime toml_edit toml_parser toml_writer \
     unicode-segmentation uuid winnow zip";
 
 /// The packages that run at each step of a simulation. The checks of `debug-assertions` stay in

@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::sync::Once;
 use std::time::Duration;
 
+use crate::cause::Cause;
 use crate::failure::{payload_text, todo_text};
 use crate::thread::process;
 use crate::{backtrace, real, sim};
@@ -38,7 +39,8 @@ pub(crate) fn install() {
     ONCE.call_once(|| {
         let print = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
-            if !IS_CATCHING.get() && record(info) {
+            let cause = Cause::of_panic();
+            if !IS_CATCHING.get() && record(info, cause) {
                 print(info);
             }
         }));
@@ -53,7 +55,7 @@ pub(crate) fn install() {
 /// Returns whether to print the panic itself. A panic is not printed if an
 /// observer reports the run's failure, unless `RUST_BACKTRACE` asks for std's
 /// report. A `todo!` in a run is never printed.
-fn record(info: &PanicHookInfo<'_>) -> bool {
+fn record(info: &PanicHookInfo<'_>, cause: Cause) -> bool {
     if process::is_shut_down() {
         match sim::current() {
             Some(sim) if sim.is_unwinding() => {}
@@ -90,11 +92,11 @@ fn record(info: &PanicHookInfo<'_>) -> bool {
                 printing::to_captured_stderr(headline);
             }
             let frames = sim.wants_backtraces().then(backtrace::capture);
-            sim.record_panic(message, location, callers, frames);
+            sim.record_panic(message, cause, location, callers, frames);
             !is_quiet
         }
         None => {
-            let is_in_run = real::record_panic(message, location, callers);
+            let is_in_run = real::record_panic(message, cause, location, callers);
             !(is_in_run && is_todo)
         }
     }

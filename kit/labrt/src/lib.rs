@@ -132,7 +132,7 @@
 //! | the run | `run`; `overflow`, `watchdog` report failures |
 //! | primitives | [`channel`], [`storage`], [`collections`]; [`sync`], [`thread`], [`time`], [`trace`], [`work`], [`stall`], `hook`, `monitor`, `progress`, `rng` |
 //! | modes | `sim`, `real`, `platform` |
-//! | values | `config`, `environment`, `failure`, `backtrace`, `stats`, `outcome`, `observer`; `trace::{kind, moment, history}`, `rng::generator`, `thread::{exit, life, locals, name}`, `overflow::facts`, `watchdog::heartbeat` |
+//! | values | `config`, `environment`, `failure`, `cause`, `backtrace`, `stats`, `outcome`, `observer`; `trace::{kind, moment, history}`, `rng::generator`, `thread::{exit, life, locals, name}`, `overflow::facts`, `watchdog::heartbeat` |
 
 extern crate real_crossbeam_channel as crossbeam_channel;
 extern crate real_lazy_static as lazy_static;
@@ -151,6 +151,7 @@ pub mod trace;
 pub mod work;
 
 mod backtrace;
+mod cause;
 mod config;
 mod deprecated;
 mod environment;
@@ -170,6 +171,7 @@ mod stats;
 mod watchdog;
 
 pub use backtrace::{Backtrace, FRAMEWORK, is_framework};
+pub use cause::{Cause, Waiter};
 pub use config::{Clock, Config, Engine};
 pub use environment::Variables;
 pub use failure::Failure;
@@ -178,7 +180,7 @@ pub use observer::{Observer, OnStuck};
 pub use outcome::Run;
 pub use progress::{RemoteClock, set_test_limit};
 pub use rng::{Generator, Rng, network_rng, rand_value, rng};
-pub use run::{replaying, run, run_observed};
+pub use run::{replaying, run, run_observed, run_with_cause};
 pub use stats::Stats;
 pub use watchdog::describe_waiting_threads;
 

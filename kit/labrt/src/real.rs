@@ -14,6 +14,7 @@ use lazy_static::lazy_static;
 use parking_lot::Mutex;
 
 use crate::backtrace::{self, Backtrace};
+use crate::cause::Cause;
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::outcome::Run;
@@ -34,7 +35,7 @@ const UNWINDING: Duration = Duration::from_secs(2);
 pub(crate) struct RealRun {
     start: Instant,
     pool: Pool,
-    failure: Mutex<Option<Failure>>,
+    failure: Mutex<Option<(Failure, Cause)>>,
     /// The backtrace of the thread that failed the run, if backtraces are on.
     frames: Mutex<Option<Backtrace>>,
     /// The calls that led to the panic that failed the run.
@@ -105,8 +106,8 @@ impl RealRun {
         (Arc::new(run), on_failure)
     }
 
-    fn fail(&self, failure: Failure) {
-        self.failure.lock().get_or_insert(failure);
+    fn fail(&self, failure: Failure, cause: Cause) {
+        self.failure.lock().get_or_insert((failure, cause));
         // If the channel is full, another thread has already reported a
         // failure.
         let _ = self.failed.try_send(());
@@ -124,7 +125,7 @@ pub(crate) fn execute<R: Send + 'static>(
     config: &Config,
     name: &str,
     body: impl FnOnce() -> R + Send + 'static,
-) -> Run<R> {
+) -> (Run<R>, Cause) {
     let cpu = process_cpu();
     let (run, on_failure) = RealRun::new(config.backtrace);
     let (done, on_done) = bounded(1);
@@ -157,10 +158,11 @@ pub(crate) fn execute<R: Send + 'static>(
     // Lock `frames` first, then `failure`. A panicking thread keeps `frames`
     // locked until it has written both.
     let backtraces = run.frames.lock().take().into_iter().collect();
-    let result = run.failure.lock().take().map_or(Ok(()), Err);
+    let (failure, cause) = run.failure.lock().take().unzip();
+    let result = failure.map_or(Ok(()), Err);
     let callers = std::mem::take(&mut *run.callers.lock());
-    Run { result, callers, notes: Vec::new(), stats, events: Vec::new(), backtraces }
-        .returning(returned)
+    let run = Run { result, callers, notes: Vec::new(), stats, events: Vec::new(), backtraces };
+    (run.returning(returned), cause.unwrap_or_default())
 }
 
 /// Starts a thread in the run of the calling thread.
@@ -244,6 +246,7 @@ pub(crate) fn set_server(server: Option<usize>) -> Option<usize> {
 /// belongs to no run. Called by the panic hook.
 pub(crate) fn record_panic(
     message: String,
+    cause: Cause,
     location: Option<String>,
     callers: Vec<String>,
 ) -> bool {
@@ -261,7 +264,7 @@ pub(crate) fn record_panic(
     if run.failure.lock().is_none() {
         *run.callers.lock() = callers;
     }
-    run.fail(failure);
+    run.fail(failure, cause);
     if run.backtrace && first.is_none() {
         let frames = backtrace::capture();
         *first = Some(Backtrace { thread, panicked: true, frames });

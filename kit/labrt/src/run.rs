@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+use crate::cause::Cause;
 use crate::config::{Clock, Config, Engine};
 use crate::observer::Observer;
 use crate::outcome::Run;
@@ -54,6 +55,21 @@ pub fn run_observed<R: Send + 'static>(
     observer: Observer,
     body: impl FnOnce() -> R + Send + 'static,
 ) -> Run<R> {
+    run_with_cause(config, observer, body).0
+}
+
+/// Runs `body` like [`run_observed`], and also returns what has ended the run. If the run has
+/// passed, the cause means nothing.
+///
+/// # Panics
+///
+/// When called inside a simulation.
+#[track_caller]
+pub fn run_with_cause<R: Send + 'static>(
+    config: &Config,
+    observer: Observer,
+    body: impl FnOnce() -> R + Send + 'static,
+) -> (Run<R>, Cause) {
     assert!(
         sim::current().is_none(),
         "run() was called inside a simulation: runs cannot be nested"
@@ -74,7 +90,7 @@ fn run_virtual<R: Send + 'static>(
     observer: Observer,
     name: &str,
     body: impl FnOnce() -> R + Send + 'static,
-) -> Run<R> {
+) -> (Run<R>, Cause) {
     overflow::install();
     let value = Arc::new(Mutex::new(None));
     let inner = Arc::clone(&value);
@@ -94,14 +110,14 @@ fn run_virtual<R: Send + 'static>(
         let body = Box::new(move || *inner.lock() = Some(body()));
         let heartbeat = watchdog::watch(&test, &config, observer.replay, observer.on_stuck);
         let execute = || sim::execute(&config, heartbeat, observer.recorder, site, body);
-        let mut run = platform::with_signal_stack(execute);
+        let (mut run, cause) = platform::with_signal_stack(execute);
         run.stats.cpu = cpu().saturating_sub(before);
-        run
+        (run, cause)
     });
     let simulation = simulation.expect("the operating system can start a thread");
-    let run = simulation.join().unwrap_or_else(|bug| std::panic::resume_unwind(bug));
+    let (run, cause) = simulation.join().unwrap_or_else(|bug| std::panic::resume_unwind(bug));
     let value = value.lock().take();
-    run.returning(value)
+    (run.returning(value), cause)
 }
 
 #[cfg(test)]

@@ -44,6 +44,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::backtrace::{self, Backtrace};
+use crate::cause::Cause;
 use crate::failure::Failure;
 use crate::overflow::facts::{LineBuffer, Overflow};
 use crate::rng::generator::Streams;
@@ -315,7 +316,7 @@ impl Sim {
             None => scheduler.spawn(name, site, job, start),
             Some(report) => {
                 drop(scheduler); // Dropping the job may need the scheduler.
-                panic!("{report}");
+                Cause::TooManyThreads.raise(report);
             }
         }
     }
@@ -424,6 +425,7 @@ impl Sim {
     pub(crate) fn record_panic(
         &self,
         message: String,
+        cause: Cause,
         location: Option<String>,
         callers: Vec<String>,
         frames: Option<String>,
@@ -439,7 +441,7 @@ impl Sim {
         {
             scheduler.backtraces.push(Backtrace { thread: thread.clone(), panicked: true, frames });
         }
-        scheduler.fail_by_panic(Failure { message, location, thread, time }, callers);
+        scheduler.fail_by_panic(Failure { message, location, thread, time }, cause, callers);
     }
 
     /// Returns the overflow of the running thread if the address is in the

@@ -23,6 +23,9 @@
 //! limit of 120 seconds. If the test failed, the tester prints the seed and the
 //! command that repeats the run.
 //!
+//! A plain `assert!` fails a test. [`ensure!`], [`ensure_eq!`] and [`fail!`] also give the tools a
+//! [`Finding`]: the kind of the failure, and the key, index or servers that it is about.
+//!
 //! # The life of a test
 //!
 //! 1. [`test()`] reads [`RunOptions`]. Real-time tests run one at a time,
@@ -52,7 +55,7 @@
 //!    thread and time. The failure ends the run, and [`labrt::run()`] returns
 //!    the failure in a [`labrt::Run`], together with the times and the hash of
 //!    the trace.
-//! 2. `attempt` builds an `Outcome` from this `Run`. It adds the test, the
+//! 2. `attempt` builds an `Outcome` from this `Run`. It adds the finding, the test, the
 //!    options with the seed, the counts of the clusters, the states of the
 //!    servers and the log. The outcome holds each fact exactly once. Step 3
 //!    gets only the outcome.
@@ -98,6 +101,7 @@ pub use cluster::wiring::Net;
 pub use cluster::{Cluster, ONE_SERVER_RULE, processes};
 pub use deprecated::*;
 pub use faults::{CrashPoint, LateRequests, Machine, SaveAlarm};
+pub use record::{FailureKind, Finding};
 pub use report::logging::lab_logs;
 pub use report::output::Columns;
 pub use run::allocator::CountingAllocator;
@@ -105,6 +109,7 @@ pub use run::amounts::Amount;
 pub use run::child_test::{ChildOutput, ChildTest};
 pub use run::context::{Context, Helper};
 pub use run::driver::{test, test_alone, test_in_real_time, test_in_virtual_time};
+pub use run::findings::raise;
 #[doc(hidden)]
 pub use run::lab_test::run_body;
 pub use run::options::RunOptions;

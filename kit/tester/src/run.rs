@@ -34,6 +34,7 @@ pub(crate) mod driver;
 pub(crate) mod early_exit;
 pub(crate) mod edits;
 pub(crate) mod filter_hint;
+pub(crate) mod findings;
 pub(crate) mod lab_test;
 pub(crate) mod name;
 pub(crate) mod options;

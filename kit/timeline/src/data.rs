@@ -5,11 +5,10 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind};
 use std::path::Path;
 
+use record::bundle::{FACTS, FAILURE, FORMAT, LOG, OPERATIONS, SERVERS, STORY, TRACE};
+use record::trace::{CLIENTS_BIT, Call, Calls, Event, Stage, kind_of};
 use serde::Serialize;
 use serde_json::{Value, json};
-
-use crate::bundle::{FACTS, FAILURE, FORMAT, LOG, OPERATIONS, SERVERS, STORY, TRACE};
-use crate::trace::{Event, kind_of};
 
 /// The maximum number of events on a page. Browsers open such a page in less than
 /// two seconds.
@@ -45,6 +44,11 @@ pub(crate) struct Data {
     /// The events. Each has its time in nanoseconds, its thread, its server or null,
     /// the indexes of its kind and of its line of code, and the values of its fields.
     events: Vec<Vec<Value>>,
+    /// The calls. Of their events, `events` has only `send` and `deliver`, whose field `call` is
+    /// an index in this list.
+    calls: Vec<Call>,
+    /// The bit of the clients in the events of faults.
+    clients_bit: usize,
     /// The debug lines.
     log: Vec<String>,
     /// What is missing on the page, as sentences.
@@ -54,7 +58,7 @@ pub(crate) struct Data {
 impl Data {
     /// Reads the files of a bundle.
     pub(crate) fn read(folder: &Path) -> io::Result<Data> {
-        let mut data = Data::default();
+        let mut data = Data { clients_bit: CLIENTS_BIT, ..Data::default() };
         data.bundle = data.json(folder, FACTS)?;
         if let Some(format) = data.bundle["format"].as_u64().filter(|&its| its != u64::from(FORMAT))
         {
@@ -161,13 +165,21 @@ impl Data {
         };
         let lines = self.lines(folder, TRACE, MAX_EVENTS, is_shown, is_late)?;
         let (mut kinds, mut sites) = (Numbers::default(), Numbers::default());
+        let mut calls = Calls::default();
         let mut damaged = 0;
         for line in lines.iter().filter(|line| !line.is_empty()) {
             match serde_json::from_str::<Event>(line) {
                 Ok(event) if event.kind == "cut" => {
                     self.missing.push("The beginning of the trace was cut off.".to_owned());
                 }
-                Ok(event) => {
+                Ok(mut event) => {
+                    match calls.add(&event) {
+                        Some((place, Stage::Sent | Stage::Delivered)) => {
+                            event.fields["call"] = place.into();
+                        }
+                        _ if Calls::knows(&event.kind) => continue,
+                        _ => {}
+                    }
                     let row = self.row(event, &mut kinds, &mut sites);
                     self.events.push(row);
                 }
@@ -178,6 +190,7 @@ impl Data {
             let what = if damaged == 1 { "line is no event" } else { "lines are no events" };
             self.missing.push(format!("{TRACE} is damaged: {damaged} {what}."));
         }
+        self.calls = calls.all().to_vec();
         self.kinds = kinds.into_list();
         self.sites = sites.into_list();
         Ok(())

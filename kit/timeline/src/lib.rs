@@ -5,8 +5,8 @@
 //! one file: it needs no network, and a browser opens it from the disk.
 //!
 //! [`Page::read`] reads the files of a bundle. The page shows what these files
-//! contain, and lists what is missing. [`bundle`] and [`Event`] define the format of
-//! these files, for all programs that write or read them. `data.rs` packs everything
+//! contain, and lists what is missing. The crate `record` defines the format of
+//! these files; [`bundle`], [`Event`] and [`events`] come from there. `data.rs` packs everything
 //! for the page. The page itself is in `page/`:
 //!
 //! | file | contents |
@@ -24,14 +24,13 @@
 //! | `panels.js` | the panels below the lanes |
 //! | `interaction.js` | mouse, keyboard, and the link to a moment |
 
-pub mod bundle;
 mod data;
-mod trace;
 
 use std::io::{self, Write};
 use std::path::Path;
 
-pub use trace::{Event, events};
+pub use record::bundle;
+pub use record::trace::{Event, events};
 
 const TEMPLATE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/page.css");

@@ -28,15 +28,14 @@ pub(crate) const SOON: Duration = Duration::from_secs(10);
 /// The exit status of a program that has panicked.
 const PANICKED: i32 = 101;
 
-/// Returns the message and the place of the `todo!` that ended a program.
-fn todo(stderr: &str) -> Option<String> {
+/// Returns the task, the file and the line of the `todo!` that ended a program.
+fn todo(stderr: &str) -> Option<(&str, &str, u32)> {
     let (_, panic) = stderr.split_once(" panicked at ")?;
     let (location, message) = panic.split_once(":\n")?;
-    let message =
-        message.lines().next().filter(|line| line.starts_with("not yet implemented: "))?;
+    let task = message.lines().next()?.strip_prefix("not yet implemented: ")?;
     let (place, _column) = location.rsplit_once(':')?;
-    let (package, _) = place.split_once("/src/")?;
-    Some(format!("{message} ({place}); read the front page of {package}/src/lib.rs"))
+    let (file, line) = place.rsplit_once(':')?;
+    Some((task, file, line.parse().ok()?))
 }
 
 /// Runs a program that ends soon.
@@ -139,8 +138,9 @@ impl Process {
             && let Some(pipe) = &mut self.child.stderr
         {
             pipe.read_to_string(&mut self.stderr).expect("programs write text");
-            if let Some(todo) = todo(&self.stderr) {
-                panic!("{todo}");
+            if let Some((task, file, line)) = todo(&self.stderr) {
+                let finding = tester::finding!(Todo { waiting: task }).check(file, line);
+                tester::raise(finding, format!("not yet implemented: {task} ({file}:{line})"));
             }
         }
         Some(status)

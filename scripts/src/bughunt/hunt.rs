@@ -8,10 +8,8 @@ use anyhow::{Context, Result};
 use super::tree::Tree;
 use super::unless_interrupted;
 use crate::catalogue::Bug;
-use crate::catalogue::cause;
-use crate::files::cannot;
 use crate::runner::workspace::Test;
-use crate::runner::{Measured, Purpose, Run, Runner, Seeds, logs, names};
+use crate::runner::{Measured, Purpose, Run, Runner, Seeds, names};
 
 /// A group of tests.
 struct Suite {
@@ -33,9 +31,6 @@ const TORTURE: Suite = Suite { contains: names::is_torture, seeds: 50, limit: 15
 /// With how many seeds the course's tests and the torture tests must pass before a bug
 /// counts as missed.
 pub(crate) const ENOUGH_SEEDS: [u64; 2] = [COURSE.seeds, TORTURE.seeds];
-
-/// The number of bytes at the end of a test's output that contain its failure report.
-pub(super) const REPORT_BYTES: u64 = 8 << 20;
 
 /// The result of the hunt for a bug.
 #[derive(Clone, Debug, PartialEq)]
@@ -101,8 +96,6 @@ impl Verdict {
 struct Ran {
     /// The failed run, if there is one.
     failed: Option<Run>,
-    /// The causes that the report of the failed run names.
-    causes: Vec<String>,
     /// The CPU time in seconds.
     cpu: f64,
     /// The time that counts towards the limit, in seconds.
@@ -164,7 +157,7 @@ impl Hunter {
                 (cpu, used) = (cpu + ran.cpu, used + ran.used);
                 if let Some(run) = ran.failed {
                     let seeds = run.seed;
-                    let caught = Some(self.caught(test, clean, run, ran.causes)?);
+                    let caught = Some(self.caught(test, clean, run)?);
                     return Ok(Verdict { caught, seeds, cpu });
                 }
                 if used > self.limit.unwrap_or(suite.limit) && done > 0 {
@@ -182,28 +175,25 @@ impl Hunter {
     fn run(&self, test: &Test, seeds: Seeds) -> Result<Ran> {
         let outcome = self.runner.run(test, seeds, Purpose::Batch);
         let outcome = outcome.with_context(|| format!("cannot run {}", test.name()))?;
-        let output = logs::end_of(&outcome.output, REPORT_BYTES);
-        let output = output.with_context(|| cannot("read", &outcome.output))?;
-        let causes = cause::named_in(&String::from_utf8_lossy(&output));
         outcome.discard();
         let cpu = (outcome.ended.user + outcome.ended.system).as_secs_f64();
         let mut measured = outcome.runs.iter().filter_map(|run| run.measured.as_ref());
         let is_simulation = measured.any(Measured::is_simulation);
         let used = if is_simulation { cpu } else { outcome.ended.wall.as_secs_f64() };
         let failed = outcome.runs.into_iter().find(|run| run.failure.is_some());
-        unless_interrupted(&self.runner.stop, Ok(Ran { failed, causes, cpu, used }))
+        unless_interrupted(&self.runner.stop, Ok(Ran { failed, cpu, used }))
     }
 
     /// Describes a failure, and runs the same seed without the bug.
-    fn caught(&self, test: &Test, clean: &[Test], run: Run, causes: Vec<String>) -> Result<Caught> {
+    fn caught(&self, test: &Test, clean: &[Test], run: Run) -> Result<Caught> {
         let clean = clean.iter().find(|clean| clean.path == test.path);
         let again = clean.map(|clean| self.run(clean, Seeds { start: run.seed, count: 1 }));
         let is_false_alarm = again.transpose()?.is_some_and(|ran| ran.failed.is_some());
-        let message = run.failure.map(|failure| failure.message).unwrap_or_default();
+        let failure = run.failure.expect("the run failed");
         Ok(Caught {
             test: test.name().to_owned(),
-            message: message.lines().next().unwrap_or_default().to_owned(),
-            causes,
+            message: failure.message.lines().next().unwrap_or_default().to_owned(),
+            causes: failure.finding.causes,
             is_false_alarm,
         })
     }

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 
-use super::hunt::REPORT_BYTES;
 use super::options::Options;
 use super::tree::Tree;
 use super::unless_interrupted;
@@ -32,6 +31,9 @@ const RUNS_WITH_PROCESSES: u64 = 30;
 
 /// The default number of seeds for a split.
 const SEEDS_FOR_SPLIT: u64 = 50;
+
+/// The number of bytes at the end of a test's output that contain its failure report.
+const REPORT_BYTES: u64 = 8 << 20;
 
 /// The file in the folder of the tests from which a patch reads the name of its active split.
 const ACTIVE_SPLIT: &str = "SPLIT";

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 
 use indicatif::HumanDuration;
 use printing::escaped_name;
-use timeline::bundle::{FACTS, Facts, LATEST, LOG, SERVERS, TRACE};
+use record::bundle::{FACTS, Facts, LATEST, LOG, SERVERS, TRACE};
 
 use super::input::{Source, named};
 use super::line::leading_peer;

@@ -14,12 +14,12 @@ const FAULTS: [&str; 4] = ["boot", "crash", "connect", "disconnect"];
 /// nanoseconds.
 pub(crate) fn read(trace: impl BufRead) -> impl Iterator<Item = io::Result<(u64, Event)>> {
     let is_shown = |kind: &str| StepKind::of_event(kind).is_some() || FAULTS.contains(&kind);
-    timeline::events(trace, is_shown)
+    record::trace::events(trace, is_shown)
         .filter_map(|event| event.map(|event| Some((event.t, shown(&event)?))).transpose())
 }
 
 /// Returns what an event shows. Returns `None` for a message without entries.
-fn shown(event: &timeline::Event) -> Option<Event> {
+fn shown(event: &record::trace::Event) -> Option<Event> {
     let server = |field| event.number(field).map(|server| server as usize);
     let Some(kind) = StepKind::of_event(&event.kind) else {
         return Some(Event::Remark(format!("S{} {}", server("peer")?, event.kind)));

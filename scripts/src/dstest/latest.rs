@@ -3,27 +3,50 @@
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use record::batch::{Batch, Failure, OF_DSTEST};
 use serde::{Deserialize, Serialize};
 
-use crate::past_runs::OF_DSTEST;
-use crate::runner::results::{Results, Tally};
+use crate::runner::results::{Failed, Results, Tally};
 use crate::runner::workspace::Test;
 
 /// The results of a test in one batch.
 #[derive(Debug, Serialize, Deserialize)]
 struct Entry {
-    /// When dstest began to build. Earlier versions kept the end of the batch instead.
-    #[serde(alias = "ended")]
-    began: SystemTime,
-    /// Workspaces can share a target folder. Files of earlier versions name no workspace.
-    workspace: Option<PathBuf>,
     /// The test's binary. Each profile has its own.
     binary: Option<PathBuf>,
     /// When Cargo built this binary.
     built: Option<SystemTime>,
-    /// The results, with the details of one failure.
     #[serde(flatten)]
-    tally: Tally,
+    batch: Batch,
+}
+
+impl Entry {
+    /// Returns whose results these are: the workspace, the binary and the test.
+    fn owner(&self) -> impl PartialEq {
+        (&self.batch.workspace, &self.binary, &self.batch.package, &self.batch.test)
+    }
+}
+
+/// Returns the results of a test, with the details of one failure.
+fn batch_of(tally: &Tally, began: SystemTime) -> Batch {
+    let mut batch = Batch::new(began, &tally.package, &tally.test);
+    batch.runs = tally.runs;
+    batch.failed = tally.failed;
+    batch.unknown = tally.unknown;
+    batch.virtual_s.mean = tally.virtual_s.mean();
+    batch.rpcs.mean = tally.rpcs.mean();
+    if let Some(Failed { seed, message, place, replay, finding, .. }) =
+        tally.failures.first().cloned()
+    {
+        batch.failures.push(Failure::new(
+            seed,
+            &message,
+            place,
+            replay,
+            finding.unwrap_or_default(),
+        ));
+    }
+    batch
 }
 
 /// Adds the results of a batch with these tests, and removes the results that earlier builds of
@@ -36,18 +59,13 @@ pub(super) fn save(root: &Path, target: &Path, began: SystemTime, tests: &[Test]
         let is_of_test = |tally: &Tally| tally.package == test.package && tally.test == test.path;
         let ran = batch.tests.iter().find(|tally| is_of_test(tally) && tally.runs > 0);
         let Some(tally) = ran else { continue };
-        let failures = tally.failures.iter().take(1).cloned().collect();
-        let new = Entry {
-            began,
-            workspace: Some(root.to_owned()),
+        let mut new = Entry {
             binary: Some(test.binary.to_path_buf()),
             built: test.binary.metadata().and_then(|data| data.modified()).ok(),
-            tally: Tally { failures, ..tally.clone() },
+            batch: batch_of(tally, began),
         };
-        entries.retain(|old| {
-            let is_same = (&old.workspace, &old.binary) == (&new.workspace, &new.binary);
-            !(is_same && is_of_test(&old.tally) && old.built != new.built)
-        });
+        new.batch.workspace = Some(root.to_owned());
+        entries.retain(|old| old.owner() != new.owner() || old.built == new.built);
         entries.push(new);
     }
     // Ignore an error, because the results only inform the user of `lab status`.

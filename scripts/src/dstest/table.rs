@@ -227,7 +227,7 @@ mod tests {
         run.seconds = Some(0.004);
         results.tests[0].run(&run);
         let place = Some("raft/src/log.rs:1:2".to_owned());
-        let failure = Failure { message: "oh\nno".to_owned(), place };
+        let failure = Failure { finding: Default::default(), message: "oh\nno".to_owned(), place };
         run = Run { seed: 42, failure: Some(failure), measured: None, ..run };
         results.tests[2].run(&run);
         results.tests[2].failure(Failed::new(run, "again".to_owned()));
@@ -271,7 +271,11 @@ mod tests {
     fn control_characters_in_a_failure_are_escaped() {
         let mut results = results();
         let mut run = Run { seed: 7, seconds: None, measured: None, failure: None };
-        run.failure = Some(Failure { message: "\x1b[2J\u{9b}".to_owned(), place: None });
+        run.failure = Some(Failure {
+            finding: Default::default(),
+            message: "\x1b[2J\u{9b}".to_owned(),
+            place: None,
+        });
         results.tests[0].run(&run);
         results.tests[0].failure(Failed::new(run, "again".to_owned()));
         let texts = groups(&results, Paint::off()).concat();

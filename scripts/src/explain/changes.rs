@@ -1,7 +1,9 @@
 //! Compares two descriptions of a server. A description is any text, but mostly the `Debug` text
 //! of a struct, or a list of `name=value`.
 
-use super::words::{cut, string_at};
+use record::debug::{self, Item, Part, Shape};
+
+use super::words::cut;
 
 /// A value up to this length is shown whole. Of a longer list, only the changed items are shown.
 const SHORT: usize = 30;
@@ -12,9 +14,9 @@ pub(super) fn between(old: &str, new: &str) -> Vec<String> {
     let mut before = fields(old);
     let changes = fields(new).into_iter().filter_map(|(name, value)| {
         let place = before.iter().position(|&(other, _)| other == name);
-        let old = place.map_or("", |place| before.remove(place).1);
-        (old != value && name != "nanos" && !is_time(value) && !is_time(old))
-            .then(|| format!("{name} {}", change(old, value)))
+        let old = place.map(|place| before.remove(place).1).unwrap_or_default();
+        (old != value && name != "nanos" && !is_time(&value) && !is_time(&old))
+            .then(|| format!("{name} {}", change(&old, &value)))
     });
     changes.collect()
 }
@@ -42,57 +44,58 @@ fn change(old: &str, new: &str) -> String {
     Vec::from_iter(part("loses", old).into_iter().chain(part("gains", new))).join(" and ")
 }
 
-/// Returns the places and characters outside of strings, each with the number of open lists,
-/// maps and tuples, and of open structs.
-fn outline(text: &str) -> Vec<(usize, char, [usize; 2])> {
-    let (mut all, mut open, mut depth, mut skip) = (Vec::new(), Vec::new(), [0, 0], 0);
-    for (at, c) in text.char_indices() {
-        if at < skip {
-            continue;
-        }
-        skip = at + string_at(&text[at..]).map_or(0, str::len);
-        if matches!(c, '[' | '(' | '{') {
-            let is_struct = c == '{' && text[..at].trim_end().ends_with(char::is_alphanumeric);
-            open.push(usize::from(is_struct));
-            depth[usize::from(is_struct)] += 1;
-        } else if matches!(c, ']' | ')' | '}') {
-            open.pop().inspect(|&kind| depth[kind] -= 1);
-        }
-        all.push((at, c, depth));
-    }
-    all
+/// Returns the names and values of the fields, also of those in nested structs.
+fn fields(text: &str) -> Vec<(&str, String)> {
+    let mut all = vec![("state", String::new())];
+    add_fields(&debug::parse(text), &mut all);
+    all.into_iter().map(|(name, value)| (name, value.trim_matches([' ', ',']).to_owned())).collect()
 }
 
-/// Returns the names and values of the fields, also of those in nested structs.
-fn fields(text: &str) -> Vec<(&str, &str)> {
-    let (mut all, mut name, mut from, mut until) = (Vec::new(), "state", 0, None);
-    let mut structs = 0;
-    for (at, c, [lists, now]) in outline(text) {
-        if std::mem::replace(&mut structs, now) > now && lists == 0 {
-            until.get_or_insert(at);
+/// Text belongs to the last field of `all`, until a name begins a new one.
+fn add_fields<'a>(items: &[Item<'a>], all: &mut Vec<(&'a str, String)>) {
+    let append = |all: &mut Vec<(&str, String)>, text: &str| {
+        all.last_mut().expect("there is always a field").1 += text;
+    };
+    for item in items {
+        for part in &item.parts {
+            match part {
+                Part::Plain(text) => {
+                    let mut rest = *text;
+                    while let Some((before, name, after)) = split_at_name(rest) {
+                        append(all, before);
+                        all.push((name, String::new()));
+                        rest = after;
+                    }
+                    append(all, rest);
+                }
+                Part::Quoted(text) => append(all, text),
+                Part::Group(group) if group.shape == Shape::Struct => add_fields(&group.items, all),
+                Part::Group(group) => append(all, group.text),
+            }
         }
-        if lists > 0 || c != '=' && !text[at..].starts_with(": ") {
-            continue;
-        }
-        let word = text[..at].trim_end_matches(|c: char| c.is_alphanumeric() || c == '_').len();
-        if (from..at).contains(&word) {
-            all.push((name, &text[from..until.take().unwrap_or(word)]));
-            (name, from) = (&text[word..at], at + 1);
-        }
+        append(all, ",");
     }
-    all.push((name, &text[from..until.unwrap_or(text.len())]));
-    all.into_iter().map(|(name, value)| (name, value.trim_matches([' ', ',']))).collect()
+}
+
+/// Splits a text at its first `name=` or `name: `.
+fn split_at_name(text: &str) -> Option<(&str, &str, &str)> {
+    text.match_indices(['=', ':']).find_map(|(at, sign)| {
+        let before = text[..at].trim_end_matches(|c: char| c.is_alphanumeric() || c == '_');
+        let name = &text[before.len()..at];
+        let after = &text[at + 1..];
+        (!name.is_empty() && (sign == "=" || after.starts_with(' ')))
+            .then_some((before, name, after))
+    })
 }
 
 /// Returns the items of a list or a map.
 fn items(list: &str) -> Vec<&str> {
-    let inner = list.strip_prefix(['[', '{']).unwrap_or(list);
-    let inner = inner.strip_suffix([']', '}']).unwrap_or(inner);
-    let commas = outline(inner).into_iter().filter(|&(_, c, depth)| c == ',' && depth == [0, 0]);
-    let mut from = 0;
-    let ends = commas.map(|(at, ..)| at).chain([inner.len()]);
-    let items = ends.map(|at| inner[std::mem::replace(&mut from, at + 1)..at].trim());
-    items.filter(|item| !item.is_empty()).collect()
+    let tree = debug::parse(list);
+    let items = match &tree[0].parts[..] {
+        [Part::Group(group)] => &group.items,
+        _ => &tree,
+    };
+    items.iter().map(|item| item.text.trim()).filter(|item| !item.is_empty()).collect()
 }
 
 #[cfg(test)]

@@ -4,14 +4,10 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
-use serde_json::Value;
-use timeline::Event;
+use record::trace::{CLIENTS_BIT, Calls, Event, Stage};
 
 use super::changes;
 use super::words::{self, Names};
-
-/// The bit of the clients in the sets of the events `fault_begin` and `fault_end`.
-const CLIENTS: u32 = 47;
 
 /// A change within this time after a step of the same thread belongs to that step.
 const MOMENT: u64 = 200_000;
@@ -55,8 +51,6 @@ struct Thread {
     step: Option<usize>,
     /// The call that it handles, or whose reply it has just got.
     call: Option<(&'static str, usize)>,
-    /// The call whose reply it has got last.
-    answered: Option<usize>,
     /// The line at which it has continued last.
     site: String,
 }
@@ -66,10 +60,11 @@ struct Thread {
 pub(super) struct Steps {
     all: Vec<Step>,
     pub(super) names: Names,
-    /// The caller of each call, whether it is a client, and the request.
-    requests: HashMap<u64, (String, bool, String)>,
+    calls: Calls,
+    /// The caller of each call that has not arrived, by the call's place in `calls`.
+    callers: HashMap<usize, String>,
     /// The step of each call that has arrived.
-    calls: HashMap<u64, usize>,
+    arrivals: HashMap<usize, usize>,
     threads: HashMap<u64, Thread>,
     states: HashMap<u64, String>,
     /// The steps of the restarts after which no state is known yet.
@@ -88,9 +83,9 @@ pub(super) fn party(event: &Event) -> String {
 
 /// Returns the names of the parties in a set of bits.
 fn parties(bits: u64) -> String {
-    let is_most = bits.count_ones() > CLIENTS / 2;
-    let named = (0..=CLIENTS).filter(|bit| (bits >> bit & 1 == 1) != is_most);
-    let name = |bit| if bit == CLIENTS { "clients".to_owned() } else { format!("S{bit}") };
+    let is_most = bits.count_ones() > CLIENTS_BIT as u32 / 2;
+    let named = (0..=CLIENTS_BIT).filter(|bit| (bits >> bit & 1 == 1) != is_most);
+    let name = |bit| if bit == CLIENTS_BIT { "clients".to_owned() } else { format!("S{bit}") };
     match (is_most, Vec::from_iter(named.map(name)).join(" ")) {
         (true, names) if names.is_empty() => "all".to_owned(),
         (true, names) => format!("all but {names}"),
@@ -107,35 +102,15 @@ impl Steps {
 
     /// Adds the next event of the trace.
     pub(super) fn add(&mut self, event: &Event) {
-        let text = |name| event.fields.get(name).and_then(Value::as_str).unwrap_or_default();
-        let number = |name| event.number(name).unwrap_or_default();
-        let (call, peer) = (number("call"), number("peer"));
-        let step = match event.kind.as_str() {
-            "fault_withhold" => self.thread(event).answered,
-            _ => self.calls.get(&call).copied(),
-        };
-        match (event.kind.as_str(), step) {
-            ("request", _) => {
-                let request = (party(event), event.server.is_none(), text("text").into());
-                self.requests.insert(call, request);
-            }
-            ("deliver", _) => self.deliver(event, call),
-            ("response", Some(step)) => {
-                let reply = self.names.shorten(&words::message(text("text")));
-                self.all[step].reply = Some(reply);
-            }
-            ("reply", Some(step)) => {
-                let thread = self.thread(event);
-                (thread.call, thread.answered) = (Some((GETS, step)), Some(step));
-            }
-            ("drop_reply" | "dead" | "give_up" | "fault_withhold", Some(step)) => {
-                let reply = self.all[step].reply.get_or_insert_default();
-                *reply = format!("{reply} (never arrives)").trim_start().to_owned();
-            }
-            ("timer", _) => _ = self.thread(event).call.take_if(|(what, _)| *what == GETS),
-            ("resume", _) => self.thread(event).site.clone_from(&event.site),
-            ("state", _) => self.change(event, peer, text("text")),
-            ("boot", _) if self.down.remove(&peer) => {
+        if let Some((place, stage)) = self.calls.add(event) {
+            return self.follow_call(event, place, stage);
+        }
+        let peer = event.number("peer").unwrap_or_default();
+        match event.kind.as_str() {
+            "timer" => _ = self.thread(event).call.take_if(|(what, _)| *what == GETS),
+            "resume" => self.thread(event).site.clone_from(&event.site),
+            "state" => self.change(event, peer, event.text("text").unwrap_or_default()),
+            "boot" if self.down.remove(&peer) => {
                 let step = self.push_fault(event.t, format!("S{peer} restarts"));
                 self.restarts.insert(peer, step);
             }
@@ -145,6 +120,12 @@ impl Steps {
 
     /// Returns the steps, and marks the idle ones.
     pub(super) fn finish(mut self) -> Vec<Step> {
+        for (&place, &step) in &self.arrivals {
+            if self.calls.all()[place].has_failed() {
+                let reply = self.all[step].reply.get_or_insert_default();
+                *reply = format!("{reply} (never arrives)").trim_start().to_owned();
+            }
+        }
         let mut latest = HashMap::new();
         for step in &mut self.all {
             if let Some(link) = step.link.clone() {
@@ -190,17 +171,33 @@ impl Steps {
         self.threads.entry(event.thread).or_default()
     }
 
-    fn deliver(&mut self, event: &Event, call: u64) {
-        let Some((caller, is_of_client, request)) = self.requests.remove(&call) else { return };
-        let (method, arguments) = request.split_once(' ').unwrap_or((&request, ""));
-        let method = method.rsplit('.').next().unwrap_or(method);
+    fn follow_call(&mut self, event: &Event, place: usize, stage: Stage) {
+        let call = &self.calls.all()[place];
+        match (stage, self.arrivals.get(&place).copied()) {
+            (Stage::Sent, _) => _ = self.callers.insert(place, party(event)),
+            (Stage::Delivered, _) => self.deliver(event, place),
+            (Stage::Answered, Some(step)) => {
+                self.all[step].reply = Some(self.names.shorten(&words::message(&call.reply)));
+            }
+            (Stage::Ended, Some(step)) if !call.has_failed() => {
+                self.thread(event).call = Some((GETS, step));
+            }
+            _ => {}
+        }
+    }
+
+    fn deliver(&mut self, event: &Event, place: usize) {
+        let Some(caller) = self.callers.remove(&place) else { return };
+        let call = &self.calls.all()[place];
+        let is_inner = call.from.is_some();
+        let method = call.method.rsplit('.').next().unwrap_or_default();
         let server = event.server.map_or("a server".to_owned(), |server| format!("S{server}"));
         let link = format!("{caller} → {server} {method}");
-        let arguments = self.names.shorten(&words::message(arguments));
+        let arguments = self.names.shorten(&words::message(&call.request));
         let step = self.push(event.t, format!("{link} {arguments}"));
-        self.all[step].is_inner = !is_of_client;
+        self.all[step].is_inner = is_inner;
         self.all[step].link = Some(link);
-        self.calls.insert(call, step);
+        self.arrivals.insert(place, step);
         let thread = self.thread(event);
         (thread.step, thread.call) = (Some(step), Some(("still handles", step)));
     }
@@ -239,9 +236,9 @@ impl Steps {
         let number = |name| event.number(name).unwrap_or_default();
         let (peer, servers) = (number("peer"), parties(number("servers")));
         let is_member = |&id: &u64| (number("servers") >> id) & 1 == 1;
-        let members = BTreeSet::from_iter((0..u64::from(CLIENTS)).filter(is_member));
+        let members = BTreeSet::from_iter((0..CLIENTS_BIT as u64).filter(is_member));
         let fault = || {
-            let name = event.fields.get("fault").and_then(Value::as_str).unwrap_or_default();
+            let name = event.text("fault").unwrap_or_default();
             let others = Some(parties(number("others"))).filter(|others| others != "all");
             format!(
                 "{name}, {servers}{}",
@@ -298,7 +295,7 @@ mod tests {
     #[test]
     fn a_withheld_reply_never_arrives() {
         let mut steps = Steps::default();
-        for kind in ["request", "deliver", "response", "reply", "timer", "fault_withhold"] {
+        for kind in ["send", "request", "deliver", "response", "reply", "timer", "fault_withhold"] {
             let line = format!(r#"{{"t":0,"thread":0,"kind":"{kind}","call":1,"text":"7"}}"#);
             steps.add(&serde_json::from_str(&line).unwrap());
         }
@@ -309,6 +306,7 @@ mod tests {
     fn a_change_belongs_to_its_cause_and_repeated_calls_are_idle() {
         let call = |call: u64| {
             [
+                format!(r#"5,"server":1,"kind":"send","call":{call}"#),
                 format!(
                     r#"5,"server":1,"kind":"request","call":{call},"text":"A.Ask {{\"n\":1}}""#
                 ),

@@ -8,14 +8,15 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use printing::escaped;
-use serde::{Deserialize, Serialize};
+use record::Finding;
+use record::bundle::{FACTS, Facts, Operation, PAGE, STORY, TRACE, Verdict};
+use serde::Serialize;
 use serde_json::json;
-use timeline::bundle::{FACTS, Facts, OPERATIONS, PAGE, STORY, TRACE};
 
 use super::search::{Decision, RESOLUTION, Risk};
 use super::steps::{self, Step, Steps};
 use super::tries::Found;
-use super::words::{cut, string_at};
+use super::words::cut;
 use crate::files::{self, cannot};
 use crate::wording::counted;
 
@@ -27,17 +28,6 @@ const WIDTH: usize = 200;
 
 /// The largest number of places in the line about the deciding moment.
 const PLACES: usize = 6;
-
-/// An entry of `operations.json`.
-#[derive(Deserialize)]
-struct Operation {
-    client: u64,
-    partition: u64,
-    call: u64,
-    ret: u64,
-    text: String,
-    verdict: String,
-}
 
 /// A step as it is printed, with the lines below it.
 #[derive(Serialize)]
@@ -73,22 +63,25 @@ fn seconds(nanos: u64) -> f64 {
 }
 
 /// Returns the operations on the key whose history is wrong, the latest first.
-fn operations(bundle: &Path, message: &str) -> Vec<Operation> {
-    let text = fs::read(bundle.join(OPERATIONS)).unwrap_or_default();
-    let mut all: Vec<Operation> = serde_json::from_slice(&text).unwrap_or_default();
-    // Several keys may be wrong, but the message names only one.
-    let misfits = all.iter().filter(|one| one.verdict == "misfit");
-    let wrong = misfits.min_by_key(|one| !message.contains(&one.text)).map(|one| one.partition);
-    all.retain(|one| Some(one.partition) == wrong && one.verdict != "later");
+fn operations(bundle: &Path, finding: &Finding) -> Vec<Operation> {
+    let mut all = Operation::read(bundle);
+    // Several keys may be wrong, but the failure is about only one.
+    let misfits = all.iter().filter(|one| one.verdict == Verdict::Misfit);
+    let wrong = misfits.min_by_key(|one| one.key != finding.key).map(|one| one.partition);
+    all.retain(|one| Some(one.partition) == wrong && one.verdict != Verdict::Later);
     all.sort_by_key(|one| std::cmp::Reverse(one.ret));
     all
 }
 
-/// Returns the first text in quotes of a failure's message, if clients have sent it.
-fn key_in(message: &str, steps: &[Step]) -> Option<String> {
-    let line = message.lines().next()?;
-    let key = string_at(&line[line.find('"')?..])?;
-    steps.iter().any(|step| !step.is_inner && step.text.contains(key)).then(|| key.to_owned())
+/// Returns a key as the steps have it.
+fn quoted(key: &str) -> String {
+    json!(key).to_string()
+}
+
+/// Returns the key of a wrong result, in quotes, if clients have sent it.
+fn wrong_key(finding: &Finding, steps: &[Step]) -> Option<String> {
+    let key = quoted(finding.key.as_ref().filter(|_| finding.kind.is_about_result())?);
+    steps.iter().any(|step| !step.is_inner && step.text.contains(&key)).then_some(key)
 }
 
 impl Story {
@@ -98,23 +91,24 @@ impl Story {
         let moment = (decision.open.as_nanos() as u64, decision.certain.as_nanos() as u64);
         let trace = File::open(&path).with_context(|| cannot("read", &path))?;
         let (mut steps, mut ran) = (Steps::default(), BTreeSet::new());
+        let finding = Finding::read(bundle, &facts);
         let message = facts.message.unwrap_or_default();
-        let mut operations = operations(bundle, &message);
-        let misfit = operations.iter().rfind(|one| one.verdict == "misfit").map(|one| {
-            let key = one.text.split('\'').nth(1);
-            (key.map_or(String::new(), |key| json!(key).to_string()), one.ret)
-        });
+        let mut operations = operations(bundle, &finding);
+        let misfit = operations.iter().rfind(|one| one.verdict == Verdict::Misfit);
+        let misfit =
+            misfit.map(|one| (one.key.as_deref().map(quoted).unwrap_or_default(), one.ret as u64));
         let mut add_operations = |steps: &mut Steps, until: u64| {
-            while let Some(one) = operations.pop_if(|one| one.ret <= until) {
-                let (call, text) = (seconds(one.call), steps.names.shorten(&escaped(&one.text)));
-                let note = if one.verdict == "misfit" { "NO ORDER ALLOWS " } else { "" };
+            while let Some(one) = operations.pop_if(|one| one.ret as u64 <= until) {
+                let (call, text) =
+                    (seconds(one.call as u64), steps.names.shorten(&escaped(&one.text)));
+                let note = if one.verdict == Verdict::Misfit { "NO ORDER ALLOWS " } else { "" };
                 steps.push(
-                    one.ret,
+                    one.ret as u64,
                     format!("{note}client {} (since {call:.4}): {text}", one.client),
                 );
             }
         };
-        for event in timeline::events(BufReader::new(trace), |_| true) {
+        for event in record::trace::events(BufReader::new(trace), |_| true) {
             let event = event.with_context(|| cannot("read", &path))?;
             if event.t > end + 1000 {
                 break;
@@ -134,7 +128,7 @@ impl Story {
         add_operations(&mut steps, u64::MAX);
         let failure = (steps.names.shorten(&message), end);
         let steps = steps.finish();
-        let misfit = misfit.or_else(|| Some((key_in(&message, &steps)?, end)));
+        let misfit = misfit.or_else(|| Some((wrong_key(&finding, &steps)?, end)));
         Ok(Story { bundle: bundle.to_owned(), steps, failure, moment, ran, misfit })
     }
 

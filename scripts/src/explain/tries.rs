@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use indicatif::{ProgressBar, ProgressStyle};
+use record::FailureKind;
 
 use super::recipe::Recipe;
-use crate::runner::results::Failed;
 use crate::runner::stop::Stop;
 use crate::runner::{Clock, Failure, Purpose, Run, Runner, Seeds, logs};
 
@@ -17,16 +17,6 @@ const PATIENCE: Duration = Duration::from_secs(180);
 
 /// A stop that no test reaches.
 pub(super) const NEVER: Duration = Duration::from_secs(1_000_000);
-
-/// The beginnings of the messages with which the tester refuses a result of a client.
-const WRONG_RESULTS: [&str; 6] = [
-    "get(",
-    "get wrong value",
-    "missing element",
-    "duplicate element",
-    "wrong order for element",
-    "the value before the append",
-];
 
 /// A run that has failed.
 #[derive(Clone, Debug)]
@@ -40,8 +30,6 @@ pub(super) struct Found<'a> {
     pub(super) hash: String,
     /// The time of its process.
     pub(super) wall: Duration,
-    /// The message without its numbers.
-    shape: String,
 }
 
 impl Found<'_> {
@@ -52,22 +40,24 @@ impl Found<'_> {
 
     /// Returns whether the check of the history has failed.
     pub(super) fn has_wrong_history(&self) -> bool {
-        self.shape.contains("history is not linearizable")
+        self.failure.finding.kind == FailureKind::WrongHistory
     }
 
     /// Returns whether a client has got a wrong result. A test notices this in the history, or
     /// knows what a call must return.
     pub(super) fn has_wrong_result(&self) -> bool {
-        self.has_wrong_history() || WRONG_RESULTS.iter().any(|start| self.shape.starts_with(start))
+        self.failure.finding.kind.is_about_result()
     }
 
-    /// Returns whether two runs fail in the same way. A message may contain random keys and
-    /// values, and a check may have another place in each test.
+    /// Returns whether two runs fail in the same way: both with a wrong result, or with the same
+    /// kind of failure at the same check.
     pub(super) fn is_like(&self, other: &Found<'_>) -> bool {
-        let same_start = self.shape.split(' ').take(2).eq(other.shape.split(' ').take(2));
-        self.shape == other.shape
-            || self.has_wrong_result() && other.has_wrong_result()
-            || same_start && self.failure.place == other.failure.place
+        self.has_wrong_result() && other.has_wrong_result() || self.check() == other.check()
+    }
+
+    fn check(&self) -> (FailureKind, Option<&String>) {
+        let Failure { finding, place, .. } = &self.failure;
+        (finding.kind, finding.check.as_ref().or(place.as_ref()))
     }
 }
 
@@ -186,7 +176,7 @@ impl Tries {
         let Some(run) = outcome.runs.into_iter().next() else {
             return Tried::Useless("interrupted".to_owned());
         };
-        let Run { measured, failure, .. } = run.clone();
+        let Run { measured, failure, .. } = run;
         match (measured.filter(|measured| measured.is_simulation()), failure) {
             (Some(_), None) => Tried::Passed,
             (Some(measured), Some(failure)) => Tried::Failed(Box::new(Found {
@@ -197,7 +187,6 @@ impl Tries {
                 time: Duration::try_from_secs_f64(measured.lab_seconds).unwrap_or(NEVER),
                 hash: measured.hash,
                 wall: outcome.ended.wall,
-                shape: Failed::new(run, String::new()).signature().0,
             })),
             (None, Some(failure)) => {
                 let output = String::from_utf8_lossy(&output);

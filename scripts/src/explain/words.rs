@@ -2,6 +2,8 @@
 
 use std::collections::HashMap;
 
+use record::debug::string_at;
+
 /// A number with at least this many digits is random: a command, or the id of a client.
 const RANDOM: usize = 12;
 
@@ -53,19 +55,6 @@ fn number_in(quoted: &str) -> Option<u64> {
         rest = &rest[length..];
     }
     Some(u64::from_le_bytes(bytes.strip_prefix(&[0; 4])?.try_into().ok()?))
-}
-
-/// If a text begins with a string in quotes, returns this string with its quotes.
-pub(super) fn string_at(text: &str) -> Option<&str> {
-    let mut bytes = text.strip_prefix('"')?.bytes().enumerate();
-    while let Some((at, byte)) = bytes.next() {
-        match byte {
-            b'"' => return Some(&text[..at + 2]),
-            b'\\' => _ = bytes.next(),
-            _ => {}
-        }
-    }
-    None
 }
 
 /// Writes the JSON of a message as `term=1 entries=[]`. The JSON may be cut off.

@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Error, Result};
+use record::FailureKind;
+use record::batch::Batch;
 
-use crate::past_runs::{self, Batch, Total};
+use crate::past_runs::{self, Total};
 use crate::{cargo, go_times, root, stdout};
 use handout::contents::Handout;
 use handout::course::{Entry, Lab, USUAL_YEAR};
@@ -20,9 +22,6 @@ const DSTEST: &str = if cfg!(windows) { "cargo dstest" } else { "scripts/dstest"
 
 /// The number of runs that `lab next` suggests for a part.
 const ENOUGH_RUNS: u64 = 100;
-
-/// The text before the message of a `todo!`.
-const MISSING: &str = "not yet implemented: ";
 
 /// A part of a lab.
 struct Part {
@@ -229,8 +228,11 @@ fn next_step(parts: &[Part]) -> String {
     let _ = writeln!(text, "next: {}, part {word}", lab.title);
     if let Some((test, first)) = part.ran().find_map(|test| Some((test, test.failure.as_ref()?))) {
         let headline = printing::escaped(&first.headline()).into_owned();
-        if let Some(missing) = headline.strip_prefix(MISSING) {
-            let missing = missing.split("; read ").next().unwrap_or(missing);
+        let finding = first.finding();
+        if let (FailureKind::Todo, Some(task)) = (finding.kind, finding.waiting.first()) {
+            let place = finding.check.as_ref().or(first.place.as_ref());
+            let place = place.map(|place| format!(" (at {place})")).unwrap_or_default();
+            let missing = printing::escaped(&format!("{task}{place}")).into_owned();
             let _ = writeln!(text, "  write:      {missing}");
         } else {
             let Total { name, failed, runs, .. } = test;
@@ -255,15 +257,16 @@ fn next_step(parts: &[Part]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::past_runs::Failure;
+    use record::batch::Failure;
     use std::time::Duration;
 
     /// The result of a batch with one run of a test.
     fn latest(package: &str, name: &str, failure: Option<&str>) -> Batch {
-        let failure =
-            failure.map(|message| Failure { message: message.into(), ..Failure::default() });
+        let failure = failure.map(|message| {
+            Failure::new(0, message, None, String::new(), record::earlier::finding(message))
+        });
         let began = SystemTime::now() + Duration::from_secs(60);
-        Batch::example(package, name, began, 1, failure)
+        past_runs::example(package, name, began, 1, failure)
     }
 
     /// A run of each test of a part, which has passed.

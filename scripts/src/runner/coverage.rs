@@ -4,47 +4,8 @@ use std::collections::BTreeMap;
 
 use comfy_table::{CellAlignment, Table, presets};
 use printing::escaped;
-use serde::{Deserialize, Serialize};
 
 use super::results::Tally;
-
-/// Something for each kind of fault, and for each situation. The tester chooses the names.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Coverage<T> {
-    #[serde(default)]
-    faults: BTreeMap<String, T>,
-    #[serde(default)]
-    situations: BTreeMap<String, T>,
-}
-
-impl<T> Coverage<T> {
-    pub(crate) fn is_empty(&self) -> bool {
-        self.faults.is_empty() && self.situations.is_empty()
-    }
-
-    fn parts(&self) -> [&BTreeMap<String, T>; 2] {
-        [&self.faults, &self.situations]
-    }
-}
-
-impl Coverage<u64> {
-    /// Adds what has happened in a run, or the counts of other runs.
-    pub(crate) fn add<T: Copy + Into<u64>>(&mut self, other: &Coverage<T>) {
-        for (ours, theirs) in
-            [&mut self.faults, &mut self.situations].into_iter().zip(other.parts())
-        {
-            for (name, &runs) in theirs {
-                let sum = ours.entry(name.clone()).or_default();
-                *sum = sum.saturating_add(runs.into());
-            }
-        }
-    }
-
-    /// Returns the largest count.
-    pub(crate) fn most(&self) -> u64 {
-        self.parts().into_iter().flat_map(BTreeMap::values).copied().max().unwrap_or(0)
-    }
-}
 
 /// Returns the two tables, and a line about what never happened.
 pub(crate) fn text(tests: &[Tally]) -> String {
@@ -97,7 +58,7 @@ mod tests {
         let (package, test) = ("raft".to_owned(), test.to_owned());
         let mut tally = Tally { package, test, runs: runs.len() as u64, ..Tally::default() };
         for run in runs {
-            tally.coverage.add(&serde_json::from_str::<Coverage<bool>>(run).unwrap());
+            tally.coverage.add(&serde_json::from_str::<record::line::Coverage<bool>>(run).unwrap());
         }
         tally
     }

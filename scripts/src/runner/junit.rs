@@ -81,7 +81,11 @@ mod tests {
         let mut results = Results::new(Clock::Virtual, &tests);
         let passed = Run { seed: 1, seconds: Some(0.5), measured: None, failure: None };
         results.tests[0].run(&passed);
-        let failure = Failure { message: "1 < 2 \u{1b}[0m\u{ffff}".to_owned(), place: None };
+        let failure = Failure {
+            finding: Default::default(),
+            message: "1 < 2 \u{1b}[0m\u{ffff}".to_owned(),
+            place: None,
+        };
         let failed = Run { seed: 42, failure: Some(failure), ..passed };
         results.tests[1].run(&failed);
         results.tests[1].failure(Failed::new(failed, "again".to_owned()));

@@ -1,5 +1,7 @@
 //! The output of Rust's test harness, for tests that write no report.
 
+use record::{FailureKind, Finding};
+
 use super::Failure;
 
 /// Returns whether the harness ran one test, which passed. The exit status is not enough:
@@ -19,7 +21,8 @@ pub(crate) fn panic(output: &str) -> Option<Failure> {
     let (_, place) =
         lines.find_map(|line| line.strip_prefix("thread ")?.split_once("panicked at "))?;
     let message = lines.next().unwrap_or_default().trim().to_owned();
-    Some(Failure { message, place: Some(place.trim_end_matches(':').to_owned()) })
+    let place = Some(place.trim_end_matches(':').to_owned());
+    Some(Failure { message, place, finding: Finding::new(FailureKind::Panic) })
 }
 
 #[cfg(test)]
@@ -37,7 +40,9 @@ mod tests {
     #[test]
     fn a_panic_has_a_message_and_a_place() {
         let output = "---- a stdout ----\n\nthread 'a' (17) panicked at a.rs:1:2:\nno leader\nnote";
-        let expected = Failure { message: "no leader".into(), place: Some("a.rs:1:2".into()) };
+        let finding = Finding::new(FailureKind::Panic);
+        let expected =
+            Failure { message: "no leader".into(), place: Some("a.rs:1:2".into()), finding };
         assert_eq!(panic(output), Some(expected));
         assert_eq!(panic("running 1 test\n"), None);
     }

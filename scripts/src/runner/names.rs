@@ -20,6 +20,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
+use record::name::{TORTURE, normalize};
 
 use super::workspace::Test;
 use handout::course::{COURSE, Entry, Lab, Part, USUAL_YEAR, leaf, split};
@@ -27,9 +28,6 @@ use handout::edition::Edition;
 
 /// The number of names that the error for an unknown name suggests.
 const SUGGESTED: usize = 4;
-
-/// The last word in the names of our torture tests.
-const TORTURE: &str = "X";
 
 /// The years of the course that decide what a name means.
 #[derive(Clone, Copy, Debug)]
@@ -267,16 +265,6 @@ fn find<'a>(name: &str, years: Years, tests: &[Known<'a>]) -> Vec<&'a Test> {
         searched.filter(|known| meaning(known)).map(|known| known.test).collect()
     };
     meanings.iter().map(tests_of).find(|found| !found.is_empty()).unwrap_or_default()
-}
-
-/// Reduces a name to the form that Go and Rust share: `TestFigure82C` and `figure_8_2C`
-/// become `figure82c`, and both `Test5DiskUse` and `test5_disk_use` become `5diskuse`. Also
-/// removes `For2023`, because in 2022 some tests had names such as
-/// `For2023TestFollowerFailure2B`.
-fn normalize(name: &str) -> String {
-    let name = name.replace('_', "").to_ascii_lowercase();
-    let name = name.strip_prefix("for2023").unwrap_or(&name);
-    name.strip_prefix("test").unwrap_or(name).to_owned()
 }
 
 /// Returns the error for a name that matches nothing.

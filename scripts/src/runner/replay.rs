@@ -148,7 +148,11 @@ mod tests {
             seed: 1,
             seconds: None,
             measured: Some(Measured { hash: hash.to_owned(), ..Measured::default() }),
-            failure: message.map(|message| Failure { message: message.to_owned(), place: None }),
+            failure: message.map(|message| Failure {
+                finding: Default::default(),
+                message: message.to_owned(),
+                place: None,
+            }),
         };
         let first = run(Some("a"), "1");
         assert_eq!(difference(&first, &first), None);

@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
+use record::Finding;
+use record::line::Coverage;
 use serde::{Deserialize, Serialize};
 
-use super::coverage::Coverage;
 use super::origin::Numbers;
 use super::process::Ended;
 use super::statistics::{Moments, wilson};
@@ -98,6 +99,9 @@ pub(crate) struct Failed {
     pub(crate) message: String,
     /// The panic's file, line and column.
     pub(crate) place: Option<String>,
+    /// The kind of the failure, and its witnesses. Files of earlier versions lack this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) finding: Option<Finding>,
     /// The hash of its trace, if the tester reported it.
     pub(crate) hash: Option<String>,
     /// The path of its log, if dstest kept the log.
@@ -355,9 +359,18 @@ pub(crate) type Signature = (String, Option<String>);
 impl Failed {
     /// Creates the details of a failed run, without log and bundle.
     pub(crate) fn new(run: Run, replay: String) -> Self {
-        let Failure { message, place } = run.failure.expect("the run failed");
+        let Failure { message, place, finding } = run.failure.expect("the run failed");
         let hash = run.measured.map(|measured| measured.hash);
-        Failed { seed: run.seed, message, place, hash, log: None, bundle: None, replay }
+        Failed {
+            seed: run.seed,
+            message,
+            place,
+            finding: Some(finding),
+            hash,
+            log: None,
+            bundle: None,
+            replay,
+        }
     }
 
     /// Returns the kind of the failure.
@@ -411,7 +424,11 @@ mod tests {
         let mut tally =
             Tally { package: "raft".to_owned(), test: test.to_owned(), ..Tally::default() };
         for &(seed, message) in failures {
-            let failure = Failure { message: message.to_owned(), place: Some("a.rs:1".to_owned()) };
+            let failure = Failure {
+                finding: Default::default(),
+                message: message.to_owned(),
+                place: Some("a.rs:1".to_owned()),
+            };
             let run = Run { seed, seconds: Some(1.0), measured: None, failure: Some(failure) };
             tally.run(&run);
             tally.failure(Failed::new(run, "replay".to_owned()));

@@ -60,12 +60,12 @@ impl Test {
 
     /// Returns the name of the function: `figure_8_2C`.
     pub(crate) fn name(&self) -> &str {
-        self.path.rsplit("::").next().unwrap_or(&self.path)
+        record::name::leaf(&self.path)
     }
 
     /// Returns the last word of the name: the tag of a course test.
     pub(crate) fn last_word(&self) -> &str {
-        self.name().rsplit('_').next().unwrap_or_default()
+        record::name::last_word(&self.path)
     }
 }
 

@@ -61,11 +61,21 @@ fn a_bug_that_escapes_sets_the_status() {
 fn a_report_that_names_another_cause_sets_the_status() {
     let sandbox = Sandbox::new(&[TWO_LEADERS]);
     let tests = sandbox.read("raft/tests/raft.rs");
-    sandbox.write("raft/tests/raft.rs", &tests.replace("leaders", "leaders\\ncause (terms): x"));
+    let name_cause = |cause: &str| {
+        let line = serde_json::json!({
+            "test": "majority_2A", "seed": "0x0", "verdict": "failed", "virtual_s": 1, "cpu_s": 0,
+            "rpcs": 0, "hash": "0x1", "panic": "x", "finding": { "causes": [cause] },
+        });
+        let line = format!("{line}\n");
+        let report = format!("std::fs::write(std::env::var(\"LAB_REPORT\").unwrap(), {line:?})");
+        let check = format!("if raft::majority(3) != 2 {{ {report}.unwrap() }} assert_eq!");
+        sandbox.write("raft/tests/raft.rs", &tests.replace("assert_eq!", &check));
+    };
+    name_cause("terms");
     let output = sandbox.run(1, "--seeds 1");
     let error = "raft/two-leaders: the report of majority_2A names the cause terms, not votes\n";
     assert!(output.stderr.ends_with(error), "{output:#?}");
-    sandbox.write("raft/tests/raft.rs", &tests.replace("leaders", "leaders\\ncause (votes): x"));
+    name_cause("votes");
     assert!(sandbox.run(0, "--seeds 1").stderr.contains(" s, names votes; torture: "));
 }
 

@@ -10,6 +10,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use super::scheduler::Next;
 use super::thread_table::Slot;
 use super::{CallSite, Job, Sim, enter};
+use crate::cause::Cause;
 use crate::config;
 use crate::failure::payload_text;
 use crate::thread::exit::Exit;
@@ -114,6 +115,6 @@ fn thread_body(sim: &Sim, job: Job, first: Command) {
         && !payload.is::<Exit>()
         && !sim.is_unwinding()
     {
-        sim.record_panic(payload_text(&*payload), None, Vec::new(), None);
+        sim.record_panic(payload_text(&*payload), Cause::Panic, None, Vec::new(), None);
     }
 }

@@ -9,6 +9,7 @@ use super::engine::{Command, ThreadEngine};
 use super::scheduler::{Phase, Scheduler};
 use super::thread_budget::ThreadGrant;
 use super::{CallSite, Job, Sim, enter};
+use crate::cause::Cause;
 use crate::config::Config;
 use crate::failure::payload_text;
 use crate::outcome::Run;
@@ -26,7 +27,7 @@ pub(crate) fn execute(
     recorder: Option<Recorder>,
     site: CallSite,
     body: Job,
-) -> Run<()> {
+) -> (Run<()>, Cause) {
     let sim = Arc::new(make(config, heartbeat, recorder));
     enter(&*sim);
     sim.scheduler.borrow_mut().spawn("main".into(), site, body, None);
@@ -36,7 +37,7 @@ pub(crate) fn execute(
     // use.
     let guarded = |work: &dyn Fn()| {
         if let Err(bug) = catch_unwind(AssertUnwindSafe(work)) {
-            sim.record_panic(payload_text(&*bug), None, Vec::new(), None);
+            sim.record_panic(payload_text(&*bug), Cause::Panic, None, Vec::new(), None);
         }
     };
     guarded(&|| sim.engine.run(&sim));
@@ -56,11 +57,12 @@ pub(crate) fn execute(
     enter(std::ptr::null());
     sim.heartbeat.stop();
     let run = collect(&sim, leaked);
+    let cause = std::mem::take(&mut sim.scheduler.borrow_mut().cause);
     if leaked > 0 {
         // Leaked threads still point to the simulation, so never free it.
         std::mem::forget(sim);
     }
-    run
+    (run, cause)
 }
 
 /// Creates a simulation without threads.

@@ -19,11 +19,13 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
+use self::report::Report;
 use super::operation::{CallSite, ThreadOperation};
 use super::thread_budget::{MAX_THREADS, ThreadGrant};
 use super::thread_table::{Job, Slot, ThreadState, ThreadTable, Ticket, Wake};
 use super::wait_lists::{Turn, WaitLists};
 use crate::backtrace::Backtrace;
+use crate::cause::Cause;
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::rng::generator::Streams;
@@ -126,6 +128,7 @@ pub(crate) struct Scheduler {
     /// destructors wait.
     ended_at: Option<u64>,
     failure: Option<Failure>,
+    pub(crate) cause: Cause,
     /// The calls that led to the panic that failed the simulation.
     pub(crate) callers: Vec<String>,
     /// Lines that explain the failure.
@@ -170,6 +173,7 @@ impl Scheduler {
             timed_suspensions: 0,
             ended_at: None,
             failure: None,
+            cause: Cause::default(),
             callers: Vec::new(),
             notes: Vec::new(),
             backtraces: Vec::new(),
@@ -265,20 +269,21 @@ impl Scheduler {
     }
 
     /// Ends the simulation as failed; only the first failure counts.
-    pub(crate) fn fail(&mut self, failure: Failure) {
+    pub(crate) fn fail(&mut self, failure: Failure, cause: Cause) {
         if self.failure.is_none() {
             self.phase = Phase::Failed;
             self.failure = Some(failure);
+            self.cause = cause;
         }
     }
 
     /// Ends the simulation as failed after a panic. `callers` are the calls that
     /// led to the panic.
-    pub(crate) fn fail_by_panic(&mut self, failure: Failure, callers: Vec<String>) {
+    pub(crate) fn fail_by_panic(&mut self, failure: Failure, cause: Cause, callers: Vec<String>) {
         if self.failure.is_none() {
             self.callers = callers;
             self.notes = report::held_locks(self);
-            self.fail(failure);
+            self.fail(failure, cause);
         }
     }
 
@@ -506,9 +511,9 @@ impl Scheduler {
         }
     }
 
-    fn end_with_report(&mut self, message: String) -> Next {
+    fn end_with_report(&mut self, Report { message, cause }: Report) -> Next {
         let time = Duration::from_nanos(self.now);
-        self.fail(Failure { message, location: None, thread: "scheduler".into(), time });
+        self.fail(Failure { message, location: None, thread: "scheduler".into(), time }, cause);
         Next::End
     }
 }

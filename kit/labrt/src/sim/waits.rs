@@ -27,7 +27,7 @@ impl Sim {
         let deadlock = cycle.map(|cycle| report::certain_cycle(&cycle));
         drop(scheduler);
         if let Some(deadlock) = deadlock {
-            panic!("{deadlock}");
+            deadlock.cause.raise(deadlock.message);
         }
     }
 

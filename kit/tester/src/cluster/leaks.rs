@@ -2,6 +2,7 @@
 
 use labrt::thread;
 use labrt::time::{Duration, Instant};
+use record::Finding;
 
 use crate::cluster::node::Watch;
 use crate::run::context::{Context, OnLeak};
@@ -56,7 +57,8 @@ pub(super) fn wait_until_freed(
         );
         if context.on_leak().get() == OnLeak::Fail {
             context.asks_more(RULE);
-            context.fatal(message);
+            let finding = crate::finding!(OutlivesKill { servers: [first_id + server] });
+            crate::raise(holders.iter().fold(finding, Finding::waiting), message);
         }
         let warning = format!("{message}\nthe course allows this, but the _X tests fail");
         context.warn(&warning.replace('\n', "\n    "));

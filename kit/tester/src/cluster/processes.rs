@@ -32,7 +32,7 @@ mod process;
 use std::sync::Arc;
 
 pub use ctor::declarative::ctor;
-use labrt::{Clock, Failure, Run};
+use labrt::{Cause, Clock, Failure, Run};
 #[doc(hidden)]
 pub(crate) use portable::is_early_clerk;
 
@@ -44,11 +44,9 @@ pub use self::portable::{Portable, serve_node};
 use self::process::Child;
 pub use self::process::Process;
 use crate::run::context::Context;
+use crate::run::findings;
 use crate::run::options::RunOptions;
 use crate::run::shared::Shared;
-
-/// How the failure of a test begins that has not run.
-pub(crate) const REFUSAL: &str = "this test cannot run with LAB_SERVERS=processes: ";
 
 /// The processes of the current run. Tests in real time run one at a time.
 static FAMILY: Shared<Family> = Shared::new(Family::new(String::new()));
@@ -61,15 +59,16 @@ struct Family {
     has_started: bool,
     /// How many clerks the run has made.
     clerks: usize,
-    /// The first child that has ended by itself.
-    death: Option<Failure>,
 }
 
 impl Family {
     const fn new(test: String) -> Self {
-        Family { test, children: Vec::new(), has_started: false, clerks: 0, death: None }
+        Family { test, children: Vec::new(), has_started: false, clerks: 0 }
     }
 }
+
+/// The cause of a failure: a child has ended by itself.
+struct Death(Failure);
 
 /// Returns whether servers run as processes. In such a process itself this is false.
 pub fn are_on() -> bool {
@@ -83,7 +82,7 @@ pub fn are_on() -> bool {
 /// If servers run as processes. The test then fails with one line.
 #[track_caller]
 pub fn needs_threads(reason: &str) {
-    assert!(!are_on(), "{REFUSAL}{reason}");
+    crate::ensure!(!are_on(), NotRun, "this test cannot run with LAB_SERVERS=processes: {reason}");
 }
 
 /// Runs the body of a test while servers are processes. A test that starts none has not tested
@@ -112,12 +111,11 @@ pub(crate) fn check_server(id: usize) {
 }
 
 /// If a child has ended the run, makes the failure name the child's thread and line.
-pub(crate) fn blame(run: &mut Run<()>) {
-    if let Some(death) = FAMILY.with(|family| family.death.take())
+pub(crate) fn blame(run: &mut Run<()>, cause: &Cause) {
+    if let Some(Death(death)) = findings::own(cause)
         && let Err(failure) = &mut run.result
-        && failure.message == death.message
     {
-        *failure = Failure { time: failure.time, ..death };
+        *failure = Failure { time: failure.time, ..death.clone() };
         (run.callers, run.backtraces) = (Vec::new(), Vec::new());
     }
 }

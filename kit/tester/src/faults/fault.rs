@@ -4,11 +4,9 @@ use std::fmt;
 use std::ops::{BitAnd, BitOr, Not};
 
 use labrt::time::Duration;
+use record::trace::CLIENTS_BIT as CLIENTS;
 
 use super::kinds::Kind;
-
-/// The bit of all clients in [`Parties`].
-const CLIENTS: usize = 47;
 
 labrt::trace_events! {
     /// A fault of a torture test begins. `servers` and `others` have one bit for each server,

@@ -33,7 +33,7 @@ fn chat(ends: &[ClientEnd]) {
 }
 
 /// Returns the kinds that have taken effect in some rounds of a walk.
-fn kinds_of(seed: u64, crashes: Crashes, limit: fn(Walk<'_>) -> Walk<'_>) -> Vec<&'static str> {
+fn kinds_of(seed: u64, crashes: Crashes, limit: fn(Walk<'_>) -> Walk<'_>) -> Vec<String> {
     let run = labrt::run(&labrt::Config { seed, ..labrt::Config::default() }, move || {
         let context = Context::new(Arc::default());
         context.begin();
@@ -61,7 +61,7 @@ fn each_run_has_some_kinds_and_all_runs_together_have_all() {
     let crashes = |seed| if seed % 2 == 0 { Crashes::Restart } else { Crashes::Minority };
     let runs = Vec::from_iter((0..40).map(|seed| kinds_of(seed, crashes(seed), |walk| walk)));
     for name in Kind::ALL.iter().map(|kind| kind.name()) {
-        let count = runs.iter().filter(|kinds| kinds.contains(&name)).count();
+        let count = runs.iter().filter(|kinds| kinds.iter().any(|kind| kind == name)).count();
         assert!((1..runs.len()).contains(&count), "{name} in {count} runs");
     }
 }
@@ -71,7 +71,7 @@ fn excluded_kinds_never_happen() {
     for seed in 0..10 {
         let kinds = kinds_of(seed, Crashes::Never, |walk| walk.without(Class::Losses));
         for name in ["crash", "crash after a save", "death", "partition", "lost replies"] {
-            assert!(!kinds.contains(&name), "seed {seed}: {kinds:?}");
+            assert!(!kinds.iter().any(|kind| kind == name), "seed {seed}: {kinds:?}");
         }
     }
 }

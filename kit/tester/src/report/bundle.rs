@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use labrt::trace::Recorder;
 use labrt::{Clock, Failure};
-use timeline::bundle::{FACTS, FORMAT, Facts, LATEST, LOG, PAGE, TRACE};
+use record::bundle::{FACTS, FORMAT, Facts, LATEST, LOG, PAGE, TRACE};
 
 use crate::platform;
 use crate::run::early_exit;

@@ -3,6 +3,8 @@
 //! Most descriptions are the `Debug` text of a state, with a log or a map of any size between
 //! the fields that explain a failure. So lists, maps and strings get shorter, and all fields stay.
 
+use record::debug::{self, Group, Item, Part, Shape, without_middle};
+
 /// A description of up to this many bytes stays as it is.
 const SHORT: usize = 600;
 
@@ -16,91 +18,41 @@ const END: usize = 160;
 /// The characters that remain at each end of a text that has no lists to shorten.
 const LAST_RESORT: usize = 2000;
 
-/// The text since an opening bracket.
-#[derive(Default)]
-struct Group {
-    /// The opening bracket; nothing for the whole description.
-    bracket: String,
-    /// Whether it is a list, a set or a map, and not a struct or a tuple.
-    is_list: bool,
-    /// The items before the last comma.
-    items: Vec<String>,
-    /// The text since the last comma.
-    rest: String,
-}
-
 /// Shortens the long lists, maps and strings of a long description.
 pub(crate) fn shorten(description: &str) -> String {
     if description.len() <= SHORT {
         return description.to_owned();
     }
-    let (mut outer, mut group) = (Vec::new(), Group::default());
-    let mut text = description;
-    while let Some(next) = text.chars().next() {
-        let token;
-        (token, text) = text.split_at(string_length(text).unwrap_or(next.len_utf8()));
-        match next {
-            '[' | '{' | '(' => {
-                let follows_name = group.rest.trim_end().ends_with(char::is_alphanumeric);
-                let is_list = next == '[' || next == '{' && !follows_name;
-                let inner = Group { bracket: token.to_owned(), is_list, ..Group::default() };
-                outer.push(std::mem::replace(&mut group, inner));
-            }
-            ']' | '}' | ')' => {
-                if let Some(around) = outer.pop() {
-                    let inner = std::mem::replace(&mut group, around);
-                    group.rest += &inner.text();
-                }
-                group.rest += token;
-            }
-            ',' => group.items.push(std::mem::take(&mut group.rest)),
-            _ => group.rest += &without_middle(token, BEGIN),
-        }
-    }
-    outer.push(group);
-    without_middle(&outer.into_iter().map(Group::text).collect::<String>(), LAST_RESORT)
+    let items = Vec::from_iter(debug::parse(description).iter().map(short_item));
+    without_middle(&items.join(","), LAST_RESORT)
 }
 
-impl Group {
-    /// Returns the text. A long list has a count in place of its middle.
-    fn text(self) -> String {
-        let Group { bracket, is_list, mut items, rest } = self;
-        items.push(rest);
-        let (first, last) = (fitting(items.iter(), BEGIN), fitting(items.iter().rev(), END));
-        let left_out = items.len().saturating_sub(first + last);
-        if is_list && left_out > 1 {
-            items.splice(first..first + left_out, [format!(" ... {left_out} more ...")]);
-        }
-        bracket + &items.join(",")
+fn short_item(item: &Item) -> String {
+    let short = |part: &Part| match part {
+        Part::Plain(text) => (*text).to_owned(),
+        Part::Quoted(text) => without_middle(text, BEGIN),
+        Part::Group(group) => short_group(group),
+    };
+    item.parts.iter().map(short).collect()
+}
+
+/// Returns the text of a group. A long list has a count in place of its middle.
+fn short_group(group: &Group) -> String {
+    let mut items = Vec::from_iter(group.items.iter().map(short_item));
+    let first = fitting(items.iter(), BEGIN);
+    let last = fitting(items.iter().rev(), END);
+    let left_out = items.len().saturating_sub(first + last);
+    if group.shape == Shape::List && left_out > 1 {
+        items.splice(first..first + left_out, [format!(" ... {left_out} more ...")]);
     }
+    let [open, close] = group.brackets;
+    format!("{open}{}{close}", items.join(","))
 }
 
 /// Returns how many items fit into this many bytes, but at least 1.
 fn fitting<'a>(items: impl Iterator<Item = &'a String>, mut room: usize) -> usize {
     let fits = |item: &&String| room.checked_sub(item.len() + 1).map(|rest| room = rest).is_some();
     items.take_while(fits).count().max(1)
-}
-
-/// If a text begins with a string in quotes, returns the number of its bytes.
-fn string_length(text: &str) -> Option<usize> {
-    let mut is_escaped = false;
-    let end = text.strip_prefix('"')?.bytes().position(|byte| {
-        let is_end = byte == b'"' && !is_escaped;
-        is_escaped = byte == b'\\' && !is_escaped;
-        is_end
-    })?;
-    Some(end + 2)
-}
-
-/// Keeps this many characters at each end of a long text.
-fn without_middle(text: &str, kept: usize) -> String {
-    let count = text.chars().count();
-    if count <= 2 * kept {
-        return text.to_owned();
-    }
-    let begin: String = text.chars().take(kept).collect();
-    let end: String = text.chars().skip(count - kept).collect();
-    format!("{begin} [...] {end}")
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use labrt::{Backtrace, Clock, Failure};
+use record::FailureKind;
 
 use crate::report::slips::{self, Slips};
 use crate::run::outcome::Outcome;
@@ -58,11 +59,12 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
 /// names what the student writes next, and the front page of the crate. Returns
 /// `None` if the run failed for another reason.
 pub(crate) fn todo_line(outcome: &Outcome, failure: &Failure) -> Option<String> {
-    let mut line = format!("TODO {}: {}", outcome.test.path, failure.todo()?);
-    // Some tests run programs. A message that comes from such a program already contains
-    // the place of the `todo!`.
-    let has_place = line.contains("/src/");
-    if !has_place && let Some((place, _column)) = failure.location.as_deref()?.rsplit_once(':') {
+    let task =
+        outcome.finding.waiting.first().filter(|_| outcome.finding.kind == FailureKind::Todo);
+    let mut line = format!("TODO {}: {}", outcome.test.path, task?);
+    // Some tests run programs. The finding then has the place of the program's `todo!`.
+    let place = || failure.location.as_deref()?.rsplit_once(':').map(|(place, _column)| place);
+    if let Some(place) = outcome.finding.check.as_deref().or_else(place) {
         let _ = write!(line, " ({place})");
         if let Some((package, _)) = place.split_once("/src/") {
             let _ = write!(line, "; read the front page of {package}/src/lib.rs");
@@ -73,7 +75,7 @@ pub(crate) fn todo_line(outcome: &Outcome, failure: &Failure) -> Option<String> 
 
 /// Returns the line that replaces the report if the test cannot run with processes.
 pub(crate) fn refusal_line(outcome: &Outcome, failure: &Failure) -> Option<String> {
-    let is_refused = failure.message.starts_with(crate::processes::REFUSAL);
+    let is_refused = outcome.finding.kind == FailureKind::NotRun;
     is_refused.then(|| format!("NOT RUN {}: {}\n", outcome.test.path, failure.message))
 }
 
@@ -95,15 +97,15 @@ mod tests {
             thread: "'ticker' #1".to_owned(),
             time: Duration::ZERO,
         };
-        let outcome = Outcome::example(Err(failure.clone()));
+        let mut outcome = Outcome::example(Err(failure.clone()));
+        outcome.finding = crate::run::findings::of_panic(&failure);
         let line = "TODO election::x_2A: 2A: start an election (raft/src/raft.rs:140); \
                     read the front page of raft/src/lib.rs\n";
         assert_eq!(todo_line(&outcome, &failure).as_deref(), Some(line));
-        let (_, message) = line.trim_end().split_once(": ").expect("the name comes first");
-        failure.message = format!("not yet implemented: {message}");
+        outcome.finding = outcome.finding.check("raft/src/raft.rs", 140);
         failure.location = Some("raft/tests/programs.rs:7:9".to_owned());
         assert_eq!(todo_line(&outcome, &failure).as_deref(), Some(line), "of another process");
-        failure.message = "no leader".to_owned();
+        outcome.finding.kind = FailureKind::NoProgress;
         assert_eq!(todo_line(&outcome, &failure), None);
     }
 

@@ -1,29 +1,17 @@
-//! Output for tools: a line of JSON per run, and the summary of a batch.
-//!
-//! The code under test runs in the same process and can also write to the report. So a
-//! grader puts a secret key into the file before the process starts: the line `key TEXT`.
-//! The tester removes this line before the test begins, and adds the key to its own lines.
-//! Lines without the key are not from the tester.
+//! Output for tools: a [line](record::line) per run, and the summary of a batch.
 
 use std::fs::{File, OpenOptions};
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::path::Path;
 
 use labrt::time::Duration;
-use serde::Serialize;
+use record::line::{self, Line};
 
-use crate::faults::coverage::Covered;
 use crate::run::early_exit;
 use crate::run::name::TestName;
 use crate::run::options::RunOptions;
 use crate::run::outcome::Outcome;
 use crate::run::shared::Shared;
-
-/// The first word of the line with the key.
-const KEY: &str = "key ";
-
-/// The longest file that may be a line with a key.
-const MAX_KEY_LINE: u64 = 100;
 
 /// The report, once it is open.
 static REPORT: Shared<Option<Report>> = Shared::new(None);
@@ -35,74 +23,27 @@ struct Report {
     key: Option<String>,
 }
 
-/// One run in the report.
-#[derive(Debug, Serialize)]
-struct ReportLine<'a> {
-    /// The path of the test in its binary.
-    test: &'a str,
-    /// A string, because many JSON readers cannot hold a number of 64 bits.
-    seed: String,
-    /// `passed` or `failed`.
-    verdict: &'static str,
-    /// The duration of the test in seconds, on the run's clock, as in its `Passed` line.
-    virtual_s: f64,
-    /// CPU time of the run in seconds.
-    cpu_s: f64,
-    /// The number of requests sent, including lost requests.
-    rpcs: u64,
-    /// The number of bytes sent.
-    bytes: u64,
-    /// The number of operations or agreements.
-    ops: u64,
-    /// The number of crashes, cuts and other faults of servers.
-    faults: u64,
-    /// The number of post-run checks that gave up without a result.
-    unknown: u64,
-    /// The largest number of simulated threads at one time; 0 in real time.
-    peak_threads: usize,
-    /// The message of the failure.
-    panic: Option<&'a str>,
-    /// The file, line and column of the failure.
-    place: Option<&'a str>,
-    /// The hash of the trace.
-    hash: String,
-    /// The faults and situations that the run has looked for, and whether each has happened.
-    #[serde(skip_serializing_if = "Covered::is_empty")]
-    coverage: &'a Covered,
-    /// The key that a grader has put into the report.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    key: Option<&'a str>,
-}
-
-impl<'a> ReportLine<'a> {
-    fn new(outcome: &'a Outcome, key: Option<&'a str>) -> Self {
-        let totals = outcome.totals.unwrap_or_default();
-        let (failure, stats) = (outcome.failure(), &outcome.run.stats);
-        ReportLine {
-            test: &outcome.test.path,
-            seed: format!("{:#x}", outcome.options.config.seed),
-            verdict: if failure.is_some() { "failed" } else { "passed" },
-            virtual_s: outcome.taken.unwrap_or(stats.lab_time).as_secs_f64(),
-            cpu_s: stats.cpu.as_secs_f64(),
-            rpcs: totals.rpcs,
-            bytes: totals.bytes,
-            ops: outcome.ops,
-            faults: outcome.faults,
-            unknown: outcome.unknown,
-            peak_threads: stats.peak_threads,
-            panic: failure.map(|failure| failure.message.as_str()),
-            place: failure.and_then(|failure| failure.location.as_deref()),
-            hash: format!("{:#018x}", stats.hash),
-            coverage: &outcome.covered,
-            key,
-        }
-    }
-
-    fn line(&self) -> String {
-        let mut line = serde_json::to_string(self).expect("numbers and strings serialize to JSON");
-        line.push('\n');
-        line
-    }
+/// Returns the line of a run.
+fn line_of(outcome: &Outcome) -> Line {
+    let totals = outcome.totals.unwrap_or_default();
+    let stats = &outcome.run.stats;
+    let failure = outcome.failure().map(|failure| line::Failure {
+        message: failure.message.clone(),
+        place: failure.location.clone(),
+        finding: outcome.finding.clone(),
+    });
+    let mut line = Line::new(&outcome.test.path, outcome.options.config.seed, failure);
+    line.virtual_s = outcome.taken.unwrap_or(stats.lab_time).as_secs_f64();
+    line.cpu_s = stats.cpu.as_secs_f64();
+    line.rpcs = totals.rpcs;
+    line.bytes = totals.bytes;
+    line.ops = outcome.ops;
+    line.faults = outcome.faults;
+    line.unknown = outcome.unknown;
+    line.peak_threads = stats.peak_threads;
+    line.hash = format!("{:#018x}", stats.hash);
+    line.coverage = outcome.covered.clone();
+    line
 }
 
 /// Opens the report before any test runs, if the options name a report. Ends
@@ -118,19 +59,9 @@ pub(crate) fn open(options: &RunOptions) {
     });
 }
 
-/// If the report consists of a line with a key, empties the report and returns the key.
+/// Takes the key from the report, and then keeps other processes from reading it in memory.
 fn take_key(path: &Path, report: &File) -> io::Result<Option<String>> {
-    let metadata = report.metadata()?;
-    // Do not read from a pipe or a terminal, because that would wait for input.
-    if !metadata.is_file() || !(1..=MAX_KEY_LINE).contains(&metadata.len()) {
-        return Ok(None);
-    }
-    let mut text = String::new();
-    File::open(path)?.take(MAX_KEY_LINE).read_to_string(&mut text)?;
-    let Some(key) = text.strip_prefix(KEY) else { return Ok(None) };
-    report.set_len(0)?;
-    crate::platform::hide_memory();
-    Ok(Some(key.trim_end().to_owned()))
+    Ok(line::take_key(path, report)?.inspect(|_| crate::platform::hide_memory()))
 }
 
 /// Adds a run to the report. Each line is a single write in append mode, so
@@ -138,7 +69,7 @@ fn take_key(path: &Path, report: &File) -> io::Result<Option<String>> {
 pub(crate) fn append(outcome: &Outcome) {
     let Some(path) = &outcome.options.report else { return };
     let write = |report: &mut Report| {
-        let line = ReportLine::new(outcome, report.key.as_deref()).line();
+        let line = line_of(outcome).text(report.key.as_deref());
         report.file.write_all(line.as_bytes())
     };
     let written = REPORT.with(|report| report.as_mut().map_or(Ok(()), write));
@@ -206,7 +137,7 @@ mod tests {
         let mut outcome = Outcome { ops: 7, ..Outcome::example(Err(failure)) };
         outcome.options.config.seed = u64::MAX;
         outcome.run.stats.peak_threads = 12;
-        let line = ReportLine::new(&outcome, None).line();
+        let line = line_of(&outcome).text(None);
         assert_eq!(line.matches('\n').count(), 1);
         let value: serde_json::Value = serde_json::from_str(&line).expect("the line is valid JSON");
         assert_eq!(value["test"], "election::x_2A");
@@ -217,22 +148,6 @@ mod tests {
         assert_eq!(value["panic"], "two\n\"lines\"");
         assert!(value["place"].is_null());
         assert!(value.get("key").is_none());
-    }
-
-    #[test]
-    fn key_is_removed_from_the_report() {
-        let folder = tempfile::tempdir().expect("a folder for the report");
-        let path = folder.path().join("report");
-        let take = |text: &str| {
-            std::fs::write(&path, text).expect("the report can be written");
-            let report = OpenOptions::new().append(true).open(&path);
-            let key = take_key(&path, &report.expect("the report exists"));
-            (key.expect("the report can be read"), std::fs::read_to_string(&path).unwrap())
-        };
-        assert_eq!(take(""), (None, String::new()));
-        let entry = "{\"test\":\"a\"}\n".to_owned();
-        assert_eq!(take(&entry), (None, entry), "an earlier run stays");
-        assert_eq!(take("key 12ab\n"), (Some("12ab".to_owned()), String::new()));
     }
 
     #[test]

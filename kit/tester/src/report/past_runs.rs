@@ -1,5 +1,4 @@
-//! Keeps the results of `cargo test` for `lab status`, which reads them in
-//! `scripts/src/past_runs.rs`.
+//! Keeps the results of `cargo test` for `lab status`.
 //!
 //! Each test of each binary has a file in the folder `lab-runs` of Cargo's build folder, with a
 //! line of JSON for each batch. The results only inform the student, so no error fails a test.
@@ -15,7 +14,7 @@ use std::time::SystemTime;
 
 use labrt::{Clock, Config};
 use real_lazy_static::lazy_static;
-use serde_json::json;
+use record::batch::{self, Batch, OF_TESTER};
 
 use crate::report::slips;
 use crate::run::options::RunOptions;
@@ -83,30 +82,26 @@ impl Build {
         let now = SystemTime::now();
         let labs = slips::with_dependencies(&package, workspace);
         let began = before_missed_change(binary.parent()?, workspace, &labs).unwrap_or(now);
-        Some(Build { folder: top.join("lab-runs"), workspace: workspace.to_owned(), binary, began })
+        Some(Build { folder: top.join(OF_TESTER), workspace: workspace.to_owned(), binary, began })
     }
 
     fn write(&self, last: &Outcome, sum: &Sum) -> std::io::Result<()> {
-        let failure = last.failure().map(|failure| {
-            json!({
-                "seed": format!("{:#x}", last.options.config.seed),
-                "message": failure.message.lines().next().unwrap_or_default(),
-                "place": failure.location,
-                "replay": last.replay_line(),
-            })
-        });
-        let line = json!({
-            "began": self.began,
-            "workspace": self.workspace.to_string_lossy(),
-            "package": last.test.package,
-            "test": last.test.path,
-            "runs": sum.runs,
-            "failed": u64::from(failure.is_some()),
-            "unknown": sum.unknown,
-            "virtual_s": { "mean": sum.virtual_s / sum.runs as f64 },
-            "rpcs": { "mean": sum.rpcs as f64 / sum.runs as f64 },
-            "failures": failure.as_slice(),
-        });
+        let mut batch = Batch::new(self.began, &last.test.package, &last.test.path);
+        batch.workspace = Some(self.workspace.to_string_lossy().into_owned().into());
+        batch.runs = sum.runs;
+        batch.unknown = sum.unknown;
+        batch.virtual_s.mean = sum.virtual_s / sum.runs as f64;
+        batch.rpcs.mean = sum.rpcs as f64 / sum.runs as f64;
+        if let Some(failure) = last.failure() {
+            batch.failed = 1;
+            batch.failures.push(batch::Failure::new(
+                last.options.config.seed,
+                &failure.message,
+                failure.location.clone(),
+                last.replay_line(),
+                last.finding.clone(),
+            ));
+        }
         let mut name = DefaultHasher::new();
         (&self.workspace, &self.binary, &last.test.path).hash(&mut name);
         let path = self.folder.join(format!("{:016x}.jsonl", name.finish()));
@@ -119,7 +114,7 @@ impl Build {
             .create(true)
             .append(true)
             .open(path)?
-            .write_all(format!("{line}\n").as_bytes())
+            .write_all(batch.line().unwrap_or_default().as_bytes())
     }
 }
 
@@ -174,9 +169,8 @@ mod tests {
         assert_eq!(missed(), Some(at(20)));
     }
 
-    /// `lab status` has a test that reads the same sample.
     #[test]
-    fn a_batch_is_a_line_of_the_sample() {
+    fn a_batch_has_the_means_and_the_failure() {
         let folder = tempfile::tempdir().expect("the system can create a folder");
         let build = Build {
             binary: "raft-1".into(),
@@ -193,11 +187,14 @@ mod tests {
         let sum = Sum { runs: 4, unknown: 1, virtual_s: 10.0, rpcs: 200 };
         build.write(&Outcome::example(Err(failure)), &sum).expect("there is room");
         let file = fs::read_dir(&folder).unwrap().next().expect("the test has a file").unwrap();
-        let parse = |text: &str| serde_json::from_str::<serde_json::Value>(text).unwrap();
-        let mut line = parse(&fs::read_to_string(file.path()).unwrap());
-        let replay = line["failures"][0]["replay"].take();
-        assert!(replay.as_str().unwrap().contains("0x2a"), "{replay}");
-        line["failures"][0]["replay"] = "cargo test".into();
-        assert_eq!(line, parse(include_str!("past_runs.jsonl")));
+        let text = fs::read(file.path()).unwrap();
+        let batch = Batch::of_lines(&text).next().expect("the file has a batch");
+        assert_eq!((batch.runs, batch.failed, batch.unknown), (4, 1, 1));
+        assert_eq!((batch.virtual_s.mean, batch.rpcs.mean), (2.5, 50.0));
+        assert_eq!(batch.workspace, Some("/labs".into()));
+        assert_eq!([batch.package, batch.test], ["raft", "election::x_2A"]);
+        let failure = &batch.failures[0];
+        assert_eq!([failure.headline(), failure.seed.clone()], ["no leader (at a.rs:1:2)", "0x2a"]);
+        assert!(failure.replay.contains("0x2a"), "{}", failure.replay);
     }
 }

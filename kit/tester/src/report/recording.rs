@@ -10,6 +10,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use labrt::Clock;
+use record::FailureKind;
+use record::bundle::{FAILURE, FINDING, LOG, SERVERS};
 
 use crate::report::bundle::{self, Draft, TraceLog};
 use crate::report::{between_lines, failure_report, logging};
@@ -34,7 +36,7 @@ pub(crate) fn keep(test: &Test, failed: &Outcome) {
     let kept = Draft::new(folder, &failed).and_then(|draft| match failed.options.config.clock {
         Clock::Virtual => record(draft, test, &failed),
         Clock::Real => {
-            draft.write(timeline::bundle::LOG, logging::tail())?;
+            draft.write(LOG, logging::tail())?;
             write(&draft, &failed, &failed, None)
         }
     });
@@ -106,13 +108,10 @@ fn difference(failed: &Outcome, again: &Outcome) -> Option<&'static str> {
     }
 }
 
-/// Whether both runs failed in the same way. The report of a stuck thread names the line
-/// that the thread had reached, which may differ, so only the first line of the report counts.
+/// Whether both runs failed in the same way. A stuck thread may have got further in one of them.
 fn have_same_cause(one: &Outcome, other: &Outcome) -> bool {
-    fn stuck(run: &Outcome) -> Option<&str> {
-        run.failure()?.message.lines().next().filter(|line| line.starts_with("stuck: "))
-    }
-    one.failure() == other.failure() || (stuck(one).is_some() && stuck(one) == stuck(other))
+    let is_stuck = |run: &Outcome| run.finding.kind == FailureKind::Stuck;
+    one.failure() == other.failure() || (is_stuck(one) && is_stuck(other))
 }
 
 /// Writes the remaining files, and moves the bundle to its final path. The
@@ -131,12 +130,13 @@ fn write(
         let text = if backtrace.panicked { &mut report } else { &mut threads };
         text.push_str(&failure_report::calls(backtrace));
     }
-    draft.write(timeline::bundle::FAILURE, report)?;
+    draft.write(FAILURE, report)?;
+    draft.write(FINDING, failed.finding.file())?;
     if failed.options.config.clock == Clock::Virtual {
         draft.write("threads.txt", threads)?;
     }
     let servers: String = again.descriptions.iter().map(|text| format!("{text}\n")).collect();
-    draft.write(timeline::bundle::SERVERS, servers)?;
+    draft.write(SERVERS, servers)?;
     for (name, contents) in &again.attachments {
         draft.write(name, contents)?;
     }

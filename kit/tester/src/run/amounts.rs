@@ -1,6 +1,6 @@
 //! The numbers of a test that `lab explain` may lower.
 
-use crate::run::edits::ENDED;
+use crate::run::edits::EarlyEnd;
 use crate::run::options::RunOptions;
 
 /// A number that a test leaves to `lab explain`, which tries smaller ones to get a shorter run.
@@ -31,6 +31,8 @@ impl Amount {
     /// Ends the run without a failure if `LAB_EDITS` has a limit below `least`. A test whose scene
     /// needs more than its harness does calls this first.
     pub fn need(self, least: usize) {
-        assert!(self.up_to(least) == least, "{ENDED}");
+        if self.up_to(least) < least {
+            EarlyEnd.raise();
+        }
     }
 }

@@ -4,19 +4,20 @@ use std::sync::Arc;
 
 use labrt::time::Duration;
 use labrt::trace::Recorder;
-use labrt::{Clock, Config, Failure, Observer, Run};
+use labrt::{Cause, Clock, Config, Failure, Observer, Run};
+use record::{FailureKind, Finding};
 
 use crate::faults::fault_log;
 use crate::processes;
 use crate::report::output::TestLines;
 use crate::report::{logging, states};
 use crate::run::context::{Context, OnLeak};
-use crate::run::edits::{ENDED, Edits};
+use crate::run::edits::{EarlyEnd, Edits};
 use crate::run::name::TestName;
 use crate::run::options::RunOptions;
 use crate::run::outcome::Outcome;
 use crate::run::progress::Progress;
-use crate::run::{check, post_run, watchdog};
+use crate::run::{check, findings, post_run, watchdog};
 
 /// A test: its name, its body and its progress.
 #[derive(Clone)]
@@ -51,6 +52,7 @@ pub(crate) fn attempt(
             options.config.keep_events = true;
             let [one, other] = [(); 2].map(|()| again(&options));
             outcome.run.result = Err(check::difference(&one, &other));
+            outcome.finding = Finding::new(FailureKind::NotDeterministic);
         }
     }
     if RunOptions::edits().stop.is_none() {
@@ -67,6 +69,7 @@ fn explain(test: &Test, outcome: &mut Outcome) {
         let again = run_once(test, &outcome.options, Arc::default(), Some(recorder), None);
         if again.failure() == outcome.failure() {
             outcome.run.notes = again.run.notes;
+            outcome.finding = again.finding;
         }
     }
 }
@@ -93,20 +96,21 @@ pub(crate) fn run_once(
     let finish = {
         let (context, name, options) = (context, test.name.clone(), options.clone());
         let keeps_files = replay || (is_real && options.bundle.is_some());
-        move |run| outcome(&context, name, options, run, keeps_files)
+        move |run, cause: Cause| outcome(&context, name, options, run, &cause, keeps_files)
     };
-    let run = if is_real {
+    let (run, cause) = if is_real {
         // The bundle needs backtraces. This run must record them now, because a
         // real-time run cannot be repeated.
         let backtrace = options.config.backtrace || options.bundle.is_some();
         let config = Config { backtrace, ..options.config.clone() };
-        let mut run = watchdog::run(move || limits.limit(), &config, body);
-        processes::blame(&mut run);
-        run
+        let (mut run, cause) = watchdog::run(move || limits.limit(), &config, body);
+        processes::blame(&mut run, &cause);
+        (run, cause)
     } else {
         let on_stuck = on_stuck.map(|report| -> labrt::OnStuck {
             let finish = finish.clone();
-            Box::new(move |run| report(finish(run)))
+            let stuck = Cause::Own(Arc::new(Finding::new(FailureKind::Stuck)));
+            Box::new(move |run| report(finish(run, stuck)))
         });
         let Edits { stop, states, .. } = *RunOptions::edits();
         if stop.is_some() {
@@ -118,9 +122,9 @@ pub(crate) fn run_once(
         });
         let limit = options.config.limit.min(stop.unwrap_or(Duration::MAX));
         let config = Config { limit, ..options.config.clone() };
-        labrt::run_observed(&config, Observer { recorder, on_stuck, replay }, body)
+        labrt::run_with_cause(&config, Observer { recorder, on_stuck, replay }, body)
     };
-    let outcome = finish(run);
+    let outcome = finish(run, cause);
     if is_real {
         // Not earlier, because a failure report describes the servers.
         processes::end();
@@ -144,9 +148,12 @@ fn simulation(test: &Test, seed: u64, context: &Context) -> impl FnOnce() + Send
         context.check();
         let taken = context.body_returned();
         let limit = context.limit();
-        if taken > limit {
-            context.fatal(format!("test took longer than {} seconds", limit.as_secs()));
-        }
+        crate::ensure!(
+            taken <= limit,
+            TimeLimit { expected: limit, found: taken },
+            "test took longer than {} seconds",
+            limit.as_secs()
+        );
         context.finish();
         context.check();
     }
@@ -158,19 +165,28 @@ fn outcome(
     test: TestName,
     options: RunOptions,
     mut run: Run<()>,
+    cause: &Cause,
     keeps_files: bool,
 ) -> Outcome {
-    if run.result.as_ref().is_err_and(|failure| failure.message == ENDED) {
+    if findings::own::<EarlyEnd>(cause).is_some() {
         (run.result, run.notes, run.backtraces) = (Ok(()), Vec::new(), Vec::new());
     }
-    run.result = earlier(context.failure(), run.result.err()).map_or(Ok(()), Err);
+    let of_run = run.result.err().map(|failure| {
+        let finding = findings::of_run(&failure, cause);
+        (failure, finding)
+    });
+    let (failure, mut finding) = earlier(context.failure(), of_run).unzip();
+    run.result = failure.map_or(Ok(()), Err);
     if RunOptions::edits().have_stalled(context) {
         run.result = Ok(());
     }
     let mut unknown = 0;
     if run.result.is_ok() {
-        unknown = post_run::run_all(context.take_checks(), &mut run, |line| context.print(line));
+        (unknown, finding) =
+            post_run::run_all(context.take_checks(), &mut run, |line| context.print(line));
     }
+    let mut finding = finding.unwrap_or_default();
+    finding.causes = context.causes();
     let failed = run.result.is_err();
     if failed {
         run.notes.splice(..0, context.take_explanations());
@@ -189,6 +205,7 @@ fn outcome(
     Outcome {
         test,
         options,
+        finding,
         totals: context.totals(),
         ops: context.ops(),
         faults: context.incidents().with(|all| fault_log::count_faults(all)),
@@ -206,9 +223,9 @@ fn outcome(
 }
 
 /// Returns the earlier of two failures of one run.
-fn earlier(one: Option<Failure>, other: Option<Failure>) -> Option<Failure> {
+fn earlier<T>(one: Option<(Failure, T)>, other: Option<(Failure, T)>) -> Option<(Failure, T)> {
     match (one, other) {
-        (Some(one), Some(other)) if other.time < one.time => Some(other),
+        (Some(one), Some(other)) if other.0.time < one.0.time => Some(other),
         (one, other) => one.or(other),
     }
 }
@@ -225,10 +242,10 @@ mod tests {
             thread: "main".to_owned(),
             time: Duration::from_secs(seconds),
         };
-        let (one, two) = (failure("one", 1), failure("two", 2));
+        let (one, two) = ((failure("one", 1), ()), (failure("two", 2), ()));
         assert_eq!(earlier(Some(two.clone()), Some(one.clone())), Some(one.clone()));
         assert_eq!(earlier(Some(one.clone()), Some(two)), Some(one.clone()));
         assert_eq!(earlier(None, Some(one.clone())), Some(one));
-        assert_eq!(earlier(None, None), None);
+        assert_eq!(earlier::<()>(None, None), None);
     }
 }

@@ -8,11 +8,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use labrt::Failure;
 use labrt::thread::{Builder, JoinHandle, Process};
 use labrt::time::{Duration, Instant};
+use record::{FailureKind, Finding};
 
 use crate::faults::Faults;
 use crate::faults::coverage::Coverage;
 use crate::faults::fault_log::{Incident, IncidentKind, nanos};
 use crate::report::output::{Columns, TestLines, passed_line};
+use crate::run::findings::raise;
 use crate::run::options::RunOptions;
 use crate::run::outcome::Totals;
 use crate::run::post_run::{CheckResult, PostRunCheck};
@@ -65,7 +67,8 @@ struct RunState {
     taken: Shared<Option<Duration>>,
     /// The limit for the time of the body, if the test has set one.
     limit: Shared<Option<Duration>>,
-    failure: Shared<Option<Failure>>,
+    failure: Shared<Option<(Failure, Finding)>>,
+    causes: Shared<Vec<String>>,
     counters: Shared<Vec<Counter>>,
     states: Shared<Vec<StateOf>>,
     ops: Arc<AtomicU64>,
@@ -155,13 +158,19 @@ impl Context {
     /// [`check`](Self::check).
     #[track_caller]
     pub fn fail(&self, message: impl Into<String>) {
+        self.fail_with(Finding::new(FailureKind::Assertion), message);
+    }
+
+    /// Lets the test fail as [`fail`](Self::fail) does, with a [`finding!`](crate::finding!).
+    #[track_caller]
+    pub fn fail_with(&self, finding: Finding, message: impl Into<String>) {
         let failure = Failure {
             message: message.into(),
             location: Some(Location::caller().to_string()),
             thread: labrt::thread::label(),
             time: self.elapsed(),
         };
-        self.0.failure.with(|first| first.get_or_insert(failure).time);
+        self.0.failure.with(|first| _ = first.get_or_insert((failure, finding)));
     }
 
     /// Panics if [`fail`](Self::fail) has recorded a failure. Every helper
@@ -172,8 +181,8 @@ impl Context {
     /// If the test has failed.
     #[track_caller]
     pub fn check(&self) {
-        if let Some(failure) = self.failure() {
-            panic!("{}", failure.message);
+        if let Some((failure, finding)) = self.failure() {
+            raise(finding, failure.message);
         }
     }
 
@@ -326,6 +335,22 @@ impl Context {
         });
     }
 
+    /// Explains a failure with a cause for which the test has the evidence. The finding gets its
+    /// name, such as `persistence`.
+    pub fn explain_cause(&self, name: &str, evidence: &str) {
+        self.explain(format!("cause ({name}): {evidence}"));
+        self.0.causes.with(|causes| {
+            if !causes.iter().any(|known| known == name) {
+                causes.push(name.to_owned());
+            }
+        });
+    }
+
+    /// The names that [`explain_cause`](Self::explain_cause) has got.
+    pub(crate) fn causes(&self) -> Vec<String> {
+        self.0.causes.get()
+    }
+
     /// Asks the tester to repeat the run if it fails in virtual time, and to take the
     /// explanations from the repeated run. There [`labrt::replaying`] returns true. A test
     /// uses this for explanations that would cost too much in runs that pass.
@@ -374,6 +399,16 @@ impl Context {
     /// [`attach`](Self::attach).
     #[track_caller]
     pub fn post_run_check(&self, check: impl FnOnce() -> CheckResult + Send + 'static) {
+        self.post_run_check_with(|| (check(), Finding::new(FailureKind::Assertion)));
+    }
+
+    /// Adds a check as [`post_run_check`](Self::post_run_check) does. If its result is a failure,
+    /// the failure has the [`finding!`](crate::finding!) next to it.
+    #[track_caller]
+    pub fn post_run_check_with(
+        &self,
+        check: impl FnOnce() -> (CheckResult, Finding) + Send + 'static,
+    ) {
         let check = PostRunCheck::new(check, Location::caller());
         self.0.checks.with(|all| all.push(check));
     }
@@ -464,7 +499,7 @@ impl Context {
     }
 
     /// The first failure recorded by [`fail`](Self::fail).
-    pub(crate) fn failure(&self) -> Option<Failure> {
+    pub(crate) fn failure(&self) -> Option<(Failure, Finding)> {
         self.0.failure.get()
     }
 

@@ -3,18 +3,25 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use labrt::Variables;
 use labrt::thread::sleep;
 use labrt::time::{self, Duration};
+use labrt::{Cause, Variables};
 
 use crate::run::amounts::Amount;
 use crate::run::context::Context;
 use crate::run::options::RunOptions;
 
-/// The message with which a run ends early. It is no failure: the history is checked now.
-pub(crate) const ENDED: &str = "the run has ended early, as LAB_EDITS demands";
+/// The cause with which a run ends early. It is not a failure: the history is checked now.
+pub(crate) struct EarlyEnd;
+
+impl EarlyEnd {
+    pub(crate) fn raise(self) -> ! {
+        Cause::Own(Arc::new(self)).raise("the run has ended early, as LAB_EDITS demands".to_owned())
+    }
+}
 
 /// The edits of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -103,7 +110,7 @@ impl Edits {
             while in_progress.load(Relaxed) > 0 {
                 sleep(Duration::from_millis(1));
             }
-            panic!("{ENDED}");
+            EarlyEnd.raise();
         }
     }
 }

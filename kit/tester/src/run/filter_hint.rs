@@ -11,13 +11,12 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
+use record::name::{TORTURE, leaf};
+
 use crate::run::early_exit;
 
 /// The least similarity, from 0 to 1, of a name that may be meant.
 const SIMILAR: f64 = 0.6;
-
-/// The tag of the tests that the course does not have.
-const TORTURE: &str = "X";
 
 /// The options of libtest that take a value.
 const WITH_VALUE: [&str; 5] =
@@ -123,14 +122,9 @@ fn tests_of_other_binaries(folder: &Path, package: &str, tests: &[String]) -> BT
     words.filter(is_new_test).map(str::to_owned).collect()
 }
 
-/// Returns the name of a test without its modules.
-fn leaf(test: &str) -> &str {
-    test.rsplit("::").next().unwrap_or(test)
-}
-
 /// Returns the tag at the end of a test's name, such as `2A`.
 fn tag(test: &str) -> Option<&str> {
-    test.rsplit_once('_').map(|(_, tag)| tag).filter(|tag| is_tag(tag))
+    record::name::tag(test).filter(|tag| is_tag(tag))
 }
 
 /// Whether a word looks like a part of a lab, such as `2A` or `MR`.

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use labrt::Clock;
+use record::name;
 
 use crate::run::options::RunOptions;
 
@@ -47,15 +48,12 @@ impl TestName {
 
     /// Returns the last part of the path. Names of bundles begin with it.
     pub(crate) fn leaf(&self) -> &str {
-        self.path.rsplit("::").next().unwrap_or(&self.path)
+        name::leaf(&self.path)
     }
 
     /// Whether the name ends in the tag of a course's test, such as `2A`, `MR` or `2025`.
     pub(crate) fn is_of_course(&self) -> bool {
-        let is_tag = |word: &str| {
-            !word.is_empty() && word.bytes().all(|c| c.is_ascii_digit() || c.is_ascii_uppercase())
-        };
-        self.leaf().rsplit_once('_').is_some_and(|(_, word)| is_tag(word) && word != "X")
+        name::tag(&self.path).is_some_and(|tag| tag != name::TORTURE)
     }
 
     /// Returns the command that runs only this test, with the variables of one
@@ -69,8 +67,7 @@ impl TestName {
 
     /// Returns the command that explains a failure, if `lab explain` knows this test and run.
     pub(crate) fn explain_line(&self, options: &RunOptions) -> Option<String> {
-        let is_of_lab =
-            (self.is_of_course() || self.path.ends_with("_X")) && !self.package.ends_with("-tests");
+        let is_of_lab = name::tag(&self.path).is_some() && !self.package.ends_with("-tests");
         let is_plain =
             options.config.clock == Clock::Virtual && RunOptions::edits().text.is_empty();
         let (package, test, seed) = (&self.package, self.leaf(), options.config.seed);

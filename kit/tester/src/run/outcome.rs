@@ -1,6 +1,7 @@
 //! The outcome of a run. Every report is made from an outcome.
 
 use labrt::{Failure, Run};
+use record::Finding;
 
 use crate::faults::coverage::Covered;
 use crate::run::name::TestName;
@@ -28,6 +29,8 @@ pub(crate) struct Outcome {
     pub(crate) options: RunOptions,
     /// The failure, times, trace and backtraces.
     pub(crate) run: Run<()>,
+    /// The kind of the failure and its witnesses, if the run failed.
+    pub(crate) finding: Finding,
     /// The counts of the clusters, or `None` if there were no clusters.
     pub(crate) totals: Option<Totals>,
     /// The number of operations or agreements.
@@ -88,6 +91,7 @@ impl Outcome {
                 events: Vec::new(),
                 backtraces: Vec::new(),
             },
+            finding: Finding::default(),
             totals: None,
             ops: 0,
             faults: 0,

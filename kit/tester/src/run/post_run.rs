@@ -8,6 +8,7 @@
 use std::panic::{AssertUnwindSafe, Location, catch_unwind};
 
 use labrt::{Failure, Run};
+use record::{FailureKind, Finding};
 
 /// The result of a post-run check.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,28 +24,34 @@ pub enum CheckResult {
 
 /// A check that runs after the simulation.
 pub(crate) struct PostRunCheck {
-    check: Box<dyn FnOnce() -> CheckResult + Send>,
+    check: Box<dyn FnOnce() -> (CheckResult, Finding) + Send>,
     location: &'static Location<'static>,
 }
 
 impl PostRunCheck {
     /// Creates a check that the test added at this location.
     pub(crate) fn new(
-        check: impl FnOnce() -> CheckResult + Send + 'static,
+        check: impl FnOnce() -> (CheckResult, Finding) + Send + 'static,
         location: &'static Location<'static>,
     ) -> Self {
         PostRunCheck { check: Box::new(check), location }
     }
 }
 
-/// Runs the checks of a run that passed, up to the first failure. Returns the
-/// number of checks that gave up. The run's CPU time includes the checks.
-pub(crate) fn run_all(checks: Vec<PostRunCheck>, run: &mut Run<()>, print: impl Fn(&str)) -> u64 {
+/// Runs the checks of a run that passed, up to the first failure. Returns the number of checks
+/// that gave up, and the finding of the failure. The run's CPU time includes the checks.
+pub(crate) fn run_all(
+    checks: Vec<PostRunCheck>,
+    run: &mut Run<()>,
+    print: impl Fn(&str),
+) -> (u64, Option<Finding>) {
     let before = labrt::time::thread_cpu();
     let mut unknown = 0;
+    let mut found = None;
     for PostRunCheck { check, location } in checks {
-        let result = catch_unwind(AssertUnwindSafe(check)).unwrap_or_else(|payload| {
-            CheckResult::Failed(format!("a post-run check panicked: {}", text(&*payload)))
+        let (result, finding) = catch_unwind(AssertUnwindSafe(check)).unwrap_or_else(|payload| {
+            let message = format!("a post-run check panicked: {}", text(&*payload));
+            (CheckResult::Failed(message), Finding::new(FailureKind::Assertion))
         });
         match result {
             CheckResult::Passed => {}
@@ -59,12 +66,13 @@ pub(crate) fn run_all(checks: Vec<PostRunCheck>, run: &mut Run<()>, print: impl 
                     thread: "post-run check".to_owned(),
                     time: run.stats.lab_time,
                 });
+                found = Some(finding);
                 break;
             }
         }
     }
     run.stats.cpu += labrt::time::thread_cpu().saturating_sub(before);
-    unknown
+    (unknown, found)
 }
 
 /// Returns the message of a panic.

@@ -47,12 +47,14 @@ impl Taken {
     #[track_caller]
     pub fn assert_at_most(&self, limit: Duration, count: usize) {
         let Taken { clock, cpu } = self;
-        assert!(
+        crate::ensure!(
             *clock <= limit,
+            TooCostly { expected: limit, found: clock },
             "operations completed too slowly: {count} took {clock:?}, the limit is {limit:?}"
         );
-        assert!(
+        crate::ensure!(
             *cpu <= limit,
+            TooCostly { expected: limit, found: cpu },
             "operations completed too slowly: {count} took {cpu:?} of CPU time, the limit is \
              {limit:?}"
         );

@@ -1,8 +1,13 @@
 //! Checks a condition again and again, because no event reports that the
 //! condition holds.
 
+use std::panic::Location;
+
 use labrt::thread;
 use labrt::time::{Duration, Instant};
+use record::{FailureKind, Finding};
+
+use crate::run::findings::raise;
 
 /// The time between two calls of `find`.
 const POLL: Duration = Duration::from_millis(10);
@@ -16,7 +21,7 @@ const POLL: Duration = Duration::from_millis(10);
 #[track_caller]
 pub fn wait_for<T>(what: &str, limit: Duration, mut find: impl FnMut() -> Option<T>) -> T {
     let Ok(found) = poll(limit, || find().ok_or(())) else {
-        panic!("timeout: waited {limit:?} for {what}")
+        raise(in_vain(what), format!("timeout: waited {limit:?} for {what}"))
     };
     found
 }
@@ -30,8 +35,18 @@ pub fn wait_for<T>(what: &str, limit: Duration, mut find: impl FnMut() -> Option
 pub fn wait_for_ok<T>(what: &str, limit: Duration, find: impl FnMut() -> Result<T, String>) -> T {
     match poll(limit, find) {
         Ok(found) => found,
-        Err(seen) => panic!("timeout: waited {limit:?} for {what}, but {seen}"),
+        Err(seen) => {
+            let message = format!("timeout: waited {limit:?} for {what}, but {seen}");
+            raise(in_vain(what), message)
+        }
     }
+}
+
+/// Returns the finding of a wait. The check is the caller, because each waits for something else.
+#[track_caller]
+fn in_vain(what: &str) -> Finding {
+    let caller = Location::caller();
+    Finding::new(FailureKind::NoProgress).check(caller.file(), caller.line()).waiting(what)
 }
 
 /// Returns the first value of `find`, or its error after `limit`.

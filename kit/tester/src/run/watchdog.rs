@@ -13,11 +13,13 @@
     reason = "waits for a run from outside, on the real clock"
 )]
 
+use std::sync::Arc;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Instant;
 
 use labrt::time::Duration;
-use labrt::{Config, Failure, Run};
+use labrt::{Cause, Config, Failure, Observer, Run};
+use record::{FailureKind, Finding};
 
 /// The course's limit for a test, on the run's clock.
 pub(crate) const TEST_LIMIT: Duration = Duration::from_secs(120);
@@ -26,13 +28,13 @@ pub(crate) const TEST_LIMIT: Duration = Duration::from_secs(120);
 /// servers to shut down on a slow machine.
 const GRACE: Duration = Duration::from_secs(30);
 
-/// Like [`labrt::run`], but also returns if the run hangs. The test may change its limit
+/// Like [`labrt::run_with_cause`], but also returns if the run hangs. The test may change its limit
 /// while it runs.
 pub(crate) fn run(
     limit: impl Fn() -> Duration,
     config: &Config,
     body: impl FnOnce() + Send + 'static,
-) -> Run<()> {
+) -> (Run<()>, Cause) {
     run_within(|| limit() + GRACE, config, body)
 }
 
@@ -40,12 +42,12 @@ fn run_within(
     limit: impl Fn() -> Duration,
     config: &Config,
     body: impl FnOnce() + Send + 'static,
-) -> Run<()> {
+) -> (Run<()>, Cause) {
     let (done, wait) = channel();
     let config = config.clone();
     let runner = std::thread::spawn(move || {
         // Ignore an error: it means that the watchdog no longer waits for this run.
-        let _ = done.send(labrt::run(&config, body));
+        let _ = done.send(labrt::run_with_cause(&config, Observer::default(), body));
     });
     let begin = Instant::now();
     while let Some(left) = limit().checked_sub(begin.elapsed()) {
@@ -62,13 +64,16 @@ fn run_within(
     hanging(limit())
 }
 
-fn hanging(limit: Duration) -> Run<()> {
+fn hanging(limit: Duration) -> (Run<()>, Cause) {
     let mut message = format!("the test hangs: still running after {limit:?}");
+    let mut finding = Finding::new(FailureKind::TimeLimit);
     for line in labrt::describe_waiting_threads() {
         message.push('\n');
         message.push_str(&line);
+        finding = finding.waiting(line.trim());
     }
-    Run::failed(Failure { message, location: None, thread: "watchdog".to_owned(), time: limit })
+    let failure = Failure { message, location: None, thread: "watchdog".to_owned(), time: limit };
+    (Run::failed(failure), Cause::Own(Arc::new(finding)))
 }
 
 #[cfg(test)]
@@ -82,13 +87,13 @@ mod tests {
 
     #[test]
     fn run_that_ends_returns_its_result() {
-        assert_eq!(run(|| TEST_LIMIT, &real(), || ()).result, Ok(()));
+        assert_eq!(run(|| TEST_LIMIT, &real(), || ()).0.result, Ok(()));
     }
 
     #[test]
     fn run_that_hangs_fails_after_the_limit() {
         let (release, hold) = channel::<()>();
-        let run = run_within(
+        let (run, _) = run_within(
             || Duration::from_millis(50),
             &real(),
             move || {

@@ -115,6 +115,7 @@ fn failed_run_leaves_a_complete_bundle() {
     assert!(replay.contains(" -p tester bundles::"), "{replay}");
     let files = [
         "failure.txt",
+        "finding.json",
         "log.txt",
         "notes.txt",
         "servers.txt",

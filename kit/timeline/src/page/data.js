@@ -39,8 +39,10 @@ function readLines() {
 const events = readEvents();
 const lines = readLines();
 const failedAt = (bundle.time_s ?? 0) * 1e9;
+const lastMoment = ({ sent, delivered, answered, ended }) => Math.max(sent, delivered, answered, ended);
 /** The end of the time axis. */
-const end = Math.max(failedAt, events.at(-1)?.t ?? 0, lines.at(-1)?.t ?? 0, 1);
+const end = data.calls.reduce((latest, call) => Math.max(latest, lastMoment(call)),
+  Math.max(failedAt, events.at(-1)?.t ?? 0, lines.at(-1)?.t ?? 0, 1));
 
 /** Writes a time in seconds, with as many digits as the distance to another time needs. */
 function seconds(nanos, step = 1e3) {

@@ -4,69 +4,45 @@ const messages = [];
 
 const range = ({ first, last }) => first === last ? `#${first}` : `#${first}..#${last}`;
 
-/** How a call ends, for the events that end it. */
+/** How a call ends. */
 const ENDS = {
-  __proto__: null,
-  reply: "answered",
-  drop_request: "request lost",
-  drop_reply: "reply lost",
-  dead: "the server died during the call",
-  give_up: "the caller gave up before the reply came",
+  answered: "answered",
+  request_lost: "request lost",
+  reply_lost: "reply lost",
+  server_died: "the server died during the call",
+  gave_up: "the caller gave up before the reply came",
   unreachable: "no server reachable",
 };
 
+/** The messages by the indexes of their calls. */
 const calls = new Map();
-/** The message whose reply each thread has got last. */
-const lastAnswered = new Map();
 /** The entries in the latest AppendEntries of a leader to a peer. */
 const appends = new Map();
 
-/** Adds an event of a call to its message. Returns false for other events. */
+/** Makes the message of a call when it is sent. Returns false for events of other things. */
 function addToMessage(event) {
   const { kind, fields, t } = event;
-  if (kind === "send") {
-    const from = event.server === null ? clientLane(threadName(event.thread)) : serverLane(event.server);
-    const message = {
-      type: "message", t, to: t, from, call: fields.call, target: fields.to === null ? null : serverLane(fields.to),
-      method: "", request: "", reply: "", outcome: "no answer until the end", event,
-    };
-    calls.set(fields.call, message);
-    messages.push(message);
-    return true;
-  }
-  if (kind === "fault_withhold") {
-    Object.assign(lastAnswered.get(event.thread) ?? {}, { outcome: ENDS.drop_reply, lost: true });
-    return true;
-  }
-  const message = calls.get(fields.call);
-  if (kind === "reply") lastAnswered.set(event.thread, message);
-  if (!message) return kind in ENDS || ["request", "response", "deliver"].includes(kind);
-  if (kind === "request") {
-    const [method, ...rest] = fields.text.split(" ");
-    message.method = method;
-    message.request = rest.join(" ");
+  if (kind === "deliver") guessRoles(calls.get(fields.call), t, true);
+  if (kind !== "send") return kind === "deliver";
+  const call = data.calls[fields.call];
+  const [delivered, answered, ended] = [call.delivered, call.answered, call.ended].map((at) => at ?? undefined);
+  const message = {
+    type: "message", t, to: lastMoment(call), call: call.number, event, delivered, answered, ended,
+    from: event.server === null ? clientLane(threadName(event.thread)) : serverLane(event.server),
+    target: call.to === null ? null : serverLane(call.to),
+    method: call.method, request: call.request, reply: call.reply,
+    outcome: ENDS[call.end] ?? "no answer until the end",
+    lost: call.end !== null && call.end !== "answered",
+  };
+  if (delivered > ended) message.outcome += "; the request arrived later";
+  if (answered > ended) message.outcome += "; the server replied later";
+  if (/AppendEntries/.test(call.method)) {
     message.entries = appends.get(`${event.server} ${message.target?.name}`);
-    if (/AppendEntries/.test(method)) message.heartbeat = isHeartbeat(message);
-    else delete message.entries;
-    guessRoles(message, t, false);
-  } else if (kind === "response") {
-    message.reply = fields.text;
-    // Older bundles have the content only after the reply has arrived.
-    if (message.outcome === ENDS.reply) return true;
-    message.answered = t;
-    if (message.ended) message.outcome += "; the server replied later";
-  } else if (kind === "deliver") {
-    message.delivered = t;
-    guessRoles(message, t, true);
-    if (message.ended) message.outcome += "; the request arrived later";
-  } else if (kind in ENDS) {
-    message.ended = t;
-    message.outcome = ENDS[kind];
-    message.lost = kind !== "reply";
-  } else {
-    return false;
+    message.heartbeat = isHeartbeat(message);
   }
-  message.to = Math.max(message.to, t);
+  calls.set(fields.call, message);
+  messages.push(message);
+  guessRoles(message, t, false);
   return true;
 }
 

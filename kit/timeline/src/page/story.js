@@ -38,13 +38,13 @@ const keyOf = ({ fields }) => `${fields.coordinator} ${fields.number}`;
 
 const hasBit = (bits, id) => Math.floor(bits / 2 ** id) % 2 === 1;
 
-/** Names the parties in a set of bits. Bit 47 stands for the clients. */
+/** Names the parties in a set of bits. */
 function partiesOf(bits) {
-  const all = Array.from({ length: 48 }, (_, id) => id);
+  const all = Array.from({ length: data.clients_bit + 1 }, (_, id) => id);
   const has = (id) => hasBit(bits, id);
-  const names = (ids) => ids.map((id) => (id === 47 ? "clients" : `S${id}`)).join(" ");
+  const names = (ids) => ids.map((id) => (id === data.clients_bit ? "clients" : `S${id}`)).join(" ");
   const missing = all.filter((id) => !has(id));
-  if (missing.length > 24) return names(all.filter(has));
+  if (missing.length > all.length / 2) return names(all.filter(has));
   return missing.length ? `all but ${names(missing)}` : "all";
 }
 

@@ -4,12 +4,6 @@
 //! So a report first says what the harness saw. It then names one cause only if the harness
 //! has the evidence, and otherwise lists the possible causes.
 
-/// Returns the line that names one cause. `bughunt` finds `name` in this form, and compares
-/// it with the cause of a planted bug (`docs/bugs.md`).
-pub(super) fn proven(name: &str, evidence: &str) -> String {
-    format!("cause ({name}): {evidence}")
-}
-
 /// Returns the lines that list possible causes.
 pub(super) fn possible<'a>(causes: impl IntoIterator<Item = &'a str>) -> String {
     causes.into_iter().fold("possible causes:".to_owned(), |text, cause| text + "\n- " + cause)

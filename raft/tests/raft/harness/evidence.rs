@@ -83,8 +83,14 @@ impl Evidence {
     }
 
     /// Returns the lines of the report about two commands at an index: what the harness
-    /// knows about them, and the cause or the possible causes.
-    pub(super) fn explain(&self, index: u64, first: Rival, second: Rival) -> Vec<String> {
+    /// knows about them, and the possible causes. If the run has the pattern of Figure 8, returns
+    /// the evidence for it instead of the possible causes.
+    pub(super) fn explain(
+        &self,
+        index: u64,
+        first: Rival,
+        second: Rival,
+    ) -> (Vec<String>, Option<String>) {
         let applied = self.applied.get(&index).copied().unwrap_or_default();
         let (server, n) = (first.server, self.storage.len());
         let terms = first.term.zip(second.term);
@@ -99,11 +105,11 @@ impl Evidence {
                  {without} had not"
             ));
         }
-        if !self.has_cause {
-            let proven = self.figure_8(applied, server, terms);
-            lines.push(proven.unwrap_or_else(|| self.possible(applied, terms)));
+        let figure_8 = self.figure_8(applied, server, terms).filter(|_| !self.has_cause);
+        if !self.has_cause && figure_8.is_none() {
+            lines.push(self.possible(applied, terms));
         }
-        lines
+        (lines, figure_8)
     }
 
     /// Returns whether a majority cannot have saved the command.
@@ -111,7 +117,7 @@ impl Evidence {
         self.storage.len() - applied.without <= self.storage.len() / 2
     }
 
-    /// Names the cause if the run has the pattern of Figure 8: a leader without an entry of
+    /// Returns the evidence if the run has the pattern of Figure 8: a leader without an entry of
     /// its own applied an old entry first, and the entry of a term in between replaced it.
     fn figure_8(
         &self,
@@ -123,12 +129,11 @@ impl Evidence {
         // A service that takes snapshots may apply a command long after its commit.
         let is_proven = first < second && second < led && !self.has_snapshots;
         (is_proven && !self.is_minority(applied)).then(|| {
-            let evidence = format!(
+            format!(
                 "S{server} committed the command of T{first} as the leader of T{led}, without an \
                  entry of T{led}. A leader may count the copies only of entries of its own term \
                  (Figure 8 of the Raft paper)"
-            );
-            causes::proven("old-term-commit", &evidence)
+            )
         })
     }
 
@@ -172,14 +177,15 @@ mod tests {
         }
         evidence.collect(0, 4, &command, idle_term);
         let [first, second] = [0, 1].map(|server| Rival { server, term: Some(terms[server]) });
-        evidence.explain(4, first, second).join("\n")
+        let (lines, figure_8) = evidence.explain(4, first, second);
+        lines.join("\n") + &figure_8.map(|text| format!("\nproven: {text}")).unwrap_or_default()
     }
 
     #[test]
     fn only_the_pattern_of_figure_8_names_a_cause() {
         for storage in ["yyynn", "nnnnn"] {
             let text = explain(storage, [2, 3], Some(4));
-            assert!(text.contains("\ncause (old-term-commit): S0 committed "), "{text}");
+            assert!(text.contains("\nproven: S0 committed "), "{text}");
         }
         for (storage, terms, idle_term, expected) in [
             ("yyynn", [2, 3], None, "less up to date"),
@@ -189,7 +195,7 @@ mod tests {
         ] {
             let text = explain(storage, terms, idle_term);
             let (_, list) = text.split_once("\npossible causes:\n").expect(&text);
-            assert!(list.contains(expected) && !text.contains("cause ("), "{text}");
+            assert!(list.contains(expected) && !text.contains("proven: "), "{text}");
         }
     }
 

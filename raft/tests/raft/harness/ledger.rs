@@ -288,7 +288,7 @@ impl Ledger {
                 "S{i} led T{term}, but restarted from empty storage. A server must save its term, \
                  its vote and its log"
             );
-            self.context.explain(causes::proven("persistence", &evidence));
+            self.context.explain_cause("persistence", &evidence);
             logs.evidence.has_cause = true;
         }
         let log = &mut logs.servers[i];
@@ -356,8 +356,11 @@ impl Ledger {
         let Some(Some((first, agreed))) = logs.agreed.get(index) else { return };
         self.context.explain_in_replay();
         let rival = |server, command| Rival { server, term: self.term_of(index, command) };
-        for line in logs.evidence.explain(index, rival(*first, agreed), rival(server, command)) {
-            self.context.explain(line);
+        let (lines, figure_8) =
+            logs.evidence.explain(index, rival(*first, agreed), rival(server, command));
+        lines.into_iter().for_each(|line| self.context.explain(line));
+        if let Some(evidence) = figure_8 {
+            self.context.explain_cause("old-term-commit", &evidence);
         }
     }
 

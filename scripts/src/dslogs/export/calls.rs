@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, BufRead};
 
-use timeline::Event;
+use record::trace::{self, Calls, End, Event, Stage};
 
 /// Kinds of events that the formats leave out: the wiring of the network, timers, and
 /// details of calls that [`Call`] has.
@@ -55,43 +55,35 @@ pub(crate) enum What {
     Other(String),
 }
 
-/// A call of a server or a client.
-#[derive(Debug, Default)]
+/// A call, with the names of its hosts.
+#[derive(Debug)]
 pub(crate) struct Call {
+    /// What the trace says about it.
+    pub(crate) facts: trace::Call,
     /// The host of the caller.
     pub(crate) from: String,
     /// The called server, if there is a route.
     pub(crate) to: Option<String>,
-    /// The method, such as `Raft.RequestVote`.
-    pub(crate) method: String,
-    /// The arguments.
-    pub(crate) request: String,
-    /// The content of the reply.
-    pub(crate) reply: String,
-    /// When the request was sent, in nanoseconds.
-    pub(crate) sent: u64,
     /// When the request arrived, and when the reply left; without a reply, the last event
     /// of the thread that handles the request.
     pub(crate) handled: Option<[u64; 2]>,
-    /// When and how the call ended at its caller.
-    pub(crate) end: Option<(u64, &'static str)>,
 }
 
 impl Call {
     /// The method, or `call` if the trace does not have it. Viewers need a name.
     pub(crate) fn name(&self) -> &str {
-        if self.method.is_empty() { "call" } else { &self.method }
+        if self.facts.method.is_empty() { "call" } else { &self.facts.method }
     }
 
-    /// The time of the end, or the latest known time of an unfinished call.
-    pub(crate) fn last(&self) -> u64 {
+    /// From the sending to the end, or to the latest known time of an unfinished call.
+    pub(crate) fn times(&self) -> [u64; 2] {
         let handled = self.handled.map(|[_, last]| last);
-        self.end.map(|(t, _)| t).or(handled).unwrap_or(self.sent)
+        [self.facts.sent, self.facts.ended.or(handled).unwrap_or(self.facts.sent)]
     }
 
     /// How the call ended.
     pub(crate) fn outcome(&self) -> &'static str {
-        self.end.map_or("unfinished", |(_, outcome)| outcome)
+        self.facts.end.map_or("unfinished", End::text)
     }
 }
 
@@ -99,9 +91,10 @@ impl Excerpt {
     /// Reads the events that `wanted` accepts.
     pub(crate) fn read(trace: impl BufRead, wanted: impl Fn(u64) -> bool) -> io::Result<Excerpt> {
         let mut run = Excerpt::default();
+        let mut calls = Calls::default();
         // The calls that threads handle.
         let mut handlers = BTreeMap::new();
-        for event in timeline::events(trace, |kind| !LEFT_OUT.contains(&kind)) {
+        for event in trace::events(trace, |kind| !LEFT_OUT.contains(&kind)) {
             let event = event?;
             if !wanted(event.t) {
                 continue;
@@ -114,53 +107,33 @@ impl Excerpt {
             {
                 call.handled.get_or_insert([event.t; 2])[1] = event.t;
             }
-            run.add(&event);
+            let what = match calls.add(&event) {
+                Some((place, stage)) => run.update(&calls.all()[place], stage, &event),
+                // A call that was sent before the wanted part has no sender.
+                None if Calls::knows(&event.kind) => None,
+                None => Some(What::Other(describe(&event))),
+            };
+            run.steps.extend(what.map(|what| Moment { t: event.t, host: host(&event), what }));
         }
         Ok(run)
     }
 
-    fn add(&mut self, event: &Event) {
-        let (t, host) = (event.t, host(event));
-        let number = event.number("call").unwrap_or_default();
-        if event.kind == "send" {
-            let to = event.number("to").map(|to| format!("S{to}"));
-            let call = Call { from: host.clone(), to, sent: t, ..Call::default() };
+    /// Takes over what an event has added to a call. Returns its step, if it is one.
+    fn update(&mut self, facts: &trace::Call, stage: Stage, event: &Event) -> Option<What> {
+        let number = facts.number;
+        if stage == Stage::Sent {
+            let to = facts.to.map(|to| format!("S{to}"));
+            let call = Call { facts: facts.clone(), from: host(event), to, handled: None };
             self.calls.insert(number, call);
-            self.steps.push(Moment { t, host, what: What::Send(number) });
-            return;
+            return Some(What::Send(number));
         }
-        let call = self.calls.get_mut(&number);
-        let text = || event.fields.get("text").and_then(|text| text.as_str()).unwrap_or_default();
-        let what = match event.kind.as_str() {
-            "request" => {
-                if let Some(call) = call {
-                    let (method, request) = text().split_once(' ').unwrap_or((text(), ""));
-                    (call.method, call.request) = (method.to_owned(), request.to_owned());
-                }
-                return;
-            }
-            "response" => {
-                let Some(call) = call else { return };
-                call.reply = text().to_owned();
-                // Older bundles have the content only after the reply has arrived.
-                if call.outcome() == "answered" {
-                    return;
-                }
-                What::Reply(number)
-            }
-            // A call that was sent before the wanted part has no sender.
-            "deliver" if call.is_none() => return,
-            "deliver" => What::Deliver(number),
-            kind => match (outcome(kind), call) {
-                (Some(outcome), Some(call)) => {
-                    call.end = Some((t, outcome));
-                    What::End(number)
-                }
-                (Some(_), None) => return,
-                (None, _) => What::Other(describe(event)),
-            },
-        };
-        self.steps.push(Moment { t, host, what });
+        self.calls.get_mut(&number)?.facts.clone_from(facts);
+        match stage {
+            Stage::Delivered => Some(What::Deliver(number)),
+            Stage::Answered => Some(What::Reply(number)),
+            Stage::Ended => Some(What::End(number)),
+            _ => None,
+        }
     }
 }
 
@@ -171,19 +144,6 @@ fn host(event: &Event) -> String {
         (None, "") => format!("thread-{}", event.thread),
         (None, name) => name.replace(char::is_whitespace, "-"),
     }
-}
-
-/// Returns how a call ends with this kind of event.
-fn outcome(kind: &str) -> Option<&'static str> {
-    Some(match kind {
-        "reply" => "answered",
-        "drop_request" => "request lost",
-        "drop_reply" => "reply lost",
-        "give_up" => "no reply in time",
-        "dead" => "server died",
-        "unreachable" => "no server reachable",
-        _ => return None,
-    })
 }
 
 fn describe(event: &Event) -> String {

@@ -9,6 +9,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Write};
 
+use record::trace::End;
 use serde_json::{Value, json};
 
 use super::calls::{Call, Excerpt, What};
@@ -83,15 +84,15 @@ impl Trace {
 
     /// The span of a call at its caller.
     fn caller(&self, id: u64, call: &Call) -> Value {
-        let mut span = self.span(id, Some(ROOT), CLIENT, call.name(), [call.sent, call.last()]);
+        let mut span = self.span(id, Some(ROOT), CLIENT, call.name(), call.times());
         span["attributes"] = json!([
             attribute("host", &call.from),
             attribute("peer", call.to.as_deref().unwrap_or("none")),
-            attribute("request", &call.request),
-            attribute("reply", &call.reply),
+            attribute("request", &call.facts.request),
+            attribute("reply", &call.facts.reply),
             attribute("outcome", call.outcome()),
         ]);
-        if call.outcome() != "answered" {
+        if call.facts.end != Some(End::Answered) {
             span["status"] = json!({ "code": ERROR, "message": call.outcome() });
         }
         span

@@ -77,11 +77,14 @@ pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
     }
     for (&number, call) in &run.calls {
         let handler = TrackEvent { flow_ids: vec![number], ..event(call.name()) };
-        let about =
-            [("request", &*call.request), ("reply", &call.reply), ("outcome", call.outcome())];
+        let about = [
+            ("request", &*call.facts.request),
+            ("reply", &call.facts.reply),
+            ("outcome", call.outcome()),
+        ];
         let caller =
             TrackEvent { debug_annotations: about.map(annotation).into(), ..handler.clone() };
-        tracks.add_slice(&call.from, "calls", [call.sent, call.last()], caller);
+        tracks.add_slice(&call.from, "calls", call.times(), caller);
         if let (Some(times), Some(server)) = (call.handled, &call.to) {
             tracks.add_slice(server, "handlers", times, handler);
         }

@@ -24,16 +24,22 @@ pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
         let call = |number: &u64| &run.calls[number];
         let text = match &step.what {
             What::Send(number) => {
-                format!("call {number}: {} {}", call(number).method, call(number).request)
+                format!(
+                    "call {number}: {} {}",
+                    call(number).facts.method,
+                    call(number).facts.request
+                )
             }
             What::Deliver(number) => {
                 merge(clock, requests.remove(number));
-                format!("gets call {number}: {}", call(number).method)
+                format!("gets call {number}: {}", call(number).facts.method)
             }
-            What::Reply(number) => format!("replies to call {number}: {}", call(number).reply),
+            What::Reply(number) => {
+                format!("replies to call {number}: {}", call(number).facts.reply)
+            }
             What::End(number) => {
                 let outcome = call(number).outcome();
-                if outcome == "answered" {
+                if !call(number).facts.has_failed() {
                     merge(clock, replies.remove(number));
                 }
                 format!("call {number} ends: {outcome}")

@@ -275,7 +275,11 @@ pub(super) mod tests {
             test("raft", "y_2A", 0.0, 0),
             test("kvraft", "z_3A", 0.0, 0),
         ];
-        let failure = Failure { message: "<no> leader".into(), place: Some("a.rs:1".into()) };
+        let failure = Failure {
+            finding: Default::default(),
+            message: "<no> leader".into(),
+            place: Some("a.rs:1".into()),
+        };
         let run = Run { seed: 3, seconds: None, measured: None, failure: Some(failure) };
         tests[1].tally.run(&run);
         tests[1].tally.failure(Failed::new(run, "LAB_SEED=0x3 cargo test".into()));

@@ -21,7 +21,7 @@ impl Scheduler {
     /// Returns a report if the simulation cannot continue: its time limit has
     /// passed, or some threads wait for each other. Also makes the forks that are due.
     #[cold]
-    pub(super) fn check(&mut self) -> Option<String> {
+    pub(super) fn check(&mut self) -> Option<report::Report> {
         let limit = self.limit.min(self.test_limit);
         if self.now > limit {
             return Some(report::limit(self));

@@ -7,10 +7,14 @@ use std::time::Duration;
 
 use super::activity::{describe_activity, line_of};
 use super::{Scheduler, cycle, jam};
+use crate::cause::{Cause, Waiter};
 use crate::sim::thread_table::Thread;
 
 /// The maximum number of lines about threads in a report.
 const THREADS: usize = 50;
+
+/// The maximum number of threads in the cause of a failure.
+const WAITERS: usize = 10;
 
 /// The number of busiest source lines that a report lists.
 const BUSIEST: usize = 5;
@@ -19,12 +23,18 @@ const BUSIEST: usize = 5;
 /// virtual nanoseconds.
 const LONG_WAIT: u64 = 1_000_000_000;
 
+/// Why a simulation cannot continue, for people and for programs.
+pub(crate) struct Report {
+    pub(crate) message: String,
+    pub(crate) cause: Cause,
+}
+
 pub(super) fn seconds(nanos: u64) -> String {
     format!("{:.6} s", Duration::from_nanos(nanos).as_secs_f64())
 }
 
 /// Reports a deadlock: no thread can run and no timer is set.
-pub(super) fn deadlock(scheduler: &Scheduler) -> String {
+pub(super) fn deadlock(scheduler: &Scheduler) -> Report {
     let what = "every simulated thread waits for another, and no timer is set";
     if let Some(cycle) = cycle::find(scheduler, 0) {
         return lasting_cycle(scheduler, &cycle);
@@ -35,11 +45,11 @@ pub(super) fn deadlock(scheduler: &Scheduler) -> String {
     };
     write_facts(scheduler, &mut text);
     list_threads(scheduler, &mut text);
-    text
+    Report { message: text, cause: Cause::Deadlock(waiters(scheduler.threads.iter())) }
 }
 
 /// Reports that the virtual time limit has passed.
-pub(super) fn limit(scheduler: &Scheduler) -> String {
+pub(super) fn limit(scheduler: &Scheduler) -> Report {
     let whose = if scheduler.test_limit <= scheduler.limit {
         let limit = Duration::from_nanos(scheduler.test_limit);
         format!("the test took longer than {} seconds", limit.as_secs_f64())
@@ -68,7 +78,8 @@ pub(super) fn limit(scheduler: &Scheduler) -> String {
         let _ = writeln!(text, "    {count:>6} {kind} at {file}:{line}");
     }
     list_threads(scheduler, &mut text);
-    text
+    let of_test = scheduler.threads.iter().filter(|thread| thread.server.is_none());
+    Report { message: text, cause: Cause::TimeLimit(waiters(of_test)) }
 }
 
 /// Returns the description of the lock with the most waiting threads.
@@ -84,19 +95,28 @@ pub(super) fn held_locks(scheduler: &Scheduler) -> Vec<String> {
 }
 
 /// Reports threads that wait for each other's mutexes, or for each other's end.
-pub(crate) fn certain_cycle(threads: &[&Thread]) -> String {
-    format!("deadlock: {}", links(threads).join(", and "))
+pub(crate) fn certain_cycle(threads: &[&Thread]) -> Report {
+    let message = format!("deadlock: {}", links(threads).join(", and "));
+    Report { message, cause: Cause::Deadlock(waiters(threads.iter().copied())) }
 }
 
 /// Reports threads that wait for each other through a channel or a call.
-pub(super) fn lasting_cycle(scheduler: &Scheduler, threads: &[&Thread]) -> String {
+pub(super) fn lasting_cycle(scheduler: &Scheduler, threads: &[&Thread]) -> Report {
     let links = links(threads).join(", and\n  ");
     let holds_lock = threads.last().and_then(|last| last.waits_for?.holder()).is_some();
     let advice = if holds_lock { jam::advice(threads[0]) } else { "" };
     let mut text = format!("deadlock: {links}{advice}\n");
     write_facts(scheduler, &mut text);
     list_threads(scheduler, &mut text);
-    text
+    Report { message: text, cause: Cause::Deadlock(waiters(threads.iter().copied())) }
+}
+
+/// Describes the oldest of these threads.
+fn waiters<'a>(threads: impl Iterator<Item = &'a Thread>) -> Vec<Waiter> {
+    let mut threads = Vec::from_iter(threads);
+    threads.sort_by_key(|thread| thread.serial);
+    let waiter = |thread: &Thread| Waiter { server: thread.server, text: describe(thread) };
+    threads.into_iter().take(WAITERS).map(waiter).collect()
 }
 
 /// Says of each thread in a cycle how it waits for the next thread.

@@ -8,13 +8,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
 use labrpc::{ClientEnd, Service};
-use labrt::Failure;
 use labrt::sync::Mutex;
 use labrt::thread::{self, Builder};
 use labrt::time::{Duration, Instant};
+use labrt::{Cause, Failure};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::Death;
 use super::FAMILY;
 use super::arguments::Outgoing;
 use super::host::{MARKER, Offer, START, Start};
@@ -287,8 +288,7 @@ impl Watched {
             lines.iter().for_each(|line| death.message += &format!("\n  {line}"));
         }
         let message = death.message.clone();
-        FAMILY.with(|family| _ = family.death.get_or_insert(death));
-        panic!("{message}");
+        Cause::Own(Arc::new(Death(death))).raise(message);
     }
 }
 
@@ -299,5 +299,5 @@ impl Drop for Watched {
 }
 
 fn cannot_start(error: &io::Error) -> ! {
-    panic!("the system cannot start another process: {error}")
+    crate::fail!(Shortage, "the system cannot start another process: {error}")
 }

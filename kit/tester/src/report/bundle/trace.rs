@@ -47,7 +47,7 @@ pub(super) fn recorder(file: Arc<Shared<TraceFile>>) -> Recorder {
 
 fn line_of(moment: &Moment<'_>) -> String {
     let event = moment.event;
-    let event = timeline::Event {
+    let event = record::trace::Event {
         t: event.nanos,
         thread: event.thread.into(),
         name: moment.name.to_owned(),

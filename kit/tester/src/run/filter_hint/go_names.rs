@@ -11,12 +11,9 @@ pub(super) fn is_go_name(filter: &str) -> bool {
     pairs.any(|pair| pair[0].is_ascii_uppercase() && pair[1].is_ascii_lowercase())
 }
 
-/// Reduces a name to the form that Go and Rust share: `figure82c`. In 2022, some names began
-/// with `For2023Test`.
+/// Reduces the path of a test to the form that Go and Rust share: `figure82c`.
 pub(super) fn letters(name: &str) -> String {
-    let name = leaf(name).replace('_', "").to_lowercase();
-    let name = name.strip_prefix("for2023").unwrap_or(&name);
-    name.strip_prefix("test").unwrap_or(name).to_owned()
+    record::name::normalize(leaf(name))
 }
 
 /// Returns the course's tests that a filter selects.

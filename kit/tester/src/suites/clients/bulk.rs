@@ -9,6 +9,7 @@ use super::harness::Harness;
 use super::history::Calls;
 use super::values::{Brief, first_difference};
 use crate::cluster::node::Node;
+use crate::fail;
 use crate::faults::{Crashes, one_of};
 use crate::randstring;
 use crate::run::amounts::Amount;
@@ -98,8 +99,18 @@ impl Bulk {
     {
         self.share(harness, |client, key, value| match client.fetch(key) {
             Some(found) if found == value => {}
-            Some(found) => panic!("get({}): {}", Brief(key), first_difference(value, &found)),
-            None => panic!("get({}): the key is missing; expected {}", Brief(key), Brief(value)),
+            Some(found) => fail!(
+                WrongResult { key, expected: value, found },
+                "get({}): {}",
+                Brief(key),
+                first_difference(value, &found)
+            ),
+            None => fail!(
+                WrongResult { key, expected: value },
+                "get({}): the key is missing; expected {}",
+                Brief(key),
+                Brief(value)
+            ),
         });
     }
 

@@ -10,6 +10,7 @@ use super::partitioner::{ELECTION_TIMEOUT, Partitioner};
 use crate::cluster::Cluster;
 use crate::cluster::clerk::ClerkEnds;
 use crate::cluster::node::Node;
+use crate::ensure;
 use crate::faults::LateRequests;
 use crate::run::context::{Context, Helper};
 
@@ -155,10 +156,12 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
     #[track_caller]
     pub fn check_log_size(&self, max_raft_state: usize) {
         let (size, factor) = (self.cluster.log_size(), self.log_factor);
-        if size > factor * max_raft_state {
-            let text = format!("logs were not trimmed ({size} > {factor}*{max_raft_state})");
-            self.cluster.context().fatal(text);
-        }
+        let limit = factor * max_raft_state;
+        ensure!(
+            size <= limit,
+            TooCostly { expected: limit, found: size },
+            "logs were not trimmed ({size} > {factor}*{max_raft_state})"
+        );
     }
 
     /// Fails the test if a server has saved a snapshot of more than `limit`
@@ -166,9 +169,11 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
     #[track_caller]
     pub fn check_snapshot_size(&self, limit: usize) {
         let size = self.cluster.snapshot_size();
-        if size > limit {
-            self.cluster.context().fatal(format!("snapshot too large ({size} > {limit})"));
-        }
+        ensure!(
+            size <= limit,
+            TooCostly { expected: limit, found: size },
+            "snapshot too large ({size} > {limit})"
+        );
     }
 
     /// Crashes all servers. A second later, starts and connects all servers.

@@ -30,6 +30,12 @@ pub trait Calls: Default + Send + 'static {
         None
     }
 
+    /// Returns the key of an operation, if the service has keys. `lab explain` follows the key
+    /// of a wrong result.
+    fn key_of(_input: &Self::Input) -> Option<String> {
+        None
+    }
+
     /// Checks whether the history is linearizable.
     fn check(history: &[Operation<Self::Input, Self::Output>], limits: Limits) -> Verdict;
 

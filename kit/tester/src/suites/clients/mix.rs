@@ -12,6 +12,7 @@ use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
 use crate::cluster::node::Node;
+use crate::ensure;
 use crate::faults::one_of;
 use crate::run::amounts::Amount;
 
@@ -119,7 +120,11 @@ where
         for _ in 0..Amount::Clients.up_to(THREADS) {
             let left = TIMEOUT.saturating_sub(begin.elapsed());
             let is_done = self.finished.recv_timeout(left).is_ok();
-            assert!(is_done, "a client still waits for a reply {TIMEOUT:?} after the last fault");
+            ensure!(
+                is_done,
+                NoProgress { waiting: "the reply to a client" },
+                "a client still waits for a reply {TIMEOUT:?} after the last fault"
+            );
         }
         (0..self.load.keys).for_each(|key| self.checker.read(&self.load.key(key)));
     }

@@ -5,9 +5,11 @@ use std::sync::Arc;
 use porcupine::{
     Limits, Model, Operation, Page, Report, Verdict, check_operations_verbose, explain,
 };
+use record::bundle::{self, Operation as Shown};
 
 use super::faults::annotations;
-use super::shown::{self, Shown};
+use super::history::Calls;
+use super::shown;
 use crate::faults::fault_log::Incident;
 use crate::run::shared::Shared;
 
@@ -27,11 +29,14 @@ impl CheckedPage {
         &self,
         history: &'a [Operation<I, O>],
     ) -> Vec<&'a Operation<I, O>> {
-        let misfits = self.operations.iter().filter(|shown| shown.verdict == "misfit");
-        let find = |shown: &Shown| {
-            history.iter().find(|one| (one.client, one.call) == (shown.client, shown.call))
-        };
-        misfits.filter_map(find).collect()
+        self.operations.iter().filter_map(|shown| misfit(shown, history)).collect()
+    }
+
+    /// Gives the operations that fit no order their keys.
+    pub(super) fn add_keys<R: Calls>(&mut self, history: &[Operation<R::Input, R::Output>]) {
+        for shown in &mut self.operations {
+            shown.key = misfit(shown, history).and_then(|one| R::key_of(&one.input));
+        }
     }
 
     /// Marks a write whose value a result has too often, and adds a line to the reason.
@@ -41,6 +46,14 @@ impl CheckedPage {
         }
         self.reason = self.reason.take().map(|reason| format!("{reason}\n{line}"));
     }
+}
+
+/// If an operation fits no order, finds it in the history.
+fn misfit<'a, I, O>(shown: &Shown, history: &'a [Operation<I, O>]) -> Option<&'a Operation<I, O>> {
+    if shown.verdict != bundle::Verdict::Misfit {
+        return None;
+    }
+    history.iter().find(|one| (one.client, one.call) == (shown.client, shown.call))
 }
 
 /// What the page of a history shows in addition to the history: the name of the

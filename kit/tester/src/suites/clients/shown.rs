@@ -1,25 +1,10 @@
 //! The operations of a history as the bundle's timeline shows them.
 
 use porcupine::{Model, Operation, Report, Verdict};
-use serde::Serialize;
+use record::bundle::{self, Operation as Shown};
 
 /// The number of characters that the timeline shows of an operation.
 const LONGEST: usize = 200;
-
-/// An operation with its verdict; `docs/bundle.md` describes the fields.
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct Shown {
-    pub(super) client: usize,
-    /// Operations in different partitions, such as keys, do not affect each other.
-    partition: usize,
-    pub(super) call: i64,
-    ret: i64,
-    text: String,
-    pub(super) verdict: &'static str,
-    /// Whether a wrong result has the value of this write too often.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) doubled: bool,
-}
 
 /// Returns the operations of a checked history, in the order of their calls.
 pub(super) fn operations<M: Model>(
@@ -34,24 +19,24 @@ pub(super) fn operations<M: Model>(
         all.extend(part.operations.iter().map(|&position| {
             let Operation { client, input, call, output, ret } = &history[position];
             let verdict = match part.verdict {
-                Verdict::Ok => "ok",
-                Verdict::Unknown => "unknown",
-                Verdict::Illegal if !unplaced.contains(&position) => "ok",
+                Verdict::Ok => bundle::Verdict::Ok,
+                Verdict::Unknown => bundle::Verdict::Unknown,
+                Verdict::Illegal if !unplaced.contains(&position) => bundle::Verdict::Ok,
                 // It began before any other remaining operation ended. So it could come
                 // next, but the model does not allow it.
-                Verdict::Illegal if Some(*call) <= first_end => "misfit",
-                Verdict::Illegal => "later",
+                Verdict::Illegal if Some(*call) <= first_end => bundle::Verdict::Misfit,
+                Verdict::Illegal => bundle::Verdict::Later,
             };
-            let text = model.describe_operation(input, output).chars().take(LONGEST).collect();
-            let (client, call, ret) = (*client, *call, *ret);
-            Shown { client, partition, call, ret, text, verdict, doubled: false }
+            let mut shown = Shown::default();
+            shown.client = *client;
+            shown.partition = partition;
+            shown.call = *call;
+            shown.ret = *ret;
+            shown.text = model.describe_operation(input, output).chars().take(LONGEST).collect();
+            shown.verdict = verdict;
+            shown
         }));
     }
     all.sort_by_key(|operation| operation.call);
     all
-}
-
-/// Returns the contents of `operations.json`.
-pub(super) fn json(operations: &[Shown]) -> Vec<u8> {
-    serde_json::to_vec(operations).expect("numbers and strings serialize to JSON")
 }

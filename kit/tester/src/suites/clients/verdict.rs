@@ -8,10 +8,11 @@ use std::sync::Arc;
 
 use labrt::Clock;
 use porcupine::{Limits, Verdict};
+use record::bundle::{self, OPERATIONS, Operation};
+use record::{FailureKind, Finding};
 
 use super::history::{Calls, History};
 use super::page::{CheckedPage, Frame};
-use super::shown;
 use crate::run::context::Context;
 use crate::run::options::RunOptions;
 use crate::run::post_run::CheckResult;
@@ -37,18 +38,18 @@ pub(super) fn check_at_end<R: Calls>(context: &Context, history: &Arc<History<R>
     let checked = Arc::clone(&operations);
     context.attach("history.html", move || {
         let CheckedPage { html, operations, .. } = shown.page();
-        checked.with(|checked| *checked = shown::json(&operations));
+        checked.with(|checked| *checked = Operation::file(&operations));
         html
     });
     // Attachments are written in order, so the check for the page has given the verdicts.
-    context.attach(timeline::bundle::OPERATIONS, move || operations.get());
+    context.attach(OPERATIONS, move || operations.get());
     if R::log(&[]).is_some() {
         let history = Arc::clone(history);
         let log = move || history.with_operations(R::log).expect("the format exists");
         context.attach("history.edn", log);
     }
     let test = context.clone();
-    context.post_run_check(move || view.check(&test));
+    context.post_run_check_with(move || view.check(&test));
 }
 
 /// A history, read after its run.
@@ -71,8 +72,10 @@ impl<R: Calls> View<R> {
     }
 
     /// Checks whether the history is linearizable.
-    fn check(&self, context: &Context) -> CheckResult {
-        match self.history.with_operations(|history| R::check(history, self.limits())) {
+    fn check(&self, context: &Context) -> (CheckResult, Finding) {
+        let mut finding = Finding::new(FailureKind::WrongHistory);
+        let result = match self.history.with_operations(|history| R::check(history, self.limits()))
+        {
             Verdict::Ok => CheckResult::Passed,
             Verdict::Unknown => CheckResult::Unknown(
                 "info: linearizability check timed out, assuming history is ok".to_owned(),
@@ -82,7 +85,9 @@ impl<R: Calls> View<R> {
                 CheckResult::Failed(ILLEGAL.to_owned())
             }
             Verdict::Illegal => {
-                let CheckedPage { html, reason, .. } = self.page();
+                let CheckedPage { html, reason, operations } = self.page();
+                finding.operations = first_misfits(operations);
+                finding.key = finding.operations.first().and_then(|first| first.key.clone());
                 let line = match context.keeps_bundle() {
                     true => "info: history.html in the bundle shows the history".to_owned(),
                     false => save(&html),
@@ -91,13 +96,28 @@ impl<R: Calls> View<R> {
                 let reason = reason.map(|reason| format!("\n{reason}")).unwrap_or_default();
                 CheckResult::Failed(format!("{ILLEGAL}{reason}"))
             }
-        }
+        };
+        (result, finding)
     }
 
     /// Checks the history and returns the HTML page that shows it.
     fn page(&self) -> CheckedPage {
-        self.history.with_operations(|history| R::page(history, self.limits(), &self.frame))
+        self.history.with_operations(|history| {
+            let mut page = R::page(history, self.limits(), &self.frame);
+            page.add_keys::<R>(history);
+            page
+        })
     }
+}
+
+/// Returns the operations that fit no order, in the order of their returns. Several partitions
+/// may have some, but the message is about the first.
+fn first_misfits(mut operations: Vec<Operation>) -> Vec<Operation> {
+    operations.retain(|one| one.verdict == bundle::Verdict::Misfit);
+    let first = operations.iter().map(|one| one.partition).min();
+    operations.retain(|one| Some(one.partition) == first);
+    operations.sort_by_key(|one| one.ret);
+    operations
 }
 
 /// Writes a page to a temporary file, and returns the line that names the file.

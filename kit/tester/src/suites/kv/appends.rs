@@ -3,6 +3,8 @@
 
 use std::fmt::Write;
 
+use crate::ensure;
+
 /// Returns the `j`-th element that client `client` appends: `x <client> <j> y`.
 pub(super) fn element(client: usize, j: usize) -> String {
     format!("x {client} {j} y")
@@ -37,21 +39,24 @@ pub fn check_clnt_appends(client: usize, value: &str, count: usize) {
     let mut positions: Vec<Option<usize>> = vec![None; count];
     for (position, j) in elements(client, value).filter(|&(_, j)| j < count) {
         let earlier = positions[j].replace(position);
-        assert!(
+        ensure!(
             earlier.is_none(),
+            WrongResult { client, expected: element(client, j), found: value },
             "duplicate element {:?} of client {client} in append result:\n{value}",
             element(client, j)
         );
     }
     let mut last = None;
     for (j, position) in positions.into_iter().enumerate() {
-        assert!(
+        ensure!(
             position.is_some(),
+            WrongResult { client, expected: element(client, j), found: value },
             "missing element {:?} of client {client} in append result:\n{value}",
             element(client, j)
         );
-        assert!(
+        ensure!(
             position > last,
+            WrongResult { client, expected: element(client, j), found: value },
             "wrong order for element {:?} of client {client} in append result:\n{value}",
             element(client, j)
         );

@@ -56,6 +56,10 @@ impl Calls for KvCalls {
         Some(bytes)
     }
 
+    fn key_of(input: &KvInput) -> Option<String> {
+        Some(input.key().to_string())
+    }
+
     fn check(history: &[Operation<KvInput, KvOutput>], limits: Limits) -> Verdict {
         ReadAwareKvModel::check(history, limits)
     }

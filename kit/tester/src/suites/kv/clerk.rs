@@ -6,6 +6,7 @@ use porcupine::kv::{KvInput, KvOutput};
 use super::calls::Client;
 use crate::clients::values::{Brief, first_difference};
 use crate::clients::{RandomCalls, Store};
+use crate::ensure;
 
 /// The trait of a lab's clerk. A test makes one call at a time on a clerk.
 pub trait Clerk: Send + Sync + 'static {
@@ -100,12 +101,12 @@ impl<C: Clerk> Client<C> {
     #[track_caller]
     pub fn check(&self, key: &str, value: &str) {
         let found = self.get(key);
-        if found != value {
-            let difference = first_difference(value, &found);
-            self.context().fatal(format!(
-                "get({key:?}): expected:\n{value}\nreceived:\n{found}\n{difference}"
-            ));
-        }
+        ensure!(
+            found == value,
+            WrongResult { key, expected: value, found },
+            "get({key:?}): expected:\n{value}\nreceived:\n{found}\n{}",
+            first_difference(value, &found)
+        );
     }
 }
 

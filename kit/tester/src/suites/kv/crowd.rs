@@ -8,6 +8,7 @@ use labrt::time::Duration;
 use super::calls::{Harness, Mix};
 use super::clerk::Clerk;
 use crate::cluster::node::Node;
+use crate::ensure;
 use crate::run::context::Helper;
 
 /// The number of clients that write once. A server with a mistake may remember
@@ -45,8 +46,9 @@ pub fn crowd<N: Node, C: Clerk>(harness: &Harness<N, C>) {
         let _ = replied.send(());
     });
     for waiting in (1..=CROWD).rev() {
-        assert!(
+        ensure!(
             replies.recv_timeout(PATIENCE).is_ok(),
+            NoProgress { key: "crowd", waiting: "the reply to a put" },
             "{waiting} of {CROWD} clients wait, and none has got a reply for {PATIENCE:?}: \
              perhaps their retries arrive faster than the servers execute them"
         );

@@ -13,6 +13,7 @@ use crate::clients::ELECTION_TIMEOUT;
 use crate::clients::values::first_difference;
 use crate::cluster::node::Node;
 use crate::cluster::wiring::Net;
+use crate::ensure;
 use crate::run::amounts::Amount;
 use crate::run::context::Helper;
 
@@ -185,7 +186,7 @@ impl<C: Clerk> Worker<'_, C> {
             let new = element(self.number, self.appended);
             let before = self.client.append(&key, &new);
             if !random {
-                self.check_before(before.as_deref(), &new);
+                self.check_before(&key, before.as_deref(), &new);
                 self.last.push_str(&new);
             }
             self.appended += 1;
@@ -198,8 +199,9 @@ impl<C: Clerk> Worker<'_, C> {
             let value = self.client.get(&key);
             if !random {
                 let last = &self.last;
-                assert!(
+                ensure!(
                     value == *last,
+                    WrongResult { key, client: self.number, expected: last, found: value },
                     "get wrong value, key {key}, wanted:\n{last}\ngot:\n{value}\n{}",
                     first_difference(last, &value)
                 );
@@ -209,15 +211,17 @@ impl<C: Clerk> Worker<'_, C> {
 
     /// Checks that the value before an append has the client's previous element
     /// and lacks the new element. Not every lab returns this value.
-    fn check_before(&self, before: Option<&str>, new: &str) {
+    fn check_before(&self, key: &str, before: Option<&str>, new: &str) {
         let Some(before) = before else { return };
         let previous = self.appended.checked_sub(1).map(|j| element(self.number, j));
-        assert!(
+        ensure!(
             previous.is_none_or(|previous| before.contains(&previous)),
+            WrongResult { key, client: self.number, found: before },
             "the value before the append of {new:?} lacks the client's previous element:\n{before}"
         );
-        assert!(
+        ensure!(
             !before.contains(new),
+            WrongResult { key, client: self.number, found: before },
             "the value before the append of {new:?} already contains it:\n{before}"
         );
     }
@@ -237,8 +241,9 @@ pub fn append_to_one_key<N: Node, C: Clerk>(harness: &Harness<N, C>) {
         for j in 0..appends {
             let new = element(number, j);
             let before = client.append("k", &new).unwrap_or_default();
-            assert!(
+            ensure!(
                 !before.contains(&new),
+                WrongResult { key: "k", client: number, found: before },
                 "the value before the append of {new:?} already contains it:\n{before}"
             );
         }

@@ -3,6 +3,7 @@
 
 use super::calls::Client;
 use super::clerk::Clerk;
+use crate::{ensure, ensure_eq};
 
 /// The key on which [`PutHash::detect`] tries the hash. No test uses it.
 const PROBE: &str = "probe";
@@ -28,7 +29,11 @@ impl<C: Clerk> PutHash<C> {
         let mut value = "old".to_owned();
         client.put(PROBE, &value);
         PutHash { call, is_fnv1a: false }.write(client, PROBE, "text", &mut value);
-        assert!(!value.contains("text"), "put_hash has written no hash, but {value:?}");
+        ensure!(
+            !value.contains("text"),
+            WrongResult { key: PROBE, found: value },
+            "put_hash has written no hash, but {value:?}"
+        );
         let is_fnv1a = value == hash("old", "text");
         if !is_fnv1a {
             let warning = "put_hash does not use FNV-1a, so the test cannot compute the values";
@@ -46,13 +51,19 @@ impl<C: Clerk> PutHash<C> {
     pub fn write(&self, client: &Client<C>, key: &str, text: &str, value: &mut String) {
         let before = (self.call)(client.clerk(), key, text);
         client.context().add_op();
-        assert_eq!(before, *value, "the old value that put_hash({key:?}, {text:?}) returns");
+        ensure_eq!(
+            before,
+            *value,
+            WrongResult { key },
+            "the old value that put_hash({key:?}, {text:?}) returns"
+        );
         *value = match self.is_fnv1a {
             true => hash(&before, text),
             false => client.get(key),
         };
-        assert!(
+        ensure!(
             self.is_fnv1a || *value != before,
+            WrongResult { key, found: value },
             "put_hash({key:?}, {text:?}) has written no hash: the value is still {before:?}"
         );
     }

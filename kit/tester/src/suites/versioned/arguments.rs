@@ -2,6 +2,7 @@
 
 use super::calls::Client;
 use super::clerk::{Clerk, KvError};
+use crate::{ensure, ensure_eq};
 
 /// Checks that an empty string is a key and a value like every other, and that a put
 /// changes nothing if it names a version that the key does not have yet. The keys "" and
@@ -10,14 +11,24 @@ use super::clerk::{Clerk, KvError};
 pub fn check_unusual_arguments<C: Clerk>(client: &Client<C>) {
     for key in ["", "k"] {
         for version in [1, 2, u64::MAX] {
-            assert_eq!(client.put(key, "early", version), Err(KvError::NoKey));
+            let result = client.put(key, "early", version);
+            ensure_eq!(
+                result,
+                Err(KvError::NoKey),
+                WrongResult { key },
+                "put({key:?}, .., {version})"
+            );
         }
-        assert_eq!(client.put(key, "", 0), Ok(()));
+        ensure_eq!(client.put(key, "", 0), Ok(()), WrongResult { key }, "put({key:?}, .., 0)");
         for version in [2, 3, u64::MAX] {
             let result = client.put(key, "early", version);
             // The clerk may have sent the put to more than one server.
             let is_refused = matches!(result, Err(KvError::WrongVersion | KvError::Maybe));
-            assert!(is_refused, "put({key:?}, .., {version}) returns {result:?} at version 1");
+            ensure!(
+                is_refused,
+                WrongResult { key, found: result },
+                "put({key:?}, .., {version}) returns {result:?} at version 1"
+            );
         }
         client.check(key, "", 1);
     }

@@ -24,6 +24,10 @@ impl Calls for VersionedCalls {
     /// A repeated put finds a new version, and gets an error.
     const KNOWS_REPEATS: bool = false;
 
+    fn key_of(input: &VersionedInput) -> Option<String> {
+        Some(input.key().to_string())
+    }
+
     fn check(history: &[Operation<VersionedInput, VersionedOutput>], limits: Limits) -> Verdict {
         ReadAwareVersionedModel::check(history, limits)
     }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::calls::Client;
 use crate::clients::values::Brief;
 use crate::clients::{RandomCalls, Store};
+use crate::{ensure, fail};
 
 /// The reason why a call has no result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,7 +68,7 @@ macro_rules! versioned_clerk {
                     <$error>::NoKey => $crate::versioned::KvError::NoKey,
                     <$error>::WrongVersion => $crate::versioned::KvError::WrongVersion,
                     <$error>::Maybe => $crate::versioned::KvError::Maybe,
-                    other => panic!("the clerk returns {other:?}, which only a server may return"),
+                    other => $crate::fail!(WrongResult { found: other }, "the clerk returns {other:?}, which only a server may return"),
                 }
             }
         }
@@ -140,9 +141,8 @@ impl<C: Clerk> Client<C> {
             match self.put(key, value, version) {
                 Ok(()) => return version + 1,
                 Err(KvError::WrongVersion | KvError::Maybe) => version += 1,
-                Err(KvError::NoKey) => {
-                    let text = format!("put({key:?}, .., {version}): {}", KvError::NoKey);
-                    self.context().fatal(text);
+                Err(found @ KvError::NoKey) => {
+                    fail!(WrongResult { key, found }, "put({key:?}, .., {version}): {found}")
                 }
             }
         }
@@ -152,12 +152,12 @@ impl<C: Clerk> Client<C> {
     #[track_caller]
     pub fn check(&self, key: &str, value: &str, version: u64) {
         let found = self.get(key);
-        if found.as_ref().map(|(value, version)| (value.as_str(), *version)) != Ok((value, version))
-        {
-            self.context().fatal(format!(
-                "get({key:?}): expected {value:?} at version {version}, received {found:?}"
-            ));
-        }
+        let expected = (value, version);
+        ensure!(
+            found.as_ref().map(|(value, version)| (value.as_str(), *version)) == Ok(expected),
+            WrongResult { key, expected, found },
+            "get({key:?}): expected {value:?} at version {version}, received {found:?}"
+        );
     }
 }
 
@@ -174,7 +174,11 @@ impl<C: Clerk> Store for Client<C> {
     fn create(&self, key: &str, value: &str) {
         // `Maybe` is as good as success, because no other client writes the key.
         let result = self.put(key, value, 0);
-        assert!(matches!(result, Ok(()) | Err(KvError::Maybe)), "put({key:?}, .., 0): {result:?}");
+        ensure!(
+            matches!(result, Ok(()) | Err(KvError::Maybe)),
+            WrongResult { key, found: result },
+            "put({key:?}, .., 0): {result:?}"
+        );
     }
 
     fn fetch(&self, key: &str) -> Option<String> {

@@ -10,6 +10,7 @@ use super::clerk::{Clerk, KvError};
 use crate::cluster::node::Node;
 use crate::run::amounts::Amount;
 use crate::run::context::Helper;
+use crate::{ensure, fail};
 
 /// The numbers of puts of some clients, by result.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -43,8 +44,9 @@ impl Puts {
         let version = client.get(key).map_or(0, |(_, version)| version);
         let Puts { ok, maybe } = self;
         let most = if is_exact { ok } else { ok + maybe };
-        assert!(
+        ensure!(
             (ok..=most).contains(&version),
+            WrongResult { key, expected: ok..=most, found: version },
             "{key:?} has version {version} after {ok} puts that succeeded and {maybe} that may have"
         );
     }
@@ -92,11 +94,18 @@ fn put_once<C: Clerk>(client: &Client<C>, number: usize, key: &str, version: &mu
         let value = format!("client {number}, version {version}");
         let result = client.put(key, &value, *version);
         if result == Err(KvError::NoKey) {
-            panic!("put({key:?}, .., {version}): {}", KvError::NoKey);
+            fail!(
+                WrongResult { key, client: number, found: result },
+                "put({key:?}, .., {version}): {}",
+                KvError::NoKey
+            );
         }
-        let (found, now) = client.get(key).unwrap_or_else(|error| panic!("get({key:?}): {error}"));
-        assert!(
+        let (found, now) = client.get(key).unwrap_or_else(|error| {
+            fail!(WrongResult { key, client: number, found: error }, "get({key:?}): {error}")
+        });
+        ensure!(
             result != Ok(()) || now != *version + 1 || found == value,
+            WrongResult { key, client: number, expected: value, found },
             "{key:?} has the value {found:?} at version {now}, but this client has put {value:?}"
         );
         *version = now;

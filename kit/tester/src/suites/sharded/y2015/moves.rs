@@ -8,6 +8,7 @@ use labrt::thread::sleep;
 use labrt::time::Instant;
 
 use super::{SERVERS, Service, ms};
+use crate::ensure;
 use crate::kv::{Clerk, Client, PutHash};
 use crate::sharded::gid;
 use crate::{Cluster, Node, randstring};
@@ -132,8 +133,9 @@ pub fn shards_move<N: Node, C: Clerk>(service: &Service<N, C>) {
     let left = || ms(10_000).saturating_sub(begin.elapsed());
     let count = std::iter::from_fn(|| finds.recv_timeout(left()).ok()).count();
     sleep(left());
-    assert!(
+    ensure!(
         count > SHARDS / 3 && count < 2 * (SHARDS / 3),
+        WrongResult { expected: 4..=5, found: count },
         "{count} keys work without group 0, expected 4 or 5"
     );
 }

@@ -1,9 +1,12 @@
 //! The format of a failure bundle, for all programs that write or read one.
-//! `docs/bundle.md` describes it. A line of the trace is an [`Event`](crate::Event).
+//! `docs/bundle.md` describes it. A line of the trace is an [`Event`](crate::trace::Event).
 
 use std::io::{self, ErrorKind};
+use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+
+use crate::{Finding, earlier};
 
 /// The version of the format.
 pub const FORMAT: u32 = 1;
@@ -12,11 +15,13 @@ pub const FORMAT: u32 = 1;
 pub const FACTS: &str = "bundle.json";
 /// The file with the failure report.
 pub const FAILURE: &str = "failure.txt";
+/// The file with the [`Finding`].
+pub const FINDING: &str = "finding.json";
 /// The file with the debug lines.
 pub const LOG: &str = "log.txt";
-/// The file with the operations of the clients.
+/// The file with the clients' [`Operation`]s.
 pub const OPERATIONS: &str = "operations.json";
-/// The file with the [`Page`](crate::Page).
+/// The file with the page that shows the other files.
 pub const PAGE: &str = "timeline.html";
 /// The file with the last state of each server.
 pub const SERVERS: &str = "servers.txt";
@@ -98,5 +103,74 @@ impl Facts {
         let mut facts = serde_json::json!(self);
         facts.as_object_mut().expect("a struct is an object").retain(|_, value| !value.is_null());
         format!("{facts:#}\n")
+    }
+}
+
+/// An operation of a client: an entry of `operations.json`. Times are in nanoseconds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Operation {
+    /// The number of the client.
+    pub client: usize,
+    /// Operations in different partitions, such as keys, do not affect each other.
+    pub partition: usize,
+    /// The time of the call.
+    pub call: i64,
+    /// The time of the return.
+    pub ret: i64,
+    /// The operation and its result, for people.
+    pub text: String,
+    /// What the checker has found.
+    pub verdict: Verdict,
+    /// Whether a wrong result has the value of this write too often.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub doubled: bool,
+    /// The key of a misfit, if the service has keys.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+}
+
+/// What the check of a history has found about an operation.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Verdict {
+    /// There is an order in which the operation is correct.
+    Ok,
+    /// The operation could come next, but fits no order.
+    Misfit,
+    /// The operation comes after a misfit.
+    Later,
+    /// The checker has given up.
+    #[default]
+    #[serde(other)]
+    Unknown,
+}
+
+impl Operation {
+    /// Returns the contents of `operations.json`.
+    pub fn file(operations: &[Operation]) -> Vec<u8> {
+        serde_json::to_vec(operations).expect("numbers and strings serialize to JSON")
+    }
+
+    /// Reads the operations of a bundle. Most bundles have none.
+    pub fn read(bundle: &Path) -> Vec<Operation> {
+        let text = std::fs::read(bundle.join(OPERATIONS)).unwrap_or_default();
+        serde_json::from_slice(&text).unwrap_or_default()
+    }
+}
+
+impl Finding {
+    /// Returns the contents of `finding.json`.
+    pub fn file(&self) -> String {
+        serde_json::to_string_pretty(self).expect("numbers and strings serialize to JSON") + "\n"
+    }
+
+    /// Reads the finding of a bundle with these facts.
+    pub fn read(bundle: &Path, facts: &Facts) -> Finding {
+        let text = std::fs::read(bundle.join(FINDING)).unwrap_or_default();
+        let message = facts.message.as_deref().unwrap_or_default();
+        serde_json::from_slice(&text).unwrap_or_else(|_| earlier::finding(message))
     }
 }

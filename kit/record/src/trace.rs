@@ -1,9 +1,17 @@
 //! The events in a bundle's `trace.jsonl`.
 
+mod calls;
+
 use std::io::{self, BufRead};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+
+pub use calls::{Call, Calls, End, Stage};
+
+/// Events of faults have sets of bits, with one bit for each server. This bit stands for the
+/// clients.
+pub const CLIENTS_BIT: usize = 47;
 
 /// An event of a run; `docs/bundle.md` lists the kinds of events. A program that writes
 /// events chooses its own type `F` for their fields.
@@ -44,6 +52,11 @@ impl Event {
     pub fn number(&self, field: &str) -> Option<u64> {
         self.fields.get(field)?.as_u64()
     }
+
+    /// Returns the text in a field.
+    pub fn text(&self, field: &str) -> Option<&str> {
+        self.fields.get(field)?.as_str()
+    }
 }
 
 /// Returns the events of a trace whose kinds `wanted` accepts. Skips lines that are
@@ -65,7 +78,7 @@ pub fn events(
 }
 
 /// Returns the kind of event in a line, without parsing the rest of the line.
-pub(crate) fn kind_of(line: &str) -> Option<&str> {
+pub fn kind_of(line: &str) -> Option<&str> {
     // In a text, JSON escapes the quotes, so this is the field.
     let (_, rest) = line.split_once("\"kind\":\"")?;
     rest.split('"').next()

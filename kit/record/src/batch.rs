@@ -1,0 +1,135 @@
+//! The runs that one command has made of one test. `cargo test` and dstest keep them, and
+//! `lab status` adds them up.
+
+#![expect(clippy::disallowed_types, reason = "files have real times")]
+
+use std::path::PathBuf;
+use std::time::SystemTime;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Finding, earlier};
+
+/// dstest's file in Cargo's target folder: a list of batches.
+pub const OF_DSTEST: &str = "dstest.json";
+
+/// The tester's folder in Cargo's build folder. Each line of its files is a batch.
+pub const OF_TESTER: &str = "lab-runs";
+
+/// The runs that one command has made of one test.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Batch {
+    /// The tested code has all changes before this time. Earlier versions kept the end instead.
+    #[serde(alias = "ended")]
+    pub began: SystemTime,
+    /// Workspaces can share a target folder. Files of earlier versions name no workspace.
+    pub workspace: Option<PathBuf>,
+    /// The package of the test.
+    pub package: String,
+    /// The path of the test in its binary.
+    pub test: String,
+    /// Finished runs.
+    pub runs: u64,
+    /// Failed runs.
+    pub failed: u64,
+    /// Checks without a result.
+    #[serde(default)]
+    pub unknown: u64,
+    /// Lab seconds per run.
+    pub virtual_s: Mean,
+    /// Requests per run.
+    pub rpcs: Mean,
+    /// The first failed run, if there is one.
+    pub failures: Vec<Failure>,
+}
+
+/// A figure of a run, on average.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Mean {
+    /// The arithmetic mean.
+    pub mean: f64,
+}
+
+/// A failed run.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Failure {
+    /// The seed, in hexadecimal.
+    pub seed: String,
+    /// The message.
+    pub message: String,
+    /// The file, line and column of the failure.
+    pub place: Option<String>,
+    /// The command that repeats the run.
+    pub replay: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    finding: Option<Finding>,
+}
+
+impl Batch {
+    /// Creates a batch without runs.
+    pub fn new(began: SystemTime, package: &str, test: &str) -> Self {
+        Batch {
+            began,
+            workspace: None,
+            package: package.to_owned(),
+            test: test.to_owned(),
+            runs: 0,
+            failed: 0,
+            unknown: 0,
+            virtual_s: Mean::default(),
+            rpcs: Mean::default(),
+            failures: Vec::new(),
+        }
+    }
+
+    /// Returns the line for the tester's folder, or `None` if JSON cannot hold the workspace's path.
+    pub fn line(&self) -> Option<String> {
+        serde_json::to_string(self).ok().map(|json| json + "\n")
+    }
+
+    /// Returns the batches in a file of the tester. Leaves out what is damaged, such as half a
+    /// line of a killed test.
+    pub fn of_lines(text: &[u8]) -> impl Iterator<Item = Batch> {
+        text.split(|&byte| byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok())
+    }
+}
+
+impl Failure {
+    /// Describes a failed run by the first line of its message.
+    pub fn new(
+        seed: u64,
+        message: &str,
+        place: Option<String>,
+        replay: String,
+        finding: Finding,
+    ) -> Self {
+        let message = message.lines().next().unwrap_or_default().to_owned();
+        Failure { seed: format!("{seed:#x}"), message, place, replay, finding: Some(finding) }
+    }
+
+    /// Returns the kind of the failure, and its witnesses.
+    pub fn finding(&self) -> Finding {
+        self.finding.clone().unwrap_or_else(|| earlier::finding(&self.message))
+    }
+
+    /// Returns the first line of the message, and the place.
+    pub fn headline(&self) -> String {
+        let place = self.place.as_ref().map(|place| format!(" (at {place})"));
+        self.message.lines().next().unwrap_or_default().to_owned() + &place.unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_line_keeps_its_bytes_and_half_a_line_is_left_out() {
+        let sample = include_str!("batch.jsonl");
+        let text = format!("{sample}{}", &sample[..90]);
+        let lines = Vec::from_iter(Batch::of_lines(text.as_bytes()).filter_map(|it| it.line()));
+        assert_eq!(lines, [sample]);
+    }
+}

@@ -1,0 +1,221 @@
+//! The kind of a failure, and what its check knew.
+
+use std::fmt::{Debug, Display};
+
+use serde::{Deserialize, Serialize};
+
+use crate::bundle::Operation;
+
+/// The number of characters that a finding keeps at each end of a value.
+const KEPT: usize = 200;
+
+/// How a run has failed. In JSON, the names are in snake case.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FailureKind {
+    /// A client, a service or a job has got a wrong result.
+    WrongResult,
+    /// The history of the clients is not linearizable.
+    WrongHistory,
+    /// Servers contradict each other, such as two leaders of one term.
+    Disagreement,
+    /// A server has done what its protocol forbids, such as a commit without a majority.
+    Violation,
+    /// Something that must happen has not happened in time.
+    NoProgress,
+    /// A thread or an object of a server is still there long after its kill.
+    OutlivesKill,
+    /// The servers need too many calls or bytes, or too much memory or time.
+    TooCostly,
+    /// A plain assertion of a test has failed.
+    Assertion,
+    /// The code under test has panicked.
+    Panic,
+    /// The run has reached a `todo!`.
+    Todo,
+    /// Threads wait for each other.
+    Deadlock,
+    /// The test has not ended within its limit, on the run's clock.
+    TimeLimit,
+    /// More threads are alive than a simulation allows.
+    TooManyThreads,
+    /// A thread computes, blocks or recurses without end, outside the simulator's control.
+    Stuck,
+    /// Two runs of one seed differ.
+    NotDeterministic,
+    /// The test cannot run with these options.
+    NotRun,
+    /// A process has ended without a result.
+    Crashed,
+    /// A tool has ended the test's process, because its time on the wall clock was over.
+    TimedOut,
+    /// The test's process has exceeded a limit of the grader's sandbox.
+    Exceeded,
+    /// The machine could not give the test what its limits allow.
+    Shortage,
+    /// The report of the run is damaged, or the tester has not written it.
+    Forged,
+    /// The kind is not recorded, or a later release has added it.
+    #[default]
+    #[serde(other)]
+    Unknown,
+}
+
+impl FailureKind {
+    /// Returns whether a result was wrong. Which check notices this first is a matter of luck.
+    pub fn is_about_result(self) -> bool {
+        matches!(self, FailureKind::WrongResult | FailureKind::WrongHistory)
+    }
+}
+
+/// A failure as data: its kind, and its witnesses. These are the facts that the check knew.
+///
+/// ```
+/// use record::{FailureKind, Finding};
+///
+/// let finding = Finding::new(FailureKind::WrongResult).key("k").expected("a").found("ab");
+/// assert_eq!(finding.found.as_deref(), Some(r#""ab""#));
+/// ```
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+#[must_use]
+pub struct Finding {
+    /// The kind of the failure.
+    pub kind: FailureKind,
+    /// The file and line of the check. Unlike the place of the panic, this is the same in all
+    /// tests that use the check.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub check: Option<String>,
+    /// The key, or the name of a lock or a file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// The right value or the limit, as `Debug` writes it. A long value lacks its middle.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expected: Option<String>,
+    /// The value that the check has found instead, in the same form.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub found: Option<String>,
+    /// The index in a log, or the number of an instance, a view, a configuration or a task.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub index: Option<u64>,
+    /// The term.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub term: Option<u64>,
+    /// The shard.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shard: Option<u64>,
+    /// The number of the client.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client: Option<u64>,
+    /// The servers, with the numbers that they have in the trace.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub servers: Vec<u64>,
+    /// What waits, or what the test waits for: threads, calls, or the task of a `todo!`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub waiting: Vec<String>,
+    /// The operations of the history that fit no order.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub operations: Vec<Operation>,
+    /// The names of the causes that the test has proved, such as `persistence`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<String>,
+}
+
+/// Each method but the first adds the witness of its name. A number may have any integer type;
+/// a negative one is left out.
+impl Finding {
+    /// Creates a finding without witnesses.
+    pub fn new(kind: FailureKind) -> Self {
+        Finding { kind, ..Finding::default() }
+    }
+
+    /// Adds the file and line of the check.
+    pub fn check(self, file: &str, line: u32) -> Self {
+        Finding { check: Some(format!("{}:{line}", file.replace('\\', "/"))), ..self }
+    }
+
+    /// Adds the key.
+    pub fn key(self, key: impl Display) -> Self {
+        Finding { key: Some(key.to_string()), ..self }
+    }
+
+    /// Adds the right value.
+    pub fn expected(self, value: impl Debug) -> Self {
+        Finding { expected: Some(shown(&value)), ..self }
+    }
+
+    /// Adds the value that the check has found.
+    pub fn found(self, value: impl Debug) -> Self {
+        Finding { found: Some(shown(&value)), ..self }
+    }
+
+    /// Adds the index.
+    pub fn index<N: Copy + TryInto<u64>>(self, index: &N) -> Self {
+        Finding { index: number(index), ..self }
+    }
+
+    /// Adds the term.
+    pub fn term<N: Copy + TryInto<u64>>(self, term: &N) -> Self {
+        Finding { term: number(term), ..self }
+    }
+
+    /// Adds the shard.
+    pub fn shard<N: Copy + TryInto<u64>>(self, shard: &N) -> Self {
+        Finding { shard: number(shard), ..self }
+    }
+
+    /// Adds the client.
+    pub fn client<N: Copy + TryInto<u64>>(self, client: &N) -> Self {
+        Finding { client: number(client), ..self }
+    }
+
+    /// Adds servers.
+    pub fn servers(mut self, servers: impl AsRef<[usize]>) -> Self {
+        self.servers.extend(servers.as_ref().iter().filter_map(number));
+        self
+    }
+
+    /// Adds something that waits, or that the test waits for.
+    pub fn waiting(mut self, what: impl Display) -> Self {
+        self.waiting.push(what.to_string());
+        self
+    }
+}
+
+fn number<N: Copy + TryInto<u64>>(number: &N) -> Option<u64> {
+    (*number).try_into().ok()
+}
+
+fn shown(value: &dyn Debug) -> String {
+    crate::debug::without_middle(&format!("{value:?}"), KEPT)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn json_has_only_the_known_witnesses() {
+        let finding =
+            Finding::new(FailureKind::NoProgress).index(&7usize).term(&-1).servers([0, 2]);
+        let json = r#"{"kind":"no_progress","index":7,"servers":[0,2]}"#;
+        assert_eq!(serde_json::to_string(&finding).unwrap(), json);
+        assert_eq!(serde_json::from_str::<Finding>(json).unwrap(), finding);
+    }
+
+    #[test]
+    fn a_later_release_may_add_kinds_and_witnesses() {
+        let finding: Finding =
+            serde_json::from_str(r#"{"kind":"new","rule":3,"key":"k"}"#).unwrap();
+        assert_eq!(finding, Finding::new(FailureKind::Unknown).key("k"));
+    }
+
+    #[test]
+    fn a_long_value_keeps_its_ends() {
+        let value = format!("a{}z", "é".repeat(1_000_000));
+        let found = Finding::new(FailureKind::WrongResult).found(value).found.unwrap();
+        assert!(found.starts_with("\"aé") && found.ends_with("éz\"") && found.len() < 1000);
+    }
+}

@@ -1,0 +1,25 @@
+//! What a run of a test leaves behind, as data.
+//!
+//! The tester writes these types, and the tools and pages read them. So each format is declared
+//! once. Messages are for people: a tool that must know how a run has failed asks its [`Finding`].
+//!
+//! | module | contents |
+//! |---|---|
+//! | [`mod@line`] | a run's line in `LAB_REPORT` |
+//! | [`batch`] | the runs that one command has made of one test, for `lab status` |
+//! | [`bundle`] | the files of a failure bundle |
+//! | [`trace`] | the events of a run, and the calls that they describe |
+//! | [`debug`] | the tree of a `Debug` text, such as the description of a server |
+//! | [`name`] | the parts of a test's name |
+//! | [`earlier`] | the findings of earlier releases, which have kept only messages |
+
+pub mod batch;
+pub mod bundle;
+pub mod debug;
+pub mod earlier;
+mod finding;
+pub mod line;
+pub mod name;
+pub mod trace;
+
+pub use finding::{FailureKind, Finding};

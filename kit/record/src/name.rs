@@ -1,0 +1,31 @@
+//! The parts of a test's name. `ARCHITECTURE.md` says what its last word means.
+
+/// The last word in the names of the torture tests.
+pub const TORTURE: &str = "X";
+
+/// Returns the name of a test without its modules.
+pub fn leaf(path: &str) -> &str {
+    path.rsplit("::").next().unwrap_or(path)
+}
+
+/// Returns the last word of a test's name: the tag of a course's test.
+pub fn last_word(path: &str) -> &str {
+    leaf(path).rsplit('_').next().unwrap_or_default()
+}
+
+/// Returns the last word of a test's name if it is a tag, such as `2A`, `MR`, `2025` or `X`.
+pub fn tag(path: &str) -> Option<&str> {
+    let (_, word) = leaf(path).rsplit_once('_')?;
+    let is_tag = word.bytes().all(|c| c.is_ascii_digit() || c.is_ascii_uppercase());
+    (is_tag && !word.is_empty()).then_some(word)
+}
+
+/// Reduces a name to the form that Go and Rust share: `TestFigure82C` and `figure_8_2C`
+/// become `figure82c`, and both `Test5DiskUse` and `test5_disk_use` become `5diskuse`. Also
+/// removes `For2023`, because in 2022 some tests had names such as
+/// `For2023TestFollowerFailure2B`.
+pub fn normalize(name: &str) -> String {
+    let name = name.replace('_', "").to_ascii_lowercase();
+    let name = name.strip_prefix("for2023").unwrap_or(&name);
+    name.strip_prefix("test").unwrap_or(name).to_owned()
+}

@@ -1,0 +1,233 @@
+//! The calls that the events of a trace describe.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use super::Event;
+
+/// A call of a server or a client. Times are in nanoseconds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Call {
+    /// The number that the network has given to the call.
+    pub number: u64,
+    /// The caller's server; `None` for a client.
+    pub from: Option<u64>,
+    /// The called server, if there is a route.
+    pub to: Option<u64>,
+    /// The method, such as `Raft.RequestVote`.
+    pub method: String,
+    /// The arguments as JSON, which may be cut off.
+    pub request: String,
+    /// The content of the reply, in the same form.
+    pub reply: String,
+    /// When the request was sent.
+    pub sent: u64,
+    /// When the request arrived.
+    pub delivered: Option<u64>,
+    /// When the reply left the server.
+    pub answered: Option<u64>,
+    /// When the call ended at its caller.
+    pub ended: Option<u64>,
+    /// How it ended.
+    pub end: Option<End>,
+}
+
+/// How a call ends at its caller.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum End {
+    /// The reply has arrived.
+    Answered,
+    /// The network has lost the request.
+    RequestLost,
+    /// The network or a fault has lost the reply.
+    ReplyLost,
+    /// The caller's time limit has passed.
+    GaveUp,
+    /// The server has died during the call.
+    ServerDied,
+    /// The call has no route to a server.
+    Unreachable,
+}
+
+/// What an event has added to its call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Stage {
+    /// The caller sends the request.
+    Sent,
+    /// The request arrives, and the handler starts.
+    Delivered,
+    /// The handler returns.
+    Answered,
+    /// The call ends at its caller.
+    Ended,
+    /// The event only says more about an earlier stage.
+    Amended,
+}
+
+/// Puts calls together from the events of a trace.
+#[derive(Debug, Default)]
+pub struct Calls {
+    all: Vec<Call>,
+    /// The place in `all` of each number. A later network of a run uses the numbers again.
+    places: BTreeMap<u64, usize>,
+    /// For each thread, the place of the call whose reply it has got last.
+    replies: BTreeMap<u64, usize>,
+}
+
+impl Call {
+    /// Returns whether the call has ended without a reply.
+    pub fn has_failed(&self) -> bool {
+        self.end.is_some_and(|end| end != End::Answered)
+    }
+}
+
+impl End {
+    fn of_event(kind: &str) -> Option<Self> {
+        Some(match kind {
+            "reply" => End::Answered,
+            "drop_request" => End::RequestLost,
+            "drop_reply" => End::ReplyLost,
+            "give_up" => End::GaveUp,
+            "dead" => End::ServerDied,
+            "unreachable" => End::Unreachable,
+            _ => return None,
+        })
+    }
+
+    /// Returns a few words for people.
+    pub fn text(self) -> &'static str {
+        match self {
+            End::Answered => "answered",
+            End::RequestLost => "request lost",
+            End::ReplyLost => "reply lost",
+            End::GaveUp => "no reply in time",
+            End::ServerDied => "server died",
+            End::Unreachable => "no server reachable",
+        }
+    }
+}
+
+impl Calls {
+    /// Returns whether events of this kind belong to calls.
+    pub fn knows(kind: &str) -> bool {
+        let kinds = ["send", "request", "deliver", "response", "fault_withhold"];
+        kinds.contains(&kind) || End::of_event(kind).is_some()
+    }
+
+    /// Adds the next event. Returns the place of its call in [`all`](Self::all), and what the event
+    /// means for the call. Returns `None` for other events, and for a call whose `send` is missing.
+    pub fn add(&mut self, event: &Event) -> Option<(usize, Stage)> {
+        if event.kind == "fault_withhold" {
+            let place = *self.replies.get(&event.thread)?;
+            self.all[place].end = Some(End::ReplyLost);
+            return Some((place, Stage::Amended));
+        }
+        let number = event.number("call").filter(|_| Self::knows(&event.kind))?;
+        if event.kind == "send" {
+            self.places.insert(number, self.all.len());
+            let to = event.number("to");
+            self.all.push(Call {
+                number,
+                from: event.server,
+                to,
+                sent: event.t,
+                ..Call::default()
+            });
+        }
+        let place = *self.places.get(&number)?;
+        let call = &mut self.all[place];
+        let text = event.text("text").unwrap_or_default();
+        let stage = match event.kind.as_str() {
+            "send" => Stage::Sent,
+            "request" => {
+                let (method, request) = text.split_once(' ').unwrap_or((text, ""));
+                call.method = method.to_owned();
+                call.request = request.to_owned();
+                Stage::Amended
+            }
+            "deliver" => {
+                call.delivered = Some(event.t);
+                Stage::Delivered
+            }
+            // Older bundles have the content only after the reply has arrived.
+            "response" if call.end == Some(End::Answered) => {
+                call.reply = text.to_owned();
+                Stage::Amended
+            }
+            "response" => {
+                call.reply = text.to_owned();
+                call.answered = Some(event.t);
+                Stage::Answered
+            }
+            kind => {
+                call.ended = Some(event.t);
+                call.end = End::of_event(kind);
+                if call.end == Some(End::Answered) {
+                    self.replies.insert(event.thread, place);
+                }
+                Stage::Ended
+            }
+        };
+        Some((place, stage))
+    }
+
+    /// Returns the calls so far, in the order in which they were sent.
+    pub fn all(&self) -> &[Call] {
+        &self.all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Adds events of call 1, a nanosecond apart. Returns their stages.
+    fn add(calls: &mut Calls, kinds: &[&str]) -> Vec<Option<Stage>> {
+        let add = |(t, kind)| {
+            let text = if kind == &"request" { "A.Ask [1, 2]" } else { "7" };
+            let line = serde_json::json!(
+                {"t": t, "thread": 0, "server": 3, "kind": kind, "call": 1, "to": 2, "text": text}
+            );
+            calls.add(&serde_json::from_value(line).unwrap()).map(|(_, stage)| stage)
+        };
+        kinds.iter().enumerate().map(add).collect()
+    }
+
+    #[test]
+    fn a_call_has_its_texts_and_times() {
+        let mut calls = Calls::default();
+        let stages = add(&mut calls, &["send", "request", "deliver", "response", "reply", "lock"]);
+        let expected =
+            [Stage::Sent, Stage::Amended, Stage::Delivered, Stage::Answered, Stage::Ended];
+        assert_eq!(stages, [&expected.map(Some)[..], &[None]].concat());
+        let call = Call {
+            number: 1,
+            from: Some(3),
+            to: Some(2),
+            method: "A.Ask".to_owned(),
+            request: "[1, 2]".to_owned(),
+            reply: "7".to_owned(),
+            sent: 0,
+            delivered: Some(2),
+            answered: Some(3),
+            ended: Some(4),
+            end: Some(End::Answered),
+        };
+        assert_eq!(calls.all(), [call]);
+    }
+
+    #[test]
+    fn a_late_or_withheld_reply_is_not_an_answer() {
+        let mut calls = Calls::default();
+        assert_eq!(add(&mut calls, &["deliver", "reply", "fault_withhold"]), [None; 3]);
+        add(&mut calls, &["send", "deliver", "give_up", "response"]);
+        add(&mut calls, &["send", "deliver", "response", "reply", "timer", "fault_withhold"]);
+        let ends = Vec::from_iter(calls.all().iter().map(|call| call.end));
+        assert_eq!(ends, [Some(End::GaveUp), Some(End::ReplyLost)]);
+    }
+}

@@ -1,0 +1,130 @@
+//! Gives each failure its [`Finding`]: the kind, and what the check knew.
+//!
+//! A check states both with the macros here. All other failures get their finding from
+//! [`labrt::Cause`]. Nothing reads a message, so a check may word it freely.
+
+use std::sync::Arc;
+
+use labrt::{Cause, Failure, Waiter};
+use record::{FailureKind, Finding};
+
+/// Makes a [`Finding`](crate::Finding) from a [kind](crate::FailureKind) and witnesses. Each
+/// witness has the name of a method of `Finding`, and is only borrowed.
+///
+/// ```
+/// let (index, first, second) = (7, 0, 2);
+/// let finding = tester::finding!(Disagreement { index, servers: [first, second] });
+/// assert_eq!((finding.index, finding.servers), (Some(7), vec![0, 2]));
+/// ```
+#[macro_export]
+macro_rules! finding {
+    ($kind:ident $({ $($witness:ident $(: $value:expr)?),* $(,)? })?) => {
+        $crate::Finding::new($crate::FailureKind::$kind)
+            .check(file!(), line!())
+            $($(.$witness($crate::finding!(@first $($value,)? $witness)))*)?
+    };
+    (@first $value:expr $(, $name:expr)?) => {
+        &$value
+    };
+}
+
+/// Fails the test as `panic!` does, with a [`finding!`](crate::finding!) for the tools.
+///
+/// ```should_panic
+/// tester::fail!(NoProgress { waiting: "a leader" }, "no leader after {} seconds", 5);
+/// ```
+#[macro_export]
+macro_rules! fail {
+    ($kind:ident $({ $($witnesses:tt)* })?, $($message:tt)+) => {
+        $crate::raise($crate::finding!($kind $({ $($witnesses)* })?), format!($($message)+))
+    };
+}
+
+/// Checks a condition as `assert!` does. If it is false, the rest goes to [`fail!`](crate::fail!).
+///
+/// ```
+/// let (rpcs, limit) = (12, 30);
+/// tester::ensure!(rpcs <= limit, TooCostly { expected: limit, found: rpcs }, "{rpcs} RPCs");
+/// ```
+#[macro_export]
+macro_rules! ensure {
+    ($condition:expr, $($failure:tt)+) => {{
+        let holds: bool = $condition;
+        if !holds {
+            $crate::fail!($($failure)+);
+        }
+    }};
+}
+
+/// Checks that a value is the expected one. Both become witnesses, and end the message. Without a
+/// message, the code of the first value stands in.
+///
+/// ```
+/// let (key, value) = ("k", "ab");
+/// tester::ensure_eq!(value, "ab", WrongResult { key }, "get({key:?})");
+/// ```
+#[macro_export]
+macro_rules! ensure_eq {
+    ($found:expr, $expected:expr, $kind:ident $({ $($witnesses:tt)* })? $(,)?) => {
+        $crate::ensure_eq!($found, $expected, $kind $({ $($witnesses)* })?, "{}", stringify!($found))
+    };
+    ($found:expr, $expected:expr, $kind:ident $({ $($witnesses:tt)* })?, $($message:tt)+) => {
+        match (&$found, &$expected) {
+            (found, expected) if *found == *expected => {}
+            (found, expected) => $crate::raise(
+                $crate::finding!($kind $({ $($witnesses)* })?).expected(expected).found(found),
+                format!("{}: expected {expected:?}, found {found:?}", format_args!($($message)+)),
+            ),
+        }
+    };
+}
+
+/// Fails the test and ends the calling thread, as [`fail!`](crate::fail!) does.
+///
+/// # Panics
+///
+/// Always, with this message.
+#[track_caller]
+pub fn raise(finding: Finding, message: String) -> ! {
+    Cause::Own(Arc::new(finding)).raise(message)
+}
+
+/// Returns the tester's own value in a cause, if it has this type.
+pub(crate) fn own<T: 'static>(cause: &Cause) -> Option<&T> {
+    match cause {
+        Cause::Own(value) => value.downcast_ref(),
+        _ => None,
+    }
+}
+
+/// Returns the finding of a failure that labrt has reported.
+pub(crate) fn of_run(failure: &Failure, cause: &Cause) -> Finding {
+    match cause {
+        Cause::Deadlock(threads) => with_waiters(FailureKind::Deadlock, threads),
+        Cause::TimeLimit(threads) => with_waiters(FailureKind::TimeLimit, threads),
+        Cause::TooManyThreads => Finding::new(FailureKind::TooManyThreads),
+        _ => own(cause).cloned().unwrap_or_else(|| of_panic(failure)),
+    }
+}
+
+fn with_waiters(kind: FailureKind, threads: &[Waiter]) -> Finding {
+    let mut servers = Vec::from_iter(threads.iter().filter_map(|thread| thread.server));
+    servers.sort_unstable();
+    servers.dedup();
+    let finding = Finding::new(kind).servers(servers);
+    threads.iter().fold(finding, |finding, thread| finding.waiting(&thread.text))
+}
+
+/// Returns the finding of a plain panic. One in a folder `tests` is an assertion of the test.
+pub(crate) fn of_panic(failure: &Failure) -> Finding {
+    let place = failure.location.as_deref().unwrap_or_default();
+    let folder_of_code = place.split(['/', '\\']).rfind(|name| ["src", "tests"].contains(name));
+    match failure.todo() {
+        Some(task) => Finding::new(FailureKind::Todo).waiting(task),
+        None if folder_of_code == Some("tests") => Finding::new(FailureKind::Assertion),
+        None => Finding::new(FailureKind::Panic),
+    }
+}
+
+#[cfg(test)]
+mod tests;
