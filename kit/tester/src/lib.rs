@@ -117,5 +117,5 @@ pub use run::parts::assert_parts;
 pub use run::post_run::CheckResult;
 pub use run::random::{rand_value, randstring};
 pub use run::stopwatch::{Stopwatch, Taken};
-pub use run::waiting::{wait_for, wait_for_ok};
+pub use run::waiting::{ms, wait_for, wait_for_ok};
 pub use suites::{clients, kv, sharded, versioned};

@@ -14,7 +14,7 @@ use labrt::channel::{self, Receiver};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::kv::{Client, Generic, append_to_one_key, speed};
-use tester::{Context, Net};
+use tester::{Context, Net, ensure};
 
 use crate::harness::{KvClerk, MakeServer, harness, reference};
 
@@ -115,8 +115,8 @@ pub(crate) fn one_partition(ctx: &Context, make: MakeServer) {
     let written = in_background(ctx, &writer, |writer| writer.put("1", "15"));
     let read = in_background(ctx, &reader, |reader| reader.get("1"));
     sleep(ELECTION_TIMEOUT);
-    assert!(written.is_empty(), "Put in minority completed");
-    assert!(read.is_empty(), "Get in minority completed");
+    ensure!(written.is_empty(), Violation { key: "1" }, "Put in minority completed");
+    ensure!(read.is_empty(), Violation { key: "1" }, "Get in minority completed");
     of_majority.check("1", "14");
     of_majority.put("1", "16");
     of_majority.check("1", "16");
@@ -126,8 +126,16 @@ pub(crate) fn one_partition(ctx: &Context, make: MakeServer) {
     writer.connect(h.all());
     reader.connect(h.all());
     sleep(ELECTION_TIMEOUT);
-    assert!(written.recv_timeout(HEAL_TIMEOUT).is_ok(), "Put did not complete");
-    assert!(read.recv_timeout(HEAL_TIMEOUT).is_ok(), "Get did not complete");
+    ensure!(
+        written.recv_timeout(HEAL_TIMEOUT).is_ok(),
+        NoProgress { key: "1", waiting: "the reply to a put" },
+        "Put did not complete"
+    );
+    ensure!(
+        read.recv_timeout(HEAL_TIMEOUT).is_ok(),
+        NoProgress { key: "1", waiting: "the reply to a get" },
+        "Get did not complete"
+    );
     client.check("1", "15");
 }
 

@@ -38,11 +38,12 @@ fn five_clients_need_less_than_100_mb() {
         tester::processes::needs_threads("it measures the peak of one process");
         generic(ctx, reference(), &load());
         // The check of the history was added first, so it runs before this check.
-        ctx.post_run_check(|| match ALLOCATOR.peak_bytes() {
-            peak if peak < LIMIT => CheckResult::Passed,
-            peak => CheckResult::Failed(format!(
-                "{peak} bytes were in use at the same time, limit {LIMIT}"
-            )),
+        ctx.post_run_check_with(|| {
+            let peak = ALLOCATOR.peak_bytes();
+            let message = format!("{peak} bytes were in use at the same time, limit {LIMIT}");
+            let result =
+                if peak < LIMIT { CheckResult::Passed } else { CheckResult::Failed(message) };
+            (result, tester::finding!(TooCostly { expected: LIMIT, found: peak }))
         });
     });
 }

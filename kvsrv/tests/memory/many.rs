@@ -4,7 +4,7 @@ use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::kv::{Clerk as _, Client, Harness};
-use tester::{Context, Net, Node, rand_value};
+use tester::{Context, Net, Node, ensure, rand_value};
 
 use crate::ALLOCATOR;
 use crate::harness::{KvClerk, MakeServer, harness, reference};
@@ -65,8 +65,9 @@ fn mem_put_many_clients(ctx: &Context, make: MakeServer) {
     let after = ALLOCATOR.settled_bytes();
 
     let each = per_client(before, after);
-    assert!(
+    ensure!(
         after <= before + CLIENTS * PER_PUT,
+        TooCostly { expected: before + CLIENTS * PER_PUT, found: after },
         "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client)"
     );
     clients.into_iter().for_each(Client::delete);
@@ -87,8 +88,9 @@ fn mem_get_many_clients(ctx: &Context, make: MakeServer) {
     let after = ALLOCATOR.settled_bytes();
 
     let each = per_client(before, after);
-    assert!(
+    ensure!(
         after < before + CLIENTS * PER_GET,
+        TooCostly { expected: before + CLIENTS * PER_GET, found: after },
         "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client)"
     );
     clients.into_iter().for_each(Client::delete);
@@ -108,7 +110,11 @@ pub(crate) fn mem_many_appends(ctx: &Context, make: MakeServer) {
 
     // The limit is three times the length of the value that the server has to keep.
     let limit = 3 * SHORT * APPENDS;
-    assert!(after < limit, "the server uses too much memory: {before} -> {after} bytes");
+    ensure!(
+        after < limit,
+        TooCostly { expected: limit, found: after },
+        "the server uses too much memory: {before} -> {after} bytes"
+    );
     client.delete();
 }
 

@@ -13,7 +13,7 @@
 //!    finished calls can end.
 
 use tester::kv::Clerk as _;
-use tester::{Context, Net, rand_value};
+use tester::{Context, Net, ensure, ensure_eq, rand_value};
 
 use crate::ALLOCATOR;
 use crate::harness::{MakeServer, harness, reference};
@@ -31,11 +31,15 @@ pub(crate) fn mem_get(ctx: &Context, make: MakeServer) {
 
     clerks[0].put("k", &rand_value(LONG));
     let lengths = clerks.map(|clerk| clerk.get("k").len());
-    assert_eq!(lengths, [LONG, LONG], "a get returned a value of the wrong length");
+    ensure_eq!(lengths, [LONG, LONG], WrongResult, "a get returned a value of the wrong length");
     clerks[0].put("k", "0");
 
     let mib = ALLOCATOR.settled_bytes() / MIB;
-    assert!(mib < 10, "the server uses too much memory: {mib} MiB");
+    ensure!(
+        mib < 10,
+        TooCostly { expected: 10, found: mib },
+        "the server uses too much memory: {mib} MiB"
+    );
 }
 
 pub(crate) fn mem_put(ctx: &Context, make: MakeServer) {
@@ -45,7 +49,11 @@ pub(crate) fn mem_put(ctx: &Context, make: MakeServer) {
     clients[1].clerk().put("k", "");
 
     let mib = ALLOCATOR.settled_bytes() / MIB;
-    assert!(mib < 10, "the server uses too much memory: {mib} MiB");
+    ensure!(
+        mib < 10,
+        TooCostly { expected: 10, found: mib },
+        "the server uses too much memory: {mib} MiB"
+    );
 }
 
 fn mem_append(ctx: &Context, make: MakeServer) {
@@ -56,7 +64,11 @@ fn mem_append(ctx: &Context, make: MakeServer) {
     }
 
     let mib = ALLOCATOR.settled_bytes() / MIB;
-    assert!(mib <= 30, "the server uses too much memory: {mib} MiB");
+    ensure!(
+        mib <= 30,
+        TooCostly { expected: 30, found: mib },
+        "the server uses too much memory: {mib} MiB"
+    );
 }
 
 tester::lab_test!(mem_get_2, "Test: memory use get", mem_get, reference(), tester::test_alone);

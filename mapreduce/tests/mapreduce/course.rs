@@ -28,6 +28,7 @@
 
 use labrt::thread;
 use labrt::time::Duration;
+use tester::{ensure, ensure_eq};
 
 use crate::outputs::assert_same;
 use crate::processes::{Place, Process};
@@ -56,9 +57,13 @@ fn map_parallel_MR() {
         let place = Place::with_books().recorded_for(context);
         let output = place.run("mtiming", 2);
         let times = output.iter().filter(|line| line.starts_with("times-")).count();
-        assert_eq!(times, 2, "exactly two workers run maps: {output:?}");
+        ensure_eq!(times, 2, WrongResult, "exactly two workers run maps: {output:?}");
         let two = |line: &&String| line.starts_with("parallel-") && line.contains(" 2");
-        assert!(output.iter().any(|line| two(&line)), "no two maps ran in parallel: {output:?}");
+        ensure!(
+            output.iter().any(|line| two(&line)),
+            Violation { found: output },
+            "no two maps ran in parallel: {output:?}"
+        );
     });
 }
 
@@ -69,7 +74,11 @@ fn reduce_parallel_MR() {
         let output = place.run("rtiming", 2);
         let two = |line: &&String| matches!(line.as_bytes(), [b'a'..=b'z', b' ', b'2']);
         let count = output.iter().filter(two).count();
-        assert!(count >= 2, "too few reduces ran in parallel: {output:?}");
+        ensure!(
+            count >= 2,
+            Violation { expected: 2, found: count },
+            "too few reduces ran in parallel: {output:?}"
+        );
     });
 }
 
@@ -77,7 +86,7 @@ fn reduce_parallel_MR() {
 fn job_count_MR() {
     tester::test_in_real_time("Test (MR): job count", |context| {
         let place = Place::with_books().recorded_for(context);
-        assert_eq!(place.run("jobcount", 4), ["a 8"], "one call of Map per input");
+        ensure_eq!(place.run("jobcount", 4), ["a 8"], WrongResult, "one call of Map per input");
     });
 }
 
@@ -95,12 +104,13 @@ fn early_exit_MR() {
         let initial = place.read_output();
         let ended = coordinator.end_with(&mut workers);
         let job = place.judge(ended, workers, |worker| worker.assert_success("mrworker"));
-        assert_eq!(
+        ensure_eq!(
             initial.as_ref(),
             Ok(&job.output),
+            WrongResult,
             "the outputs do not change after the end of the first process"
         );
-        assert_eq!(job.output.len(), 8);
+        ensure_eq!(job.output.len(), 8, WrongResult, "the number of lines");
     });
 }
 

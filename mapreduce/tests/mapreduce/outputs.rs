@@ -4,6 +4,8 @@ use std::ffi::OsString;
 use std::fs;
 use std::path::Path;
 
+use tester::{ensure_eq, fail};
+
 /// Returns the sorted lines of the `count` outputs in a folder. The error names an
 /// output that is missing, or a file that matches `mr-out*` but is not one of the
 /// outputs.
@@ -33,7 +35,8 @@ pub(crate) fn read_outputs(folder: &Path, count: usize) -> Result<Vec<String>, S
 /// `read_outputs` returns an error.
 #[track_caller]
 pub(crate) fn sorted_lines(folder: &Path, count: usize) -> Vec<String> {
-    read_outputs(folder, count).unwrap_or_else(|error| panic!("{error}"))
+    read_outputs(folder, count)
+        .unwrap_or_else(|error| fail!(WrongResult { found: error }, "{error}"))
 }
 
 /// Removes all outputs in a folder, so that the next job can use it.
@@ -50,8 +53,8 @@ pub(crate) fn remove_outputs(folder: &Path) {
 pub(crate) fn assert_same(output: &[String], reference: &[String]) {
     assert!(!reference.is_empty(), "the reference is empty");
     let differ = output.iter().zip(reference).find(|(ours, theirs)| ours != theirs);
-    assert_eq!(differ, None, "the first lines that differ");
-    assert_eq!(output.len(), reference.len(), "the numbers of lines");
+    ensure_eq!(differ, None, WrongResult, "the first lines that differ");
+    ensure_eq!(output.len(), reference.len(), WrongResult, "the numbers of lines");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use labrt::Generator;
 use labrt::thread;
 use labrt::time::{Duration, Instant};
 use tempfile::TempDir;
-use tester::Context;
+use tester::{Context, ensure, fail};
 
 use crate::books;
 use crate::outputs::{assert_same, read_outputs, sorted_lines};
@@ -108,7 +108,12 @@ impl Ended {
     pub(crate) fn assert_success(&self, name: &str) {
         let lines: Vec<&str> = self.stderr.lines().collect();
         let last = lines[lines.len().saturating_sub(20)..].join("\n");
-        assert!(self.status.success(), "{name}: {}\n{last}", self.status);
+        ensure!(
+            self.status.success(),
+            Crashed { found: self.status },
+            "{name}: {}\n{last}",
+            self.status
+        );
     }
 }
 
@@ -165,8 +170,9 @@ impl Process {
         let running =
             workers.iter_mut().map(|worker| usize::from(!worker.has_ended())).sum::<usize>();
         let all = workers.len();
-        assert!(
+        ensure!(
             self.has_ended(),
+            NoProgress { waiting: self.name },
             "{} still runs after {LIMIT:?}, and so do {running} of {all} workers: is a task never \
              assigned again, or never reported, or does `Coordinator::done` stay false?",
             self.name
@@ -193,7 +199,12 @@ impl Process {
     ///
     /// If the process does not end within `limit`.
     pub(crate) fn end_within(mut self, limit: Duration) -> Ended {
-        assert!(self.ends_within(limit), "{} still runs after {limit:?}", self.name);
+        ensure!(
+            self.ends_within(limit),
+            NoProgress { waiting: self.name },
+            "{} still runs after {limit:?}",
+            self.name
+        );
         let mut stderr = std::mem::take(&mut self.stderr);
         if let Some(mut pipe) = self.child.stderr.take() {
             pipe.read_to_string(&mut stderr).expect("programs write text");
@@ -359,9 +370,11 @@ impl Place {
         let workers = workers.into_iter().map(|worker| worker.end_within(LIMIT));
         let workers: Vec<Ended> = workers.inspect(check).collect();
         coordinator.assert_success("mrcoordinator");
-        let output = output.unwrap_or_else(|error| panic!("when the coordinator ended: {error}"));
+        let output = output.unwrap_or_else(|error| {
+            fail!(WrongResult { found: error }, "when the coordinator ended: {error}")
+        });
         assert_same(&self.output(), &output);
-        assert!(!self.socket().exists(), "the coordinator removes its socket");
+        ensure!(!self.socket().exists(), Violation, "the coordinator removes its socket");
         EndedJob { coordinator, workers, output }
     }
 
@@ -392,8 +405,9 @@ impl Place {
         let mut gone = Vec::new();
         let begin = Instant::now();
         while !coordinator.has_ended() {
-            assert!(
+            ensure!(
                 begin.elapsed() < limit,
+                NoProgress { waiting: "the job" },
                 "the job still runs after {limit:?}, and its outputs are {:?}",
                 self.files("mr-out-")
             );

@@ -10,6 +10,7 @@
 
 use labrt::thread;
 use labrt::time::Duration;
+use tester::{ensure, ensure_eq};
 
 use crate::outputs::remove_outputs;
 use crate::processes::{Ended, LIMIT, Place, Process};
@@ -124,11 +125,25 @@ pub(crate) fn next_job_is_right(old_workers: OldWorkers) -> Vec<Ended> {
         workers.into_iter().map(|worker| worker.end_within(LIMIT)).collect()
     };
     let (old_ones, mine) = (end(workers), end(mine));
-    assert!(has_ended, "{old_workers:?}: the second job still runs; its workers: {mine:?}");
+    ensure!(
+        has_ended,
+        NoProgress { waiting: "the second job" },
+        "{old_workers:?}: the second job still runs; its workers: {mine:?}"
+    );
     second.end_within(LIMIT).assert_success("mrcoordinator");
     let expected = Ok(expected(new));
-    assert_eq!(output, expected, "{old_workers:?}, when the coordinator ended: {old_ones:?}");
-    assert_eq!(place.read_output(), expected, "{old_workers:?}, when all workers had ended");
+    ensure_eq!(
+        output,
+        expected,
+        WrongResult,
+        "{old_workers:?}, when the coordinator ended: {old_ones:?}"
+    );
+    ensure_eq!(
+        place.read_output(),
+        expected,
+        WrongResult,
+        "{old_workers:?}, when all workers had ended"
+    );
     old_ones
 }
 

@@ -20,6 +20,7 @@ use labrt::thread::{self, Process};
 use labrt::time::Duration;
 use mapreduce::{Coordinator, coordinator_service, work};
 use mrapps::App;
+use tester::{ensure, ensure_eq};
 
 use crate::connection::{Call, Connection, Host, Reports};
 use crate::env::{Ending, Faults, SimulatedEnv, names};
@@ -109,15 +110,20 @@ pub(crate) fn run(folder: &Path, plan: Plan, earlier: Vec<Call>) -> Vec<Call> {
     });
     job.wait_until_done(is_first);
     let output = || read_outputs(folder, job.plan.reduces);
-    assert_eq!(output().as_ref(), Ok(&expected), "when the job is done");
+    ensure_eq!(output().as_ref(), Ok(&expected), WrongResult, "when the job is done");
     // The coordinator's process ends a little later. Some workers may still work.
     for step in 0..40 {
         thread::sleep(Duration::from_millis(500));
         job.is_gone.store(step > 1, Relaxed);
-        assert_eq!(output().as_ref(), Ok(&expected), "after the job is done");
+        ensure_eq!(output().as_ref(), Ok(&expected), WrongResult, "after the job is done");
     }
     slots.into_iter().for_each(|slot| slot.join().expect("the slot has ended"));
-    assert_eq!(sorted_lines(folder, job.plan.reduces), expected, "when all workers have ended");
+    ensure_eq!(
+        sorted_lines(folder, job.plan.reduces),
+        expected,
+        WrongResult,
+        "when all workers have ended"
+    );
     job.reports.lock().clone()
 }
 
@@ -133,8 +139,9 @@ impl Job {
             }
             thread::sleep(Duration::from_millis(10));
         }
-        assert!(
+        ensure!(
             first.is_none() || first == size(),
+            Violation { key: "mr-out-0", expected: first, found: size() },
             "the size of mr-out-0 changed after the file had appeared\npossible causes:\n\
              - a worker writes into mr-out-0, instead of a temporary file that it then renames\n\
              - two attempts of the reduce task read different pairs"
@@ -162,8 +169,9 @@ impl Job {
             process.crash();
             let has_faults = self.plan.faults > 0 || self.plan.walk.is_some();
             let may_end = is_planned_crash || has_faults || self.coordinator.done();
-            assert!(
+            ensure!(
                 may_end,
+                Violation,
                 "a worker ended before the job was done, but the test injects no faults"
             );
             self.alive.lock().remove(&id);

@@ -11,8 +11,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use labrt::time::Duration;
 use mrapps::{App, Combiner, Env, Sink, Values};
-use tester::Context;
 use tester::faults::{Faults, Walk};
+use tester::{Context, ensure_eq};
 
 use crate::simulated_job::{Plan, run, write_inputs};
 
@@ -197,7 +197,12 @@ fn counted_job(app_crashes: bool) {
     let plan = Plan { app, inputs, reduces: 3, workers: 3, faults: 0, app_crashes, walk: None };
     run(folder.path(), plan, Vec::new());
     let calls = (counted.maps.load(Relaxed), counted.reduces.load(Relaxed));
-    assert_eq!(calls, (2 * maps + u64::from(app_crashes), 2), "calls of Map and Reduce");
+    ensure_eq!(
+        calls,
+        (2 * maps + u64::from(app_crashes), 2),
+        WrongResult,
+        "calls of Map and Reduce"
+    );
 }
 
 /// When a job has ended, another one starts in the same folder, with other inputs.

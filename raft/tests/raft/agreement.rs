@@ -8,7 +8,7 @@
 //!    loop`.
 
 use labrt::thread::sleep;
-use tester::{Context, Net, randstring};
+use tester::{Context, Net, fail, randstring};
 
 use crate::harness::{
     Harness, MakeRaft, Proposal, RAFT_ELECTION_TIMEOUT, Waited, ms, random, reference, show,
@@ -30,11 +30,14 @@ fn basic_agree_of(ctx: &Context, make: MakeRaft, servers: usize) {
     let h = Harness::new(ctx, make, servers, Net::Reliable);
     for index in 1..=3 {
         if h.n_committed(index).0 > 0 {
-            ctx.fatal("some have committed before Start()");
+            fail!(Violation { index }, "some have committed before Start()");
         }
         let got = h.one(index as i64 * 100, servers, false);
         if got != index {
-            ctx.fatal(format!("got index {got} but expected {index}"));
+            fail!(
+                WrongResult { expected: index, found: got },
+                "got index {got} but expected {index}"
+            );
         }
     }
 }
@@ -53,14 +56,20 @@ fn rpc_bytes(ctx: &Context, make: MakeRaft) {
         sent += command.len() as u64;
         let got = h.one(command, servers, false);
         if got != index {
-            ctx.fatal(format!("got index {got} but expected {index}"));
+            fail!(
+                WrongResult { expected: index, found: got },
+                "got index {got} but expected {index}"
+            );
         }
     }
 
     let got = h.cluster().total_bytes() - bytes0;
     let expected = servers as u64 * sent;
     if got > expected + 50_000 {
-        ctx.fatal(format!("too many RPC bytes; got {got}, expected {expected}"));
+        fail!(
+            TooCostly { expected, found: got },
+            "too many RPC bytes; got {got}, expected {expected}"
+        );
     }
 }
 
@@ -82,9 +91,14 @@ fn follower_failure(ctx: &Context, make: MakeRaft) {
     h.cluster().disconnect((leader2 + 2) % servers);
 
     match h.submit(leader2, &Proposal::Int(104)) {
-        None => ctx.fatal("leader rejected Start()"),
+        None => fail!(
+            NoProgress { waiting: "a leader that takes a command" },
+            "leader rejected Start()"
+        ),
         Some((4, _)) => {}
-        Some((index, _)) => ctx.fatal(format!("expected index 4, got {index}")),
+        Some((index, _)) => {
+            fail!(WrongResult { expected: 4, found: index }, "expected index 4, got {index}")
+        }
     }
     sleep(2 * RAFT_ELECTION_TIMEOUT);
     h.check_no_agreement(4);
@@ -143,9 +157,14 @@ fn fail_no_agree(ctx: &Context, make: MakeRaft) {
         h.cluster().disconnect((leader + k) % servers);
     }
     match h.submit(leader, &Proposal::Int(20)) {
-        None => ctx.fatal("leader rejected Start()"),
+        None => fail!(
+            NoProgress { servers: [leader], waiting: "a leader that takes a command" },
+            "leader rejected Start()"
+        ),
         Some((2, _)) => {}
-        Some((index, _)) => ctx.fatal(format!("expected index 2, got {index}")),
+        Some((index, _)) => {
+            fail!(WrongResult { expected: 2, found: index }, "expected index 2, got {index}")
+        }
     }
     sleep(2 * RAFT_ELECTION_TIMEOUT);
     h.check_no_agreement(2);
@@ -157,9 +176,14 @@ fn fail_no_agree(ctx: &Context, make: MakeRaft) {
     }
     let leader2 = h.check_one_leader();
     match h.submit(leader2, &Proposal::Int(30)) {
-        None => ctx.fatal("leader2 rejected Start()"),
+        None => fail!(
+            NoProgress { servers: [leader2], waiting: "a leader that takes a command" },
+            "leader2 rejected Start()"
+        ),
         Some((2..=3, _)) => {}
-        Some((index, _)) => ctx.fatal(format!("unexpected index {index}")),
+        Some((index, _)) => {
+            fail!(WrongResult { expected: 2..=3, found: index }, "unexpected index {index}")
+        }
     }
     h.one(1000, servers, true);
 }
@@ -174,7 +198,7 @@ pub(crate) fn concurrent_starts(ctx: &Context, make: MakeRaft) {
             return;
         }
     }
-    ctx.fatal("term changed too often");
+    fail!(NoProgress { waiting: "a stable term" }, "term changed too often");
 }
 
 /// Five threads submit commands to the leader at the same time. Returns false
@@ -202,12 +226,15 @@ fn concurrent_starts_in_one_term(ctx: &Context, h: &Harness) -> bool {
         };
         match Proposal::int(&command) {
             Some(value) => commands.push(value),
-            None => ctx.fatal(format!("value {} is not an int", show(&command))),
+            None => fail!(WrongResult { found: command }, "value {} is not an int", show(&command)),
         }
     }
     for expected in 100..105 {
         if !commands.contains(&expected) {
-            ctx.fatal(format!("cmd {expected} missing in {commands:?}"));
+            fail!(
+                WrongResult { expected, found: commands },
+                "cmd {expected} missing in {commands:?}"
+            );
         }
     }
     true
@@ -305,7 +332,10 @@ fn count(ctx: &Context, make: MakeRaft) {
     h.check_one_leader();
     let total1 = rpcs();
     if !(1..=30).contains(&total1) {
-        ctx.fatal(format!("too many or few RPCs ({total1}) to elect initial leader"));
+        fail!(
+            TooCostly { found: total1 },
+            "too many or few RPCs ({total1}) to elect initial leader"
+        );
     }
 
     let mut settled = None;
@@ -313,23 +343,25 @@ fn count(ctx: &Context, make: MakeRaft) {
         if attempt > 0 {
             sleep(SETTLE);
         }
-        settled = count_in_one_term(ctx, &h, &rpcs);
+        settled = count_in_one_term(&h, &rpcs);
         if settled.is_some() {
             break;
         }
     }
-    let Some(total2) = settled else { ctx.fatal("term changed too often") };
+    let Some(total2) = settled else {
+        fail!(NoProgress { waiting: "a stable term" }, "term changed too often")
+    };
 
     sleep(RAFT_ELECTION_TIMEOUT);
     let idle = rpcs() - total2;
     if idle > 3 * 20 {
-        ctx.fatal(format!("too many RPCs ({idle}) for 1 second of idleness"));
+        fail!(TooCostly { found: idle }, "too many RPCs ({idle}) for 1 second of idleness");
     }
 }
 
 /// Counts the RPCs for twelve entries. Returns the total afterwards, or `None`
 /// if the term changed meanwhile.
-fn count_in_one_term(ctx: &Context, h: &Harness, rpcs: &impl Fn() -> u64) -> Option<u64> {
+fn count_in_one_term(h: &Harness, rpcs: &impl Fn() -> u64) -> Option<u64> {
     /// The number of entries that the test waits for.
     const ENTRIES: u64 = 10;
 
@@ -345,7 +377,7 @@ fn count_in_one_term(ctx: &Context, h: &Harness, rpcs: &impl Fn() -> u64) -> Opt
             return None;
         }
         if index != start + i {
-            ctx.fatal("Start() failed");
+            fail!(WrongResult, "Start() failed");
         }
     }
     for (index, expected) in (start + 1..=start + ENTRIES).zip(commands) {
@@ -354,9 +386,10 @@ fn count_in_one_term(ctx: &Context, h: &Harness, rpcs: &impl Fn() -> u64) -> Opt
         };
         if Proposal::int(&command) != Some(expected) {
             let got = show(&command);
-            ctx.fatal(format!(
+            fail!(
+                WrongResult { index, expected, found: got },
                 "wrong value {got} committed for index {index}; expected {expected}"
-            ));
+            );
         }
     }
     let total2 = rpcs();
@@ -365,7 +398,7 @@ fn count_in_one_term(ctx: &Context, h: &Harness, rpcs: &impl Fn() -> u64) -> Opt
     }
     let used = total2 - total1;
     if used > (ENTRIES + 1 + 3) * 3 {
-        ctx.fatal(format!("too many RPCs ({used}) for {ENTRIES} entries"));
+        fail!(TooCostly { found: used }, "too many RPCs ({used}) for {ENTRIES} entries");
     }
     Some(total2)
 }

@@ -4,7 +4,7 @@
 //! the body of each test is a function of the Raft under test.
 
 use labrt::thread::sleep;
-use tester::{Context, Net};
+use tester::{Context, Net, fail};
 
 use crate::harness::{Harness, MakeRaft, RAFT_ELECTION_TIMEOUT, ms, reference};
 
@@ -18,7 +18,7 @@ pub(crate) fn initial_election(ctx: &Context, make: MakeRaft) {
     sleep(ms(50));
     let term1 = h.check_terms();
     if term1 < 1 {
-        ctx.fatal(format!("term is {term1}, but should be at least 1"));
+        fail!(Violation { term: term1 }, "term is {term1}, but should be at least 1");
     }
 
     // Heartbeats keep the followers from starting elections, so the term stays.

@@ -28,6 +28,7 @@ mod claims;
 mod evidence;
 mod ledger;
 mod liveness;
+mod mistake;
 pub(crate) mod node;
 mod process;
 mod proposal;
@@ -38,7 +39,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
-use tester::{Cluster, Context, Net, TestNetwork};
+pub(crate) use tester::ms;
+use tester::{Cluster, Context, Net, TestNetwork, fail};
 
 use calls::CallCounter;
 pub(crate) use claims::Life;
@@ -61,11 +63,6 @@ const LEADER_CHECKS: usize = 10;
 
 /// How many times `wait` checks.
 const WAIT_CHECKS: usize = 30;
-
-/// A duration in milliseconds.
-pub(crate) const fn ms(milliseconds: u64) -> Duration {
-    Duration::from_millis(milliseconds)
-}
 
 /// The edition of the course whose test runs. The variants describe all
 /// differences between the editions.
@@ -244,7 +241,13 @@ impl Harness {
             }
             if let Some((term, many)) = leaders.iter().find(|(_, leaders)| leaders.len() > 1) {
                 let (count, causes) = (many.len(), causes::of_two_leaders());
-                self.context.fatal(format!("term {term} has {count} (>1) leaders\n{causes}"));
+                fail!(
+                    Disagreement {
+                        term: *term,
+                        servers: Vec::from_iter(many.iter().map(|life| life.server))
+                    },
+                    "term {term} has {count} (>1) leaders\n{causes}"
+                );
             }
             for (&term, leaders) in &leaders {
                 self.ledger.leads(leaders[0], term);
@@ -253,7 +256,11 @@ impl Harness {
                 return leaders[0].server;
             }
         }
-        self.context.fatal(format!("expected one leader, got none\n{}", self.describe_progress()))
+        fail!(
+            NoProgress { waiting: "a leader", servers: self.cluster.connected() },
+            "expected one leader, got none\n{}",
+            self.describe_progress()
+        )
     }
 
     /// Returns the term that all connected servers agree on now.
@@ -265,7 +272,10 @@ impl Harness {
             terms.extend(self.state(i).map(|(term, _)| term));
         }
         if terms.windows(2).any(|pair| pair[0] != pair[1]) {
-            self.context.fatal(format!("servers disagree on term: {terms:?}"));
+            fail!(
+                Disagreement { servers: self.cluster.connected(), found: terms },
+                "servers disagree on term: {terms:?}"
+            );
         }
         terms.first().copied().unwrap_or(0)
     }
@@ -276,9 +286,10 @@ impl Harness {
         self.context.check();
         for i in self.cluster.connected() {
             if let Some((_, true)) = self.state(i) {
-                self.context.fatal(format!(
+                fail!(
+                    Violation { servers: [i] },
                     "expected no leader among connected servers, but {i} claims to be leader"
-                ));
+                );
             }
         }
     }
@@ -290,7 +301,7 @@ impl Harness {
         self.context.check();
         match self.ledger.committed(index) {
             Ok(committed) => committed,
-            Err(error) => self.context.fatal(error),
+            Err(mistake) => mistake.raise(),
         }
     }
 
@@ -299,7 +310,7 @@ impl Harness {
     pub(crate) fn check_no_agreement(&self, index: u64) {
         let (count, _) = self.n_committed(index);
         if count > 0 {
-            self.context.fatal(format!("{count} committed but no majority"));
+            fail!(Violation { index, found: count }, "{count} committed but no majority");
         }
     }
 
@@ -327,10 +338,11 @@ impl Harness {
         }
         match self.n_committed(index) {
             (count, Some(command)) if count >= n => Waited::Applied(command),
-            (count, _) => self.context.fatal(format!(
+            (count, _) => fail!(
+                NoProgress { index, expected: n, found: count },
                 "only {count} decided for index {index}; wanted {n}\n{}",
                 self.describe_progress()
-            )),
+            ),
         }
     }
 
@@ -364,10 +376,11 @@ impl Harness {
                 break;
             }
         }
-        self.context.fatal(format!(
+        fail!(
+            NoProgress { waiting: format!("agreement on {command}") },
             "one({command}) failed to reach agreement\n{outcome}\n{}",
             self.describe_progress()
-        ))
+        )
     }
 
     /// Waits until at least `expected` servers have applied this command at an

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::{Context, Net};
+use tester::{Context, Net, fail};
 
 use crate::harness::{
     Edition, Harness, MakeRaft, Proposal, RAFT_ELECTION_TIMEOUT, Snapshots, Waited, ms, random,
@@ -234,7 +234,7 @@ pub(crate) fn churn(ctx: &Context, make: MakeRaft, net: Net, edition: Edition) {
     stop.store(true, Ordering::Relaxed);
     let values: Vec<i64> = clients.into_iter().flat_map(tester::Helper::join).collect();
     sleep(RAFT_ELECTION_TIMEOUT);
-    check_churn(ctx, &h, &values);
+    check_churn(&h, &values);
 }
 
 /// Sometimes disconnects a server, brings a server back, or crashes a server.
@@ -287,7 +287,7 @@ fn churn_client(h: &Harness, me: u64, stop: &AtomicBool) -> Vec<i64> {
 
 /// Fails unless every value that a client has seen committed is in the log of
 /// all servers.
-fn check_churn(ctx: &Context, h: &Harness, seen: &[i64]) {
+fn check_churn(h: &Harness, seen: &[i64]) {
     let last = h.one(random(), h.cluster().n(), true);
     let mut committed = BTreeSet::new();
     for index in 1..=last {
@@ -296,11 +296,11 @@ fn check_churn(ctx: &Context, h: &Harness, seen: &[i64]) {
         };
         match Proposal::int(&command) {
             Some(value) => committed.insert(value),
-            None => ctx.fatal(format!("not an int: {}", show(&command))),
+            None => fail!(WrongResult { found: command }, "not an int: {}", show(&command)),
         };
     }
     if let Some(value) = seen.iter().find(|value| !committed.contains(value)) {
-        ctx.fatal(format!("didn't find a value: {value}"));
+        fail!(WrongResult { expected: value }, "didn't find a value: {value}");
     }
 }
 

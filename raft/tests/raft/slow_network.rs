@@ -3,7 +3,7 @@
 
 use labrpc::Latency;
 use labrt::thread::sleep;
-use tester::{Context, Net};
+use tester::{Context, Net, fail};
 
 use crate::harness::{Harness, MakeRaft, ms, reference};
 
@@ -26,7 +26,10 @@ fn agrees_on_a_slow_network(ctx: &Context, make: MakeRaft) {
     }
     let committed = (1..=started).filter(|&index| h.n_committed(index).0 == servers).count();
     if committed < started as usize / 2 {
-        ctx.fatal(format!("all servers have {committed} of {started} entries after 30 s of load"));
+        fail!(
+            NoProgress { expected: started, found: committed },
+            "all servers have {committed} of {started} entries after 30 s of load"
+        );
     }
     h.one(2, servers, true);
 }

@@ -8,7 +8,7 @@
 //! 2. One `Fault` value says what happens to a server in each round. The Go
 //!    test has two flags for this.
 
-use tester::{Context, Net};
+use tester::{Context, Net, fail};
 
 use crate::harness::{Edition, Harness, MakeRaft, Snapshots, random, reference};
 
@@ -61,7 +61,11 @@ pub(crate) fn snap_common(ctx: &Context, make: MakeRaft, fault: Fault, net: Net,
         h.one(random(), present, true);
 
         if h.cluster().log_size() >= MAX_LOG_SIZE {
-            ctx.fatal(format!("Log size too large: {} bytes", h.cluster().log_size()));
+            fail!(
+                TooCostly { found: h.cluster().log_size() },
+                "Log size too large: {} bytes",
+                h.cluster().log_size()
+            );
         }
         match fault {
             Fault::None => continue,
@@ -101,7 +105,10 @@ pub(crate) fn snapshot_all_crash(ctx: &Context, make: MakeRaft, net: Net, editio
         crash_all(&h);
         let index2 = h.one(random(), servers, true);
         if index2 < index1 + 1 {
-            ctx.fatal(format!("index decreased from {index1} to {index2}"));
+            fail!(
+                Violation { expected: index1, found: index2 },
+                "index decreased from {index1} to {index2}"
+            );
         }
     }
 }

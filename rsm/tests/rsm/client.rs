@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 use labrt::channel::{Receiver, unbounded};
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
-use tester::{Cluster, Context};
+use tester::{Cluster, Context, ensure};
 
 use crate::counter::Op;
 use crate::harness::{Server, TIMEOUT, ms};
@@ -103,7 +103,11 @@ impl Callers {
     pub(crate) fn all(mut self, limit: Duration) -> Vec<Option<u64>> {
         let (threads, results) = (self.threads, self.within(limit));
         let missing = self.threads;
-        assert!(missing == 0, "{missing} of {threads} callers have not returned in {limit:?}");
+        ensure!(
+            missing == 0,
+            NoProgress { waiting: "the reply to a caller", found: missing },
+            "{missing} of {threads} callers have not returned in {limit:?}"
+        );
         results
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use labrt::Clock;
 use labrt::storage::Persister;
 use labrt::sync::Mutex;
-use tester::{Context, Factory};
+use tester::{Context, Factory, ensure};
 
 use crate::counter::Counter;
 use crate::harness::{Harness, RsmServer, SERVERS, Server};
@@ -47,15 +47,20 @@ fn assert_trimmed(h: &Harness, saved: &Saved, incs: u64, due: usize) {
         let size = saved.lock()[server].raft_state_size();
         let waiting = (incs - executed) as usize * ENTRY;
         let most = due + 2 * ENTRY + waiting;
-        assert!(
+        ensure!(
             size <= most,
+            TooCostly { servers: [server], expected: most, found: size },
             "S{server}: {size} bytes of log, of which {waiting} are not executed yet"
         );
         let most = match labrt::clock() {
             Clock::Virtual => due + MAX_RAFT_STATE,
             Clock::Real => 8 * MAX_RAFT_STATE,
         };
-        assert!(size < most, "S{server}: {size} bytes of log");
+        ensure!(
+            size < most,
+            TooCostly { servers: [server], expected: most, found: size },
+            "S{server}: {size} bytes of log"
+        );
     }
 }
 
@@ -80,7 +85,15 @@ fn a_large_state_is_written_less_often() {
             assert_trimmed(&h, &saved, incs, 5 * MAX_RAFT_STATE);
             longest = longest.max(h.cluster().log_size());
         }
-        assert!(longest > 3 * MAX_RAFT_STATE, "written too often, at {longest} bytes of log");
-        assert!(h.cluster().snapshot_size() > 80_000);
+        ensure!(
+            longest > 3 * MAX_RAFT_STATE,
+            TooCostly { found: longest },
+            "written too often, at {longest} bytes of log"
+        );
+        ensure!(
+            h.cluster().snapshot_size() > 80_000,
+            WrongResult { found: h.cluster().snapshot_size() },
+            "the snapshot is too small for the state"
+        );
     });
 }

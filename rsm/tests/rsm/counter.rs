@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use rsm::StateMachine;
 use serde::{Deserialize, Serialize};
+use tester::fail;
 
 /// The operations of the counter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,7 +44,9 @@ impl StateMachine for Counter {
         match op {
             Op::Inc => self.count.fetch_add(1, Ordering::Relaxed) + 1,
             Op::Null => self.get(),
-            Op::Dec => panic!("a server has executed a Dec, which only a minority received"),
+            Op::Dec => {
+                fail!(Violation, "a server has executed a Dec, which only a minority received")
+            }
         }
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use labrpc::Network;
 use labrt::thread::sleep;
 use rsm::Rsm;
-use tester::wait_for;
+use tester::{ensure_eq, wait_for};
 
 use crate::counter::{Counter, Op};
 use crate::harness::{Harness, SERVERS, TIMEOUT, ms, reference};
@@ -23,7 +23,7 @@ fn callers_get_replies_when_the_majority_reconnects() {
         let caller = ctx.spawn("caller", move || leader.submit(Op::Inc));
         sleep(ms(50));
         h.cluster().heal();
-        assert_eq!(caller.join(), Some(count + 1));
+        ensure_eq!(caller.join(), Some(count + 1), WrongResult, "the reply of a caller");
     });
 }
 
@@ -35,7 +35,7 @@ fn a_new_leader_commits_old_entries() {
     tester::test("Test: restart without clients", |ctx| {
         let h = Harness::new(ctx, reference(), None);
         for count in 1..=10 {
-            assert_eq!(h.inc(), count);
+            ensure_eq!(h.inc(), count, WrongResult, "the count");
         }
         h.shut_down();
         h.start();
@@ -53,7 +53,12 @@ fn a_peek_never_waits() {
         let rsm = Rsm::make(vec![end], 0, Arc::default(), None, Counter::default());
         wait_for("a leader", TIMEOUT, || rsm.submit(&Op::Inc).ok());
         let peek = || rsm.peek(Counter::get);
-        assert_eq!([peek(), rsm.query(|_| peek())], [Some(1), None]);
+        ensure_eq!(
+            [peek(), rsm.query(|_| peek())],
+            [Some(1), None],
+            WrongResult,
+            "the results of two peeks"
+        );
         rsm.kill();
     });
 }

@@ -40,8 +40,11 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use raft::{Raft, raft_service};
 use rsm::Rsm;
+pub(crate) use tester::ms;
 use tester::processes::{Portable, Process, serve_node};
-use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup, Watch, wait_for_ok, watch};
+use tester::{
+    Cluster, Columns, Context, Factory, Net, Node, Setup, Watch, fail, wait_for_ok, watch,
+};
 
 use crate::client::Client;
 use crate::counter::{Counter, Op};
@@ -54,11 +57,6 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How many times `check_count` looks at the counters.
 const COUNT_CHECKS: usize = 30;
-
-/// A duration in milliseconds.
-pub(crate) const fn ms(milliseconds: u64) -> Duration {
-    Duration::from_millis(milliseconds)
-}
 
 /// A server under test.
 pub(crate) trait Server: Node {
@@ -231,10 +229,11 @@ impl Harness {
             let leader = self.cluster.leader();
             let leader =
                 leader.map_or("none of them leads".to_owned(), |i| format!("server {i} leads"));
-            self.context.fatal(format!(
+            fail!(
+                NoProgress { servers, waiting: "the reply to Inc" },
                 "no server of {servers:?} has executed Inc in {TIMEOUT:?}; {leader}, and {}",
                 self.counts()
-            ))
+            )
         })
     }
 
@@ -243,7 +242,7 @@ impl Harness {
     pub(crate) fn inc_to(&self, count: u64, n: usize) {
         let new = self.inc();
         if new != count {
-            self.context.fatal(format!("expected {count} instead of {new}"));
+            fail!(WrongResult { expected: count, found: new }, "expected {count} instead of {new}");
         }
         self.check_count(count, n);
     }
@@ -266,10 +265,11 @@ impl Harness {
                 pause *= 2;
             }
         }
-        self.context.fatal(format!(
+        fail!(
+            NoProgress { expected: n, found: reached },
             "only {reached} servers have the count {count}, but {n} servers should have it: {}",
             self.counts()
-        ));
+        );
     }
 
     /// Describes the counters of all servers.

@@ -2,7 +2,7 @@
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::Context;
+use tester::{Context, fail};
 
 use crate::client::Callers;
 use crate::counter::Op;
@@ -57,17 +57,26 @@ fn cut_off_leader(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>
     let count = h.inc_among(&majority);
     let early = decs.within(SECOND);
     if let Some(reply) = early.iter().find(|reply| reply.is_some()) {
-        ctx.fatal(format!("a submission in the minority has returned {reply:?}"));
+        fail!(
+            Violation { servers: [leader], found: reply },
+            "a submission in the minority has returned {reply:?}"
+        );
     }
     if CALLERS - early.len() < waiting {
         let rejected = early.len();
-        ctx.fatal(format!("{rejected} of {CALLERS} callers in the minority have not waited"));
+        fail!(
+            Violation { servers: [leader], found: rejected },
+            "{rejected} of {CALLERS} callers in the minority have not waited"
+        );
     }
 
     // Now the old leader learns that its term is over.
     h.cluster().connect(leader);
     if let Some(reply) = decs.all(SECOND).into_iter().flatten().next() {
-        ctx.fatal(format!("a submission in the minority has completed with {reply}"));
+        fail!(
+            Violation { servers: [leader], found: reply },
+            "a submission in the minority has completed with {reply}"
+        );
     }
     h.check_count(count, SERVERS);
 }

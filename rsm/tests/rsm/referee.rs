@@ -16,7 +16,7 @@ use raft::raft_service;
 use rsm::{Rsm, StateMachine};
 use serde::{Deserialize, Serialize};
 use tester::processes::{Argument, Incoming, Outgoing};
-use tester::{Machine, Node, Setup};
+use tester::{Machine, Node, Setup, ensure, ensure_eq};
 
 use crate::harness::ms;
 
@@ -71,12 +71,25 @@ impl Referee {
     fn witness(&self, position: usize, submission: &Submission) {
         let Notes { order, numbers, values, seen } = &mut *self.notes.lock();
         if let Some(known) = order.get(position) {
-            assert!(known == submission, "two servers differ in operation {position}");
+            ensure!(
+                known == submission,
+                Disagreement { index: position, expected: known, found: submission },
+                "two servers differ in operation {position}"
+            );
             return;
         }
         let (number, call) = submission;
-        assert_eq!(order.len(), position, "the server has skipped operations");
-        assert!(numbers.insert(*number), "one call of submit is executed twice: {call:?}");
+        ensure_eq!(
+            order.len(),
+            position,
+            Violation { index: position },
+            "the server has skipped operations"
+        );
+        ensure!(
+            numbers.insert(*number),
+            Violation { index: position, found: call },
+            "one call of submit is executed twice: {call:?}"
+        );
         order.push(submission.clone());
         seen.entry(call.id).or_insert_with(|| {
             let old = values.get(&call.key).cloned().unwrap_or_default();

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use labrt::thread::{sleep, yield_now};
 use labrt::time::Duration;
-use tester::Context;
+use tester::{Context, ensure_eq};
 
 use crate::client::Callers;
 use crate::counter::Op;
@@ -82,9 +82,19 @@ pub(crate) fn shutdown_ends_submissions(ctx: &Context, make: MakeServer) {
     let nulls = Callers::spawn(ctx, CALLERS, move || server.submit(Op::Null));
     sleep(ms(100));
     h.shut_down();
-    assert_eq!(nulls.all(SHUTDOWN_TIMEOUT), [None; CALLERS]);
+    ensure_eq!(
+        nulls.all(SHUTDOWN_TIMEOUT),
+        [None; CALLERS],
+        WrongResult,
+        "the replies of a server that shuts down"
+    );
     let late = Callers::spawn(ctx, 1, move || killed.submit(Op::Null));
-    assert_eq!(late.all(SHUTDOWN_TIMEOUT), [None], "the reply of a server after its shutdown");
+    ensure_eq!(
+        late.all(SHUTDOWN_TIMEOUT),
+        [None],
+        WrongResult,
+        "the reply of a server after its shutdown"
+    );
 }
 
 tester::lab_test!(

@@ -1,6 +1,6 @@
 //! Part 4C: snapshots keep the log short, and no operation is lost.
 
-use tester::{Context, wait_for_ok};
+use tester::{Context, ensure, ensure_eq, fail, wait_for_ok};
 
 use crate::client::Callers;
 use crate::counter::Op;
@@ -12,10 +12,13 @@ pub(crate) const MAX_RAFT_STATE: usize = 1000;
 
 /// Fails the test if the log of a server is longer than `factor` times the limit.
 #[track_caller]
-fn check_log_size(ctx: &Context, h: &Harness, factor: usize) {
+fn check_log_size(h: &Harness, factor: usize) {
     let size = h.cluster().log_size();
     if size > factor * MAX_RAFT_STATE {
-        ctx.fatal(format!("logs were not trimmed ({size} > {factor}*{MAX_RAFT_STATE})"));
+        fail!(
+            TooCostly { expected: factor * MAX_RAFT_STATE, found: size },
+            "logs were not trimmed ({size} > {factor}*{MAX_RAFT_STATE})"
+        );
     }
 }
 
@@ -23,7 +26,7 @@ pub(crate) fn snapshot(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Some(MAX_RAFT_STATE));
     (0..100).for_each(|_| _ = h.inc());
     h.check_count(100, SERVERS);
-    check_log_size(ctx, &h, 2);
+    check_log_size(&h, 2);
     h.shut_down();
     h.start();
     h.inc();
@@ -43,17 +46,25 @@ fn the_log_stays_short_and_nothing_is_lost(ctx: &Context, make: MakeServer) {
     for _ in 0..3 {
         for _ in 0..100 {
             let new = h.inc();
-            assert!(new > count, "the count changes from {count} to {new}");
+            ensure!(
+                new > count,
+                WrongResult { found: (count, new) },
+                "the count changes from {count} to {new}"
+            );
             count = new;
         }
-        check_log_size(ctx, &h, 8);
+        check_log_size(&h, 8);
         h.shut_down();
         h.start();
     }
     // The new leader may be unable to commit the old operations until it adds an
     // operation in its own term.
     let new = h.inc();
-    assert!(new > count, "the count changes from {count} to {new}");
+    ensure!(
+        new > count,
+        WrongResult { found: (count, new) },
+        "the count changes from {count} to {new}"
+    );
     h.check_count(new, SERVERS);
 }
 
@@ -88,7 +99,7 @@ tester::lab_test!(
 fn without_a_limit_no_snapshot_is_taken(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, None);
     (0..100).for_each(|_| _ = h.inc());
-    assert_eq!(h.cluster().snapshot_size(), 0);
+    ensure_eq!(h.cluster().snapshot_size(), 0, Violation, "the size of the snapshot");
 }
 
 tester::lab_test!(

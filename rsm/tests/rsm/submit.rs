@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tester::Context;
+use tester::{Context, ensure, ensure_eq};
 
 use crate::client::Callers;
 use crate::counter::Op;
@@ -39,9 +39,19 @@ fn every_reply_goes_to_its_caller(ctx: &Context, make: MakeServer) {
     // Some callers may get no reply, because another server may replace the leader.
     let replies = Vec::from_iter(incs.all(TIMEOUT).into_iter().flatten());
     let different = BTreeSet::from_iter(&replies);
-    assert_eq!(different.len(), replies.len(), "two callers got the same reply: {replies:?}");
+    ensure_eq!(
+        different.len(),
+        replies.len(),
+        WrongResult,
+        "two callers got the same reply: {replies:?}"
+    );
     let count = h.inc();
-    assert!(count > replies.len() as u64, "{} replies, but the count is {count}", replies.len());
+    ensure!(
+        count > replies.len() as u64,
+        WrongResult { found: count },
+        "{} replies, but the count is {count}",
+        replies.len()
+    );
     h.check_count(count, SERVERS);
 }
 
@@ -75,7 +85,11 @@ fn a_follower_rejects_callers(ctx: &Context, make: MakeServer) {
     let follower = h.server((leader + 1) % SERVERS);
     let reply = follower.submit(Op::Inc);
     // The follower may have become the leader meanwhile.
-    assert!(reply.is_none() || h.leader() != leader, "a follower replied {reply:?}");
+    ensure!(
+        reply.is_none() || h.leader() != leader,
+        Violation { found: reply },
+        "a follower replied {reply:?}"
+    );
 }
 
 tester::lab_test!(

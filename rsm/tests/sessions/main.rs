@@ -17,7 +17,7 @@ use labrt::time::Duration;
 use rsm::{NotLeader, RequestId, Requests, Servers, Sessions};
 use serde::{Deserialize, Serialize};
 use tester::kv::{Harness, Mix};
-use tester::{Cluster, Net, Node};
+use tester::{Cluster, Net, Node, ensure, ensure_eq};
 
 labrpc::service! {
     /// The calls from clerks to the server.
@@ -128,12 +128,17 @@ fn an_old_request_gets_no_reply_X() {
     tester::test("Test: an old request", |_| {
         let (requests, mut sessions) = (Requests::new(), Sessions::new());
         let [old, new] = [requests.next(), requests.next()];
-        assert!(sessions.is_empty());
-        assert_eq!(sessions.once(old, || "old"), Some("old"));
-        assert_eq!(sessions.once(new, || "new"), Some("new"));
-        assert_eq!(sessions.once(old, || "again"), None, "the reply to an old request");
-        assert_eq!(sessions.latest(new.client), Some(&(new.sequence, "new")));
-        assert!(!sessions.is_empty());
+        ensure!(sessions.is_empty(), WrongResult, "new sessions are not empty");
+        ensure_eq!(sessions.once(old, || "old"), Some("old"), WrongResult);
+        ensure_eq!(sessions.once(new, || "new"), Some("new"), WrongResult);
+        ensure_eq!(
+            sessions.once(old, || "again"),
+            None,
+            WrongResult,
+            "the reply to an old request"
+        );
+        ensure_eq!(sessions.latest(new.client), Some(&(new.sequence, "new")), WrongResult);
+        ensure!(!sessions.is_empty(), WrongResult, "the sessions are empty after two requests");
     });
 }
 
@@ -143,7 +148,12 @@ fn a_client_finds_every_leader_X() {
         let servers = Servers::new(vec![0, 1, 2]);
         for leader in [2, 1, 0, 1] {
             let call = |&server: &i32| Some((server == leader).then_some(server).ok_or(NotLeader));
-            assert_eq!(servers.ask_once(call), Some(leader), "the server that has answered");
+            ensure_eq!(
+                servers.ask_once(call),
+                Some(leader),
+                WrongResult,
+                "the server that has answered"
+            );
         }
     });
 }

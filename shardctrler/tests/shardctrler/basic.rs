@@ -1,7 +1,7 @@
 //! Groups join and leave one by one.
 
 use shardctrler::{Config, N_SHARDS};
-use tester::{Context, Net};
+use tester::{Context, Net, ensure, ensure_eq};
 
 use crate::harness::{
     Clerk, Controllers, Gid, Groups, MakeServer, SERVERS, check, check_kept, check_servers,
@@ -39,7 +39,7 @@ pub(crate) fn basic(ctx: &Context, make: MakeServer, year: u16) {
     }
     let joined = clerk.query(None);
     check_kept(&joined, &before);
-    assert_eq!(joined.groups[&15], ["15a", "15b", "15b"]);
+    ensure_eq!(joined.groups[&15], ["15a", "15b", "15b"], WrongResult, "the servers of group 15");
 
     ctx.next_part("Test (4A): Minimal transfers after leaves");
     for gid in 11..=15 {
@@ -91,7 +91,12 @@ fn historical_queries(cluster: &Controllers, clerk: &Clerk, history: &[Config]) 
     for server in 0..SERVERS {
         cluster.crash(server);
         for config in history {
-            assert_eq!(clerk.query(Some(config.num)), *config, "historical config differs");
+            ensure_eq!(
+                clerk.query(Some(config.num)),
+                *config,
+                WrongResult { index: config.num },
+                "historical config differs"
+            );
         }
         cluster.restart(server);
     }
@@ -106,11 +111,20 @@ fn move_shards(clerk: &Clerk) {
         clerk.move_shard(shard, target(shard));
         if before.shards[shard] != target(shard) {
             let after = clerk.query(None);
-            assert!(after.num > before.num, "Move should increase Config.num");
+            ensure!(
+                after.num > before.num,
+                WrongResult { index: before.num, found: after.num },
+                "Move should increase Config.num"
+            );
         }
     }
     let config = clerk.query(None);
-    assert_eq!(config.shards, std::array::from_fn(target));
+    ensure_eq!(
+        config.shards,
+        std::array::from_fn(target),
+        WrongResult { index: config.num },
+        "the owners of the shards"
+    );
     clerk.leave(&[503]);
     clerk.leave(&[504]);
 }
@@ -132,13 +146,29 @@ pub(crate) fn minimal_again(ctx: &Context, make: MakeServer) {
     clerk.join(&groups([(3, &["d", "e", "f"])]));
     let three = clerk.query(None);
     let moved = changed(&two, &three);
-    assert!(moved.iter().all(|(_, to)| *to == 3), "moved between old groups: {moved:?}");
-    assert!(moved.len() <= MOST, "too many shards moved: {moved:?}");
+    ensure!(
+        moved.iter().all(|(_, to)| *to == 3),
+        WrongResult { found: moved },
+        "moved between old groups: {moved:?}"
+    );
+    ensure!(
+        moved.len() <= MOST,
+        WrongResult { expected: MOST, found: moved.len() },
+        "too many shards moved: {moved:?}"
+    );
 
     clerk.leave(&[1]);
     let moved = changed(&three, &clerk.query(None));
-    assert!(moved.iter().all(|(from, _)| *from == 1), "moved from a group that stays: {moved:?}");
-    assert!(moved.len() <= MOST, "too many shards moved: {moved:?}");
+    ensure!(
+        moved.iter().all(|(from, _)| *from == 1),
+        WrongResult { found: moved },
+        "moved from a group that stays: {moved:?}"
+    );
+    ensure!(
+        moved.len() <= MOST,
+        WrongResult { expected: MOST, found: moved.len() },
+        "too many shards moved: {moved:?}"
+    );
 }
 
 tester::lab_test!(

@@ -34,7 +34,7 @@ use std::fmt::Debug;
 use labrpc::ClientEnd;
 use labrt::time::Duration;
 use shardctrler::{Config, ShardCtrler};
-use tester::{Cluster, Columns, Context, Factory, Net, Node};
+use tester::{Cluster, Columns, Context, Factory, Net, Node, ensure, ensure_eq, fail};
 
 /// The number of servers of the controller in the course's tests.
 pub(crate) const SERVERS: usize = 3;
@@ -83,7 +83,10 @@ impl<E: Debug> Outcome for Result<(), E> {
     #[track_caller]
     fn expect_done(self, change: &str) {
         if let Err(error) = self {
-            panic!("{change} was refused, or executed twice: {error:?}");
+            fail!(
+                WrongResult { found: error },
+                "{change} was refused, or executed twice: {error:?}"
+            );
         }
     }
 }
@@ -165,23 +168,41 @@ pub(crate) fn check(clerk: &Clerk, gids: &[Gid]) {
     let config = clerk.query(None);
     let mut expected = gids.to_vec();
     expected.sort_unstable();
-    assert_eq!(Vec::from_iter(config.groups.keys().copied()), expected, "groups");
+    ensure_eq!(
+        Vec::from_iter(config.groups.keys().copied()),
+        expected,
+        WrongResult { index: config.num },
+        "groups"
+    );
     if gids.is_empty() {
         return;
     }
     for (shard, owner) in config.shards.iter().enumerate() {
-        assert!(config.groups.contains_key(owner), "shard {shard} -> invalid group {owner}");
+        ensure!(
+            config.groups.contains_key(owner),
+            WrongResult { index: config.num, shard, found: owner },
+            "shard {shard} -> invalid group {owner}"
+        );
     }
     let counts = gids.iter().map(|gid| config.shards.iter().filter(|&owner| owner == gid).count());
     let (min, max) = (counts.clone().min(), counts.max());
-    assert!(max <= min.map(|min| min + 1), "max {max:?} too much larger than min {min:?}");
+    ensure!(
+        max <= min.map(|min| min + 1),
+        WrongResult { index: config.num, found: (min, max) },
+        "max {max:?} too much larger than min {min:?}"
+    );
 }
 
 /// Checks the names of a group's servers in the newest configuration.
 #[track_caller]
 pub(crate) fn check_servers(clerk: &Clerk, gid: Gid, servers: &[&str]) {
     let config = clerk.query(None);
-    assert_eq!(config.groups[&gid], servers, "wrong servers for gid {gid}");
+    ensure_eq!(
+        config.groups[&gid],
+        servers,
+        WrongResult { index: config.num },
+        "wrong servers for gid {gid}"
+    );
 }
 
 /// Checks that between two configurations only those shards have moved that had
@@ -192,7 +213,12 @@ pub(crate) fn check_kept(more: &Config, fewer: &Config) {
     for (shard, owner) in more.shards.iter().enumerate() {
         if fewer.groups.contains_key(owner) {
             let other = fewer.shards[shard];
-            assert_eq!(*owner, other, "non-minimal transfer of shard {shard}");
+            ensure_eq!(
+                *owner,
+                other,
+                WrongResult { shard },
+                "non-minimal transfer of shard {shard}"
+            );
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use porcupine::{Limits, Nondeterministic, Operation, Verdict, check_operations_verbose};
 use shardctrler::Config;
-use tester::{CheckResult, Context};
+use tester::{CheckResult, Context, ensure_eq};
 
 use crate::harness::{Clerk, Controllers, make_clerk};
 use crate::model::{Call, Controller};
@@ -63,12 +63,22 @@ pub(crate) fn check_history(ctx: &Context, cluster: &Controllers, mut history: H
     let newest = reader.history[0].output.clone().expect("a query returns a configuration");
     let mut list: Vec<Config> = (0..newest.num).map(|num| reader.clerk.query(Some(num))).collect();
     list.push(newest);
-    assert_eq!(list[0], Config::default(), "configuration 0 has no groups");
+    ensure_eq!(
+        list[0],
+        Config::default(),
+        WrongResult { index: 0 },
+        "configuration 0 has no groups"
+    );
     for (num, config) in (0..).zip(&list) {
-        assert_eq!(config.num, num, "query({num}) returned another configuration");
+        ensure_eq!(
+            config.num,
+            num,
+            WrongResult { index: num },
+            "query({num}) returned another configuration"
+        );
     }
     history.append(&mut reader.history);
-    ctx.post_run_check(move || verdict(list, &history));
+    ctx.post_run_check_with(move || (verdict(list, &history), tester::finding!(WrongHistory)));
 }
 
 /// Checks a history.

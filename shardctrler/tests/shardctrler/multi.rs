@@ -1,6 +1,6 @@
 //! Several groups join and leave in one request.
 
-use tester::{Context, Net, wait_for};
+use tester::{Context, Net, ensure_eq, fail, wait_for};
 
 use crate::harness::{
     Clerk, Controllers, Groups, MakeServer, TIMEOUT, check, check_kept, check_servers, controller,
@@ -68,11 +68,16 @@ fn leave_join(clerk: &Clerk, year: u16) {
 /// Checks that another server has the same configuration after a crash of the
 /// leader.
 fn same_config(cluster: &Controllers, clerk: &Clerk) {
-    let leader = cluster.leader().expect("a leader has just replied");
+    let leader = cluster.leader().unwrap_or_else(|| {
+        fail!(
+            NoProgress { waiting: "a leader" },
+            "a leader has just replied, but now there is none"
+        )
+    });
     let before = clerk.query(None);
     cluster.crash(leader);
     wait_for("another leader", TIMEOUT, || cluster.leader());
-    assert_eq!(clerk.query(None), before, "config of another server differs");
+    ensure_eq!(clerk.query(None), before, Disagreement, "config of another server differs");
 }
 
 tester::lab_test!(

@@ -2,7 +2,7 @@
 //! happens to them.
 
 use shardctrler::{Clerk, N_SHARDS, NO_GROUP, Refusal};
-use tester::{Context, Net};
+use tester::{Context, Net, ensure_eq, fail};
 
 use crate::harness::{Groups, MakeServer, controller, groups, reference};
 
@@ -13,18 +13,29 @@ fn bad_requests(ctx: &Context, make: MakeServer) {
     ends.connect(0..cluster.n());
     let clerk = Clerk::new(ends.ends());
     let two = groups([(1, &["x"]), (2, &["y"])]);
-    clerk.join(&two).expect("both gids are new");
+    clerk.join(&two).unwrap_or_else(|error| {
+        fail!(WrongResult { found: error }, "two new gids are refused: {error:?}")
+    });
     let before = clerk.query(None);
 
-    assert_eq!(clerk.join(&two), Err(Refusal::GidInUse(1)));
-    assert_eq!(clerk.join(&groups([(3, &["z"]), (2, &["y"])])), Err(Refusal::GidInUse(2)));
-    assert_eq!(clerk.join(&groups([(NO_GROUP, &["z"])])), Err(Refusal::ReservedGid));
-    assert_eq!(clerk.join(&Groups::new()), Err(Refusal::NoGroup));
-    assert_eq!(clerk.leave(&[1, 3]), Err(Refusal::UnknownGid(3)));
-    assert_eq!(clerk.leave(&[]), Err(Refusal::NoGroup));
-    assert_eq!(clerk.move_shard(N_SHARDS, 1), Err(Refusal::UnknownShard(10)));
-    assert_eq!(clerk.move_shard(0, 9), Err(Refusal::UnknownGid(9)));
-    assert_eq!(clerk.query(None), before, "a refused request changed the configuration");
+    ensure_eq!(clerk.join(&two), Err(Refusal::GidInUse(1)), WrongResult);
+    ensure_eq!(
+        clerk.join(&groups([(3, &["z"]), (2, &["y"])])),
+        Err(Refusal::GidInUse(2)),
+        WrongResult
+    );
+    ensure_eq!(clerk.join(&groups([(NO_GROUP, &["z"])])), Err(Refusal::ReservedGid), WrongResult);
+    ensure_eq!(clerk.join(&Groups::new()), Err(Refusal::NoGroup), WrongResult);
+    ensure_eq!(clerk.leave(&[1, 3]), Err(Refusal::UnknownGid(3)), WrongResult);
+    ensure_eq!(clerk.leave(&[]), Err(Refusal::NoGroup), WrongResult);
+    ensure_eq!(clerk.move_shard(N_SHARDS, 1), Err(Refusal::UnknownShard(10)), WrongResult);
+    ensure_eq!(clerk.move_shard(0, 9), Err(Refusal::UnknownGid(9)), WrongResult);
+    ensure_eq!(
+        clerk.query(None),
+        before,
+        WrongResult,
+        "a refused request changed the configuration"
+    );
 }
 
 tester::lab_test!(bad_requests_are_refused, "Test: Bad requests", bad_requests, reference());

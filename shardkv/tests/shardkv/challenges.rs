@@ -3,7 +3,7 @@
 
 use labrt::thread::sleep;
 use tester::kv::Client;
-use tester::{Context, Net, SaveAlarm};
+use tester::{Context, Net, SaveAlarm, ensure};
 
 use crate::harness::{Harness, KEYS, KvClerk, MakeServer, Table, ms, reference, servers};
 
@@ -69,7 +69,11 @@ fn delete_while(ctx: &Context, make: MakeServer, disturb: impl Fn(&Harness)) {
     // The test reads three of these keys again and again. Their values may be saved twice,
     // because a server may also save its replies.
     let most = servers() * ((MANY - 3) * LENGTH + 2 * 3 * LENGTH + 6000);
-    assert!(total <= most, "snapshots and logs keep too much: {total} > {most} bytes");
+    ensure!(
+        total <= most,
+        TooCostly { expected: most, found: total },
+        "snapshots and logs keep too much: {total} > {most} bytes"
+    );
     table.check(&client);
 }
 

@@ -6,7 +6,7 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use rsm::StateMachine;
 use shardkv::{Contents, Group, Shard};
-use tester::Context;
+use tester::{Context, ensure, ensure_eq};
 
 use crate::groups::{group_server, groups_of};
 use crate::harness::{Harness, MakeServer, gid, ms, servers};
@@ -38,11 +38,24 @@ fn check_shards(h: &Harness) {
         let leader = h.state(g).expect("every group has a leader");
         for i in 0..servers() {
             let state = group_server(&h.group(g).node(i).expect("all are alive")).group();
-            assert!(state == leader, "server {i} has {state}, but the leader has {leader}");
+            ensure!(
+                state == leader,
+                Disagreement {
+                    servers: [h.group(g).server_id(i)],
+                    expected: leader.to_string(),
+                    found: state.to_string()
+                },
+                "server {i} has {state}, but the leader has {leader}"
+            );
         }
         for (shard, state) in leader.shards().iter().enumerate() {
             let serves = matches!(state, Shard::Serving(_));
-            assert_eq!(serves, config.shards[shard] == gid(g), "shard {shard}: {leader}");
+            ensure_eq!(
+                serves,
+                config.shards[shard] == gid(g),
+                Violation { shard, index: config.num },
+                "shard {shard}: {leader}"
+            );
         }
     }
 }
@@ -70,8 +83,9 @@ fn check_bytes(h: &Harness) {
             // voted in its term.
             let expected = [state + EMPTY_LOG, state + EMPTY_LOG + VOTE];
             let saved = h.group(g).saved_by(i);
-            assert!(
+            ensure!(
                 expected.contains(&saved),
+                TooCostly { servers: [h.group(g).server_id(i)], expected, found: saved },
                 "S{i} of group {g} saves {saved} bytes, not {expected:?}"
             );
         }
@@ -92,7 +106,7 @@ fn check_values(h: &Harness) {
     };
     let states = (0..GROUPS).map(|g| h.state(g).expect("every group has a leader"));
     let kept: usize = states.map(|s| s.shards().iter().map(of_shard).sum::<usize>()).sum();
-    assert_eq!(kept, seen, "bytes of values");
+    ensure_eq!(kept, seen, TooCostly, "bytes of values");
 }
 
 /// Fails if servers do more than send heartbeats and poll for the next
@@ -109,8 +123,12 @@ fn check_quiet(h: &Harness) {
     sleep(Duration::from_secs(SECONDS as u64));
     let made = h.network().total_count() - calls;
     let per_second = (GROUPS + 1) * (servers() - 1) * HEARTBEATS + GROUPS * POLLS;
-    assert!(made <= (SECONDS * per_second) as u64, "{made} calls in {SECONDS} s without clients");
-    assert_eq!(saved(), bytes, "servers still save something");
+    ensure!(
+        made <= (SECONDS * per_second) as u64,
+        TooCostly { found: made },
+        "{made} calls in {SECONDS} s without clients"
+    );
+    ensure_eq!(saved(), bytes, TooCostly, "servers still save something");
 }
 
 fn exact_state(ctx: &Context, make: MakeServer) {

@@ -9,7 +9,7 @@ use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use shardkv::{Group, KvError, Machine, Shard, ShardBatch, ShardKv, ShardKvService};
 use tester::sharded::{Member, ShardNode};
-use tester::{Factory, Node, Setup, Watch, watch};
+use tester::{Factory, Node, Setup, Watch, ensure, watch};
 
 use crate::harness::{Gid, Harness, MakeServer, ms};
 
@@ -114,8 +114,9 @@ impl Harness {
         let groups = 0..self.groups().len();
         while !groups.clone().all(|g| self.state(g).is_some_and(is_settled)) {
             let states: Vec<_> = groups.clone().map(|g| self.state(g)).collect();
-            assert!(
+            ensure!(
                 begin.elapsed() < timeout,
+                NoProgress { index: newest, waiting: "the handovers" },
                 "not settled in config {newest} after {timeout:?}: {states:?}"
             );
             sleep(ms(10));

@@ -43,12 +43,13 @@ mod nodes;
 use std::sync::Arc;
 
 use labrt::sync::Mutex;
-use labrt::time::Duration;
 use shardctrler::{Clerk as Ctrler, Config, N_SHARDS};
 use tester::kv::Client;
-use tester::sharded::{Change, Groups, Member, names};
+pub(crate) use tester::ms;
+#[allow(unused_imports, reason = "only some tests use `Gid`")]
 pub(crate) use tester::sharded::{Gid, MakeServer, gid};
-use tester::{Amount, Cluster, Columns, Context, Factory, Net};
+use tester::sharded::{Groups, Member};
+use tester::{Amount, Cluster, Columns, Context, Factory, Net, ensure, ensure_eq};
 
 pub(crate) use load::{Appenders, Mix, Table, call_at_random, until_quiet};
 pub(crate) use nodes::{CtrlerNode, KvClerk, reference};
@@ -62,11 +63,6 @@ const GROUPS: usize = 3;
 /// Returns how many servers every group and every controller has.
 pub(crate) fn servers() -> usize {
     Amount::Servers.up_to(3)
-}
-
-/// A duration in milliseconds.
-pub(crate) const fn ms(milliseconds: u64) -> Duration {
-    Duration::from_millis(milliseconds)
 }
 
 /// Returns the shard of a key.
@@ -106,13 +102,10 @@ impl CtrlerHarness {
         &self.clerks
     }
 
-    /// Makes groups join. They receive their shards some time later.
-    #[track_caller]
-    pub(crate) fn join(&self, groups: &[usize]) {
-        let groups = groups.iter().map(|&g| (gid(g), names(g, servers()))).collect();
-        // Ignore the result, because a student's clerk may return nothing. The tests see the change
-        // in the next configuration.
-        let _ = self.admin.join(&groups);
+    tester::controller_calls!();
+
+    fn group_size(&self, _g: usize) -> usize {
+        servers()
     }
 
     /// Makes a group join with a name that no server has.
@@ -120,29 +113,6 @@ impl CtrlerHarness {
     pub(crate) fn join_with_wrong_name(&self, g: usize) {
         let groups = [(gid(g), vec!["nobody".to_owned()])].into_iter().collect();
         let _ = self.admin.join(&groups);
-    }
-
-    /// Makes groups leave. They hand over their shards some time later.
-    #[track_caller]
-    pub(crate) fn leave(&self, groups: &[usize]) {
-        let gids: Vec<Gid> = groups.iter().map(|&g| gid(g)).collect();
-        let _ = self.admin.leave(&gids);
-    }
-
-    /// Gives a shard to a group.
-    #[track_caller]
-    pub(crate) fn move_shard(&self, shard: usize, g: usize) {
-        let _ = self.admin.move_shard(shard, gid(g));
-    }
-
-    /// Returns a function that changes the configuration, for another thread.
-    pub(crate) fn changer(&self) -> impl Fn(Change) + Send + use<> {
-        let admin = Arc::clone(&self.admin);
-        move |change| match change {
-            Change::Join(groups) => _ = admin.join(&groups),
-            Change::Leave(gids) => _ = admin.leave(&gids),
-            Change::Move(shard, gid) => _ = admin.move_shard(shard, gid),
-        }
     }
 
     /// Returns the newest configuration.
@@ -253,14 +223,20 @@ impl Harness {
             match limit {
                 Some(limit) => {
                     let size = group.log_size();
-                    assert!(
+                    ensure!(
                         size <= factor * limit,
+                        TooCostly { expected: factor * limit, found: size },
                         "group {g}: {size} bytes of log, limit {limit}"
                     );
                 }
                 None => {
                     let size = group.snapshot_size();
-                    assert_eq!(size, 0, "group {g}: a snapshot of {size} bytes without a limit");
+                    ensure_eq!(
+                        size,
+                        0,
+                        Violation,
+                        "group {g}: a snapshot of {size} bytes without a limit"
+                    );
                 }
             }
         }

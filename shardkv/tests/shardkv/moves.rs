@@ -3,7 +3,7 @@
 use labrt::channel::unbounded;
 use labrt::thread::sleep;
 use tester::kv::Client;
-use tester::{Amount, Context, Net};
+use tester::{Amount, Context, Net, ensure, ensure_eq};
 
 use crate::harness::{
     CtrlerHarness, Harness, KEYS, KvClerk, MakeServer, Table, ms, reference, until_quiet,
@@ -22,11 +22,15 @@ fn check_served(controller: &CtrlerHarness, table: &Table, served: &[String]) {
     });
     let mut answers = until_quiet(&answers);
     for (i, value) in &answers {
-        assert_eq!(*value, table.0[*i], "get({i})");
+        ensure_eq!(*value, table.0[*i], WrongResult { key: i }, "get({i})");
     }
-    assert_eq!(answers.len(), KEYS / 2, "completions with one of two groups");
+    ensure_eq!(answers.len(), KEYS / 2, WrongResult, "completions with one of two groups");
     answers.sort_unstable();
-    assert!(answers.iter().map(|(i, _)| i.to_string()).eq(served.iter().cloned()), "{answers:?}");
+    ensure!(
+        answers.iter().map(|(i, _)| i.to_string()).eq(served.iter().cloned()),
+        WrongResult { expected: served, found: answers },
+        "{answers:?}"
+    );
 }
 
 /// Starts the groups, makes two of them join, and gives every key a value.

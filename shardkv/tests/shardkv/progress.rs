@@ -8,7 +8,7 @@ use labrt::time::Duration;
 use labrt::time::Instant;
 use shardctrler::N_SHARDS;
 use shardkv::{Group, KvError, ShardBatch};
-use tester::{Context, Net, Node, wait_for};
+use tester::{Context, Net, Node, ensure, ensure_eq, wait_for};
 
 use crate::groups::{group_server, groups_of};
 use crate::harness::{Harness, KEYS, MakeServer, Table, ms};
@@ -46,7 +46,11 @@ fn lagging_group_polls_immediately(ctx: &Context, make: MakeServer) {
     wait_for("the second configuration", ms(60), || {
         let reply = group_server(&leader).install(ShardBatch { num: 2, shards: BTreeMap::new() });
         let there = is_in(2);
-        assert!(there.is_some() || reply == Err(KvError::NotReady), "{reply:?}");
+        ensure!(
+            there.is_some() || reply == Err(KvError::NotReady),
+            WrongResult { found: reply },
+            "{reply:?}"
+        );
         there
     });
 }
@@ -72,7 +76,11 @@ fn receiver_down(ctx: &Context, make: MakeServer) {
         sleep(ms(2000));
         h.network().total_count() - before
     });
-    assert!(late < early + early / 4, "{late} calls in two seconds, after {early}");
+    ensure!(
+        late < early + early / 4,
+        TooCostly { expected: early + early / 4, found: late },
+        "{late} calls in two seconds, after {early}"
+    );
 
     let leader = h.group(0).leader().expect("group 0 has a leader");
     let server = h.group(0).node(leader).expect("the server is alive").watch();
@@ -110,12 +118,23 @@ fn clerk_retries_without_busy_looping(ctx: &Context, make: MakeServer) {
     let without = calls_in_a_second();
     let reader = h.ctrler().clerks().spawn_clients(1, |_, client| client.get("2"));
     let with = calls_in_a_second();
-    assert!(with <= without + TRIES * CALLS, "{with} calls a second, {without} without a clerk");
+    ensure!(
+        with <= without + TRIES * CALLS,
+        TooCostly { expected: without + TRIES * CALLS, found: with },
+        "{with} calls a second, {without} without a clerk"
+    );
     h.start_group(0);
     h.wait_until_settled(TIMEOUT);
     let served = Instant::now();
-    reader.into_iter().for_each(|reader| assert_eq!(reader.join(), ""));
-    assert!(served.elapsed() < ms(300), "the clerk retried only after {:?}", served.elapsed());
+    reader.into_iter().for_each(|reader| {
+        ensure_eq!(reader.join(), "", WrongResult, "the value that the clerk reads");
+    });
+    ensure!(
+        served.elapsed() < ms(300),
+        TooCostly { expected: ms(300), found: served.elapsed() },
+        "the clerk retried only after {:?}",
+        served.elapsed()
+    );
 }
 
 tester::lab_test!(

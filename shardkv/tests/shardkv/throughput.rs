@@ -7,15 +7,12 @@
 //! executes 1,000 operations a second, if its leader always has an entry to
 //! apply.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
-
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use rsm::StateMachine;
 use shardctrler::N_SHARDS;
 use shardkv::{Group, KvError, Op, Value};
-use tester::{Context, Helper, Net};
+use tester::{Context, Net, ensure};
 
 use crate::groups::groups_of;
 use crate::harness::{Harness, ms};
@@ -26,9 +23,6 @@ const SERVICE_TIME: Duration = ms(1);
 /// The number of clients of each shard. Each client has its own key, and makes
 /// the next call as soon as a call returns.
 const CLIENTS_PER_SHARD: usize = 20;
-
-/// How long the clients run before the measurement.
-const WARM_UP: Duration = Duration::from_secs(1);
 
 /// The length of the measurement.
 const MEASURED: Duration = Duration::from_secs(10);
@@ -74,25 +68,10 @@ pub(crate) fn throughput(ctx: &Context, groups: usize) -> f64 {
     h.ctrler().join(&Vec::from_iter(0..groups));
     h.wait_until_settled(Duration::from_secs(3));
 
-    let stop = Arc::new(AtomicBool::new(false));
-    let done = Arc::new(AtomicU64::new(0));
-    let (stopped, count) = (Arc::clone(&stop), Arc::clone(&done));
-    let clients =
-        h.ctrler().clerks().spawn_clients(N_SHARDS * CLIENTS_PER_SHARD, move |i, client| {
-            // The first digit decides the shard.
-            let key = format!("{} {i}", i % N_SHARDS);
-            while !stopped.load(Relaxed) {
-                client.put(&key, "value");
-                count.fetch_add(1, Relaxed);
-            }
-        });
-    sleep(WARM_UP);
-    let before = done.load(Relaxed);
-    sleep(MEASURED);
-    let measured = done.load(Relaxed) - before;
-    stop.store(true, Relaxed);
-    clients.into_iter().for_each(Helper::join);
-    measured as f64 / MEASURED.as_secs_f64()
+    h.ctrler().clerks().throughput(N_SHARDS * CLIENTS_PER_SHARD, MEASURED, |i, client| {
+        // The first digit decides the shard.
+        client.put(&format!("{} {i}", i % N_SHARDS), "value");
+    })
 }
 
 #[test]
@@ -100,10 +79,18 @@ fn throughput_grows_with_groups() {
     // In real time thirty servers would compete for the cores of one machine.
     tester::test_in_virtual_time("Test: throughput grows with groups", |ctx| {
         let one = throughput(ctx, GROUPS[0]);
-        assert!(one >= 950.0, "one group executes {one} operations per second, not about 1,000");
+        ensure!(
+            one >= 950.0,
+            TooCostly { expected: 950, found: one },
+            "one group executes {one} operations per second, not about 1,000"
+        );
         for (groups, least) in [(2, 1.8), (5, 4.5), (10, 9.0)] {
             let times = throughput(ctx, groups) / one;
-            assert!(times >= least, "{groups} groups: {times:.2} times the throughput of one");
+            ensure!(
+                times >= least,
+                TooCostly { expected: least, found: times },
+                "{groups} groups: {times:.2} times the throughput of one"
+            );
         }
     });
 }

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardctrler::N_SHARDS;
-use tester::{Amount, Helper};
+use tester::{Amount, Helper, ensure_eq};
 
 use crate::harness::{Call, Calls, Client, Harness, key, number};
 
@@ -63,7 +63,12 @@ impl Bank {
         let balances = balances(&h.client(), &self.accounts);
         let balances: BTreeMap<_, _> =
             balances.into_iter().map(|(account, balance)| (account, balance as i64)).collect();
-        assert_eq!(balances, expected, "the balances, and what follows from all replies");
+        ensure_eq!(
+            balances,
+            expected,
+            WrongResult,
+            "the balances, and what follows from all replies"
+        );
     }
 }
 
@@ -77,7 +82,7 @@ fn balances(client: &Client, accounts: &[String]) -> BTreeMap<String, u64> {
 fn check_sum(client: &Client, accounts: &[String]) {
     let balances = balances(client, accounts);
     let sum: u64 = balances.values().sum();
-    assert_eq!(sum, BALANCE * accounts.len() as u64, "the sum of {balances:?}");
+    ensure_eq!(sum, BALANCE * accounts.len() as u64, WrongResult, "the sum of {balances:?}");
 }
 
 /// Transfers a random amount, and records how the balances change.

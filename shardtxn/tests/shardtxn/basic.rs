@@ -2,7 +2,7 @@
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::{Context, Net};
+use tester::{Context, Net, ensure, ensure_eq};
 
 use crate::harness::{Calls, Harness, MakeServer, Shape, key, reference};
 
@@ -53,7 +53,11 @@ fn no_progress(ctx: &Context, make: MakeServer) {
         client.multi_put(&[(&key(one, "1"), "across"), (&key(two, "1"), "across")]);
     });
     sleep(Duration::from_secs(5));
-    assert!(!across.is_finished(), "a transaction returned, although its groups are partitioned");
+    ensure!(
+        !across.is_finished(),
+        Violation,
+        "a transaction returned, although its groups are partitioned"
+    );
 }
 
 /// One client writes the same value to two keys of different groups. No other client
@@ -71,7 +75,12 @@ fn put_get_isolation(ctx: &Context, make: MakeServer) {
                 client.multi_put(&[(&a, &value), (&b, &value)]);
             } else {
                 let read = client.multi_get(&[&a, &b]);
-                assert_eq!(read.get(&a), read.get(&b), "the values of pair {i}");
+                ensure_eq!(
+                    read.get(&a),
+                    read.get(&b),
+                    WrongResult { key: a },
+                    "the values of pair {i}"
+                );
             }
         }
     });

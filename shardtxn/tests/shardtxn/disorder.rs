@@ -4,7 +4,7 @@ use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use shardctrler::N_SHARDS;
-use tester::{Amount, Context, Helper, Net};
+use tester::{Amount, Context, Helper, Net, ensure, ensure_eq};
 
 use crate::bank::Bank;
 use crate::harness::{Call, Calls, Harness, MakeServer, Shape, gid, key, ms, reference};
@@ -92,7 +92,11 @@ fn flipping_values(ctx: &Context, make: MakeServer) {
             } else {
                 let read = client.multi_get(&Vec::from_iter(keys.iter().map(|key| &**key)));
                 let ones = read.values().filter(|value| *value == "1").count();
-                assert!(ones <= 1, "multi_get returned {read:?}, which was never the state");
+                ensure!(
+                    ones <= 1,
+                    WrongResult { found: read },
+                    "multi_get returned {read:?}, which was never the state"
+                );
             }
         }
     });
@@ -121,7 +125,7 @@ fn single_reads(ctx: &Context, make: MakeServer) {
         client.multi_put(&Vec::from_iter(keys.iter().map(|key| (&**key, &*value))));
         for key in &keys {
             let read = client.make(Call::Get(key.clone()));
-            assert_eq!(read[key], value, "get({key:?}) after the commit");
+            ensure_eq!(read[key], value, WrongResult { key }, "get({key:?}) after the commit");
         }
     }
 }
@@ -146,7 +150,11 @@ fn cut_off_group(ctx: &Context, make: MakeServer) {
         for _ in 0..Amount::Operations.up_to(5) {
             client.multi_put(&Vec::from_iter(free.iter().map(|key| (&**key, "free"))));
         }
-        assert!(begin.elapsed() < ms(2000), "a cut off group blocks the others");
+        ensure!(
+            begin.elapsed() < ms(2000),
+            NoProgress { waiting: "the other groups" },
+            "a cut off group blocks the others"
+        );
         sleep(ms(labrt::rng().below(2000)));
         h.open_links(lost, true);
     }

@@ -35,10 +35,6 @@
 //! `MakeEnd` is `Arc<dyn Fn(&str) -> ClientEnd + Send + Sync>`. The first byte of a
 //! key, modulo `N_SHARDS`, is its shard, as in `shardkv`.
 
-// The controller's clerk of a student may return nothing for a change. `let _` then binds the unit
-// value.
-#![allow(clippy::let_unit_value)]
-
 mod calls;
 mod nodes;
 
@@ -46,21 +42,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use labrt::thread::sleep;
-use labrt::time::Duration;
 use shardctrler::{Clerk as Ctrler, Config, N_SHARDS};
 use shardtxn::Clerk;
-use tester::sharded::{Change, Gid, Groups, names};
+pub(crate) use tester::ms;
+use tester::sharded::Groups;
 pub(crate) use tester::sharded::{MakeServer, gid};
 use tester::{Amount, Cluster, Columns, Context, Helper, Net};
 
 pub(crate) use calls::{Call, Calls, Client, TxnCalls, functions, number};
 use nodes::CtrlerNode;
 pub(crate) use nodes::reference;
-
-/// A duration in milliseconds.
-pub(crate) const fn ms(milliseconds: u64) -> Duration {
-    Duration::from_millis(milliseconds)
-}
 
 /// Returns a key of this shard. Keys with different names are different.
 pub(crate) fn key(shard: usize, name: &str) -> String {
@@ -129,6 +120,12 @@ impl Harness {
         self.clerks.cluster()
     }
 
+    /// The harness of the clerks.
+    #[allow(dead_code, reason = "only the tests of the feature `fixtures` use it")]
+    pub(crate) fn clerks(&self) -> &tester::clients::Harness<CtrlerNode, Clerk, TxnCalls> {
+        &self.clerks
+    }
+
     /// Creates a client.
     pub(crate) fn client(&self) -> Client {
         self.clerks.make_clerk(self.clerks.all())
@@ -144,33 +141,10 @@ impl Harness {
         self.clerks.spawn_clients(n, work)
     }
 
-    /// Makes groups join. They receive their shards some time later.
-    pub(crate) fn join(&self, groups: &[usize]) {
-        let groups = groups.iter().map(|&g| (gid(g), names(g, self.group(g).n()))).collect();
-        // Ignore the result, because a student's clerk may return nothing. The tests see the change
-        // in the next configuration.
-        let _ = self.admin.join(&groups);
-    }
+    tester::controller_calls!();
 
-    /// Makes groups leave. They hand over their shards some time later.
-    pub(crate) fn leave(&self, groups: &[usize]) {
-        let gids: Vec<Gid> = groups.iter().map(|&g| gid(g)).collect();
-        let _ = self.admin.leave(&gids);
-    }
-
-    /// Gives a shard to a group.
-    pub(crate) fn move_shard(&self, shard: usize, g: usize) {
-        let _ = self.admin.move_shard(shard, gid(g));
-    }
-
-    /// Returns a function that changes the configuration, for another thread.
-    pub(crate) fn changer(&self) -> impl Fn(Change) + Send + use<> {
-        let admin = Arc::clone(&self.admin);
-        move |change| match change {
-            Change::Join(groups) => _ = admin.join(&groups),
-            Change::Leave(gids) => _ = admin.leave(&gids),
-            Change::Move(shard, gid) => _ = admin.move_shard(shard, gid),
-        }
+    fn group_size(&self, g: usize) -> usize {
+        self.group(g).n()
     }
 
     /// Returns the newest configuration.

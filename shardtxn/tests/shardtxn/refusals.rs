@@ -3,7 +3,7 @@
 
 use labrt::time::Duration;
 use shardtxn::{Clerk, MAX_KEYS, TxnError, Values};
-use tester::{Context, Net};
+use tester::{Context, Net, ensure_eq};
 
 use crate::harness::{Calls, Harness, MakeServer, Shape, key, reference};
 
@@ -38,14 +38,14 @@ fn refused(clerk: &Clerk, [a, b]: [&str; 2]) -> Vec<(Result<Values, TxnError>, T
 fn refusals(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Net::Reliable, Shape::groups(2));
     let client = h.client();
-    assert_eq!(client.clerk().multi_get(&["a"]), Err(TxnError::NoGroup));
+    ensure_eq!(client.clerk().multi_get(&["a"]), Err(TxnError::NoGroup), WrongResult);
     h.join(&[0, 1]);
     let [one, two] = h.shards_of_two_groups();
     for other in [one, two] {
         let (a, b) = (key(one, "a"), key(other, "b"));
         client.multi_put(&[(&a, "1"), (&b, "2")]);
         for (outcome, expected) in refused(client.clerk(), [&a, &b]) {
-            assert_eq!(outcome, Err(expected));
+            ensure_eq!(outcome, Err(expected), WrongResult, "the outcome of the call");
             // Another client can use the keys at once.
             h.client().check(&[(&a, Some("1")), (&b, Some("2")), ("undeclared", None)]);
             h.client().multi_put(&[(&a, "1"), (&b, "2")]);

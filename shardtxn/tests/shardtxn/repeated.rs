@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use shardctrler::N_SHARDS;
-use tester::{Context, Helper, Net, randstring};
+use tester::{Context, Helper, Net, ensure, randstring};
 
 use crate::harness::{Calls, Client, Harness, MakeServer, Shape, key, ms, reference};
 
@@ -41,7 +41,11 @@ fn put_and_get(number: usize, client: &Client) {
     let written = Instant::now();
     client.check(&pairs.iter().map(|(key, value)| (&**key, Some(&**value))).collect::<Vec<_>>());
     for waited in [written - begin, written.elapsed()] {
-        assert!(waited <= MAX_WAIT, "client {number} waited {waited:?} for a reply");
+        ensure!(
+            waited <= MAX_WAIT,
+            TooCostly { client: number, expected: MAX_WAIT, found: waited },
+            "client {number} waited {waited:?} for a reply"
+        );
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use labrpc::Latency;
 use labrt::thread::sleep;
-use tester::{Context, Net};
+use tester::{Context, Net, ensure};
 
 use crate::harness::{Calls, Harness, MakeServer, Shape, key, ms, reference};
 
@@ -96,7 +96,11 @@ fn random_search(ctx: &Context, make: MakeServer, servers: usize) {
         h.leave(&[0]);
         writer.join();
         let seen = reader.join();
-        assert!(seen.is_empty() || seen == ["X", "Y"], "the reader has seen {seen:?}");
+        ensure!(
+            seen.is_empty() || seen == ["X", "Y"],
+            WrongResult { expected: ["X", "Y"], found: seen },
+            "the reader has seen {seen:?}"
+        );
         h.client().check(&[(&keys[0], Some("X")), (&keys[1], Some("Y"))]);
     });
 }

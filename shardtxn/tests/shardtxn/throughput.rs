@@ -2,9 +2,6 @@
 //! millisecond to apply an entry of its log, and computations take no other time. So a
 //! group applies 1,000 entries per second.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
-
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use rsm::StateMachine;
@@ -12,7 +9,7 @@ use shardctrler::N_SHARDS;
 use shardkv::Group;
 use shardtxn::{Functions, Op, Reply, ShardTxn, TxnGroup};
 use tester::sharded::{Member, ShardNode};
-use tester::{Context, Factory, Helper, Net, Setup};
+use tester::{Context, Factory, Net, Setup, ensure};
 
 use crate::harness::{Calls, Harness, MakeServer, Shape, key, ms};
 
@@ -22,9 +19,6 @@ const SERVICE_TIME: Duration = ms(1);
 /// The number of clients of each shard. Each client begins the next transaction as soon
 /// as it has a reply.
 const CLIENTS_PER_SHARD: usize = 20;
-
-/// How long the clients run before the measurement.
-const WARM_UP: Duration = Duration::from_secs(1);
 
 /// The length of the measurement.
 const MEASURED: Duration = Duration::from_secs(3);
@@ -112,23 +106,10 @@ pub(crate) fn throughput(ctx: &Context, groups: usize, load: Load) -> f64 {
     labrt::work::set_throttling(false);
     let shape = Shape { max_raft_state: Some(100_000), ..Shape::groups(groups) };
     let h = Harness::joined(ctx, busy(), Net::Reliable, shape);
-    let stop = Arc::new(AtomicBool::new(false));
-    let done = Arc::new(AtomicU64::new(0));
-    let (stopped, count) = (Arc::clone(&stop), Arc::clone(&done));
-    let clients = h.spawn(N_SHARDS * CLIENTS_PER_SHARD, move |client, calls| {
-        while !stopped.load(Relaxed) {
-            let [a, b] = load.keys(client);
-            calls.multi_put(&[(&a, "value"), (&b, "value")]);
-            count.fetch_add(1, Relaxed);
-        }
-    });
-    sleep(WARM_UP);
-    let before = done.load(Relaxed);
-    sleep(MEASURED);
-    let measured = done.load(Relaxed) - before;
-    stop.store(true, Relaxed);
-    clients.into_iter().for_each(Helper::join);
-    measured as f64 / MEASURED.as_secs_f64()
+    h.clerks().throughput(N_SHARDS * CLIENTS_PER_SHARD, MEASURED, move |client, calls| {
+        let [a, b] = load.keys(client);
+        calls.multi_put(&[(&a, "value"), (&b, "value")]);
+    })
 }
 
 #[test]
@@ -137,10 +118,18 @@ fn throughput_grows_with_groups() {
     tester::test_in_virtual_time("Test: throughput grows with groups", |ctx| {
         let load = Load { across: 0, shared_keys: None };
         let one = throughput(ctx, 1, load);
-        assert!(one >= 950.0, "one group executes {one} transactions per second, not about 1,000");
+        ensure!(
+            one >= 950.0,
+            TooCostly { expected: 950, found: one },
+            "one group executes {one} transactions per second, not about 1,000"
+        );
         for (groups, least) in [(2, 1.8), (10, 9.0)] {
             let times = throughput(ctx, groups, load) / one;
-            assert!(times >= least, "{groups} groups: {times:.2} times the throughput of one");
+            ensure!(
+                times >= least,
+                TooCostly { expected: least, found: times },
+                "{groups} groups: {times:.2} times the throughput of one"
+            );
         }
     });
 }

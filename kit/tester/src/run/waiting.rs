@@ -12,6 +12,11 @@ use crate::run::findings::raise;
 /// The time between two calls of `find`.
 const POLL: Duration = Duration::from_millis(10);
 
+/// A duration in milliseconds.
+pub const fn ms(milliseconds: u64) -> Duration {
+    Duration::from_millis(milliseconds)
+}
+
 /// Waits until `find` returns a value, and returns this value.
 ///
 /// # Panics

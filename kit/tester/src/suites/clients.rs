@@ -15,6 +15,7 @@ mod mix;
 mod page;
 mod partitioner;
 mod shown;
+mod throughput;
 mod twins;
 pub(crate) mod values;
 mod verdict;

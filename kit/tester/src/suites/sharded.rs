@@ -4,6 +4,7 @@
 //! network and the groups to [`Groups`]. The labs of 2013 to 2015 have another network, and
 //! share the bodies of their tests too: see [`y2015`].
 
+mod admin;
 mod walk;
 pub mod y2015;
 

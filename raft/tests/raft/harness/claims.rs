@@ -18,9 +18,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use bytes::Bytes;
+use tester::finding;
 
 use super::by_index::ByIndex;
 use super::causes;
+use super::mistake::Mistake;
 
 /// One life of a server, from a start to the next crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -55,7 +57,7 @@ pub(super) struct Claims {
 impl Claims {
     /// Remembers that a server leads a term, or has led it. If the Raft logs nothing about
     /// leaders, logs each new one.
-    pub(super) fn leads(&mut self, life: Life, term: u64) -> Result<(), String> {
+    pub(super) fn leads(&mut self, life: Life, term: u64) -> Result<(), Mistake> {
         let leader = *self.leaders.entry(term).or_insert_with(|| {
             if !tester::lab_logs("LEAD") {
                 log::debug!(target: "LEAD", "S{} leads T{term}", life.server);
@@ -64,10 +66,18 @@ impl Claims {
         });
         if leader.server != life.server {
             let causes = causes::of_two_leaders();
-            return Err(format!("term {term} has two leaders: {leader} and {life}\n{causes}"));
+            let message = format!("term {term} has two leaders: {leader} and {life}\n{causes}");
+            return Err(Mistake::new(
+                finding!(Disagreement { term, servers: [leader.server, life.server] }),
+                message,
+            ));
         }
         if leader != life {
-            return Err(format!("{life} leads in term {term} again, after a crash"));
+            let message = format!("{life} leads in term {term} again, after a crash");
+            return Err(Mistake::new(
+                finding!(Violation { term, servers: [life.server] }),
+                message,
+            ));
         }
         let led = self.led.entry(life.server).or_default();
         *led = term.max(*led);
@@ -81,11 +91,15 @@ impl Claims {
         index: u64,
         term: u64,
         command: Bytes,
-    ) -> Result<(), String> {
+    ) -> Result<(), Mistake> {
         self.leads(life, term)?;
         let accepted = self.accepted.entry(index);
         if accepted.iter().any(|&(other, _)| other == term) {
-            return Err(format!("{life} gave index {index} of term {term} twice"));
+            let message = format!("{life} gave index {index} of term {term} twice");
+            return Err(Mistake::new(
+                finding!(Violation { index, term, servers: [life.server] }),
+                message,
+            ));
         }
         accepted.push((term, command));
         self.accepted_term = self.accepted_term.max(term);
@@ -126,9 +140,13 @@ impl Claims {
     /// Checks and remembers the term that a server reports. `earliest` is the
     /// result of [`earliest_term`](Self::earliest_term) before the server was
     /// asked.
-    pub(super) fn reports(&mut self, life: Life, term: u64, earliest: u64) -> Result<(), String> {
+    pub(super) fn reports(&mut self, life: Life, term: u64, earliest: u64) -> Result<(), Mistake> {
         if term < earliest {
-            return Err(format!("{life} went back from term {earliest} to {term}"));
+            let message = format!("{life} went back from term {earliest} to {term}");
+            return Err(Mistake::new(
+                finding!(Violation { term, servers: [life.server], expected: earliest }),
+                message,
+            ));
         }
         let reported = self.reported.entry(life).or_default();
         *reported = term.max(*reported);
@@ -151,7 +169,7 @@ mod tests {
         assert_eq!(claims.leads(life(1, 1), 3), Ok(()));
         assert_eq!(claims.leads(life(2, 1), 4), Ok(()));
         let error = claims.leads(life(2, 1), 3).expect_err("another server");
-        assert_eq!(error.lines().nth(1), Some("possible causes:"), "the test saw no vote");
+        assert_eq!(error.message.lines().nth(1), Some("possible causes:"), "the test saw no vote");
         assert!(claims.leads(life(1, 2), 3).is_err(), "the same after a crash");
     }
 
@@ -167,7 +185,7 @@ mod tests {
         assert_eq!(claims.leads(life(0, 1), 3), Ok(()));
         assert_eq!([0, 1].map(|server| claims.idle_term(life(server, 1))), [Some(3), None]);
         let error = "server 1 (incarnation 1) gave index 5 of term 2 twice";
-        assert_eq!(claims.takes(life(1, 1), 5, 2, command("a")), Err(error.to_owned()));
+        assert_eq!(claims.takes(life(1, 1), 5, 2, command("a")).unwrap_err().message, error);
     }
 
     #[test]

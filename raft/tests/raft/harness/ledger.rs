@@ -6,12 +6,13 @@ use bytes::{Buf, BufMut, Bytes};
 use labrt::storage::Persister;
 use labrt::sync::Mutex;
 use labrt::thread::sleep;
-use tester::Context;
+use tester::{Context, FailureKind, finding};
 
 use super::by_index::ByIndex;
 use super::causes;
 use super::claims::Claims;
 use super::evidence::{Evidence, Rival};
+use super::mistake::Mistake;
 use super::{Edition, Life, Snapshots, ms, show};
 
 /// Servers take a snapshot after entries 9, 19, 29, and so on: right before
@@ -24,9 +25,6 @@ const LENGTH_BYTES: usize = size_of::<u32>();
 /// A snapshot has this value in place of the length if there is no command at
 /// an index.
 const NO_COMMAND: u32 = u32::MAX;
-
-/// How the error about different commands at an index begins.
-const DIFFERENT: &str = "commit index=";
 
 /// The commands that one server applied.
 #[derive(Clone, Default)]
@@ -139,7 +137,7 @@ impl Logs {
     /// Remembers that server `i` applied a command. Returns an error if a
     /// server has ever applied another command at the same index. Otherwise
     /// returns whether `i` has applied the previous index.
-    fn check(&mut self, i: usize, index: u64, command: Bytes) -> Result<bool, String> {
+    fn check(&mut self, i: usize, index: u64, command: Bytes) -> Result<bool, Mistake> {
         self.agree(i, index, &command)?;
         self.max_index = self.max_index.max(index);
         let log = &mut self.servers[i];
@@ -151,17 +149,21 @@ impl Logs {
     /// other servers. The first server that applies the index determines the
     /// command. The other servers must apply the same command even if the first
     /// server crashes, because the command is committed.
-    fn agree(&mut self, i: usize, index: u64, command: &Bytes) -> Result<(), String> {
+    fn agree(&mut self, i: usize, index: u64, command: &Bytes) -> Result<(), Mistake> {
         let (j, agreed) = self.agreed.entry(index).get_or_insert_with(|| (i, command.clone()));
         if agreed != command {
             let (new, old) = (show(command), show(agreed));
-            return Err(format!("{DIFFERENT}{index} server={i} {new} != server={j} {old}"));
+            let message = format!("commit index={index} server={i} {new} != server={j} {old}");
+            return Err(Mistake::new(
+                finding!(Disagreement { index, servers: [*j, i], expected: old, found: new }),
+                message,
+            ));
         }
         Ok(())
     }
 
     /// Checks and records that server `i` applied a command.
-    fn apply(&mut self, i: usize, index: u64, command: Bytes, strict: bool) -> Result<(), String> {
+    fn apply(&mut self, i: usize, index: u64, command: Bytes, strict: bool) -> Result<(), Mistake> {
         let end = self.servers[i].snapshot_end;
         if command.is_empty() && !self.has_empty_commands {
             // The test offers no empty command, so it comes from Raft itself.
@@ -170,7 +172,8 @@ impl Logs {
                 "Raft appends an entry of its own, such as a no-op: the tests count indexes",
                 "a server loses the command when it copies, saves or restores the entry",
             ]);
-            return Err(format!("server {i} applied an empty command at index {index}\n{causes}"));
+            let message = format!("server {i} applied an empty command at index {index}\n{causes}");
+            return Err(Mistake::new(finding!(Violation { index, servers: [i] }), message));
         }
         let expected = self.servers[i].last_applied + 1;
         if strict && index != expected {
@@ -178,13 +181,17 @@ impl Logs {
                 true => format!(" after the snapshot up to {end}"),
                 false => String::new(),
             };
-            return Err(format!(
-                "server {i} apply error, expected index {expected}{after}, got {index}"
+            let message =
+                format!("server {i} apply error, expected index {expected}{after}, got {index}");
+            return Err(Mistake::new(
+                finding!(Violation { index, servers: [i], expected }),
+                message,
             ));
         }
         let had_previous = self.check(i, index, command)?;
         if index > 1 && !had_previous {
-            return Err(format!("server {i} apply out of order {index}"));
+            let message = format!("server {i} apply out of order {index}");
+            return Err(Mistake::new(finding!(Violation { index, servers: [i] }), message));
         }
         self.servers[i].last_applied = index;
         Ok(())
@@ -192,14 +199,19 @@ impl Logs {
 
     /// Restores server `i` from a snapshot. If `expected` is given, the
     /// snapshot must end at this index.
-    fn ingest(&mut self, i: usize, snapshot: Bytes, expected: Option<u64>) -> Result<(), String> {
+    fn ingest(&mut self, i: usize, snapshot: Bytes, expected: Option<u64>) -> Result<(), Mistake> {
         let Some(index) = self.servers[i].decode(snapshot) else {
-            return Err(format!("server {i} snapshot decode error"));
+            let message = format!("server {i} snapshot decode error");
+            return Err(Mistake::new(finding!(Violation { servers: [i] }), message));
         };
         if let Some(expected) = expected.filter(|expected| *expected != index) {
-            return Err(format!(
+            let message = format!(
                 "server {i} snapshot doesn't match its index: the snapshot ends at index {index}, but \
                  Raft delivered it as a snapshot up to {expected}"
+            );
+            return Err(Mistake::new(
+                finding!(Violation { index, servers: [i], expected }),
+                message,
             ));
         }
         Ok(())
@@ -265,9 +277,9 @@ impl Ledger {
     }
 
     #[track_caller]
-    fn fatal_on_error(&self, result: Result<(), String>) {
-        if let Err(error) = result {
-            self.context.fatal(error);
+    fn fatal_on_error(&self, result: Result<(), Mistake>) {
+        if let Err(mistake) = result {
+            mistake.raise();
         }
     }
 
@@ -303,14 +315,14 @@ impl Ledger {
             && let Err(error) = logs.ingest(i, snapshot, None)
         {
             drop(logs);
-            self.fail(&error);
+            self.fail(error);
         }
     }
 
     /// Reports an error that an applier found in its Raft.
     #[track_caller]
-    pub(super) fn fail(&self, error: &str) {
-        self.context.fail(format!("apply error: {error}"));
+    pub(super) fn fail(&self, Mistake { finding, message }: Mistake) {
+        self.context.fail_with(*finding, format!("apply error: {message}"));
     }
 
     /// Remembers that a server applied a command. If the server should take a
@@ -320,14 +332,15 @@ impl Ledger {
         life: Life,
         index: u64,
         command: Bytes,
-    ) -> Result<Option<Bytes>, String> {
+    ) -> Result<Option<Bytes>, Mistake> {
         let strict = self.snapshots != Snapshots::Off;
         let mut logs = self.logs.lock();
         if !logs.is_current(life) {
             return Ok(None);
         }
         if let Err(error) = logs.apply(life.server, index, command.clone(), strict) {
-            if error.starts_with(DIFFERENT) && !std::mem::replace(&mut logs.is_explained, true) {
+            let is_different = error.finding.kind == FailureKind::Disagreement;
+            if is_different && !std::mem::replace(&mut logs.is_explained, true) {
                 self.explain(&logs, life.server, index, &command);
             }
             return Err(error);
@@ -372,14 +385,18 @@ impl Ledger {
     }
 
     /// Restores a server from a snapshot that it received from its Raft.
-    pub(super) fn ingest(&self, life: Life, index: u64, snapshot: Bytes) -> Result<(), String> {
+    pub(super) fn ingest(&self, life: Life, index: u64, snapshot: Bytes) -> Result<(), Mistake> {
         let mut logs = self.logs.lock();
         if self.snapshots == Snapshots::Off || !logs.is_current(life) {
             return Ok(());
         }
         let (i, applied) = (life.server, logs.servers[life.server].last_applied);
         if self.snapshots == Snapshots::Eager && index < applied {
-            return Err(format!("server {i} went back from index {applied} to snapshot {index}"));
+            let message = format!("server {i} went back from index {applied} to snapshot {index}");
+            return Err(Mistake::new(
+                finding!(Violation { index, servers: [i], expected: applied }),
+                message,
+            ));
         }
         self.context.cover("a follower installs a snapshot", index > applied);
         logs.ingest(life.server, snapshot, Some(index))
@@ -387,7 +404,7 @@ impl Ledger {
 
     /// Returns how many servers have applied a command at this index, and that
     /// command.
-    pub(super) fn committed(&self, index: u64) -> Result<(usize, Option<Bytes>), String> {
+    pub(super) fn committed(&self, index: u64) -> Result<(usize, Option<Bytes>), Mistake> {
         let logs = self.logs.lock();
         let mut found: Option<&Bytes> = None;
         let mut count = 0;
@@ -396,8 +413,11 @@ impl Ledger {
                 && first != command
             {
                 let (first, other) = (show(first), show(command));
-                return Err(format!(
-                    "committed values do not match: index {index}, {first}, {other}"
+                let message =
+                    format!("committed values do not match: index {index}, {first}, {other}");
+                return Err(Mistake::new(
+                    finding!(Disagreement { index, expected: first, found: other }),
+                    message,
                 ));
             }
             found = Some(command);
@@ -433,13 +453,15 @@ mod tests {
         let mut logs = Logs::new(2);
         assert_eq!(logs.apply(0, 1, Bytes::from_static(b"a"), false), Ok(()));
         let error = logs.apply(1, 1, Bytes::from_static(b"b"), false);
-        assert_eq!(error, Err(r#"commit index=1 server=1 b"b" != server=0 b"a""#.to_owned()));
+        let Mistake { finding, message } = error.unwrap_err();
+        assert_eq!(message, r#"commit index=1 server=1 b"b" != server=0 b"a""#);
+        assert_eq!((finding.index, finding.servers), (Some(1), vec![0, 1]));
     }
 
     #[test]
     fn an_empty_command_is_an_error_with_possible_causes() {
         let mut logs = Logs::new(1);
-        let error = logs.apply(0, 1, Bytes::new(), false).unwrap_err();
+        let error = logs.apply(0, 1, Bytes::new(), false).unwrap_err().message;
         assert!(error.contains("applied an empty command at index 1\npossible causes:"), "{error}");
     }
 
@@ -447,8 +469,8 @@ mod tests {
     fn gaps_are_an_error() {
         let mut logs = Logs::new(2);
         let error = logs.apply(0, 2, Bytes::from_static(b"a"), false);
-        assert_eq!(error, Err("server 0 apply out of order 2".to_owned()));
+        assert_eq!(error.unwrap_err().message, "server 0 apply out of order 2");
         let error = logs.apply(1, 2, Bytes::from_static(b"a"), true);
-        assert_eq!(error, Err("server 1 apply error, expected index 1, got 2".to_owned()));
+        assert_eq!(error.unwrap_err().message, "server 1 apply error, expected index 1, got 2");
     }
 }

@@ -13,6 +13,7 @@ use raft::{ApplyMsg, Raft};
 use serde::{Deserialize, Serialize};
 use tester::{Factory, Node, Setup, Watch, watch};
 
+use super::mistake::Mistake;
 use super::process::RaftProcess;
 use super::{Ledger, Life};
 
@@ -261,13 +262,13 @@ impl Applier {
         let mut healthy = true;
         while let Some(message) = (self.applied)() {
             if healthy && let Err(error) = self.take(message) {
-                self.ledger.fail(&error);
+                self.ledger.fail(error);
                 healthy = false;
             }
         }
     }
 
-    fn take(&self, message: Message) -> Result<(), String> {
+    fn take(&self, message: Message) -> Result<(), Mistake> {
         match message {
             Message::Command(index, command) => {
                 let term = self.ledger.term_of(index, &command);

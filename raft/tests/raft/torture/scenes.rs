@@ -2,7 +2,7 @@
 //! mistake. A random walk seldom produces these sequences.
 
 use tester::faults::{Fault, Kind, Parties, one_of};
-use tester::{Context, CrashPoint};
+use tester::{Context, CrashPoint, fail};
 
 use super::stage::Stage;
 use crate::harness::{MakeRaft, Snapshots, ms, random};
@@ -42,7 +42,10 @@ pub(crate) fn stable_leader(ctx: &Context, make: MakeRaft) {
         }
         let changes = stage.h.state(leader).map_or(0, |(term, _)| term - before);
         if changes > 5 {
-            ctx.fatal(format!("{changes} new terms in 10 s without a failure ({load} cluster)"));
+            fail!(
+                TooCostly { found: changes },
+                "{changes} new terms in 10 s without a failure ({load} cluster)"
+            );
         }
     }
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use porcupine::{Limits, Model, Operation, Verdict, check_operations, check_operations_verbose};
 use shardtxn::{Clerk, Function, Functions, Values, Writes};
 use tester::clients::{CheckedPage, Frame};
+use tester::{ensure_eq, fail};
 
 /// A client of the service. After `record_as`, the test's history has the
 /// client's calls, and must be linearizable.
@@ -60,7 +61,9 @@ fn transfer(argument: &str, values: &Values) -> Writes {
 
 /// Returns the number that a value contains.
 pub(crate) fn number(value: &str) -> u64 {
-    value.parse().unwrap_or_else(|error| panic!("{value:?} is not a balance: {error}"))
+    value.parse().unwrap_or_else(|error| {
+        fail!(WrongResult { found: value }, "{value:?} is not a balance: {error}")
+    })
 }
 
 /// The calls of a [`Client`]. They fail the test if a transaction fails.
@@ -101,7 +104,7 @@ pub(crate) trait Calls {
         let read = self.multi_get(&keys);
         let found: Vec<_> =
             keys.iter().map(|&key| (key, read.get(key).map(String::as_str))).collect();
-        assert_eq!(found, expected, "multi_get");
+        ensure_eq!(found, expected, WrongResult, "multi_get");
     }
 }
 
@@ -141,7 +144,7 @@ fn execute(clerk: &Clerk, call: &Call) -> Values {
             clerk.call("transfer", &format!("{from} {to} {amount}"), &accounts, &accounts)
         }
     };
-    read.unwrap_or_else(|error| panic!("{call:?}: {error}"))
+    read.unwrap_or_else(|error| fail!(WrongResult { found: error }, "{call:?}: {error}"))
 }
 
 /// Shows values in a log line.

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrt::thread::sleep;
 use tester::kv::{Client, check_concurrent_appends};
 use tester::sharded::y2015::{SERVERS, ms};
-use tester::{Context, Helper, randstring};
+use tester::{Context, Helper, ensure, randstring};
 
 use crate::harness::{Harness, KvClerk, Loss, MakeServer, Servers, Storage};
 use crate::values::{Background, Pair};
@@ -131,7 +131,11 @@ pub(crate) fn simultaneous(ctx: &Context, make: MakeServer, storage: Storage) {
 pub(crate) fn simultaneous_in_time(ctx: &Context, make: MakeServer, storage: Storage) {
     ctx.asks_more("an interrupted append returns at most 2.2 s after the restart");
     crash_during_appends(ctx, make, storage, |append| {
-        assert!(append.is_done(), "an append does not return after all servers have recovered");
+        ensure!(
+            append.is_done(),
+            NoProgress { waiting: "the reply to an append" },
+            "an append does not return after all servers have recovered"
+        );
     });
 }
 
@@ -219,5 +223,9 @@ pub(crate) fn rejoin_mix_3(ctx: &Context, make: MakeServer, storage: Storage) {
     let found = client.get(&key);
     let [one, other] =
         [[&first, &second], [&second, &first]].map(|[a, b]| format!("{value}{a}{b}"));
-    assert!(found == one || found == other, "{found:?} is neither {one:?} nor {other:?}");
+    ensure!(
+        found == one || found == other,
+        WrongResult { expected: [&one, &other], found },
+        "{found:?} is neither {one:?} nor {other:?}"
+    );
 }

@@ -2,7 +2,7 @@
 
 use labrt::thread::sleep;
 use tester::sharded::y2015::{SERVERS, ms};
-use tester::{Context, randstring};
+use tester::{Context, ensure, randstring};
 
 use crate::harness::{Harness, Loss, MakeServer, Storage};
 use crate::values::{Background, Pair};
@@ -52,7 +52,11 @@ pub(crate) fn one_restart(ctx: &Context, make: MakeServer, storage: Storage) {
 #[track_caller]
 fn check_space(h: &Harness, limit: usize) {
     let space = h.space();
-    assert!(space <= limit, "the servers use {space} bytes on their disks, the limit is {limit}");
+    ensure!(
+        space <= limit,
+        TooCostly { expected: limit, found: space },
+        "the servers use {space} bytes on their disks, the limit is {limit}"
+    );
 }
 
 /// Clients change few keys many times. Each round appends `growth` characters to a key. The

@@ -4,7 +4,7 @@ use labrt::channel::{Receiver, unbounded};
 use labrt::thread::sleep;
 use tester::kv::Client;
 use tester::sharded::y2015::ms;
-use tester::{Helper, randstring};
+use tester::{Helper, ensure, randstring};
 
 use crate::harness::{Harness, KvClerk};
 
@@ -88,7 +88,7 @@ impl Background {
     #[track_caller]
     pub(crate) fn check_waits(&self, reason: &str) {
         let is_done = self.done.recv_timeout(ms(3000)).is_ok();
-        assert!(!is_done, "a Get returns, although {reason}");
+        ensure!(!is_done, Violation, "a Get returns, although {reason}");
     }
 
     /// Whether the call has returned.

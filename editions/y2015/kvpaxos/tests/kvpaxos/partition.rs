@@ -8,7 +8,7 @@ use labrt::Clock;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::kv::Client;
-use tester::{Context, Helper, wait_for};
+use tester::{Context, Helper, ensure, wait_for};
 
 use crate::harness::{Harness, KvClerk, MakeServer, harness, reference};
 
@@ -55,8 +55,8 @@ fn partition(ctx: &Context, make: MakeServer) {
     let put = ctx.spawn("put in the minority", move || writer.put("1", "15"));
     let get = ctx.spawn("get in the minority", move || reader.get("1"));
     sleep(Duration::from_secs(1));
-    assert!(!put.is_finished(), "Put in minority completed");
-    assert!(!get.is_finished(), "Get in minority completed");
+    ensure!(!put.is_finished(), Violation, "Put in minority completed");
+    ensure!(!get.is_finished(), Violation, "Get in minority completed");
     clerks[4].check("1", "14");
     clerks[3].put("1", "16");
     clerks[4].check("1", "16");
@@ -64,7 +64,7 @@ fn partition(ctx: &Context, make: MakeServer) {
     ctx.next_part("Test: Completion after heal");
     h.cluster().partition(&[&[0, 2, 3, 4], &[1]]);
     finish(put, "the Put after the heal", Duration::from_secs(3));
-    assert!(!get.is_finished(), "Get in minority completed");
+    ensure!(!get.is_finished(), Violation, "Get in minority completed");
     clerks[4].check("1", "15");
     clerks[0].check("1", "15");
 

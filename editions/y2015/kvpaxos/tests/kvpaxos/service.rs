@@ -16,8 +16,8 @@ use std::sync::Arc;
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::Context;
 use tester::kv::{Client, check_concurrent_appends};
+use tester::{Context, ensure};
 
 use crate::harness::{KvClerk, MakeServer, harness, reference};
 
@@ -57,7 +57,11 @@ fn with_clerks(
 #[track_caller]
 fn check_same(servers: &[Arc<Client<KvClerk>>], key: &str) {
     let values: Vec<String> = servers.iter().map(|clerk| clerk.get(key)).collect();
-    assert!(values.iter().all(|value| *value == values[0]), "the servers differ: {values:?}");
+    ensure!(
+        values.iter().all(|value| *value == values[0]),
+        Disagreement { found: values },
+        "the servers differ: {values:?}"
+    );
 }
 
 /// A value put at one server is seen at all servers.

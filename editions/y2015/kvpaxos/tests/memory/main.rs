@@ -10,7 +10,7 @@ mod harness;
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::{Context, CountingAllocator, rand_value};
+use tester::{Context, CountingAllocator, ensure, rand_value};
 
 use crate::harness::{MakeServer, harness, reference};
 
@@ -55,7 +55,11 @@ fn done(ctx: &Context, make: MakeServer) {
     sleep(Duration::from_secs(1));
     let after = ALLOCATOR.settled_bytes();
     let limit = before + SERVERS * KEYS * LONG * 2;
-    assert!(after <= limit, "the servers use too much memory: {before} -> {after} bytes");
+    ensure!(
+        after <= limit,
+        TooCostly { expected: limit, found: after },
+        "the servers use too much memory: {before} -> {after} bytes"
+    );
 }
 
 tester::lab_test!(

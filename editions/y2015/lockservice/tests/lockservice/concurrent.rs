@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use labrt::thread::sleep;
-use tester::Context;
+use tester::{Context, ensure};
 
 use crate::harness::Call::{Lock, Unlock};
 use crate::harness::{Client, Harness, MakeServer, PRIMARY, SECOND, reference};
@@ -34,7 +34,11 @@ fn run_clients<T: Send + 'static>(
     stop.store(true, Ordering::Relaxed);
     sleep(SECOND);
     clients.map(|client| {
-        assert!(client.is_finished(), "a client still waits for a reply");
+        ensure!(
+            client.is_finished(),
+            NoProgress { waiting: "the reply to a client" },
+            "a client still waits for a reply"
+        );
         client.join()
     })
 }
@@ -73,8 +77,9 @@ fn concurrent_counts(ctx: &Context, make: MakeServer) {
         counts
     });
     let [locks, unlocks] = from_fn(|i| counts.iter().map(|counts| counts[i]).sum::<u64>());
-    assert!(
+    ensure!(
         locks == unlocks || locks == unlocks + 1,
+        WrongResult { found: (locks, unlocks) },
         "{locks} locks and {unlocks} unlocks were successful"
     );
     h.client().run(&[(Unlock, "a", locks > unlocks)]);

@@ -14,7 +14,7 @@
 use labrpc::ClientEnd;
 use labrt::time::Duration;
 use lockservice::{Clerk, LockServer};
-use tester::{Cluster, Columns, Context, Factory, Net, Node, TestNetwork};
+use tester::{Cluster, Columns, Context, Factory, Net, Node, TestNetwork, ensure};
 
 /// Makes the servers of a test. The primary gets a connection to the backup.
 pub(crate) type MakeServer = Factory<Box<dyn Node>, Option<ClientEnd>>;
@@ -98,8 +98,9 @@ impl Client {
     pub(crate) fn run(&self, calls: &[(Call, &str, bool)]) {
         for (i, &(call, lock, expected)) in calls.iter().enumerate() {
             let result = self.call(call, lock);
-            assert!(
+            ensure!(
                 result == expected,
+                WrongResult { key: lock, expected, found: result },
                 "call {i}, {call:?} {lock:?}, returned {result}, expected {expected}"
             );
         }

@@ -86,7 +86,7 @@ fn random_failure(ctx: &Context, make: MakeServer) {
     }
     let history: Vec<_> = clients.into_iter().flat_map(|client| client.join()).collect();
     let test = ctx.clone();
-    ctx.post_run_check(move || check(&test, &history));
+    ctx.post_run_check_with(move || (check(&test, &history), tester::finding!(WrongHistory)));
 }
 
 /// Checks the history. If it is wrong, the failure bundle has a page that shows it.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use mapreduce_library::{JobSpec, KeyValue, MapFunction, Master, ReduceFunction};
-use tester::Context;
+use tester::{Context, ensure_eq, fail};
 
 /// Map and Reduce.
 type Application = (MapFunction, ReduceFunction);
@@ -38,10 +38,12 @@ fn check_job(texts: &Texts, (map, reduce): Application, expected: &[String]) {
     let files = texts.keys().cloned().collect();
     let job = JobSpec { name: "texts".to_owned(), folder: path.to_owned(), files, n_reduce: 3 };
     Master::sequential(job, map, reduce).wait();
-    let output = fs::read_to_string(path.join("mrtmp.texts")).expect("an output");
+    let output = fs::read_to_string(path.join("mrtmp.texts")).unwrap_or_else(|error| {
+        fail!(WrongResult { key: "mrtmp.texts" }, "the job has written no output: {error}")
+    });
     let differ = output.lines().zip(expected).find(|(line, expected)| line != expected);
-    assert_eq!(differ, None, "the first line that is wrong, and the expected line");
-    assert_eq!(output.lines().count(), expected.len(), "the number of lines");
+    ensure_eq!(differ, None, WrongResult, "the first line that is wrong, and the expected line");
+    ensure_eq!(output.lines().count(), expected.len(), WrongResult, "the number of lines");
 }
 
 /// Returns the name of a text's file.

@@ -8,7 +8,7 @@ use labrt::thread;
 use labrt::time::Duration;
 use mapreduce_library::{JobSpec, KeyValue, MapFunction, Master, Parallelism, WorkerSpec};
 use tempfile::TempDir;
-use tester::Context;
+use tester::{Context, ensure, ensure_eq, fail};
 
 /// The inputs of the course's tests contain all numbers from 0 to `NUMBERS - 1`.
 const NUMBERS: usize = 100_000;
@@ -119,20 +119,25 @@ impl Harness {
     /// Checks that the output contains every number once, in alphabetical order.
     pub(crate) fn check(&self) {
         let path = self.folder.path().join(format!("mrtmp.{}", self.job.name));
-        let output = fs::read_to_string(path).expect("the output");
+        let output = fs::read_to_string(path)
+            .unwrap_or_else(|error| fail!(WrongResult, "the job has written no output: {error}"));
         let mut numbers: Vec<String> = (0..self.numbers).map(|number| number.to_string()).collect();
         numbers.sort_unstable();
         let differ = output
             .lines()
             .zip(&numbers)
             .find(|(line, number)| line.strip_suffix(": ") != Some(number.as_str()));
-        assert_eq!(differ, None, "the first line that is wrong");
-        assert_eq!(output.lines().count(), self.numbers, "the number of lines");
+        ensure_eq!(differ, None, WrongResult, "the first line that is wrong");
+        ensure_eq!(output.lines().count(), self.numbers, WrongResult, "the number of lines");
     }
 }
 
 /// Checks that each worker has done a task. `stats` contains only the workers that
 /// answered `shutdown` at the end of the job.
 pub(crate) fn check_worker(stats: &[u64]) {
-    assert!(stats.iter().all(|&tasks| tasks > 0), "some worker didn't do any work: {stats:?}");
+    ensure!(
+        stats.iter().all(|&tasks| tasks > 0),
+        Violation { found: stats },
+        "some worker didn't do any work: {stats:?}"
+    );
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use mapreduce_library::Parallelism;
+use tester::{ensure, ensure_eq};
 
 use crate::harness::{Harness, check_worker};
 
@@ -38,7 +39,12 @@ fn parallel_basic_1C() {
         let h = Harness::new(ctx, MAPS, REDUCES);
         let stats = h.run_with_two(None);
         let tasks: u64 = stats.iter().sum();
-        assert_eq!((stats.len(), tasks), (2, (MAPS + REDUCES) as u64));
+        ensure_eq!(
+            (stats.len(), tasks),
+            (2, (MAPS + REDUCES) as u64),
+            WrongResult,
+            "the numbers of workers and of their tasks"
+        );
     });
 }
 
@@ -53,7 +59,11 @@ fn parallel_check_1C() {
         let stats = master.wait();
         h.check();
         check_worker(&stats);
-        assert!(parallelism.max() >= 2, "workers didn't execute in parallel");
+        ensure!(
+            parallelism.max() >= 2,
+            Violation { expected: 2, found: parallelism.max() },
+            "workers didn't execute in parallel"
+        );
     });
 }
 

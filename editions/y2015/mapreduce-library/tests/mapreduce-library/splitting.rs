@@ -8,7 +8,7 @@
 //! Here, and in the course since 2017, that request does not count.
 
 use mapreduce_library::split;
-use tester::Context;
+use tester::{Context, ensure_eq};
 
 use crate::harness::Harness;
 
@@ -22,7 +22,7 @@ const REDUCES: usize = 50;
 fn with_pieces(ctx: &Context) -> Harness {
     let mut h = Harness::new(ctx, 1, REDUCES);
     h.job.files = split(h.folder.path(), &h.job.files[0], MAPS);
-    assert_eq!(h.job.files.len(), MAPS);
+    ensure_eq!(h.job.files.len(), MAPS, WrongResult, "the number of pieces");
     h
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use paxos_shardmaster::{Clerk, Config, N_SHARDS};
-use tester::Context;
+use tester::{Context, ensure, ensure_eq};
 
 use crate::harness::{
     MakeServer, Masters, SERVERS, check, clerk_of, clerk_per_server, join, masters, reference,
@@ -12,7 +12,7 @@ use crate::harness::{
 /// Checks the names of a group's servers.
 #[track_caller]
 fn check_servers(config: &Config, gid: u64, servers: [&str; 3]) {
-    assert_eq!(config.groups[&gid], servers, "wrong servers for group {gid}");
+    ensure_eq!(config.groups[&gid], servers, WrongResult, "wrong servers for group {gid}");
 }
 
 /// Two groups join, and one leaves. Each of the last changes happens twice.
@@ -44,12 +44,22 @@ fn move_all(clerk: &Clerk) {
         clerk.move_shard(shard, owner(shard));
         if before.shards[shard] != owner(shard) {
             let num = clerk.query(None).num;
-            assert!(num > before.num, "Move should increase the number of the configuration");
+            ensure!(
+                num > before.num,
+                WrongResult { index: before.num, found: num },
+                "Move should increase the number of the configuration"
+            );
         }
     }
     let config = clerk.query(None);
     for (shard, gid) in config.shards.iter().enumerate() {
-        assert_eq!(*gid, owner(shard), "expected shard {shard} on group {}", owner(shard));
+        ensure_eq!(
+            *gid,
+            owner(shard),
+            WrongResult { shard },
+            "expected shard {shard} on group {}",
+            owner(shard)
+        );
     }
     clerk.leave(503);
     clerk.leave(504);
@@ -77,7 +87,11 @@ fn concurrent(ctx: &Context, masters: &Masters) {
 fn check_transfers(from: &Config, to: &Config) {
     for (shard, owner) in to.shards.iter().enumerate() {
         let is_old = (1..=10).contains(owner);
-        assert!(!is_old || from.shards[shard] == *owner, "non-minimal transfer of shard {shard}");
+        ensure!(
+            !is_old || from.shards[shard] == *owner,
+            WrongResult { shard, index: from.num },
+            "non-minimal transfer of shard {shard}"
+        );
     }
 }
 
@@ -89,7 +103,12 @@ fn basic(ctx: &Context, make: MakeServer, year: u16) {
 
     ctx.next_part("Test: Historical queries");
     for config in configs {
-        assert_eq!(clerk.query(Some(config.num)), config, "an old configuration has changed");
+        ensure_eq!(
+            clerk.query(Some(config.num)),
+            config,
+            WrongResult { index: config.num },
+            "an old configuration has changed"
+        );
     }
 
     ctx.next_part("Test: Move");
@@ -103,7 +122,11 @@ fn basic(ctx: &Context, make: MakeServer, year: u16) {
         ctx.next_part("Test: Min advances after joins");
         for i in 0..SERVERS {
             let min = masters.node(i).expect("the server is alive").min();
-            assert!(min > 0, "Min() for server {i} did not advance");
+            ensure!(
+                min > 0,
+                TooCostly { servers: [i], found: min },
+                "Min() for server {i} did not advance"
+            );
         }
     }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use paxos_shardmaster::Clerk;
-use tester::Context;
+use tester::{Context, ensure};
 
 use crate::harness::{
     MakeServer, SERVERS, check, clerk_of, clerk_per_server, join, masters, reference,
@@ -47,7 +47,11 @@ fn fresh_query(ctx: &Context, make: MakeServer) {
 
     join(&clerk_of(&masters, [1]), 1001, ["a", "b", "c"]);
     let config = Clerk::new(vec![end]).query(None);
-    assert!(config.groups.contains_key(&1001), "Query(-1) produced a stale configuration");
+    ensure!(
+        config.groups.contains_key(&1001),
+        WrongResult { index: config.num, found: config },
+        "Query(-1) produced a stale configuration"
+    );
     // The cluster knows only the old name, so it cannot remove the server.
     network.delete_server("private");
 }

@@ -25,7 +25,7 @@
 use std::sync::Arc;
 
 use paxos_shardmaster::{Clerk, Config, ShardMaster};
-use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup};
+use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup, ensure, ensure_eq};
 
 /// The number of servers.
 pub(crate) const SERVERS: usize = 3;
@@ -89,13 +89,27 @@ pub(crate) fn join(clerk: &Clerk, gid: u64, servers: [&str; 3]) {
 pub(crate) fn check(clerk: &Clerk, groups: impl IntoIterator<Item = u64>) -> Config {
     let config = clerk.query(None);
     let groups = Vec::from_iter(groups);
-    assert_eq!(Vec::from_iter(config.groups.keys().copied()), groups, "wrong groups");
+    ensure_eq!(
+        Vec::from_iter(config.groups.keys().copied()),
+        groups,
+        WrongResult { index: config.num },
+        "wrong groups"
+    );
     let owned = |gid: &u64| config.shards.iter().filter(|&owner| owner == gid).count();
     let counts: Vec<usize> = groups.iter().map(owned).collect();
     if let (Some(min), Some(max)) = (counts.iter().min(), counts.iter().max()) {
         let total: usize = counts.iter().sum();
-        assert_eq!(total, config.shards.len(), "a shard belongs to an invalid group: {config:?}");
-        assert!(*max <= min + 1, "max {max} too much larger than min {min}");
+        ensure_eq!(
+            total,
+            config.shards.len(),
+            WrongResult { index: config.num },
+            "a shard belongs to an invalid group: {config:?}"
+        );
+        ensure!(
+            *max <= min + 1,
+            WrongResult { index: config.num, expected: min + 1, found: max },
+            "max {max} too much larger than min {min}"
+        );
     }
     config
 }

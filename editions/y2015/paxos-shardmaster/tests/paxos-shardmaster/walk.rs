@@ -8,7 +8,7 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos_shardmaster::{Clerk, Config, N_SHARDS};
 use tester::faults::{Crashes, Faults, Parties, Walk};
-use tester::{Context, Helper};
+use tester::{Context, Helper, ensure, ensure_eq};
 
 use crate::harness::{MakeServer, Masters, SERVERS, check, clerk_of, join, masters, reference};
 
@@ -71,15 +71,37 @@ fn balance(ctx: &Context, make: MakeServer) {
         };
         let next = clerk.query(None);
         let moves = moved(&config, &next);
-        assert!(next.groups.keys().eq(&present), "wrong groups in {next:?}, expected {present:?}");
+        ensure!(
+            next.groups.keys().eq(&present),
+            WrongResult { index: next.num, expected: present, found: next },
+            "wrong groups in {next:?}, expected {present:?}"
+        );
         if !makes_sense {
-            assert!(moves.is_empty(), "a change of group {gid} that makes no sense moves shards");
+            ensure!(
+                moves.is_empty(),
+                WrongResult { index: next.num, found: moves },
+                "a change of group {gid} that makes no sense moves shards"
+            );
         } else if is_even {
             check(&clerk, present.clone());
-            assert_eq!(moves.len(), fewest_moves(&config, &next), "from {config:?} to {next:?}");
+            ensure_eq!(
+                moves.len(),
+                fewest_moves(&config, &next),
+                WrongResult { index: next.num },
+                "from {config:?} to {next:?}"
+            );
         } else {
-            assert_eq!(next.shards[shard as usize], gid, "the owner of the shard that was moved");
-            assert!(moves.iter().all(|&moved| moved == shard as usize), "Move moves {moves:?}");
+            ensure_eq!(
+                next.shards[shard as usize],
+                gid,
+                WrongResult { index: next.num, shard },
+                "the owner of the shard that was moved"
+            );
+            ensure!(
+                moves.iter().all(|&moved| moved == shard as usize),
+                WrongResult { index: next.num, shard, found: moves },
+                "Move moves {moves:?}"
+            );
         }
         config = next;
     }
@@ -99,12 +121,24 @@ fn start_clients(ctx: &Context, masters: &Masters, stop: &Arc<AtomicBool>) -> Ve
                 }
                 join(&clerk, gid, ["a", "b", "c"]);
                 let joined = clerk.query(None);
-                assert!(joined.groups.contains_key(&gid), "group {gid} has joined: {joined:?}");
+                ensure!(
+                    joined.groups.contains_key(&gid),
+                    WrongResult { index: joined.num, found: joined },
+                    "group {gid} has joined: {joined:?}"
+                );
                 sleep(Duration::from_millis(labrt::rng().below(500)));
                 clerk.leave(gid);
                 let left = clerk.query(None);
-                assert!(!left.groups.contains_key(&gid), "group {gid} has left: {left:?}");
-                assert!(left.num > joined.num, "a Leave makes a new configuration");
+                ensure!(
+                    !left.groups.contains_key(&gid),
+                    WrongResult { index: left.num, found: left },
+                    "group {gid} has left: {left:?}"
+                );
+                ensure!(
+                    left.num > joined.num,
+                    WrongResult { index: joined.num, found: left.num },
+                    "a Leave makes a new configuration"
+                );
             }
         })
     };
@@ -128,10 +162,19 @@ fn faults(ctx: &Context, make: MakeServer) {
         (0..=newest.num).map(|num| clerk.query(Some(num))).collect()
     };
     let lists: Vec<Vec<Config>> = (0..SERVERS).map(|i| all(clerk_of(&masters, [i]))).collect();
-    assert!(lists.iter().all(|list| *list == lists[0]), "the servers differ");
+    ensure!(
+        lists.iter().all(|list| *list == lists[0]),
+        Disagreement { found: lists },
+        "the servers differ"
+    );
     for (num, pair) in lists[0].windows(2).enumerate() {
         let moves = moved(&pair[0], &pair[1]).len();
-        assert_eq!(moves, fewest_moves(&pair[0], &pair[1]), "shards moved after config {num}");
+        ensure_eq!(
+            moves,
+            fewest_moves(&pair[0], &pair[1]),
+            WrongResult { index: num },
+            "shards moved after config {num}"
+        );
     }
 }
 

@@ -12,7 +12,7 @@ mod harness;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos::Fate;
-use tester::{Context, CountingAllocator, rand_value};
+use tester::{Context, CountingAllocator, ensure, ensure_eq, rand_value};
 
 use crate::harness::{Group, MakePeer, reference};
 
@@ -39,17 +39,31 @@ fn forget_mem(ctx: &Context, make: MakePeer) {
     group.all().for_each(|i| group.start(i, 11 + i as u64, "z"));
     sleep(Duration::from_secs(3));
     for i in group.all() {
-        assert_eq!(group.peer(i).min(), 11, "wrong min() of peer {i}");
+        ensure_eq!(
+            group.peer(i).min(),
+            11,
+            WrongResult { servers: [i] },
+            "wrong min() of peer {i}"
+        );
     }
     let after = ALLOCATOR.settled_bytes();
-    assert!(after <= before / 2, "memory use did not shrink enough: {before} -> {after} bytes");
+    ensure!(
+        after <= before / 2,
+        TooCostly { expected: before / 2, found: after },
+        "memory use did not shrink enough: {before} -> {after} bytes"
+    );
 
     ctx.next_part("Test: Forgotten instances stay forgotten");
     let check_forgotten = || {
         for seq in 0..3 {
             for i in group.all() {
                 let fate = group.peer(i).status(seq);
-                assert_eq!(fate, Fate::Forgotten, "status of instance {seq} at peer {i}");
+                ensure_eq!(
+                    fate,
+                    Fate::Forgotten,
+                    WrongResult { index: seq, servers: [i] },
+                    "status of instance {seq} at peer {i}"
+                );
             }
         }
     };

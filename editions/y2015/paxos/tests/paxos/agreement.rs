@@ -10,7 +10,7 @@
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::Context;
+use tester::{Context, ensure_eq};
 
 use crate::harness::{Group, MakePeer, reference};
 
@@ -37,7 +37,7 @@ fn basic(ctx: &Context, make: MakePeer) {
     for seq in [6, 5, 4, 3] {
         group.wait_for(seq, 3);
     }
-    assert_eq!(group.peer(0).max(), Some(7), "wrong max()");
+    ensure_eq!(group.peer(0).max(), Some(7), WrongResult { servers: [0] }, "wrong max()");
 }
 
 /// Deaf peers learn a decision only when they ask for it.
@@ -51,12 +51,12 @@ fn deaf(ctx: &Context, make: MakePeer) {
     group.start(1, 1, "goodbye");
     group.wait_for_majority(1);
     sleep(Duration::from_secs(1));
-    assert_eq!(group.decided(1), 3, "a deaf peer heard about a decision");
+    ensure_eq!(group.decided(1), 3, Violation { index: 1 }, "a deaf peer heard about a decision");
 
     group.start(0, 1, "xxx");
     group.wait_for(1, 4);
     sleep(Duration::from_secs(1));
-    assert_eq!(group.decided(1), 4, "a deaf peer heard about a decision");
+    ensure_eq!(group.decided(1), 4, Violation { index: 1 }, "a deaf peer heard about a decision");
 
     group.start(4, 1, "yyy");
     group.wait_for(1, 5);

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos::Fate;
-use tester::Context;
+use tester::{Context, ensure_eq};
 
 use crate::harness::{Group, MakePeer, reference};
 
@@ -14,7 +14,12 @@ use crate::harness::{Group, MakePeer, reference};
 #[track_caller]
 fn check_min(group: &Group, wanted: u64) {
     for i in group.all() {
-        assert_eq!(group.peer(i).min(), wanted, "wrong min() of peer {i}");
+        ensure_eq!(
+            group.peer(i).min(),
+            wanted,
+            WrongResult { servers: [i] },
+            "wrong min() of peer {i}"
+        );
     }
 }
 
@@ -99,7 +104,12 @@ fn done_max(ctx: &Context, make: MakePeer) {
     group.all().for_each(|i| group.start(i, 10, "z"));
     sleep(Duration::from_secs(2));
     for i in group.all() {
-        assert_eq!(group.peer(i).max(), Some(10), "wrong max() of peer {i}");
+        ensure_eq!(
+            group.peer(i).max(),
+            Some(10),
+            WrongResult { servers: [i] },
+            "wrong max() of peer {i}"
+        );
     }
 }
 

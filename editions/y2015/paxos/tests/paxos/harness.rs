@@ -25,7 +25,9 @@ use labrpc::Service;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos::{Fate, Paxos};
-use tester::{Cluster, Context, Factory, Net, Node, Setup, TestNetwork, Watch, watch};
+use tester::{
+    Cluster, Context, Factory, Net, Node, Setup, TestNetwork, Watch, ensure, fail, watch,
+};
 
 /// Makes the peers of a test.
 pub(crate) type MakePeer = Factory<Box<dyn Peer>>;
@@ -158,8 +160,9 @@ impl Group {
         });
         let Some((first, value)) = decisions.next() else { return 0 };
         let others = decisions.map(|(i, other)| {
-            assert!(
+            ensure!(
                 other == value,
+                Disagreement { index: seq, servers: [first, i], expected: value, found: other },
                 "decided values do not match: instance {seq} is {value:?} at peer {first}, and \
                  {other:?} at peer {i}"
             );
@@ -185,7 +188,10 @@ impl Group {
             }
         }
         let decided = self.decided(seq);
-        panic!("too few peers know the decision of instance {seq}: {decided}, expected {wanted}");
+        fail!(
+            NoProgress { index: seq, expected: wanted, found: decided },
+            "too few peers know the decision of instance {seq}: {decided}, expected {wanted}"
+        );
     }
 
     /// Waits until a majority knows the decision of an instance.
@@ -199,8 +205,9 @@ impl Group {
     #[track_caller]
     pub(crate) fn check_at_most(&self, seq: u64, max: usize) {
         let decided = self.decided(seq);
-        assert!(
+        ensure!(
             decided <= max,
+            Violation { index: seq, expected: max, found: decided },
             "too many peers know the decision of instance {seq}: {decided}, expected at most {max}"
         );
     }

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos::{Fate, Paxos};
-use tester::Context;
+use tester::{Context, ensure_eq};
 
 use crate::harness::{Group, MakePeer, reference};
 
@@ -19,7 +19,12 @@ fn done_beyond_max(ctx: &Context, make: MakePeer) {
     group.all().for_each(|i| group.start(i, 1, i));
     group.wait_for(1, 3);
     for i in group.all() {
-        assert_eq!((group.peer(i).min(), group.peer(i).max()), (1, Some(1)));
+        ensure_eq!(
+            (group.peer(i).min(), group.peer(i).max()),
+            (1, Some(1)),
+            WrongResult { servers: [i] },
+            "min() and max() of peer {i}"
+        );
     }
 }
 
@@ -36,10 +41,20 @@ fn start_below_min(ctx: &Context, make: MakePeer) {
     sleep(Duration::from_secs(1));
     let before = group.cluster().network().total_count();
     group.start(0, 0, "c");
-    assert_eq!(group.peer(0).status(0), Fate::Forgotten);
-    assert_eq!(group.peer(0).max(), Some(2));
+    ensure_eq!(
+        group.peer(0).status(0),
+        Fate::Forgotten,
+        WrongResult { index: 0, servers: [0] },
+        "status(0) of peer 0"
+    );
+    ensure_eq!(group.peer(0).max(), Some(2), WrongResult { servers: [0] }, "max() of peer 0");
     sleep(Duration::from_secs(1));
-    assert_eq!(group.cluster().network().total_count(), before, "the peer has sent messages");
+    ensure_eq!(
+        group.cluster().network().total_count(),
+        before,
+        TooCostly,
+        "the peer has sent messages"
+    );
 }
 
 /// A peer proposes one value for each instance: the first.
@@ -50,7 +65,12 @@ fn second_value(ctx: &Context, make: MakePeer) {
     group.start(0, 0, "second");
     group.heal();
     group.wait_for(0, 3);
-    assert_eq!(group.peer(0).status(0), Fate::Decided(Bytes::from("first")));
+    ensure_eq!(
+        group.peer(0).status(0),
+        Fate::Decided(Bytes::from("first")),
+        Disagreement { index: 0, servers: [0] },
+        "status(0) of peer 0"
+    );
 }
 
 tester::lab_test!(

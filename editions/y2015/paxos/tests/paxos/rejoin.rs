@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos::{Fate, Paxos, Saved};
-use tester::{Context, Factory, Setup};
+use tester::{Context, Factory, Setup, ensure};
 
 use crate::harness::{Group, MakePeer, PaxosPeer, Peer};
 
@@ -31,7 +31,11 @@ fn lost_disks(ctx: &Context, make: MakePeer) {
         for i in group.all() {
             if let Fate::Decided(value) = group.peer(i).status(seq) {
                 let known = decisions.entry(seq).or_insert_with(|| value.clone());
-                assert!(*known == value, "instance {seq} is {known:?} and {value:?}");
+                ensure!(
+                    *known == value,
+                    Disagreement { index: seq, expected: known, found: value },
+                    "instance {seq} is {known:?} and {value:?}"
+                );
             }
         }
     };

@@ -8,7 +8,7 @@ use labrt::channel::unbounded;
 use labrt::thread;
 use labrt::time::Duration;
 use paxos::{Acceptor, Limits, Paxos, Replica, Saved, StateMachine, Storage};
-use tester::{Cluster, Net, Node};
+use tester::{Cluster, Net, Node, ensure, ensure_eq};
 
 /// Appends numbers, and returns the whole list.
 struct List(Vec<u64>);
@@ -53,10 +53,14 @@ fn servers_execute_the_same_operations_in_the_same_order() {
         let mut lists: Vec<_> = clients.into_iter().map(|client| client.join()).collect();
         lists.sort_by_key(Vec::len);
         let longest = lists.pop().expect("there are 30 lists");
-        assert!(lists.iter().all(|list| longest.starts_with(list)), "{lists:?}");
+        ensure!(
+            lists.iter().all(|list| longest.starts_with(list)),
+            Disagreement { found: lists },
+            "{lists:?}"
+        );
         let mut sorted = longest;
         sorted.sort();
-        assert_eq!(sorted, (0..30).collect::<Vec<_>>());
+        ensure_eq!(sorted, (0..30).collect::<Vec<_>>(), WrongResult, "the executed operations");
     });
 }
 

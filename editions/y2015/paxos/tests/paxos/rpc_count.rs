@@ -2,7 +2,7 @@
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::Context;
+use tester::{Context, ensure};
 
 use crate::harness::{Group, MakePeer, reference};
 
@@ -32,8 +32,9 @@ fn rpc_count(ctx: &Context, make: MakePeer, edition: Edition) {
     let alone = requests();
     // Each peer gets three messages: prepare, accept, decided.
     let limit = INSTANCES * PEERS * 3;
-    assert!(
+    ensure!(
         alone <= limit,
+        TooCostly { expected: limit, found: alone },
         "too many RPCs for {INSTANCES} instances with one proposer: {alone}, limit {limit}"
     );
 
@@ -45,8 +46,9 @@ fn rpc_count(ctx: &Context, make: MakePeer, edition: Edition) {
     let together = requests() - alone;
     let each = if edition == Edition::First { 9 } else { 15 };
     let limit = INSTANCES * PEERS * each;
-    assert!(
+    ensure!(
         together <= limit,
+        TooCostly { expected: limit, found: together },
         "too many RPCs for {INSTANCES} instances with {PEERS} proposers: {together}, limit {limit}"
     );
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use labrt::time::Duration;
 use paxos::Fate;
-use tester::wait_for;
+use tester::{ensure, wait_for};
 
 use crate::harness::Group;
 
@@ -86,26 +86,61 @@ impl Services {
         let needed = self.services.iter().map(|service| service.needs).min().unwrap_or(0);
         let (peer, service) = (self.group.peer(i), &mut self.services[i]);
         let (min, max) = (peer.min(), peer.max());
-        assert!(min >= service.min, "min() of peer {i} fell from {} to {min}", service.min);
-        assert!(max >= service.max, "max() of peer {i} fell from {:?} to {max:?}", service.max);
-        assert!(min <= needed, "min() of peer {i} is {min}, but a service needs {needed}");
-        assert!(max < Some(self.end), "max() of peer {i} is {max:?}, and {} is new", self.end);
+        ensure!(
+            min >= service.min,
+            Violation { servers: [i], expected: service.min, found: min },
+            "min() of peer {i} fell from {} to {min}",
+            service.min
+        );
+        ensure!(
+            max >= service.max,
+            Violation { servers: [i], expected: service.max, found: max },
+            "max() of peer {i} fell from {:?} to {max:?}",
+            service.max
+        );
+        ensure!(
+            min <= needed,
+            Violation { servers: [i], expected: needed, found: min },
+            "min() of peer {i} is {min}, but a service needs {needed}"
+        );
+        ensure!(
+            max < Some(self.end),
+            Violation { servers: [i], found: max },
+            "max() of peer {i} is {max:?}, and {} is new",
+            self.end
+        );
         (service.min, service.max) = (min, max);
         for seq in 0..self.end {
             match peer.status(seq) {
                 Fate::Decided(value) => {
                     let is_valid = self.proposed.contains(&(seq, value.clone()));
-                    assert!(is_valid, "nobody has proposed {value:?} for instance {seq}");
+                    ensure!(
+                        is_valid,
+                        Violation { index: seq, servers: [i], found: value },
+                        "nobody has proposed {value:?} for instance {seq}"
+                    );
                     let known = self.decided.entry(seq).or_insert_with(|| value.clone());
-                    assert!(*known == value, "instance {seq} is {known:?} and {value:?}");
+                    ensure!(
+                        *known == value,
+                        Disagreement { index: seq, servers: [i], expected: known, found: value },
+                        "instance {seq} is {known:?} and {value:?}"
+                    );
                     service.learned.insert(seq);
                 }
                 Fate::Pending => {
                     let is_new = !service.learned.contains(&seq);
-                    assert!(is_new, "peer {i} no longer knows the decision of instance {seq}");
+                    ensure!(
+                        is_new,
+                        Violation { index: seq, servers: [i] },
+                        "peer {i} no longer knows the decision of instance {seq}"
+                    );
                 }
                 Fate::Forgotten => {
-                    assert!(seq < needed, "peer {i} has forgotten instance {seq} too early");
+                    ensure!(
+                        seq < needed,
+                        Violation { index: seq, servers: [i] },
+                        "peer {i} has forgotten instance {seq} too early"
+                    );
                 }
             }
         }

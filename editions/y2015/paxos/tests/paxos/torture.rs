@@ -6,6 +6,7 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::Context;
 use tester::faults::{Crashes, Fault, Faults, Kind, Walk, one_of};
+use tester::ms;
 
 use crate::harness::{Group, MakePeer, reference};
 use crate::services::Services;
@@ -35,11 +36,6 @@ fn walk(ctx: &Context, make: MakePeer) {
     if services.living().len() == peers {
         services.forget();
     }
-}
-
-/// Returns a duration in milliseconds.
-fn ms(milliseconds: u64) -> Duration {
-    Duration::from_millis(milliseconds)
 }
 
 /// Loses messages as the course's unreliable network does, delays them by up to `delay`, and

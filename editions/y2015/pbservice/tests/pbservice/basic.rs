@@ -2,8 +2,8 @@
 
 use labrt::thread::sleep;
 use labrt::time::Instant;
-use tester::Context;
 use tester::kv::{Client, PutHash};
+use tester::{Context, ensure};
 use viewservice::PING_INTERVAL;
 
 use crate::harness::{Harness, MakeServer, PbClerk, SECOND, reference};
@@ -54,7 +54,7 @@ fn basic_fail(ctx: &Context, make: MakeServer, year: u16) {
     sleep(SECOND);
     let get = h.call(|client| client.get("1"));
     sleep(2 * SECOND);
-    assert!(get.is_empty(), "a get returned, but no server has the data");
+    ensure!(get.is_empty(), Violation, "a get returned, but no server has the data");
 }
 
 /// Neither clerks nor servers may ask the view service for every request.
@@ -67,7 +67,11 @@ fn count_rpcs_to_views(h: &Harness, client: &Client<PbClerk>) {
     let (count, taken) = (views.rpc_count(0) - before, start.elapsed());
     // Both servers ping once per interval.
     let limit = 2 * (taken.as_nanos() / PING_INTERVAL.as_nanos()) as u64 + 20;
-    assert!(count <= limit, "too many RPCs to the view server: {count} in {taken:?}");
+    ensure!(
+        count <= limit,
+        TooCostly { expected: limit, found: count },
+        "too many RPCs to the view server: {count} in {taken:?}"
+    );
 }
 
 /// A single server executes each append once, although it is unreliable.

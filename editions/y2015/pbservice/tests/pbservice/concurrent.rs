@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use labrt::thread::sleep;
-use tester::Context;
 use tester::kv::check_concurrent_appends;
+use tester::{Context, ensure, ensure_eq};
 
 use crate::harness::{Harness, MakeServer, SECOND, reference};
 
@@ -48,8 +48,12 @@ fn concurrent_same(ctx: &Context, make: MakeServer, reliable: bool) {
     clients.into_iter().for_each(|client| client.join());
 
     let [primary, backup] = values_of_both(&h, &KEYS);
-    assert!(primary.iter().all(|value| !value.is_empty()), "a key is missing: {primary:?}");
-    assert_eq!(primary, backup, "the values of the primary and of the backup");
+    ensure!(
+        primary.iter().all(|value| !value.is_empty()),
+        WrongResult { found: primary },
+        "a key is missing: {primary:?}"
+    );
+    ensure_eq!(primary, backup, Disagreement, "the values of the primary and of the backup");
 }
 
 /// Clients append to the same key.
@@ -61,7 +65,7 @@ fn concurrent_same_append(ctx: &Context, make: MakeServer) {
     let [primary, backup] = values_of_both(&h, &["k"]);
     check_concurrent_appends(&primary[0], &[APPENDS; CLIENTS]);
     check_concurrent_appends(&backup[0], &[APPENDS; CLIENTS]);
-    assert_eq!(primary, backup, "the value of the primary and of the backup");
+    ensure_eq!(primary, backup, Disagreement, "the value of the primary and of the backup");
 }
 
 tester::lab_test!(

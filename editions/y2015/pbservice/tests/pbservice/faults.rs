@@ -5,7 +5,7 @@ use labrt::thread::sleep;
 use tester::clients::Bulk;
 use tester::faults::{Crashes, Faults, Kind, Parties, Walk};
 use tester::kv::Mix;
-use tester::{Context, wait_for};
+use tester::{Context, ensure, ensure_eq, fail, wait_for};
 use viewservice::{DEAD_PINGS, PING_INTERVAL};
 
 use crate::harness::{Harness, MakeServer, SECOND, ms, name, reference};
@@ -33,7 +33,12 @@ fn crash_in_transfer(ctx: &Context, make: MakeServer) {
 
     let get = h.call_with(client, |client| client.get("k"));
     if let Ok(value) = get.recv_timeout(3 * SECOND) {
-        assert_eq!(value, "second", "the backup serves without the data of the primary");
+        ensure_eq!(
+            value,
+            "second",
+            WrongResult,
+            "the backup serves without the data of the primary"
+        );
     }
 }
 
@@ -49,15 +54,21 @@ fn unreachable_backup(ctx: &Context, make: MakeServer) {
     let mut viewnum = 0;
     let mut ping = |rounds| {
         for _ in 0..rounds {
-            viewnum = absent.ping(viewnum).expect("the view server replies").viewnum;
+            let Some(view) = absent.ping(viewnum) else {
+                fail!(
+                    NoProgress { waiting: "the reply to a ping" },
+                    "the view server does not reply"
+                )
+            };
+            viewnum = view.viewnum;
             sleep(PING_INTERVAL);
         }
     };
     ping(5);
-    assert_eq!(h.view().backup, "absent", "the backup");
+    ensure_eq!(h.view().backup, "absent", WrongResult, "the backup");
     let put = h.call_with(client, |client| client.put("k", "second"));
     ping(20);
-    assert!(put.is_empty(), "a put returned, but the backup has not executed it");
+    ensure!(put.is_empty(), Violation, "a put returned, but the backup has not executed it");
 }
 
 /// The primary cannot reach its backup, but both reach the view service. So the view stays, and
@@ -71,9 +82,14 @@ fn cut_from_backup(ctx: &Context, make: MakeServer) {
     faults.set([Kind::Partition.of(one).against(other)]);
     let put = h.call_with(client, |client| client.put("k", "second"));
     sleep(10 * SECOND);
-    assert!(put.is_empty(), "a put returned, but the backup has not executed it");
+    ensure!(put.is_empty(), Violation, "a put returned, but the backup has not executed it");
     faults.calm();
-    put.recv_timeout(30 * SECOND).expect("the put returns when the link works again");
+    put.recv_timeout(30 * SECOND).unwrap_or_else(|error| {
+        fail!(
+            NoProgress { waiting: "the reply to a put" },
+            "the put does not return when the link works again: {error}"
+        )
+    });
 }
 
 /// Returns a random number of milliseconds: few, or up to a second.

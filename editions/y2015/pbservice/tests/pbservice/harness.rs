@@ -25,7 +25,11 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use pbservice::PbServer;
 use tester::kv::{self, Client};
-use tester::{Cluster, Columns, Context, Factory, LateRequests, Links, Net, Node, TestNetwork};
+pub(crate) use tester::ms;
+use tester::{
+    Cluster, Columns, Context, Factory, LateRequests, Links, Net, Node, TestNetwork, ensure_eq,
+    fail,
+};
 use viewservice::{PING_INTERVAL, View, ViewServer};
 
 /// The name of the view server.
@@ -34,11 +38,6 @@ const VIEW_SERVER: &str = "view0";
 /// How long the tests wait for a server to become the primary, or for a new backup to get
 /// the data.
 pub(crate) const SECOND: Duration = Duration::from_secs(1);
-
-/// A duration in milliseconds.
-pub(crate) const fn ms(milliseconds: u64) -> Duration {
-    Duration::from_millis(milliseconds)
-}
 
 /// What a server needs: its name, the connection to the view service, and the function
 /// that makes connections to other servers.
@@ -184,7 +183,10 @@ impl Harness {
     /// Returns the current view.
     #[track_caller]
     pub(crate) fn view(&self) -> View {
-        self.view_clerk("").get().expect("the view server replies")
+        let Some(view) = self.view_clerk("").get() else {
+            fail!(NoProgress { waiting: "the view" }, "the view server does not reply")
+        };
+        view
     }
 
     /// Returns a clerk of the view service that pings under this name.
@@ -211,14 +213,19 @@ impl Harness {
     #[track_caller]
     pub(crate) fn wait_for_primary(&self, rounds: usize, server: usize) {
         self.wait(rounds, |view| view.primary == name(server));
-        assert_eq!(self.view().primary, name(server), "the primary");
+        ensure_eq!(self.view().primary, name(server), WrongResult, "the primary");
     }
 
     /// Fails unless these servers are the primary and the backup.
     #[track_caller]
     pub(crate) fn check_view(&self, primary: usize, backup: usize) {
         let View { primary: first, backup: second, .. } = self.view();
-        assert_eq!([first, second], [name(primary), name(backup)], "the primary and the backup");
+        ensure_eq!(
+            [first, second],
+            [name(primary), name(backup)],
+            WrongResult,
+            "the primary and the backup"
+        );
     }
 
     /// Returns the server that is the primary now, and its backup.
@@ -227,7 +234,9 @@ impl Harness {
         let view = self.view();
         let find = |name: &str| {
             let position = self.servers.names().iter().position(|server| server.as_str() == name);
-            position.unwrap_or_else(|| panic!("the view names the unknown server {name:?}"))
+            position.unwrap_or_else(|| {
+                fail!(WrongResult { found: name }, "the view names the unknown server {name:?}")
+            })
         };
         (find(&view.primary), find(&view.backup))
     }

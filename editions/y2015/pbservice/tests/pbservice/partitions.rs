@@ -1,7 +1,7 @@
 //! A primary loses the view service, and does not notice that it has been replaced.
 
 use labrt::thread::sleep;
-use tester::Context;
+use tester::{Context, ensure};
 
 use crate::harness::{Harness, MakeServer, SECOND, ms, reference};
 
@@ -37,7 +37,7 @@ fn partition_1(ctx: &Context, make: MakeServer) {
     client.check("a", "111");
 
     if let Ok(value) = get.recv_timeout(5 * SECOND) {
-        assert_ne!(value, "1", "the old primary served a get");
+        ensure!(value != "1", WrongResult { found: value }, "the old primary served a get");
     }
     client.check("a", "111");
 }
@@ -63,7 +63,7 @@ fn partition_2(ctx: &Context, make: MakeServer) {
 
     h.servers().kill(1);
     if let Ok(value) = get.recv_timeout(6 * SECOND) {
-        assert_ne!(value, "1", "the old primary served a get");
+        ensure!(value != "1", WrongResult { found: value }, "the old primary served a get");
     }
     client.check("a", "2");
 }

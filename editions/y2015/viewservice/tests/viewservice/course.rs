@@ -1,6 +1,6 @@
 //! The nine parts of the course's test.
 
-use tester::Context;
+use tester::{Context, ensure, ensure_eq};
 
 use crate::harness::{Harness, MakeServer, reference, rounds};
 
@@ -39,7 +39,7 @@ fn run(ctx: &Context, make: MakeServer, count: usize) {
 /// The first server that pings becomes the primary.
 fn first_primary(h: &Harness) {
     let [a, ..] = &h.servers;
-    assert_eq!(h.primary(), "", "there was a primary too soon");
+    ensure_eq!(h.primary(), "", WrongResult, "there was a primary too soon");
     rounds(DEATH, || a.ping(0).primary == a.name);
     h.check(a, None, 1);
 }
@@ -108,7 +108,12 @@ fn restarted_primary_dead(h: &Harness) {
         a.ping(0);
         c.ping(before).primary != a.name
     });
-    assert_eq!(h.view().primary, c.name, "the backup must replace the restarted primary");
+    ensure_eq!(
+        h.view().primary,
+        c.name,
+        WrongResult,
+        "the backup must replace the restarted primary"
+    );
 }
 
 /// The backup stops its pings, and leaves the view.
@@ -151,7 +156,11 @@ fn uninitialized_not_primary(h: &Harness) {
         b.ping(0);
         false
     });
-    assert_ne!(h.view().primary, b.name, "a server without data became the primary");
+    ensure!(
+        h.view().primary != b.name,
+        Violation { found: h.view() },
+        "a server without data became the primary"
+    );
 }
 
 /// Defines the test that ends with part `$count`.

@@ -19,7 +19,7 @@
 //! ```
 
 use labrt::thread::sleep;
-use tester::{Cluster, Columns, Context, Factory, Links, Net, Node, TestNetwork};
+use tester::{Cluster, Columns, Context, Factory, Links, Net, Node, TestNetwork, ensure_eq, fail};
 use viewservice::{Clerk, PING_INTERVAL, View, ViewServer};
 
 /// Makes the view server of a test.
@@ -48,7 +48,13 @@ impl Pinger {
     /// Pings with this number, and returns the view server's reply.
     #[track_caller]
     pub(crate) fn ping(&self, viewnum: u64) -> View {
-        self.clerk.ping(viewnum).expect("the view server replies to each ping")
+        let Some(view) = self.clerk.ping(viewnum) else {
+            fail!(
+                NoProgress { waiting: "the reply to a ping", index: viewnum },
+                "the view server does not reply to a ping"
+            )
+        };
+        view
     }
 }
 
@@ -74,7 +80,10 @@ impl Harness {
     /// Returns the current view.
     #[track_caller]
     pub(crate) fn view(&self) -> View {
-        self.servers[0].clerk.get().expect("the view server replies")
+        let Some(view) = self.servers[0].clerk.get() else {
+            fail!(NoProgress { waiting: "the view" }, "the view server does not reply")
+        };
+        view
     }
 
     /// Returns the current primary, as the clerk reports it.
@@ -87,8 +96,8 @@ impl Harness {
     pub(crate) fn check(&self, primary: &Pinger, backup: Option<&Pinger>, viewnum: u64) {
         let backup = backup.map_or("", |backup| backup.name).to_owned();
         let wanted = View { viewnum, primary: primary.name.to_owned(), backup };
-        assert_eq!(self.view(), wanted, "the current view");
-        assert_eq!(self.primary(), primary.name, "the primary that the clerk reports");
+        ensure_eq!(self.view(), wanted, WrongResult, "the current view");
+        ensure_eq!(self.primary(), primary.name, WrongResult, "the primary that the clerk reports");
     }
 }
 

@@ -2,7 +2,7 @@
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::Context;
+use tester::{Context, ensure, ensure_eq};
 use viewservice::{PING_INTERVAL, View};
 
 use crate::course::LONG;
@@ -32,21 +32,47 @@ impl Checker {
     fn see(&mut self, view: View) {
         let View { viewnum, primary, backup } = &view;
         let before = &self.view;
-        assert!(*viewnum >= before.viewnum, "view {viewnum} follows view {}", before.viewnum);
+        ensure!(
+            *viewnum >= before.viewnum,
+            Violation { index: *viewnum, expected: before.viewnum },
+            "view {viewnum} follows view {}",
+            before.viewnum
+        );
         if *viewnum == before.viewnum {
-            assert_eq!(view, *before, "the view has changed, but not its number");
+            ensure_eq!(
+                view,
+                *before,
+                Violation { index: *viewnum },
+                "the view has changed, but not its number"
+            );
             return;
         }
         if before.viewnum > 0 {
             let last = before.viewnum;
-            assert!(self.is_confirmed, "view {viewnum} began before view {last} was confirmed");
+            ensure!(
+                self.is_confirmed,
+                Violation { index: *viewnum },
+                "view {viewnum} began before view {last} was confirmed"
+            );
             // If the view has changed twice, the primary may have confirmed a view that this test
             // has not seen.
             let had_role = *primary == before.primary || *primary == before.backup;
-            assert!(had_role || *viewnum > before.viewnum + 1, "{primary} has no data");
+            ensure!(
+                had_role || *viewnum > before.viewnum + 1,
+                Violation { index: *viewnum, found: primary },
+                "{primary} has no data"
+            );
         }
-        assert_ne!(primary, backup, "a server is its own backup");
-        assert!(!primary.is_empty(), "view {viewnum} has no primary");
+        ensure!(
+            primary != backup,
+            Violation { index: *viewnum, found: primary },
+            "a server is its own backup"
+        );
+        ensure!(
+            !primary.is_empty(),
+            Violation { index: *viewnum },
+            "view {viewnum} has no primary"
+        );
         *self = Checker { view, is_confirmed: false };
     }
 }
@@ -102,7 +128,12 @@ fn check_changes(h: &Harness) {
         primary.ping(0);
         confirm(backup).primary == backup.name
     });
-    assert_eq!(h.primary(), backup.name, "the backup must replace the restarted primary");
+    ensure_eq!(
+        h.primary(),
+        backup.name,
+        WrongResult,
+        "the backup must replace the restarted primary"
+    );
 }
 
 /// The link of the backup fails and returns, again and again. The view service must notice each

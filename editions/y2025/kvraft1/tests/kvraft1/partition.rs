@@ -13,7 +13,7 @@ use labrt::channel::{self, Receiver};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::versioned::Client;
-use tester::{Context, Net};
+use tester::{Context, Net, ensure, fail};
 
 use crate::generic::ELECTION_TIMEOUT;
 use crate::harness::{Clerk, MakeServer, harness, reference};
@@ -57,8 +57,8 @@ fn one_partition(ctx: &Context, make: MakeServer) {
     let written = in_background(ctx, &writer, put);
     let read = in_background(ctx, &reader, |reader| reader.get("1"));
     sleep(ELECTION_TIMEOUT);
-    assert!(written.is_empty(), "Put in minority completed");
-    assert!(read.is_empty(), "Get in minority completed");
+    ensure!(written.is_empty(), Violation { key: "1" }, "Put in minority completed");
+    ensure!(read.is_empty(), Violation { key: "1" }, "Get in minority completed");
     of_majority.check("1", "14", version);
     let version = of_majority.put_at_least_once("1", "16", version);
     of_majority.check("1", "16", version);
@@ -69,8 +69,21 @@ fn one_partition(ctx: &Context, make: MakeServer) {
     reader.connect(h.all());
     sleep(ELECTION_TIMEOUT);
     let written = written.recv_timeout(HEAL_TIMEOUT);
-    assert!(read.recv_timeout(HEAL_TIMEOUT).is_ok(), "Get did not complete");
-    client.check("1", "15", written.expect("Put did not complete"));
+    ensure!(
+        read.recv_timeout(HEAL_TIMEOUT).is_ok(),
+        NoProgress { key: "1", waiting: "the reply to a get" },
+        "Get did not complete"
+    );
+    client.check(
+        "1",
+        "15",
+        written.unwrap_or_else(|error| {
+            fail!(
+                NoProgress { key: "1", waiting: "the reply to a put" },
+                "Put did not complete: {error}"
+            )
+        }),
+    );
 }
 
 tester::lab_test!(

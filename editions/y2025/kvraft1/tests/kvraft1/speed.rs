@@ -6,7 +6,7 @@
 //! limit for all puts also holds for the CPU time of the run.
 
 use labrt::time::{Duration, Instant};
-use tester::{Context, Net, Stopwatch};
+use tester::{Context, Net, Stopwatch, ensure, ensure_eq};
 
 use crate::harness::{MakeServer, harness, reference};
 
@@ -30,10 +30,16 @@ fn speed(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>) {
     let stopwatch = Stopwatch::start();
     for version in 0..PUTS {
         let start = Instant::now();
-        assert_eq!(client.put("k", &version.to_string(), version), Ok(()), "put {version}");
+        ensure_eq!(
+            client.put("k", &version.to_string(), version),
+            Ok(()),
+            WrongResult { key: "k" },
+            "put {version}"
+        );
         let taken = start.elapsed();
-        assert!(
+        ensure!(
             taken < SINGLE_LIMIT,
+            TooCostly { expected: SINGLE_LIMIT, found: taken },
             "put {version} took {taken:?}, the limit is {SINGLE_LIMIT:?}"
         );
     }

@@ -12,7 +12,7 @@ use kvsrv1::lock::Lock;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::versioned::{Client, KvError};
-use tester::{Context, Helper, Net, randstring};
+use tester::{Context, Helper, Net, ensure, fail, randstring};
 
 use crate::harness::{Clerk, MakeServer, harness, reference};
 
@@ -110,13 +110,24 @@ fn use_alone(client: &Client<Clerk>, number: usize) {
     let found = client.get("l0");
     let version = match found {
         Ok((ref holder, version)) if holder.is_empty() => version,
-        _ => panic!("two clients acquired the lock: client {number} finds {found:?}"),
+        _ => fail!(
+            Violation { client: number, found },
+            "two clients acquired the lock: client {number} finds {found:?}"
+        ),
     };
     let marked = client.put("l0", &number.to_string(), version);
-    assert!(unclear_or_done(marked), "two clients acquired the lock: put returns {marked:?}");
+    ensure!(
+        unclear_or_done(marked),
+        Violation { client: number, found: marked },
+        "two clients acquired the lock: put returns {marked:?}"
+    );
     sleep(HOLDING_TIME);
     let freed = client.put("l0", "", version + 1);
-    assert!(unclear_or_done(freed), "two clients acquired the lock: put returns {freed:?}");
+    ensure!(
+        unclear_or_done(freed),
+        Violation { client: number, found: freed },
+        "two clients acquired the lock: put returns {freed:?}"
+    );
 }
 
 /// Defines a test with this number of clients.

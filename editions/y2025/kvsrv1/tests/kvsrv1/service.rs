@@ -7,7 +7,7 @@
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::versioned::{KvError, Writers};
-use tester::{Context, Net};
+use tester::{Context, Net, ensure, ensure_eq};
 
 use crate::harness::{MakeServer, harness, reference};
 
@@ -19,11 +19,11 @@ fn reliable_put(ctx: &Context, make: MakeServer) {
     let h = harness(ctx, make, Net::Reliable);
     let mut client = h.make_clerk([0]);
     client.record_as(0);
-    assert_eq!(client.put("k", "6.5840", 0), Ok(()));
+    ensure_eq!(client.put("k", "6.5840", 0), Ok(()), WrongResult { key: "k" });
     client.check("k", "6.5840", 1);
-    assert_eq!(client.put("k", "6.5840", 0), Err(KvError::WrongVersion));
-    assert_eq!(client.put("y", "6.5840", 1), Err(KvError::NoKey));
-    assert_eq!(client.get("y"), Err(KvError::NoKey));
+    ensure_eq!(client.put("k", "6.5840", 0), Err(KvError::WrongVersion), WrongResult { key: "k" });
+    ensure_eq!(client.put("y", "6.5840", 1), Err(KvError::NoKey), WrongResult { key: "y" });
+    ensure_eq!(client.get("y"), Err(KvError::NoKey), WrongResult { key: "y" });
 }
 
 /// Ten clients put to one key.
@@ -55,11 +55,21 @@ fn unreliable_net(ctx: &Context, make: MakeServer) {
         };
         // If the first put was unclear, it took effect, because nobody else writes the key.
         let expected = if repeats > 0 { Err(KvError::WrongVersion) } else { Ok(()) };
-        assert_eq!(result, expected, "a put at version {version}, repeated {repeats} times");
+        ensure_eq!(
+            result,
+            expected,
+            WrongResult { key: "k" },
+            "a put at version {version}, repeated {repeats} times"
+        );
         client.check("k", "0", version + 1);
         is_any_unclear |= repeats > 0;
     }
-    assert!(is_any_unclear, "no put returned {}, although messages were lost", KvError::Maybe);
+    ensure!(
+        is_any_unclear,
+        WrongResult { key: "k", expected: KvError::Maybe },
+        "no put returned {}, although messages were lost",
+        KvError::Maybe
+    );
 }
 
 tester::lab_test!(reliable_put_2, "One client and reliable Put", reliable_put, reference());

@@ -9,7 +9,7 @@ use labrt::time::Duration;
 use tester::clients::Mix;
 use tester::faults::{Class, Crashes, Faults, Kind, Parties, Walk};
 use tester::versioned::{KvError, check_unusual_arguments};
-use tester::{Context, Helper, Net};
+use tester::{Context, Helper, Net, ensure, ensure_eq};
 
 use crate::harness::{MakeServer, harness, reference};
 use crate::lock::Recorded;
@@ -52,7 +52,12 @@ fn locks(ctx: &Context, make: MakeServer) {
             let wanted = [0..=0, 1..=1, 0..=1][labrt::rng().below(3) as usize].clone();
             for at in wanted.clone() {
                 locks[at].acquire();
-                assert_eq!(holders[at].fetch_add(1, Relaxed), 0, "two clients acquired the lock");
+                ensure_eq!(
+                    holders[at].fetch_add(1, Relaxed),
+                    0,
+                    Violation,
+                    "two clients acquired the lock"
+                );
             }
             let is_slow = (number, round) == (0, slow_round);
             sleep(if is_slow { SLOW } else { Duration::from_millis(labrt::rng().below(20)) });
@@ -80,7 +85,11 @@ fn one_way(ctx: &Context, make: MakeServer) {
     let client = h.make_clerk([0]);
     faults.inject(Kind::OneWay.of(Parties::CLIENTS).against(!Parties::CLIENTS), SLOW);
     let result = client.put("k", "v", 0);
-    assert!(matches!(result, Ok(()) | Err(KvError::Maybe)), "the only put returned {result:?}");
+    ensure!(
+        matches!(result, Ok(()) | Err(KvError::Maybe)),
+        WrongResult { found: result },
+        "the only put returned {result:?}"
+    );
 }
 
 tester::lab_test!(one_way_X, "Test: no reply reaches the client", one_way, reference());

@@ -15,7 +15,7 @@ use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::versioned::{Clerk as _, KvError};
-use tester::{Context, Net, rand_value};
+use tester::{Context, Net, ensure, ensure_eq, rand_value};
 
 use harness::{MakeServer, harness, reference};
 
@@ -47,21 +47,22 @@ fn mem_put_many_clients(ctx: &Context, make: MakeServer) {
     let value = rand_value(LENGTH);
     let clients: Vec<_> = (0..CLIENTS).map(|_| h.make_clerk([0])).collect();
     for client in &clients {
-        assert_eq!(client.clerk().put("k", "", 1), Err(KvError::NoKey));
+        ensure_eq!(client.clerk().put("k", "", 1), Err(KvError::NoKey), WrongResult { key: "k" });
     }
     ctx.count_from_here();
 
     sleep(SETTLE_TIME);
     let before = ALLOCATOR.settled_bytes();
     for (client, version) in clients.iter().zip(0..) {
-        assert_eq!(client.clerk().put("k", &value, version), Ok(()));
+        ensure_eq!(client.clerk().put("k", &value, version), Ok(()), WrongResult { key: "k" });
     }
     sleep(SETTLE_TIME);
     let after = ALLOCATOR.settled_bytes();
 
     let each = (after as f64 - before as f64) / CLIENTS as f64;
-    assert!(
+    ensure!(
         after <= before + CLIENTS * PER_CLIENT,
+        TooCostly { expected: before + CLIENTS * PER_CLIENT, found: after },
         "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client)"
     );
 }

@@ -10,7 +10,7 @@
 //! 3. The tests with many groups check each join and leave. Go ignores their results.
 
 use shardkv1::shardcfg::{GID_1, ShardConfig};
-use tester::{Amount, Context, Net};
+use tester::{Amount, Context, Net, ensure, ensure_eq, fail};
 
 use crate::harness::{GROUPS, Harness, MakeServer, Table, reference};
 
@@ -32,7 +32,7 @@ fn init_query(ctx: &Context, make: MakeServer) {
     let mut first = ShardConfig::default();
     assert!(first.join_balance(&[(GID_1, vec!["xxx".to_owned()])].into()));
     controller.init_config(&first);
-    assert_eq!(controller.query(), first);
+    ensure_eq!(controller.query(), first, WrongResult, "the first configuration");
     assert_eq!((first.num, first.shards[0]), (1, GID_1));
 }
 
@@ -43,7 +43,9 @@ fn static_one_shard_group(ctx: &Context, make: MakeServer) {
     let table = Table::put(&client);
     table.check(&client);
     let group = h.group(GID_1);
-    group.crash(group.leader().expect("the group has just replied"));
+    group.crash(group.leader().unwrap_or_else(|| {
+        fail!(NoProgress { waiting: "a leader" }, "the group has just replied, but has no leader")
+    }));
     table.check(&client);
 }
 
@@ -53,8 +55,17 @@ fn join_basic(ctx: &Context, make: MakeServer) {
     let table = Table::put(&client);
     let before = controller.query();
     let gid = h.new_gid();
-    assert!(controller.join_groups([gid]), "group {gid} has not joined");
-    assert_eq!(controller.query().num, before.num + 1);
+    ensure!(
+        controller.join_groups([gid]),
+        NoProgress { waiting: "a join" },
+        "group {gid} has not joined"
+    );
+    ensure_eq!(
+        controller.query().num,
+        before.num + 1,
+        WrongResult,
+        "the number of the configuration"
+    );
     for gid in [GID_1, gid] {
         h.check_shut_down(gid, &table);
         table.check(&client);
@@ -67,12 +78,17 @@ fn delete_basic(ctx: &Context, make: MakeServer) {
     let table = Table::put_long(&client, LONG);
     let size = |gid| h.group(gid).snapshot_size();
     let (before, gid) = (size(GID_1), h.new_gid());
-    assert!(controller.join_groups([gid]), "group {gid} has not joined");
+    ensure!(
+        controller.join_groups([gid]),
+        NoProgress { waiting: "a join" },
+        "group {gid} has not joined"
+    );
     (0..ROUNDS).for_each(|_| table.check(&client));
     let is_small = || size(GID_1) + size(gid) <= before + MAX_RAFT_STATE;
     (ROUNDS..MAX_ROUNDS).take_while(|_| !is_small()).for_each(|_| table.check(&client));
-    assert!(
+    ensure!(
         is_small(),
+        TooCostly { found: [GID_1, gid].map(size) },
         "snapshots of {:?} bytes, {before} before the join\npossible causes:\n\
          - the old group keeps the shards that have moved\n\
          - the old group has taken no snapshot since it deleted them",
@@ -85,7 +101,7 @@ fn takes_snapshots(ctx: &Context, make: MakeServer) {
     let h = Harness::with_group_1(ctx, make, Net::Reliable, Some(MAX_RAFT_STATE));
     Table::put_long(&h.client(0), LONG);
     let size = h.group(GID_1).snapshot_size();
-    assert!(size > 0, "the log is limited, but group {GID_1} has taken no snapshot");
+    ensure!(size > 0, TooCostly, "the log is limited, but group {GID_1} has taken no snapshot");
 }
 
 fn join_leave_basic(ctx: &Context, make: MakeServer) {
@@ -93,12 +109,20 @@ fn join_leave_basic(ctx: &Context, make: MakeServer) {
     let (controller, client) = (h.controller(), h.client(0));
     let table = Table::put(&client);
     let gid = h.new_gid();
-    assert!(controller.join_groups([gid]), "group {gid} has not joined");
+    ensure!(
+        controller.join_groups([gid]),
+        NoProgress { waiting: "a join" },
+        "group {gid} has not joined"
+    );
     h.check_shut_down(GID_1, &table);
     table.check(&client);
 
     controller.leave(GID_1);
-    assert!(!controller.query().is_member(GID_1), "group {GID_1} has not left");
+    ensure!(
+        !controller.query().is_member(GID_1),
+        NoProgress { waiting: "a leave" },
+        "group {GID_1} has not left"
+    );
     h.shut_down(GID_1);
     table.check(&client);
     h.start(GID_1);
@@ -113,10 +137,18 @@ fn many_join_leave(ctx: &Context, make: MakeServer, net: Net) {
     let (controller, client) = (h.controller(), h.client(0));
     let table = Table::put(&client);
     let gids = Vec::from_iter((0..GROUPS).map(|_| h.new_gid()));
-    assert!(controller.join_groups(gids.iter().copied()), "a group has not joined");
+    ensure!(
+        controller.join_groups(gids.iter().copied()),
+        NoProgress { waiting: "a join" },
+        "a group has not joined"
+    );
     h.check_shut_down(gids[0], &table);
     table.check(&client);
-    assert!(controller.leave_groups(gids), "a group has not left");
+    ensure!(
+        controller.leave_groups(gids),
+        NoProgress { waiting: "a leave" },
+        "a group has not left"
+    );
     table.check(&client);
 }
 
@@ -125,7 +157,11 @@ fn shutdown(ctx: &Context, make: MakeServer) {
     let (controller, client) = (h.controller(), h.client(0));
     let table = Table::put(&client);
     let gids = [h.new_gid(), h.new_gid()];
-    assert!(controller.join_groups(gids), "a group has not joined");
+    ensure!(
+        controller.join_groups(gids),
+        NoProgress { waiting: "a join" },
+        "a group has not joined"
+    );
     h.check_shut_down(gids[0], &table);
     table.check(&client);
     let all = [GID_1, gids[0], gids[1]];

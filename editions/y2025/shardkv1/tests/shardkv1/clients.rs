@@ -3,7 +3,7 @@
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use tester::versioned::Writers;
-use tester::{Context, Net};
+use tester::{Context, Net, ensure};
 
 use crate::harness::{GROUPS, Harness, MakeServer, reference};
 
@@ -15,8 +15,16 @@ fn concurrent_clerks(ctx: &Context, make: MakeServer, clerks: usize, net: Net) {
     let (controller, begin) = (h.controller(), Instant::now());
     let writers = Writers::start(h.clerks(), clerks, vec!["k0".to_owned()]);
     let gids = Vec::from_iter((0..GROUPS).map(|_| h.new_gid()));
-    assert!(controller.join_groups(gids.iter().copied()), "a group has not joined");
-    assert!(controller.leave_groups(gids), "a group has not left");
+    ensure!(
+        controller.join_groups(gids.iter().copied()),
+        NoProgress { waiting: "a join" },
+        "a group has not joined"
+    );
+    ensure!(
+        controller.leave_groups(gids),
+        NoProgress { waiting: "a leave" },
+        "a group has not left"
+    );
     sleep(RUNNING_TIME.saturating_sub(begin.elapsed()));
     writers.stop();
 }

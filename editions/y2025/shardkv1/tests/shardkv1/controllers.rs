@@ -11,7 +11,7 @@ use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use shardkv1::shardcfg::GID_1;
 use tester::versioned::Writers;
-use tester::{Context, Helper, Net};
+use tester::{Context, Helper, Net, ensure, ensure_eq};
 
 use crate::harness::{Controller, Gid, Harness, MakeServer, Table, ms, reference};
 
@@ -32,10 +32,15 @@ fn check_waits(h: &Harness, down: Gid, change: impl FnOnce(&Controller) -> bool 
         done_tx.send(change(&controller))
     });
     let early = done.recv_timeout(TIMEOUT);
-    assert!(early.is_err(), "the change is complete, although group {down} is down");
+    ensure!(early.is_err(), Violation, "the change is complete, although group {down} is down");
     h.start(down);
     let is_done = done.recv_timeout(TIMEOUT);
-    assert_eq!(is_done, Ok(true), "group {down} is up again, but the change is not complete");
+    ensure_eq!(
+        is_done,
+        Ok(true),
+        NoProgress { waiting: "a change" },
+        "group {down} is up again, but the change is not complete"
+    );
     changing.join().expect("the test has received the result");
 }
 
@@ -45,7 +50,12 @@ fn join_leave(ctx: &Context, make: MakeServer) {
     let table = Table::put(&client);
     let (before, gid) = (controller.query(), h.new_gid());
     check_waits(&h, GID_1, move |controller| controller.join_groups([gid]));
-    assert_eq!(controller.query().num, before.num + 1);
+    ensure_eq!(
+        controller.query().num,
+        before.num + 1,
+        WrongResult,
+        "the number of the configuration"
+    );
     check_waits(&h, gid, |controller| controller.leave_groups([GID_1]));
     table.check(&client);
 }
@@ -97,13 +107,29 @@ fn replace_controller(h: &Harness, comes_back: bool) -> Arc<Controller> {
     let second = h.controller();
     second.init();
     let (now, step) = (second.query(), *step.lock());
-    assert!(now.num > before.num, "the change is not complete: {before:?}, {now:?}");
+    ensure!(
+        now.num > before.num,
+        NoProgress { index: now.num, waiting: "a change" },
+        "the change is not complete: {before:?}, {now:?}"
+    );
     match step {
         Step::Join(gid) => {
-            assert!(now.is_member(gid), "group {gid} has not joined: {now:?}");
-            assert!(second.leave_groups([gid]), "group {gid} has not left");
+            ensure!(
+                now.is_member(gid),
+                NoProgress { index: now.num, waiting: "a join" },
+                "group {gid} has not joined: {now:?}"
+            );
+            ensure!(
+                second.leave_groups([gid]),
+                NoProgress { waiting: "a leave" },
+                "group {gid} has not left"
+            );
         }
-        Step::Leave(gid) => assert!(!now.is_member(gid), "group {gid} has not left: {now:?}"),
+        Step::Leave(gid) => ensure!(
+            !now.is_member(gid),
+            NoProgress { index: now.num, waiting: "a leave" },
+            "group {gid} has not left: {now:?}"
+        ),
     }
     if comes_back {
         first.connect(true);
@@ -187,7 +213,11 @@ fn partition_controller_join(ctx: &Context, make: MakeServer) {
 
     let second = h.controller();
     second.init();
-    assert!(second.query().is_member(gid), "group {gid} has not joined");
+    ensure!(
+        second.query().is_member(gid),
+        NoProgress { waiting: "a join" },
+        "group {gid} has not joined"
+    );
     first.connect(true);
     joining.join();
     sleep(ms(1000));

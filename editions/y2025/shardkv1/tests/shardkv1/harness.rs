@@ -41,11 +41,11 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use labrt::sync::Mutex;
 use labrt::thread;
-use labrt::time::Duration;
 use shardkv1::shardcfg::{GID_1, ShardConfig};
+pub(crate) use tester::ms;
 use tester::versioned::{self, Client};
 use tester::{
-    Amount, Cluster, Columns, Context, Helper, LateRequests, Links, Net, Node, TestNetwork,
+    Amount, Cluster, Columns, Context, Helper, LateRequests, Links, Net, Node, TestNetwork, ensure,
 };
 
 pub(crate) use controller::{Controller, Stopped, join_or_leave};
@@ -65,11 +65,6 @@ const STORE: Gid = 0;
 /// Returns how many servers a group has.
 fn servers() -> usize {
     Amount::Servers.up_to(3)
-}
-
-/// A duration in milliseconds.
-pub(crate) const fn ms(milliseconds: u64) -> Duration {
-    Duration::from_millis(milliseconds)
 }
 
 /// Returns the start of the names of a group's servers.
@@ -242,7 +237,11 @@ impl Harness {
     pub(crate) fn check_shut_down(&self, gid: Gid, table: &Table) -> usize {
         self.shut_down(gid);
         let (early, readers) = table.read_with_new_clerks(self);
-        assert!(early < table::KEYS, "{early} completions while group {gid} is down");
+        ensure!(
+            early < table::KEYS,
+            Violation { found: early },
+            "{early} completions while group {gid} is down"
+        );
         self.start(gid);
         readers.into_iter().for_each(Helper::join);
         early

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use labrt::time::Instant;
 use shardkv1::shardcfg::{N_SHARDS, key2shard};
-use tester::{Context, Net};
+use tester::{Context, Net, ensure, ensure_eq};
 
 use crate::harness::{Harness, MakeServer, Table, ms, names, reference};
 
@@ -15,15 +15,23 @@ fn progress_shutdown(ctx: &Context, make: MakeServer) {
     let (controller, client) = (h.controller(), h.client(0));
     let table = Table::put(&client);
     let gids = [(); 4].map(|()| h.new_gid());
-    assert!(controller.join_groups(gids), "a group has not joined");
+    ensure!(
+        controller.join_groups(gids),
+        NoProgress { waiting: "a join" },
+        "a group has not joined"
+    );
     let (down, up) = gids.split_at(2);
     down.iter().for_each(|&gid| h.shut_down(gid));
 
     let (config, begin) = (controller.query(), Instant::now());
     let read = table.check_some(&client, |key| up.contains(&config.shards[key2shard(key)]));
-    assert_eq!(read, 22, "the number of keys of groups {up:?}");
+    ensure_eq!(read, 22, WrongResult, "the number of keys of groups {up:?}");
     let taken = begin.elapsed();
-    assert!(taken < ms(2000), "{read} gets have taken {taken:?} while other groups are down");
+    ensure!(
+        taken < ms(2000),
+        TooCostly { expected: ms(2000), found: taken },
+        "{read} gets have taken {taken:?} while other groups are down"
+    );
 }
 
 /// A group joins and leaves again and again. Meanwhile a client reads keys whose shards do
@@ -32,7 +40,11 @@ fn progress_join(ctx: &Context, make: MakeServer) {
     let h = Harness::with_group_1(ctx, make, Net::Reliable, None);
     let (controller, client) = (h.controller(), h.client(0));
     let table = Table::put(&client);
-    assert!(controller.join_groups([(); 4].map(|()| h.new_gid())), "a group has not joined");
+    ensure!(
+        controller.join_groups([(); 4].map(|()| h.new_gid())),
+        NoProgress { waiting: "a join" },
+        "a group has not joined"
+    );
 
     // The course's test skips a gid here.
     let (_, gid) = (h.new_gid(), h.new_gid());
@@ -49,8 +61,16 @@ fn progress_join(ctx: &Context, make: MakeServer) {
     let changes = ctx.spawn("controller", move || {
         let controller = world.controller();
         while !stopped.load(Relaxed) {
-            assert!(controller.join_groups([gid]), "group {gid} has not joined");
-            assert!(controller.leave_groups([gid]), "group {gid} has not left");
+            ensure!(
+                controller.join_groups([gid]),
+                NoProgress { waiting: "a join" },
+                "group {gid} has not joined"
+            );
+            ensure!(
+                controller.leave_groups([gid]),
+                NoProgress { waiting: "a leave" },
+                "group {gid} has not left"
+            );
         }
     });
     // The test counts the gets, so the simulator must not delay them.
@@ -63,7 +83,11 @@ fn progress_join(ctx: &Context, make: MakeServer) {
         });
     }
     let taken = begin.elapsed();
-    assert!(taken < ms(8000) && count >= 100, "{count} gets in {taken:?} while shards move");
+    ensure!(
+        taken < ms(8000) && count >= 100,
+        TooCostly { found: (count, taken) },
+        "{count} gets in {taken:?} while shards move"
+    );
     stop.store(true, Relaxed);
     changes.join();
 }
@@ -73,11 +97,20 @@ fn exact_shards(ctx: &Context, make: MakeServer) {
     let h = Harness::with_group_1(ctx, make, Net::Reliable, None);
     let (controller, client) = (h.controller(), h.client(0));
     let table = Table::put(&client);
-    assert!(controller.join_groups([h.new_gid(), h.new_gid()]), "a group has not joined");
+    ensure!(
+        controller.join_groups([h.new_gid(), h.new_gid()]),
+        NoProgress { waiting: "a join" },
+        "a group has not joined"
+    );
     let config = controller.query();
     for &down in config.groups.keys() {
         let served = table.count(|key| config.shards[key2shard(key)] != down);
-        assert_eq!(h.check_shut_down(down, &table), served, "keys while group {down} is down");
+        ensure_eq!(
+            h.check_shut_down(down, &table),
+            served,
+            WrongResult,
+            "keys while group {down} is down"
+        );
     }
 }
 

@@ -2,7 +2,7 @@
 
 use shardkv1::ConfigError;
 use shardkv1::shardcfg::{GID_1, ShardConfig};
-use tester::{Context, Net};
+use tester::{Context, Net, ensure, ensure_eq};
 
 use crate::harness::{Harness, MakeServer, Table, join_or_leave, ms, reference};
 
@@ -28,8 +28,18 @@ fn invalid_configurations(ctx: &Context, make: MakeServer) {
         (unknown_group, ConfigError::UnknownGroup(gid)),
     ];
     for (config, error) in refused {
-        assert_eq!(controller.ctrler().change_config_to(&config), Err(error), "{config:?}");
-        assert_eq!(controller.query(), current);
+        ensure_eq!(
+            controller.ctrler().change_config_to(&config),
+            Err(error),
+            WrongResult { index: config.num },
+            "{config:?}"
+        );
+        ensure_eq!(
+            controller.query(),
+            current,
+            WrongResult,
+            "the configuration after the refusals"
+        );
     }
     table.check(&client);
 }
@@ -45,14 +55,23 @@ fn absent_group(ctx: &Context, make: MakeServer) {
     let joining = ctx.spawn("controller", move || first.join(gid));
     labrt::thread::sleep(ms(5000));
     table.check(&client);
-    assert_eq!(second.query(), before);
+    ensure_eq!(second.query(), before, WrongResult, "the configuration");
     join_or_leave(&mut next, GID_1 + 7);
     let refused = second.ctrler().change_config_to(&next);
-    assert_eq!(refused, Err(ConfigError::NotNext(next.num)));
+    ensure_eq!(
+        refused,
+        Err(ConfigError::NotNext(next.num)),
+        WrongResult { index: next.num },
+        "the result of the change"
+    );
 
     h.start_group(gid);
     joining.join();
-    assert!(second.query().is_member(gid), "group {gid} has not joined");
+    ensure!(
+        second.query().is_member(gid),
+        NoProgress { waiting: "a join" },
+        "group {gid} has not joined"
+    );
     table.check(&client);
 }
 

@@ -3,7 +3,7 @@
 //! A controller makes dozens of calls during a change. These tests stop a controller before
 //! each of its calls in turn, while clients read and write.
 
-use tester::{Context, Net};
+use tester::{Context, Net, ensure_eq};
 
 use crate::harness::{Gid, Harness, Load, MakeServer, Stopped, join_or_leave, reference};
 
@@ -26,7 +26,12 @@ fn stop_everywhere(ctx: &Context, make: MakeServer, proceed: impl Fn(&Harness, S
         match controller.stop_after(calls, move |controller| controller.change_to(&new)) {
             Some(stopped) => proceed(&h, stopped, gid),
             None => {
-                assert_eq!(controller.query(), next, "the controller has made the change");
+                ensure_eq!(
+                    controller.query(),
+                    next,
+                    WrongResult { index: next.num },
+                    "the controller has made the change"
+                );
                 break;
             }
         }
@@ -53,11 +58,21 @@ fn come_back(ctx: &Context, make: MakeServer) {
             let mut next = controller.query();
             join_or_leave(&mut next, gid);
             controller.change_to(&next);
-            assert_eq!(controller.query(), next, "no other controller makes changes");
+            ensure_eq!(
+                controller.query(),
+                next,
+                WrongResult { index: next.num },
+                "no other controller makes changes"
+            );
         }
         let before = controller.query();
         stopped.resume();
-        assert_eq!(controller.query(), before, "a controller has repeated an old change");
+        ensure_eq!(
+            controller.query(),
+            before,
+            WrongResult { index: before.num },
+            "a controller has repeated an old change"
+        );
     });
 }
 

@@ -8,7 +8,7 @@ use labrt::thread::sleep;
 use shardkv1::shardcfg::{GID_1, ShardConfig, key2shard};
 use tester::clients::Bulk;
 use tester::faults::{Class, Crashes, Faults, Kind, Walk, one_of};
-use tester::{Context, Helper, Net};
+use tester::{Context, Helper, Net, ensure};
 
 use crate::harness::{Gid, Harness, Load, MakeServer, World, join_or_leave, ms, reference};
 
@@ -111,7 +111,11 @@ fn twins(ctx: &Context, make: MakeServer) {
         faults.calm();
         h.controller().init();
         let new = h.controller().query();
-        assert!(proposed.contains(&new), "{new:?} is neither of the changes {proposed:?}");
+        ensure!(
+            proposed.contains(&new),
+            WrongResult { index: new.num, expected: proposed, found: new },
+            "{new:?} is neither of the changes {proposed:?}"
+        );
     }
     load.stop();
 }
@@ -121,8 +125,16 @@ fn sizes(ctx: &Context, make: MakeServer) {
     let h = Harness::with_group_1(ctx, make, Net::Reliable, Some(20_000));
     let bulk = Bulk::write(h.clerks(), |key| key2shard(key) == 0);
     let (controller, gid) = (h.controller(), h.new_gid());
-    assert!(controller.join_groups([gid]), "group {gid} joins");
-    assert!(controller.leave_groups([GID_1]), "group {GID_1} leaves");
+    ensure!(
+        controller.join_groups([gid]),
+        NoProgress { waiting: "a join" },
+        "group {gid} has not joined"
+    );
+    ensure!(
+        controller.leave_groups([GID_1]),
+        NoProgress { waiting: "a leave" },
+        "group {GID_1} has not left"
+    );
     h.shut_down(gid);
     h.start(gid);
     bulk.check(h.clerks());

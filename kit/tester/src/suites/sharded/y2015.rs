@@ -11,13 +11,13 @@ pub mod moves;
 use std::sync::Arc;
 
 use labrpc::{ClientEnd, Network};
-use labrt::time::Duration;
 
 pub use self::changes::Changes;
 pub use self::master::{Admin, Master};
 use super::{Gid, gid};
 use crate::faults::{Crashes, Walk};
 use crate::kv::{Clerk, Client, Harness};
+pub use crate::ms;
 use crate::{Cluster, Columns, Context, LateRequests, Links, Net, Node, Setup, TestNetwork};
 
 /// How many servers the shard master has, and usually also a group.
@@ -25,11 +25,6 @@ pub const SERVERS: usize = 3;
 
 /// Makes an end to a server from the server's name.
 pub type MakeEnd = Arc<dyn Fn(&str) -> ClientEnd + Send + Sync>;
-
-/// A duration in milliseconds.
-pub const fn ms(milliseconds: u64) -> Duration {
-    Duration::from_millis(milliseconds)
-}
 
 /// What a server of a group needs in addition to its [`Setup`].
 pub struct Member {

@@ -8,7 +8,7 @@ use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use tester::clients::RandomCalls;
 use tester::versioned::Client;
-use tester::{Amount, randstring};
+use tester::{Amount, ensure, randstring};
 
 use super::{Harness, KvClerk, ms};
 
@@ -58,7 +58,11 @@ impl Load {
         for _ in 0..self.clients {
             let left = TIMEOUT.saturating_sub(begin.elapsed());
             let is_done = self.stopped.recv_timeout(left).is_ok();
-            assert!(is_done, "a client still waits for a reply {TIMEOUT:?} after the last change");
+            ensure!(
+                is_done,
+                NoProgress { waiting: "the reply to a client" },
+                "a client still waits for a reply {TIMEOUT:?} after the last change"
+            );
         }
         (0..SHARED_KEYS).for_each(|i| self.last.read(&format!("k{i}")));
     }
