@@ -19,8 +19,8 @@
 //!    names.
 //! 2. `plan` cuts each test's seeds into chunks, which the workers of `batch` take.
 //! 3. `runner` starts a `process` that makes the runs of a chunk. The process writes the
-//!    results into the file that `LAB_REPORT` names, and `report` reads them. For tests
-//!    that write no report, `libtest` reads the printed text instead. A process stops at
+//!    results into the file that `LAB_REPORT` names, and `verdicts` judges them,
+//!    together with the process's status and output. A process stops at
 //!    its first failure; the remaining seeds go back to the plan.
 //! 4. For a failed run, `replay` produces the log and the bundle, and `logs` keeps them.
 //!    dstest keeps only the first logs and bundles of each kind of failure.
@@ -71,7 +71,7 @@ use crate::runner::names::{self, Years};
 use crate::runner::results::Results;
 use crate::runner::stop::Stop;
 use crate::runner::workspace::{Test, Workspace};
-use crate::runner::{Clock, Runner, coverage, junit, packages, replay};
+use crate::runner::{Clock, Runner, coverage, environment, junit, packages, replay};
 use crate::wording::counted;
 use crate::{files, root};
 
@@ -84,6 +84,7 @@ const UNUSABLE: u8 = 2;
 /// Runs the program. Its exit status is 0 if all tests passed, 1 if a test failed or
 /// the user interrupted the batch, and 2 if the batch could not run.
 pub fn main() -> ExitCode {
+    environment::print_if_runner();
     let cli = options::parse(std::env::args_os());
     let paint = Paint::for_stdout();
     let status = match cli.command {
@@ -116,14 +117,19 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode> {
         Some(manifest) => (manifest.clone(), false),
         None => root::find().map(|root| (root.folder.join("Cargo.toml"), root.is_here))?,
     };
-    let mut workspace = Workspace { manifest, release: false, target: None };
+    let mut workspace = Workspace {
+        manifest,
+        release: false,
+        features: options.features.arguments(),
+        target: None,
+    };
     // Ask Cargo now: the user may edit `Cargo.toml` while the batch runs.
     let metadata = workspace.metadata()?;
     let began = SystemTime::now();
     let years = Years::new(metadata.year(), options.year);
     let is_release = |count| options.is_release(count);
     let tests = packages::build(&options.tests, years, &mut workspace, &metadata, is_release)?;
-    let tests = names::select(&options.tests, years, &tests)?;
+    let tests = without_ignored(options, names::select(&options.tests, years, &tests)?)?;
     files.check()?;
     let stop = Stop::on_signals()?;
     let mut runner = Runner::new(options.clock(), options.timeout(), stop.clone())
@@ -148,6 +154,20 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode> {
     }
 }
 
+/// Leaves out the tests that `cargo test` would not run either, and says so.
+fn without_ignored(options: &Options, tests: Vec<Test>) -> Result<Vec<Test>> {
+    let (kept, left_out): (Vec<_>, Vec<_>) = tests.into_iter().partition(|test| options.runs(test));
+    let ignored = Vec::from_iter(left_out.iter().filter(|test| test.is_ignored).map(Test::name));
+    let note = format!("ignored: {}; --include-ignored runs them", ignored.join(", "));
+    match (kept.is_empty(), ignored.is_empty()) {
+        (true, true) => bail!("none of these tests is ignored: leave out --ignored"),
+        (true, false) => bail!("no test is left to run; {note}"),
+        (false, false) => printing::error_line!("{note}"),
+        (false, true) => {}
+    }
+    Ok(kept)
+}
+
 /// Returns the first seed of each test.
 fn starts(options: &Options, tests: &[Test]) -> Vec<u64> {
     // Std's hash maps use random keys, so the hash of an empty input is already a
@@ -159,13 +179,26 @@ fn starts(options: &Options, tests: &[Test]) -> Vec<u64> {
 fn announce(options: &Options, tests: &[Test]) {
     let shard = options.shard.map(|shard| format!(", shard {}/{}", shard.index, shard.of));
     printing::error_line!(
-        "{} x {}{}, {} clock, {}",
+        "{} x {}{}, {}, {}",
         counted(tests.len() as u64, "test"),
         counted(options.iter, "run"),
         shard.unwrap_or_default(),
-        options.clock().name(),
+        clocks(options, tests),
         counted(options.workers(), "worker"),
     );
+}
+
+/// Says with which clock and which servers the tests run, as far as this is known beforehand.
+fn clocks(options: &Options, tests: &[Test]) -> String {
+    let always_real = tests.iter().filter(|test| names::starts_processes(test)).count();
+    match options.clock() {
+        Clock::Real if options.processes => "real clock, servers as processes".to_owned(),
+        Clock::Virtual if always_real == 0 => "virtual clock".to_owned(),
+        Clock::Virtual if always_real < tests.len() => {
+            format!("virtual clock, but real for {}", counted(always_real as u64, "test"))
+        }
+        _ => "real clock".to_owned(),
+    }
 }
 
 /// Runs `dstest merge FILES...`.

@@ -57,7 +57,8 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
         bail!("a run in real time cannot be repeated: unset LAB_CLOCK");
     }
     let root = crate::root::find()?;
-    let mut workspace = Workspace::at(&root.folder);
+    let mut workspace =
+        Workspace { features: options.features.arguments(), ..Workspace::at(&root.folder) };
     let metadata = workspace.metadata()?;
     let years = Years::new(metadata.year(), None);
     let names = std::slice::from_ref(&options.test);

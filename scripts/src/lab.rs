@@ -38,6 +38,8 @@ enum Ending {
 /// Runs the program. Its exit status is 0 if it has done its task, 1 if it could not grade some
 /// submissions, and 2 after an error.
 pub fn main() -> ExitCode {
+    #[cfg(feature = "dstest")]
+    crate::runner::environment::print_if_runner();
     let cli: Cli = arguments::parse(std::env::args_os(), FAILED.into());
     run(cli.command).map_or_else(
         |error| {

@@ -7,11 +7,13 @@
 //! | `workspace` | Cargo, test binaries and their tests |
 //! | `packages` | which packages to build for these names |
 //! | `names` | finds the tests for the names that a user writes |
-//! | `clock`, `seeds` | the clock and the seeds of a process |
+//! | `environment` | the variables that `cargo test` would give to a test |
+//! | `seeds` | the seeds of a process |
 //! | `process` | a child process that can be killed with all its descendants |
 //! | `sandbox` | limits and isolates code that nobody trusts |
 //! | `stop` | Ctrl-C, and other reasons to end early |
-//! | `libtest` | the output of Rust's test harness, for tests without a report |
+//! | `verdicts` | the runs of a process, from its report, its status and its output |
+//! | `libtest` | the output of Rust's test harness |
 //! | `replay` | repeats a failed run |
 //! | `logs` | the folder of logs and bundles |
 //! | `lock` | one batch at a time in a folder |
@@ -21,8 +23,8 @@
 //! | `coverage` | which faults and situations the runs had |
 //! | `junit` | the results as JUnit XML |
 
-mod clock;
 pub(crate) mod coverage;
+pub(crate) mod environment;
 pub(crate) mod junit;
 mod libtest;
 pub(crate) mod lock;
@@ -37,6 +39,7 @@ pub(crate) mod sandbox;
 mod seeds;
 pub(crate) mod statistics;
 pub(crate) mod stop;
+mod verdicts;
 pub(crate) mod workspace;
 
 use std::fs::File;
@@ -46,17 +49,16 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use record::line::{self, Coverage, Line};
-use record::{FailureKind, Finding};
+use record::line::{self, Coverage};
 use tempfile::TempDir;
 
-pub(crate) use clock::Clock;
 use process::{Ended, Process};
-pub(crate) use record::line::Failure;
+pub(crate) use record::line::{Clock, Failure};
 use sandbox::{Capture, Sandbox};
 pub(crate) use seeds::Seeds;
 use stop::Stop;
-use workspace::Test;
+use verdicts::Evidence;
+use workspace::{Harness, Test};
 
 /// The interval at which the runner checks a process for timeouts. The runner notices the
 /// end of a process immediately.
@@ -122,6 +124,8 @@ pub(crate) struct Run {
 /// The tester's measurements of a run.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Measured {
+    /// The clock of the run, if the tester has reported it.
+    pub(crate) clock: Option<Clock>,
     /// Lab time in seconds.
     pub(crate) lab_seconds: f64,
     /// Requests sent.
@@ -150,6 +154,9 @@ impl Measured {
 pub(crate) struct Outcome {
     /// The finished runs, in the order of their seeds.
     pub(crate) runs: Vec<Run>,
+    /// Whether all runs have passed, each with one line in the report. Only such a test can make
+    /// many runs in one process. Others call the tester twice or never, or expect it to panic.
+    pub(crate) is_regular: bool,
     /// How the process ended.
     pub(crate) ended: Ended,
     /// The file with the output of the process. [`Outcome::discard`] removes it.
@@ -163,6 +170,13 @@ impl Outcome {
     pub(crate) fn discard(&self) {
         // An error is harmless, because the whole folder is removed at the end.
         let _ = std::fs::remove_file(&self.output);
+    }
+}
+
+impl Run {
+    /// Returns whether the tester has reported that the run has used the real clock.
+    pub(crate) fn was_real(&self) -> bool {
+        self.measured.as_ref().is_some_and(|measured| measured.clock == Some(Clock::Real))
     }
 }
 
@@ -224,24 +238,24 @@ impl Runner {
             }
             std::fs::write(&output, capture.finish())?;
         }
-        let entries = line::read(&report, key.as_deref());
+        let lines = line::read(&report, key.as_deref());
         // Remove the report, because nothing reads it again. An error is harmless,
         // because the whole folder is removed at the end.
         let _ = std::fs::remove_file(&report);
-        let is_forged = key.is_some() && entries.iter().any(Result::is_err);
-        let mut runs = self.reported(entries, seeds, ended);
-        if let Some(run) = self.unreported(&mut runs, seeds, cause, ended, &output) {
-            runs.push(run);
-        }
-        runs.iter_mut().filter_map(|run| run.failure.as_mut()).for_each(notice_shortage);
-        Ok(Outcome { runs, ended, output, is_forged })
+        let is_forged = key.is_some() && lines.iter().any(Result::is_err);
+        let end = logs::end_of(&output, END_BYTES).unwrap_or_default();
+        let text = String::from_utf8_lossy(&end);
+        let evidence = Evidence { runner: self, test, seeds, cause, ended, output: &text };
+        let (runs, is_regular) = evidence.runs(lines);
+        Ok(Outcome { runs, is_regular, ended, output, is_forged })
     }
 
     /// Returns the command. Its environment has the variables that Cargo would set, and
     /// the variables for the tester.
     fn command(&self, test: &Test, seeds: Seeds, purpose: Purpose<'_>, report: &Path) -> Command {
         let mut command = Command::new(&*test.binary);
-        command.args([&test.path, "--exact"]).current_dir(&test.folder);
+        command.args(test.arguments()).current_dir(&test.folder);
+        command.envs(test.variables.iter().cloned());
         command.env("CARGO_PKG_NAME", &test.package).env("CARGO_MANIFEST_DIR", &*test.folder);
         // A killed test leaves its temporary files behind. They are in this folder, which
         // is removed at the end.
@@ -259,7 +273,8 @@ impl Runner {
                 command.env_remove("VERBOSE").env_remove("RUST_BACKTRACE").env("LAB_EDITS", edits)
             }
             Purpose::Verbose(level) | Purpose::Replay(level, _) => {
-                command.arg("--nocapture").env("VERBOSE", level.to_string())
+                command.args((test.harness == Harness::Libtest).then_some("--nocapture"));
+                command.env("VERBOSE", level.to_string())
             }
         };
         command.env("LAB_REPORT", report);
@@ -320,117 +335,6 @@ impl Runner {
             }
         }
     }
-
-    /// Returns the runs in the report.
-    fn reported(&self, entries: Vec<Result<Line, String>>, seeds: Seeds, ended: Ended) -> Vec<Run> {
-        let wall = self.wall(ended);
-        let run = |(entry, offset): (Result<Line, String>, u64)| match entry {
-            Ok(entry) => Run {
-                seed: seeds.at(offset),
-                seconds: wall.or(Some(entry.cpu_s)),
-                failure: entry.failure(),
-                measured: Some(Measured {
-                    lab_seconds: entry.virtual_s,
-                    rpcs: entry.rpcs,
-                    faults: entry.faults,
-                    unknown: entry.unknown,
-                    hash: entry.hash,
-                    coverage: entry.coverage,
-                }),
-            },
-            Err(message) => Run {
-                seed: seeds.at(offset),
-                seconds: wall,
-                measured: None,
-                failure: Some(because(FailureKind::Forged, message)),
-            },
-        };
-        entries.into_iter().zip(0..seeds.count).map(run).collect()
-    }
-
-    /// In real time, returns the time of a run on the wall clock. This is the time of the
-    /// whole process, because in real time a process makes only one run.
-    fn wall(&self, ended: Ended) -> Option<f64> {
-        (self.clock == Clock::Real).then_some(ended.wall.as_secs_f64())
-    }
-
-    /// Returns the run that has no line in the report, if there is one. This happens if
-    /// the process ended or hung during the run. It also happens if the test does not use
-    /// the tester; such a test makes only one run. If all runs have lines but the process
-    /// failed, marks its last run as failed.
-    fn unreported(
-        &self,
-        runs: &mut [Run],
-        seeds: Seeds,
-        cause: Cause,
-        ended: Ended,
-        output: &Path,
-    ) -> Option<Run> {
-        let failed = runs.iter().any(|run| run.failure.is_some());
-        let all = runs.len() as u64 == seeds.count;
-        let is_success = cause == Cause::Ended && ended.status.success();
-        if cause == Cause::Stopped || failed || (all && is_success) {
-            return None;
-        }
-        let text = logs::end_of(output, END_BYTES).unwrap_or_default();
-        let text = String::from_utf8_lossy(&text);
-        // Code that nobody trusts could print such a result itself.
-        if is_success && self.sandbox.is_none() && libtest::passed(&text) {
-            let seconds = self.wall(ended).or(Some((ended.user + ended.system).as_secs_f64()));
-            let run = Run { seed: seeds.start, seconds, measured: None, failure: None };
-            return runs.is_empty().then_some(run);
-        }
-        let status = ended.status;
-        let failure = match cause {
-            Cause::TimedOut(limit) => {
-                because(FailureKind::TimedOut, format!("timed out after {} s", limit.as_secs_f64()))
-            }
-            Cause::Exceeded(limit) => because(FailureKind::Exceeded, format!("the run {limit}")),
-            _ if all => because(
-                FailureKind::Crashed,
-                format!("the process failed after its last run: {status}"),
-            ),
-            _ => libtest::panic(&text).unwrap_or_else(|| {
-                because(
-                    FailureKind::Crashed,
-                    format!("the run ended without a result, {status}{}", last_line(&text)),
-                )
-            }),
-        };
-        let failure = Some(failure);
-        match runs.last_mut() {
-            Some(last) if all => {
-                last.failure = failure;
-                None
-            }
-            _ => {
-                let seed = seeds.at(runs.len() as u64);
-                Some(Run { seed, seconds: self.wall(ended), measured: None, failure })
-            }
-        }
-    }
-}
-
-/// Returns a failure that the runner has found itself.
-fn because(kind: FailureKind, message: String) -> Failure {
-    Failure { message, place: None, finding: Finding::new(kind) }
-}
-
-/// Corrects the kind of a failure that the machine has caused. The errors of the system reach us
-/// only as its own words, in a panic or in the last line of a process.
-fn notice_shortage(failure: &mut Failure) {
-    use FailureKind::{Assertion, Crashed, Exceeded, Panic};
-    let line = failure.message.lines().next().unwrap_or_default();
-    let kind = &mut failure.finding.kind;
-    if matches!(kind, Assertion | Crashed | Exceeded | Panic) && sandbox::is_shortage(line) {
-        *kind = FailureKind::Shortage;
-    }
-}
-
-/// Returns the last line that a process wrote, which often says why the process ended.
-fn last_line(output: &str) -> String {
-    let line = output.lines().rev().find(|line| !line.trim().is_empty());
-    line.map_or(String::new(), |line| format!(": {}", line.trim()))
 }
 
 #[cfg(test)]

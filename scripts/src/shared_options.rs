@@ -28,6 +28,9 @@ pub(crate) struct Explain {
     /// Use the optimised build, which makes more tries but takes minutes to compile.
     #[arg(long)]
     pub(crate) release: bool,
+
+    #[command(flatten)]
+    pub(crate) features: Features,
 }
 
 /// Parses a seed: in hexadecimal with 0x, as the tests print it, or in decimal.
@@ -53,4 +56,31 @@ pub(crate) fn parse_shard(text: &str) -> Result<Shard, String> {
         .and_then(|(index, of)| Some(Shard { index: index.parse().ok()?, of: of.parse().ok()? }));
     let fits = |shard: &Shard| (1..=shard.of).contains(&shard.index);
     numbers.filter(fits).ok_or_else(|| "expected I/N with I from 1 to N, such as 2/8".to_owned())
+}
+
+/// The features with which Cargo builds the tests.
+#[derive(Debug, Default, clap::Args)]
+pub(crate) struct Features {
+    /// Build with these features, as `cargo test` does.
+    #[arg(short = 'F', long, value_name = "FEATURES")]
+    features: Vec<String>,
+
+    /// Build with all features.
+    #[arg(long)]
+    all_features: bool,
+
+    /// Build without the default features.
+    #[arg(long)]
+    no_default_features: bool,
+}
+
+#[cfg(feature = "dstest")]
+impl Features {
+    /// Returns the same options for Cargo.
+    pub(crate) fn arguments(&self) -> Vec<String> {
+        let named = self.features.iter().flat_map(|list| ["--features", list]);
+        let all = self.all_features.then_some("--all-features");
+        let no_default = self.no_default_features.then_some("--no-default-features");
+        named.chain(all).chain(no_default).map(str::to_owned).collect()
+    }
 }

@@ -30,6 +30,9 @@ pub struct Line {
     /// The seed in hexadecimal, because many JSON readers cannot hold a number of 64 bits.
     pub seed: String,
     verdict: Verdict,
+    /// The clock that the run has used. A test may insist on one. Earlier releases lack this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock: Option<Clock>,
     /// The duration of the test in seconds, on the run's clock, as in its `Passed` line.
     pub virtual_s: f64,
     /// CPU time of the run in seconds.
@@ -71,6 +74,26 @@ enum Verdict {
     Passed,
     #[serde(other)]
     Failed,
+}
+
+/// The clock of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Clock {
+    /// The seeded simulator.
+    Virtual,
+    /// Real threads and real time.
+    Real,
+}
+
+impl Clock {
+    /// Returns the value for `LAB_CLOCK`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Clock::Virtual => "virtual",
+            Clock::Real => "real",
+        }
+    }
 }
 
 /// Why a run failed.

@@ -65,7 +65,15 @@ fn cells(hunter: &Hunter, workspace: &Workspace, bug: &Bug, seconds: u64) -> Res
     let (test, seed) = hunter.failure(&all)?.context("no test fails")?;
     let named = Vec::from_iter(all.iter().filter(|one| one.name() == test).cloned());
     let output = Path::new("bundles/stories").join(&bug.name);
-    let options = Explain { test, seed: Some(seed), seconds, json: None, output, release: false };
+    let options = Explain {
+        test,
+        seed: Some(seed),
+        seconds,
+        json: None,
+        output,
+        release: false,
+        features: Default::default(),
+    };
     let replay = replay::Command::new(Clock::Virtual, workspace, None, |_| None);
     let Explanation { text, figures } =
         explain(&options, &named, &all, Years::new(None, None), &replay)?;

@@ -43,7 +43,7 @@ impl Tree {
     /// Returns the workspace, which Cargo builds in a target folder of its own.
     pub(crate) fn workspace(&self) -> Workspace {
         let target = Some(self.target());
-        Workspace { manifest: self.root().join("Cargo.toml"), release: false, target }
+        Workspace { target, ..Workspace::at(&self.root()) }
     }
 
     /// Copies the libraries that Cargo has built for another workspace, so that this

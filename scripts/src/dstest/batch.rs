@@ -30,6 +30,8 @@ pub(crate) struct Batch<'a> {
     pub(crate) options: &'a Options,
     /// The tests to run.
     pub(crate) tests: &'a [Test],
+    /// Their names for the user.
+    labels: Vec<String>,
     /// Runs the tests.
     pub(crate) runner: &'a Runner,
     /// The command that repeats a run by hand.
@@ -75,10 +77,12 @@ impl<'a> Batch<'a> {
         folder: Folder,
         paint: Paint,
     ) -> Self {
-        let names: Vec<&str> = tests.iter().map(Test::name).collect();
+        let results = Results::new(options.clock(), tests);
+        let labels = Vec::from_iter(results.tests.iter().map(|tally| results.label(tally)));
+        let screen = Screen::new(&Vec::from_iter(labels.iter().map(String::as_str)), paint);
         let state = State {
             plan: Plan::new(rules(options), tests.len()),
-            results: Results::new(options.clock(), tests),
+            results,
             left: 0,
             kept: BTreeMap::new(),
             broken: None,
@@ -89,7 +93,8 @@ impl<'a> Batch<'a> {
             runner,
             replay,
             folder,
-            screen: Screen::new(&names, paint),
+            labels,
+            screen,
             paint,
             state: Mutex::new(state),
             handed_back: Condvar::new(),
@@ -198,6 +203,9 @@ impl<'a> Batch<'a> {
         let mut state = self.state();
         let runs = &outcome.runs;
         let failed = runs.iter().filter(|run| run.failure.is_some()).count() as u64;
+        if outcome.is_regular {
+            state.plan.allow_batches(chunk.test);
+        }
         state.plan.hand_back(chunk, runs.len() as u64, outcome.ended.wall);
         state.left -= runs.len() as u64;
         let mut finished = Vec::new();
@@ -227,10 +235,10 @@ impl<'a> Batch<'a> {
         let tested = &self.tests[test];
         let line = self.replay.line(tested, run.seed);
         let mut failed = Failed::new(run.clone(), line);
-        let mut text = format!("Failed test {} - ", self.paint.red(tested.name()));
+        let mut text = format!("Failed test {} - ", self.paint.red(&self.labels[test]));
         if self.is_kept(&failed) {
             let log = self.folder.log(tested.name(), number);
-            text.push_str(&self.explain(tested, outcome, &run, log, &mut failed));
+            text.push_str(&self.explain(test, outcome, &run, log, &mut failed));
         } else {
             text.push_str(&format!(
                 "seed {:#x}, no log: dstest has kept enough logs of this kind of failure (--keep)",
@@ -254,16 +262,19 @@ impl<'a> Batch<'a> {
     /// the command that replays the failure.
     fn explain(
         &self,
-        test: &Test,
+        test: usize,
         outcome: &Outcome,
         run: &Run,
         log: PathBuf,
         failed: &mut Failed,
     ) -> String {
         let mut lines = Vec::new();
-        let replayed = self.options.clock() == Clock::Virtual && !self.runner.stop.interrupted();
+        let is_simulated = self.options.clock() == Clock::Virtual && !run.was_real();
+        let replayed = is_simulated && !self.runner.stop.interrupted();
+        let bundles = self.bundles(test);
+        let test = &self.tests[test];
         let kept = if replayed {
-            self.keep_replay(test, outcome, run, &log)
+            self.keep_replay(test, outcome, run, &log, &bundles)
         } else {
             self.folder.keep(&outcome.output, &log).map(|()| None)
         };
@@ -277,12 +288,20 @@ impl<'a> Batch<'a> {
         }
         lines.push(failed.headline());
         lines.push(format!("seed {:#x}: {}", failed.seed, failed.replay));
-        let bundle = self.folder.bundle(test.name(), run.seed);
+        let bundle = bundles.bundle(test.name(), run.seed);
         if replayed && bundle.join("bundle.json").exists() {
             lines.push(format!("bundle: {}", escaped_name(&bundle)));
             failed.bundle = Some(bundle);
         }
         lines.iter().map(|line| escaped(line)).collect::<Vec<_>>().join("\n    ")
+    }
+
+    /// Returns the folder for the bundles of a test. Tests with equal names and seeds would replace
+    /// each other's bundles, so each of them gets a folder of its own.
+    fn bundles(&self, test: usize) -> Folder {
+        let label = &self.labels[test];
+        let may_collide = label != self.tests[test].name() && self.options.seed_start.is_some();
+        self.folder.inner(may_collide.then(|| label.replace("::", "-").replace(':', "-")))
     }
 
     /// Runs the failed seed again and keeps the log and the bundle of the second run. Do
@@ -295,10 +314,11 @@ impl<'a> Batch<'a> {
         outcome: &Outcome,
         run: &Run,
         log: &Path,
+        bundles: &Folder,
     ) -> Result<Option<String>> {
         self.folder.prepare(log)?;
-        let (verbose, bundles) = (self.options.verbose, self.folder.absolute());
-        let again = replay::again(self.runner, test, run, verbose, &bundles);
+        let again =
+            replay::again(self.runner, test, run, self.options.verbose, &bundles.absolute());
         let (again, warning) = again.context("cannot run the seed again")?;
         // If the second run has no result, keep the first log. For example, Ctrl-C may
         // have ended the second run.

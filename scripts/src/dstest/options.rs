@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use clap::{ArgAction, Parser, Subcommand};
 
+use crate::runner::workspace::Test;
 use crate::runner::{Clock, logs};
-use crate::shared_options::{Explain, Shard, parse_seed, parse_shard};
+use crate::shared_options::{Explain, Features, Shard, parse_seed, parse_shard};
 
 /// Returns the first year that `--year` accepts.
 fn first_year() -> i64 {
@@ -185,6 +186,17 @@ pub(crate) struct Options {
     #[arg(long, overrides_with = "dev")]
     release: bool,
 
+    /// Also run the tests that have #[ignore].
+    #[arg(long, conflicts_with = "ignored")]
+    include_ignored: bool,
+
+    /// Run only the tests that have #[ignore].
+    #[arg(long)]
+    ignored: bool,
+
+    #[command(flatten)]
+    pub(crate) features: Features,
+
     /// Write the results as JSON.
     #[arg(long, value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
@@ -203,6 +215,11 @@ impl Options {
     /// Returns the clock of the tests.
     pub(crate) fn clock(&self) -> Clock {
         if self.real { Clock::Real } else { Clock::Virtual }
+    }
+
+    /// Returns whether to run a test that the user has named.
+    pub(crate) fn runs(&self, test: &Test) -> bool {
+        self.include_ignored || test.is_ignored == self.ignored
     }
 
     /// Returns whether a batch with this number of tests uses the release profile.
@@ -245,7 +262,15 @@ pub(crate) fn parse(command_line: impl IntoIterator<Item = OsString>) -> Cli {
             "warning: `-v {level}` selects lab {level}: the debug levels are -v and -vv"
         );
     }
-    arguments::parse(command_line, 2)
+    let mut cli: Cli = arguments::parse(command_line, 2);
+    // The tests inherit this variable, so it means the same as the option. With --sim, they say
+    // that both do not fit.
+    if std::env::var("LAB_SERVERS").is_ok_and(|servers| servers == "processes") && !cli.options.sim
+    {
+        cli.options.processes = true;
+        cli.options.real = true;
+    }
+    cli
 }
 
 /// Returns the number behind `-v`, if there is one. In the course's script this number is

@@ -5,7 +5,7 @@
 //! back the seeds that did not run. A chunk takes about half a second. With longer
 //! chunks, the progress bars would rarely move, and some workers would end much later
 //! than others. With shorter chunks, the start of the processes would take too much of
-//! the time.
+//! the time. Until a run has shown that its test is regular, a chunk has one seed.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -14,10 +14,6 @@ use crate::runner::Seeds;
 
 /// The time that a chunk should take.
 const CHUNK_SECONDS: f64 = 0.5;
-
-/// The number of runs in the first chunks of a test. The size of later chunks depends on
-/// the time of a run, which is unknown until one of the first chunks has ended.
-const FIRST_CHUNK: u64 = 4;
 
 /// The runs of one process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,6 +57,8 @@ struct Queue {
     ended: u64,
     /// The time that the ended runs took.
     seconds: f64,
+    /// Whether a process may make many runs of this test.
+    is_regular: bool,
 }
 
 impl Queue {
@@ -132,17 +130,18 @@ impl Plan {
     }
 
     fn chunk_size(&self, test: usize) -> u64 {
-        if self.rules.single {
-            return 1;
-        }
         let queue = &self.queues[test];
-        let size = match queue.seconds_per_run() {
-            // A number that is too large for the cast becomes `u64::MAX`.
-            Some(seconds) => (CHUNK_SECONDS / seconds.max(1e-9)) as u64,
-            None => FIRST_CHUNK,
-        };
+        let seconds = queue.seconds_per_run().filter(|_| queue.is_regular && !self.rules.single);
+        let Some(seconds) = seconds else { return 1 };
+        // A number that is too large for the cast becomes `u64::MAX`.
+        let size = (CHUNK_SECONDS / seconds.max(1e-9)) as u64;
         // Near the end, take fewer seeds, so that the other workers also get some.
         size.min(queue.waiting().div_ceil(self.rules.workers)).max(1)
+    }
+
+    /// Notes that a test [is regular](crate::runner::Outcome::is_regular).
+    pub(crate) fn allow_batches(&mut self, test: usize) {
+        self.queues[test].is_regular = true;
     }
 
     /// Takes a chunk back from a worker, which has run the first `ran` seeds.
@@ -189,54 +188,68 @@ mod tests {
         }
     }
 
+    /// Makes the first run of the next test, which is regular.
+    fn probe(plan: &mut Plan, milliseconds: u64) {
+        let first = take(plan);
+        assert_eq!(first.seeds, Seeds { start: 100, count: 1 });
+        plan.allow_batches(first.test);
+        plan.hand_back(first, 1, Duration::from_millis(milliseconds));
+    }
+
     #[test]
     fn tests_take_turns_unless_sequential() {
         let mut turns = plan(false, 1, &[20, 20]);
         assert_eq!([(); 4].map(|()| take(&mut turns).test), [0, 1, 0, 1]);
-        let mut sequence = plan(true, 1, &[8, 8]);
+        let mut sequence = plan(true, 1, &[2, 2]);
         assert_eq!([(); 4].map(|()| take(&mut sequence).test), [0, 0, 1, 1]);
     }
 
     #[test]
     fn chunks_take_half_a_second() {
         let mut plan = plan(false, 2, &[1000]);
+        probe(&mut plan, 5);
+        let second = take(&mut plan);
+        assert_eq!(second.seeds, Seeds { start: 101, count: 100 });
+        plan.hand_back(second, 100, Duration::from_millis(5045));
+        assert_eq!(take(&mut plan).seeds.count, 10, "5050 ms for 101 runs");
+    }
+
+    #[test]
+    fn an_irregular_test_makes_one_run_per_process() {
+        let mut plan = plan(false, 1, &[1000]);
         let first = take(&mut plan);
-        assert_eq!(first.seeds, Seeds { start: 100, count: FIRST_CHUNK });
-        plan.hand_back(first, 4, Duration::from_millis(20));
-        assert_eq!(take(&mut plan).seeds, Seeds { start: 104, count: 100 });
-        plan.hand_back(first, 4, Duration::from_millis(380));
-        assert_eq!(take(&mut plan).seeds.count, 10, "400 ms for 8 runs");
+        plan.hand_back(first, 1, Duration::ZERO);
+        assert_eq!(take(&mut plan).seeds, Seeds { start: 101, count: 1 });
     }
 
     #[test]
     fn the_last_chunks_are_smaller() {
-        let mut plan = plan(false, 2, &[1000]);
-        let first = take(&mut plan);
-        plan.hand_back(first, 4, Duration::ZERO);
-        assert_eq!(take(&mut plan).seeds.count, 498, "half of what is left");
+        let mut plan = plan(false, 2, &[1001]);
+        probe(&mut plan, 0);
+        assert_eq!(take(&mut plan).seeds.count, 500, "half of what is left");
     }
 
     #[test]
     fn time_left_is_estimated_per_test() {
-        let mut plan = plan(false, 2, &[1000, 10]);
-        let [quick, slow] = [(); 2].map(|()| take(&mut plan));
+        let mut plan = plan(false, 2, &[1001, 7]);
         assert_eq!(plan.time_left(), None);
-        plan.hand_back(quick, 4, Duration::from_millis(4));
+        probe(&mut plan, 1);
         assert_eq!(plan.time_left(), None, "no run of the other test has ended");
-        plan.hand_back(slow, 4, Duration::from_secs(4));
-        assert_eq!(plan.time_left(), Some(Duration::from_millis((996 + 6000) / 2)));
+        probe(&mut plan, 1000);
+        assert_eq!(plan.time_left(), Some(Duration::from_millis((1000 + 6000) / 2)));
         take(&mut plan);
-        assert_eq!(plan.time_left(), Some(Duration::from_millis((996 + 6000) / 2)));
+        assert_eq!(plan.time_left(), Some(Duration::from_millis((1000 + 6000) / 2)));
     }
 
     #[test]
     fn seeds_that_did_not_run_are_taken_again() {
-        let mut plan = plan(false, 1, &[4]);
+        let mut plan = plan(false, 1, &[5]);
+        probe(&mut plan, 0);
         let chunk = take(&mut plan);
         assert_eq!(plan.next(), Next::Wait);
         plan.hand_back(chunk, 3, Duration::from_secs(1));
         let chunk = take(&mut plan);
-        assert_eq!(chunk.seeds, Seeds { start: 103, count: 1 });
+        assert_eq!(chunk.seeds, Seeds { start: 104, count: 1 });
         plan.hand_back(chunk, 1, Duration::from_secs(1));
         assert_eq!(plan.next(), Next::Done);
     }

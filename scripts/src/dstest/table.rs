@@ -62,7 +62,7 @@ fn with_columns(results: &Results, extras: &[Extra], timing: bool, paint: Paint)
     table.set_header(header);
     for tally in results.tests.iter().filter(|tally| tally.runs > 0) {
         let mut row = row(tally, results.clock, extras, timing);
-        row.insert(0, name(tally, paint));
+        row.insert(0, name(&results.label(tally), tally, paint));
         table.add_row(row);
     }
     for column in table.column_iter_mut().skip(1) {
@@ -88,6 +88,7 @@ impl Extra {
         let figure = match self {
             Extra::Undecided => Some(tally.unknown.to_string()),
             Extra::Rate => Some(rate(tally)),
+            Extra::Virtual if tally.clock == Some(Clock::Real) => None,
             Extra::Virtual => measured(format!("{:.1}", tally.virtual_s.mean())),
             Extra::Rpcs => measured(format!("{:.0}", tally.rpcs.mean())),
             Extra::Go => tally.go_seconds().map(|seconds| format!("{seconds:.1}")),
@@ -96,8 +97,8 @@ impl Extra {
     }
 }
 
-fn name(tally: &Tally, paint: Paint) -> Cell {
-    let name = Cell::new(escaped(tally.name()));
+fn name(label: &str, tally: &Tally, paint: Paint) -> Cell {
+    let name = Cell::new(escaped(label));
     match (paint.is_on(), tally.failed) {
         (false, _) => name,
         (true, 0) if tally.unknown > 0 => name.fg(Color::Yellow),
@@ -151,9 +152,15 @@ pub(crate) fn summary(results: &Results) -> String {
     let (runs, failed) = (results.runs(), results.failed());
     let mut line = format!("{}, {} failed", counted(runs, "run"), HumanCount(failed));
     line.push_str(&format!(", in {}", time(results.wall_s)));
-    if results.clock == Clock::Virtual {
-        let lab: f64 = results.tests.iter().map(|tally| tally.virtual_s.sum()).sum();
+    let has_other_clock = |tally: &&Tally| tally.clock.is_some_and(|clock| clock != results.clock);
+    let (others, usual): (Vec<_>, Vec<_>) = results.tests.iter().partition(has_other_clock);
+    if results.clock == Clock::Virtual && !usual.is_empty() {
+        let lab: f64 = usual.iter().map(|tally| tally.virtual_s.sum()).sum();
         line.push_str(&format!("; {} of virtual time", time(lab)));
+    }
+    if let Some(clock) = others.first().and_then(|tally| tally.clock) {
+        let tests = counted(others.len() as u64, "test");
+        line.push_str(&format!("; {tests} ran with the {} clock", clock.name()));
     }
     let go = |tally: &Tally| tally.go_seconds().map(|seconds| seconds * tally.runs as f64);
     let ran = || results.tests.iter().filter(|tally| tally.runs > 0);
@@ -180,18 +187,19 @@ fn time(seconds: f64) -> String {
 pub(crate) fn groups(results: &Results, paint: Paint) -> Vec<String> {
     let groups = results.groups();
     let shown = groups.iter().take(GROUPS);
-    let mut texts: Vec<String> = shown.map(|group| describe(group, paint)).collect();
+    let mut texts: Vec<String> = shown.map(|group| describe(results, group, paint)).collect();
     if groups.len() > GROUPS {
         texts.push(format!("and {} other kinds of failure", groups.len() - GROUPS));
     }
     texts
 }
 
-fn describe(group: &Group, paint: Paint) -> String {
+fn describe(results: &Results, group: &Group, paint: Paint) -> String {
     let (tally, failed) = group.first;
     let tests: Vec<String> =
         group.tests.iter().map(|(test, count)| format!("{test} {count}")).collect();
-    let first = format!("first seed {:#x} of {}: {}", failed.seed, tally.name(), failed.replay);
+    let first =
+        format!("first seed {:#x} of {}: {}", failed.seed, results.label(tally), failed.replay);
     let mut lines = vec![
         paint.red(&escaped(&format!("{}x {}", group.count, failed.headline()))),
         escaped(&format!("in {}", tests.join(", "))).into_owned(),

@@ -1,4 +1,4 @@
-//! The output of Rust's test harness, for tests that write no report.
+//! The output of Rust's test harness, for what the report does not have.
 
 use record::{FailureKind, Finding};
 
@@ -10,13 +10,27 @@ pub(crate) fn passed(output: &str) -> bool {
     output.contains("test result: ok. 1 passed;")
 }
 
+/// Returns why a test has failed: it has not panicked as `#[should_panic]` demands, it has
+/// returned an error, or it has panicked.
+pub(crate) fn failure(output: &str) -> Option<Failure> {
+    let said = |starts: &[&str]| {
+        let line =
+            output.lines().rfind(|line| starts.iter().any(|start| line.starts_with(start)))?;
+        let message = line.strip_prefix("note: ").unwrap_or(line).to_owned();
+        Some(Failure { message, place: None, finding: Finding::new(FailureKind::Assertion) })
+    };
+    said(&["note: test did not panic", "note: panic did not contain"])
+        .or_else(|| panic(output))
+        .or_else(|| said(&["Error: "]))
+}
+
 /// Returns the first panic in the output:
 ///
 /// ```text
 /// thread 'wc_MR' (17) panicked at mapreduce/tests/mapreduce/course.rs:20:5:
 /// the outputs differ
 /// ```
-pub(crate) fn panic(output: &str) -> Option<Failure> {
+fn panic(output: &str) -> Option<Failure> {
     let mut lines = output.lines();
     let (_, place) =
         lines.find_map(|line| line.strip_prefix("thread ")?.split_once("panicked at "))?;

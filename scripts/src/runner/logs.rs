@@ -24,6 +24,11 @@ impl Folder {
         Folder { path }
     }
 
+    /// Returns the folder of this name inside, or the same folder.
+    pub(crate) fn inner(&self, name: Option<String>) -> Self {
+        Folder::new(name.map_or_else(|| self.path.clone(), |name| self.path.join(name)))
+    }
+
     /// Returns the path for the log of a test; `finished` counts the finished runs of
     /// all tests.
     pub(crate) fn log(&self, test: &str, finished: u64) -> PathBuf {

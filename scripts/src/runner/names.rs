@@ -170,9 +170,30 @@ pub(crate) fn select(names: &[String], years: Years, tests: &[Test]) -> Result<V
     Ok(selected)
 }
 
+/// Returns how to call a test among these: by its function, with its package if another test has
+/// the same name, and by its path if even that is not enough. All are pairs of package and path.
+pub(crate) fn label<'a>(
+    (package, path): (&str, &str),
+    all: impl Iterator<Item = (&'a str, &'a str)>,
+) -> String {
+    let name = leaf(path);
+    let namesakes = Vec::from_iter(all.filter(|&(_, other)| leaf(other) == name));
+    let has_twin = namesakes.iter().any(|&(its, other)| its == package && other != path);
+    let name = if has_twin { path } else { name };
+    match namesakes.iter().all(|&(its, _)| its == package) {
+        true => name.to_owned(),
+        false => format!("{package}:{name}"),
+    }
+}
+
 /// Returns whether a test of this repository is one of the course's tests.
 pub(crate) fn is_of_course(test: &Test) -> bool {
     Known::new(test, Years::new(None, None)).is_plain()
+}
+
+/// Returns whether a test runs in real time with both clocks. One run takes many seconds.
+pub(crate) fn starts_processes(test: &Test) -> bool {
+    Lab::of(&test.package).is_some_and(|lab| lab.real_time.contains(&test.last_word()))
 }
 
 /// Returns whether a test is one of our torture tests.

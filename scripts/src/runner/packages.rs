@@ -5,6 +5,7 @@ use std::io::IsTerminal;
 
 use anyhow::{Result, bail};
 
+use super::environment;
 use super::names::{self, Years};
 use super::workspace::{Lab, Metadata, Test, Workspace};
 
@@ -22,7 +23,12 @@ pub(crate) fn build(
     if !std::io::stderr().is_terminal() {
         printing::error_line!("building the tests; the first time takes a few minutes");
     }
-    workspace.tests(&labs)
+    workspace.tests_with(&labs, || {
+        environment::ask(workspace.run_tests(&labs)).unwrap_or_else(|error| {
+            printing::error_line!("warning: the tests lack the variables of Cargo: {error:#}");
+            Default::default()
+        })
+    })
 }
 
 /// Returns the packages that have the named tests, and the number of these tests. The course's
@@ -53,8 +59,10 @@ fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<La
             Err(error) => return Err(error),
         }
     }
+    // The sources do not show a test that a macro makes.
+    let is_all = labs.is_empty() && names.iter().any(|name| name == "all" || name == "everything");
     labs.append(&mut others);
-    labs.retain(|lab| is_in(&named, lab));
+    labs.retain(|lab| is_all || is_in(&named, lab));
     named.sort_by(|a, b| (&a.package, &a.path).cmp(&(&b.package, &b.path)));
     named.dedup();
     Ok((labs, named.len() as u64))
@@ -64,6 +72,7 @@ fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<La
 fn written(packages: &[Lab]) -> Vec<Test> {
     let of_package = |lab: &Lab| {
         let paths = lab.sources.iter().flat_map(|folder| handout::sources::tests_in(folder));
+        let paths = paths.chain(lab.own_harnesses().map(str::to_owned));
         paths.map(|path| Test::new(&lab.package, &path)).collect::<Vec<_>>()
     };
     packages.iter().flat_map(of_package).collect()

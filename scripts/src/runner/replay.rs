@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use printing::{Shell, shell_quoted};
 
-use super::workspace::{Test, Workspace};
+use super::workspace::{Harness, Test, Workspace};
 use super::{Clock, Outcome, Purpose, Run, Runner, Seeds};
 
 /// Variables that can change a run and that the tests inherit from the user's
@@ -47,6 +47,9 @@ impl Command {
         if workspace.release {
             cargo.push_str(" --release");
         }
+        for argument in &workspace.features {
+            cargo.push_str(&format!(" {}", shell_quoted(argument.as_bytes())));
+        }
         if let Some(path) = named {
             cargo.push_str(&format!(
                 " --manifest-path {}",
@@ -76,7 +79,13 @@ impl Command {
         let Test { package, path, .. } = test;
         let seed = format!("LAB_SEED={seed:#x}");
         let variables = std::iter::once(&seed).chain(variables).chain(more).map(String::as_str);
-        Shell::HERE.line(variables, &format!("{cargo} -p {package} {path} -- --exact --nocapture"))
+        let ignored = if test.is_ignored { " --ignored" } else { "" };
+        let choice = match test.harness {
+            Harness::Libtest => format!("{path} -- --exact{ignored} --nocapture"),
+            Harness::Own("lib") => "--lib".to_owned(),
+            Harness::Own(table) => format!("--{table} {path}"),
+        };
+        Shell::HERE.line(variables, &format!("{cargo} -p {package} {choice}"))
     }
 }
 
@@ -108,7 +117,9 @@ fn difference(first: &Run, again: &Run) -> Option<String> {
     } else {
         return None;
     };
-    Some(format!("{text} (LAB_CHECK=1 finds the first difference)"))
+    // Only the tester knows this variable.
+    let advice = first.measured.as_ref().map(|_| " (LAB_CHECK=1 finds the first difference)");
+    Some(format!("{text}{}", advice.unwrap_or_default()))
 }
 
 #[cfg(test)]
@@ -118,7 +129,7 @@ mod tests {
 
     #[test]
     fn the_command_repeats_clock_profile_and_workspace() {
-        let mut workspace = Workspace { manifest: PathBuf::new(), release: true, target: None };
+        let mut workspace = Workspace { release: true, ..Workspace::at(Path::new("")) };
         let test = Test::new("raft", "persistence::figure_8_2C");
         let line = |command: Command| command.line(&test, 42);
         let nothing = |_: &str| None;

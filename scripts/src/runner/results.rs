@@ -52,6 +52,9 @@ pub(crate) struct Tally {
     pub(crate) runs: u64,
     /// Failed runs.
     pub(crate) failed: u64,
+    /// The clock that the tester has reported for the runs. A test may insist on one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) clock: Option<Clock>,
     /// The seeds of the runs. Files of earlier versions lack them.
     #[serde(default, skip_serializing_if = "Numbers::is_empty")]
     pub(crate) seeds: Numbers,
@@ -121,7 +124,7 @@ pub(crate) struct Group<'a> {
     /// The failure with the smallest seed, and its test.
     pub(crate) first: (&'a Tally, &'a Failed),
     /// Number of failures in each test.
-    pub(crate) tests: BTreeMap<&'a str, u64>,
+    pub(crate) tests: BTreeMap<String, u64>,
     /// Number of failures with a log.
     pub(crate) logs: u64,
     /// Among the failures with a bundle, the failure with the smallest seed.
@@ -133,6 +136,12 @@ impl Results {
     pub(crate) fn new(clock: Clock, tests: &[Test]) -> Self {
         let tests = tests.iter().map(Tally::new).collect();
         Results { format: FORMAT, clock, wall_s: 0.0, interrupted: false, tests }
+    }
+
+    /// Returns a name that tells a test from the others.
+    pub(crate) fn label(&self, tally: &Tally) -> String {
+        let all = self.tests.iter().map(|tally| (&*tally.package, &*tally.test));
+        super::names::label((&tally.package, &tally.test), all)
     }
 
     /// Returns the number of runs of all tests.
@@ -183,7 +192,11 @@ impl Results {
         for tally in &self.tests {
             for failed in &tally.failures {
                 let new = || Group::new(tally, failed);
-                groups.entry(failed.signature()).or_insert_with(new).add(tally, failed);
+                groups.entry(failed.signature()).or_insert_with(new).add(
+                    tally,
+                    self.label(tally),
+                    failed,
+                );
             }
         }
         let mut groups: Vec<Group> = groups.into_values().collect();
@@ -225,10 +238,10 @@ impl<'a> Group<'a> {
         Group { count: 0, first: (tally, failed), tests, logs: 0, bundled: None }
     }
 
-    fn add(&mut self, tally: &'a Tally, failed: &'a Failed) {
+    fn add(&mut self, tally: &'a Tally, label: String, failed: &'a Failed) {
         self.count += 1;
         self.logs += u64::from(failed.log.is_some());
-        *self.tests.entry(tally.name()).or_default() += 1;
+        *self.tests.entry(label).or_default() += 1;
         if failed.seed < self.first.1.seed {
             self.first = (tally, failed);
         }
@@ -245,7 +258,7 @@ impl Tally {
 
     /// Returns the name of the test's function.
     pub(crate) fn name(&self) -> &str {
-        self.test.rsplit("::").next().unwrap_or(&self.test)
+        record::name::leaf(&self.test)
     }
 
     /// Adds a run. [`Tally::failure`] adds the details of a failure.
@@ -257,6 +270,7 @@ impl Tally {
             self.time_s.add(seconds);
         }
         if let Some(measured) = &run.measured {
+            self.clock = measured.clock;
             self.virtual_s.add(measured.lab_seconds);
             self.rpcs.add(measured.rpcs as f64);
             self.unknown = self.unknown.saturating_add(measured.unknown);
@@ -300,6 +314,7 @@ impl Tally {
         self.batches = self.batches();
         self.batches.extend(&other.batches());
         self.seeds.extend(&other.seeds);
+        self.clock = self.clock.or(other.clock);
         self.runs += other.runs;
         self.failed += other.failed;
         self.time_s.merge(&other.time_s);
@@ -449,7 +464,7 @@ mod tests {
         let groups = results.groups();
         assert_eq!(groups.iter().map(|group| group.count).collect::<Vec<_>>(), [2, 1]);
         assert_eq!((groups[0].first.0.name(), groups[0].first.1.seed), ("y_2A", 7));
-        assert_eq!(groups[0].tests, BTreeMap::from([("x_2A", 1), ("y_2A", 1)]));
+        assert_eq!(groups[0].tests, BTreeMap::from([("x_2A".into(), 1), ("y_2A".into(), 1)]));
     }
 
     #[test]

@@ -10,7 +10,9 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use serde::Deserialize;
+use serde_json::Value;
 
+use super::environment::{Environments, Variables};
 use crate::cargo::{self, output, parse};
 
 /// How the packages of the plain solutions begin.
@@ -31,8 +33,11 @@ pub(crate) struct Lab {
     pub(crate) folder: PathBuf,
     /// The names of the package's test binaries.
     binaries: Vec<String>,
-    /// Whether the tests in its library count too. Those of a lab do not.
-    has_unit_tests: bool,
+    /// Whether all its tests count, also those in its library and its programs. For a lab they
+    /// do not.
+    is_whole: bool,
+    /// The targets with `harness = false`: their tables in the manifest, and their names.
+    own_harnesses: Vec<(&'static str, String)>,
     /// The folders with the sources of these tests.
     pub(crate) sources: Vec<PathBuf>,
 }
@@ -48,6 +53,22 @@ pub(crate) struct Test {
     pub(crate) binary: Arc<Path>,
     /// The folder in which the test runs.
     pub(crate) folder: Arc<Path>,
+    /// What runs the test.
+    pub(crate) harness: Harness,
+    /// Whether the test has `#[ignore]`.
+    pub(crate) is_ignored: bool,
+    /// The variables that Cargo sets, if we have asked for them.
+    pub(crate) variables: Variables,
+}
+
+/// What runs a test.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Harness {
+    /// Rust's test harness.
+    Libtest,
+    /// The target's own `main`. The whole target is one test of its name, which passes by its exit
+    /// status. The text is the target's table in the manifest, such as `test`.
+    Own(&'static str),
 }
 
 impl Test {
@@ -55,7 +76,24 @@ impl Test {
     pub(crate) fn new(package: &str, path: &str) -> Self {
         let nowhere: Arc<Path> = Path::new("").into();
         let [package, path] = [package, path].map(str::to_owned);
-        Test { package, path, binary: Arc::clone(&nowhere), folder: nowhere }
+        Test {
+            package,
+            path,
+            binary: Arc::clone(&nowhere),
+            folder: nowhere,
+            harness: Harness::Libtest,
+            is_ignored: false,
+            variables: Arc::new([]),
+        }
+    }
+
+    /// Returns the arguments with which its binary runs only this test.
+    pub(crate) fn arguments(&self) -> Vec<&str> {
+        match (self.harness, self.is_ignored) {
+            (Harness::Libtest, false) => vec![&self.path, "--exact"],
+            (Harness::Libtest, true) => vec![&self.path, "--exact", "--ignored"],
+            (Harness::Own(_), _) => Vec::new(),
+        }
     }
 
     /// Returns the name of the function: `figure_8_2C`.
@@ -76,6 +114,8 @@ pub(crate) struct Workspace {
     pub(crate) manifest: PathBuf,
     /// Whether tests are built with the release profile.
     pub(crate) release: bool,
+    /// Cargo's options that choose features.
+    pub(crate) features: Vec<String>,
     /// The target folder, if it is not the one that Cargo chooses. bughunt sets this
     /// folder. If it is set, the compiler's messages do not go to the standard error,
     /// because bughunt itself reports a planted bug that does not compile.
@@ -125,8 +165,19 @@ impl Target {
         self.kind.iter().any(|kind| kind == "test")
     }
 
-    fn is_library(&self) -> bool {
-        self.kind.iter().any(|kind| kind.ends_with("lib"))
+    /// Returns its table in a manifest. All kinds of libraries have the table `lib`.
+    fn table(&self) -> &'static str {
+        let mut tables = ["test", "bin", "example", "bench"].into_iter();
+        tables.find(|table| self.kind.iter().any(|kind| kind == table)).unwrap_or("lib")
+    }
+
+    /// Returns whether this manifest gives the target `harness = false`. Cargo does not tell.
+    fn has_own_harness(&self, manifest: &Value) -> bool {
+        let is_own = |target: &Value| target["harness"] == false;
+        match &manifest[self.table()] {
+            Value::Array(all) => all.iter().any(|one| one["name"] == self.name && is_own(one)),
+            library => is_own(library),
+        }
     }
 }
 
@@ -135,7 +186,14 @@ impl Target {
 struct Artifact {
     package_id: Option<String>,
     target: Option<Target>,
+    profile: Option<Profile>,
     executable: Option<PathBuf>,
+}
+
+#[derive(Deserialize)]
+struct Profile {
+    /// Whether the program is built to run tests.
+    test: bool,
 }
 
 impl Metadata {
@@ -151,12 +209,9 @@ impl Metadata {
     /// Returns all packages that have tests, with their unit tests.
     pub(crate) fn with_tests(&self) -> Vec<Lab> {
         let whole = |package: &Package| {
-            let mut lab = Lab::of(package);
-            if package.targets.iter().any(|target| target.is_library() && target.test) {
-                lab.has_unit_tests = true;
-                lab.sources.push(lab.folder.join("src"));
-            }
-            (lab.has_unit_tests || !lab.binaries.is_empty()).then_some(lab)
+            let mut lab = Lab { is_whole: true, ..Lab::of(package) };
+            lab.sources.push(lab.folder.join("src"));
+            package.targets.iter().any(|target| target.test).then_some(lab)
         };
         self.packages.iter().filter_map(whole).collect()
     }
@@ -180,14 +235,18 @@ impl Metadata {
 
 impl Lab {
     fn of(package: &Package) -> Self {
-        // Leave out test binaries that need special features. dstest builds with the
-        // default features, so Cargo would refuse to build these binaries.
+        let manifest = std::fs::read_to_string(&package.manifest_path).unwrap_or_default();
+        let manifest = toml_edit::de::from_str(&manifest).unwrap_or_default();
+        let own = package.targets.iter().filter(|it| it.test && it.has_own_harness(&manifest));
+        // Leave out test binaries that need special features. Without these, Cargo would refuse
+        // to build a binary that the command names.
         let builds = |target: &&Target| target.is_test() && target.required_features.is_empty();
         let tests = package.targets.iter().filter(builds);
         let folder = package.manifest_path.parent().unwrap_or(Path::new("/"));
         Lab {
             folder: folder.to_owned(),
-            has_unit_tests: false,
+            is_whole: false,
+            own_harnesses: own.map(|target| (target.table(), target.name.clone())).collect(),
             sources: vec![folder.join("tests")],
             package: package.name.clone(),
             owner: package.name.clone(),
@@ -195,12 +254,22 @@ impl Lab {
             binaries: tests.map(|target| target.name.clone()).collect(),
         }
     }
+
+    /// Returns the names of the targets that have their own harness.
+    pub(crate) fn own_harnesses(&self) -> impl Iterator<Item = &str> {
+        self.own_harnesses.iter().map(|(_, name)| name.as_str())
+    }
 }
 
 impl Workspace {
     /// Returns the workspace in a folder, as `cargo test` builds it.
     pub(crate) fn at(root: &Path) -> Self {
-        Workspace { manifest: root.join("Cargo.toml"), release: false, target: None }
+        Workspace {
+            manifest: root.join("Cargo.toml"),
+            release: false,
+            features: Vec::new(),
+            target: None,
+        }
     }
 
     /// Returns the labs.
@@ -230,22 +299,38 @@ impl Workspace {
     /// Builds the test binaries of these labs and lists their tests. The compiler's
     /// messages go to the standard error.
     pub(crate) fn tests(&self, labs: &[Lab]) -> Result<Vec<Test>> {
+        self.tests_with(labs, Environments::default)
+    }
+
+    /// Does the same, but the tests get the variables that `ask` returns after the build. Some
+    /// binaries cannot even start without them.
+    pub(super) fn tests_with(
+        &self,
+        labs: &[Lab],
+        ask: impl Fn() -> Environments,
+    ) -> Result<Vec<Test>> {
         let mut command = self.build_tests(labs);
         command.arg("--message-format=json-render-diagnostics");
         // On a terminal, let Cargo show the progress of a long build.
         command.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
         let messages = self.output(&mut command)?;
+        let environments = ask();
         let mut tests = Vec::new();
-        for line in messages.lines() {
-            let artifact: Artifact = parse(line)?;
-            let Artifact { package_id: Some(id), target: Some(target), executable: Some(binary) } =
-                artifact
+        // A macro may print other lines while it is compiled.
+        for artifact in messages.lines().flat_map(parse) {
+            let Artifact {
+                package_id: Some(id),
+                target: Some(target),
+                profile: Some(Profile { test: true }),
+                executable: Some(binary),
+            } = artifact
             else {
                 continue;
             };
-            let counts = |lab: &Lab| target.is_test() || target.is_library() && lab.has_unit_tests;
-            if let Some(lab) = labs.iter().find(|lab| lab.id == id && counts(lab)) {
-                tests.extend(list(lab, &binary)?);
+            let counts = |lab: &&Lab| lab.id == id && (lab.is_whole || target.is_test());
+            if let Some(lab) = labs.iter().find(counts) {
+                let variables = environments.get(&binary).cloned().unwrap_or_default();
+                tests.extend(list(lab, &target, &binary, variables)?);
             }
         }
         Ok(tests)
@@ -253,12 +338,20 @@ impl Workspace {
 
     /// Returns the command that builds the test binaries of these labs.
     pub(crate) fn build_tests(&self, labs: &[Lab]) -> Command {
+        let mut command = self.run_tests(labs);
+        command.arg("--no-run");
+        command
+    }
+
+    /// Returns the command that builds and runs them.
+    pub(crate) fn run_tests(&self, labs: &[Lab]) -> Command {
         let mut command = self.build("test");
-        command.arg("--no-run").args(self.release.then_some("--release"));
-        command.args(labs.iter().any(|lab| lab.has_unit_tests).then_some("--lib"));
+        command.args(self.release.then_some("--release")).args(&self.features);
+        command.args(labs.iter().any(|lab| lab.is_whole).then_some("--tests"));
         for lab in labs {
             command.args(["-p", &lab.owner]);
-            command.args(lab.binaries.iter().flat_map(|binary| ["--test", binary]));
+            let named = lab.binaries.iter().filter(|_| !lab.is_whole);
+            command.args(named.flat_map(|binary| ["--test", binary]));
         }
         command
     }
@@ -284,18 +377,25 @@ impl Workspace {
 }
 
 /// Lists the tests of a binary.
-fn list(lab: &Lab, binary: &Path) -> Result<Vec<Test>> {
-    let mut command = Command::new(binary);
-    command.args(["--list", "--format", "terse"]).current_dir(&lab.folder);
-    let (binary, folder): (Arc<Path>, Arc<Path>) = (binary.into(), lab.folder.as_path().into());
-    let test = |path: &str| Test {
-        package: lab.package.clone(),
-        path: path.to_owned(),
-        binary: Arc::clone(&binary),
-        folder: Arc::clone(&folder),
+fn list(lab: &Lab, target: &Target, binary: &Path, variables: Variables) -> Result<Vec<Test>> {
+    let whole = Test {
+        binary: binary.into(),
+        folder: lab.folder.as_path().into(),
+        variables,
+        ..Test::new(&lab.package, &target.name)
     };
-    let lines = output(&mut command, false)?;
-    Ok(lines.lines().filter_map(|line| line.strip_suffix(": test")).map(test).collect())
+    if lab.own_harnesses.contains(&(target.table(), target.name.clone())) {
+        return Ok(vec![Test { harness: Harness::Own(target.table()), ..whole }]);
+    }
+    let paths = |filter: &[&str]| -> Result<Vec<String>> {
+        let mut command = Command::new(binary);
+        command.args(["--list", "--format", "terse"]).args(filter).current_dir(&lab.folder);
+        let lines = output(command.envs(whole.variables.iter().cloned()), false)?;
+        Ok(lines.lines().filter_map(|line| line.strip_suffix(": test")).map(Into::into).collect())
+    };
+    let ignored = paths(&["--ignored"])?;
+    let test = |path| Test { is_ignored: ignored.contains(&path), path, ..whole.clone() };
+    Ok(paths(&[])?.into_iter().map(test).collect())
 }
 
 #[cfg(test)]

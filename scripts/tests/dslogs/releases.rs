@@ -60,7 +60,11 @@ fn the_timeline_has_all_files() {
         assert_eq!(data["missing"], json!([]), "{bundle}");
         assert_eq!(data["bundle"], parse(&read(bundle, "bundle.json")), "{bundle}");
         assert_eq!(data["servers"], Value::from_iter(read(bundle, "servers.txt").lines()));
-        assert_eq!(data["events"].as_array().map(Vec::len), Some(events), "{bundle}");
+        // The request, the reply and the end of a call are events in the trace.
+        let calls = data["calls"].as_array().unwrap().iter();
+        let parts = calls.flat_map(|call| [&call["request"], &call["reply"], &call["end"]]);
+        let in_calls = parts.filter(|part| !part.is_null() && *part != "").count();
+        assert_eq!(data["events"].as_array().unwrap().len() + in_calls, events, "{bundle}");
         if bundle.ends_with("/history") || bundle.ends_with("/story") {
             assert_eq!(data["operations"], parse(&read(bundle, "operations.json")));
         }

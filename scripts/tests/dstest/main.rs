@@ -12,6 +12,7 @@ mod explain;
 mod files;
 mod names;
 mod outcomes;
+mod projects;
 mod releases;
 mod root;
 mod support;

@@ -169,3 +169,36 @@ fn archive_keeps_all_logs() {
     assert!(sandbox.read("out/fails_2B_1.log").contains("seed 0x5 (virtual clock)"));
     assert!(sandbox.read("out/fails_2B_3.log").contains("server 7 is lost"));
 }
+
+#[test]
+fn a_test_with_two_runs_fails_with_the_seeds_of_both() {
+    let sandbox = Sandbox::new();
+    let output = sandbox.run("-n 12 -p 1 --seed-start 0 calls_the_tester_twice --json j");
+    output.assert(1, &["4x five servers disagree", "12 runs, 4 failed"]);
+    assert_eq!(failed_seeds(&sandbox.json("j")), [3, 6, 8, 9]);
+    assert!(!output.stdout.contains("warning"), "{output:#?}");
+}
+
+#[test]
+fn a_test_that_expects_a_panic_fails_without_it() {
+    let sandbox = Sandbox::new();
+    let output = sandbox.run("-n 6 --seed-start 0 expects_a_failure --json j");
+    output.assert(1, &["1x test did not panic as expected", "1x another failure"]);
+    assert_eq!(failed_seeds(&sandbox.json("j")), [2, 4]);
+}
+
+#[test]
+fn a_run_with_the_real_clock_is_not_repeated() {
+    let sandbox = Sandbox::new();
+    let output = sandbox.run("-n 1 insists_on_real_time");
+    output.assert(1, &["1 test ran with the real clock"]);
+    assert!(!output.stdout.contains("virtual time"), "{output:#?}");
+    assert_eq!(sandbox.kept(), ["insists_on_real_time_1.log"]);
+}
+
+#[test]
+fn the_variable_for_processes_means_the_same_as_the_option() {
+    let output = Sandbox::new().dstest("-n 1 passes_2A").env("LAB_SERVERS", "processes").output();
+    let header = "1 test x 1 run, real clock, servers as processes";
+    assert!(String::from_utf8(output.unwrap().stderr).unwrap().contains(header));
+}

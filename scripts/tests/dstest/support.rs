@@ -30,8 +30,7 @@ fn apart_2025() {}
 /// The folder that Cargo provides for files of tests.
 const HERE: &str = env!("CARGO_TARGET_TMPDIR");
 
-/// Writes the package, once per process. Writes only files that have changed, so that
-/// Cargo does not build the package again each time. Returns its `Cargo.toml`.
+/// Writes the package, once per process. Returns its `Cargo.toml`.
 pub(crate) fn bad_lab() -> PathBuf {
     static WRITTEN: OnceLock<PathBuf> = OnceLock::new();
     let write = || {
@@ -42,16 +41,21 @@ pub(crate) fn bad_lab() -> PathBuf {
             ("tests/raft.rs", TESTS),
             ("tests/apart.rs", MORE_TESTS),
         ];
-        for (name, text) in files {
-            let path = folder.join(name);
-            if std::fs::read_to_string(&path).ok().as_deref() != Some(text) {
-                std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-                std::fs::write(&path, text).unwrap();
-            }
-        }
+        write_changed(&folder, &files);
         folder.join("Cargo.toml")
     };
     WRITTEN.get_or_init(write).clone()
+}
+
+/// Writes only files that have changed, so that Cargo does not build a package again each time.
+pub(crate) fn write_changed(folder: &Path, files: &[(&str, &str)]) {
+    for (name, text) in files {
+        let path = folder.join(name);
+        if std::fs::read_to_string(&path).ok().as_deref() != Some(text) {
+            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+            std::fs::write(&path, text).unwrap();
+        }
+    }
 }
 
 /// Returns the target folder of the package.

@@ -33,6 +33,10 @@ fn line_of(outcome: &Outcome) -> Line {
         finding: outcome.finding.clone(),
     });
     let mut line = Line::new(&outcome.test.path, outcome.options.config.seed, failure);
+    line.clock = Some(match outcome.options.config.clock {
+        labrt::Clock::Virtual => line::Clock::Virtual,
+        labrt::Clock::Real => line::Clock::Real,
+    });
     line.virtual_s = outcome.taken.unwrap_or(stats.lab_time).as_secs_f64();
     line.cpu_s = stats.cpu.as_secs_f64();
     line.rpcs = totals.rpcs;

@@ -20,6 +20,7 @@ use super::trial::{self, Grader, Trial};
 use super::{gradescope, points, report};
 use crate::lab::Ending;
 use crate::lab::options::{Host, Options, Rules};
+use crate::runner::names;
 use crate::runner::sandbox::{self, Limits, Sandbox};
 use crate::runner::stop::Stop;
 use crate::shared_options::parse_shard;
@@ -202,7 +203,7 @@ impl<'a> Grader<'a> {
             );
         }
         for (index, planned) in sample.iter_mut().enumerate() {
-            let is_real = index == 0 && planned.real > 0 && !trial::starts_processes(&planned.test);
+            let is_real = index == 0 && planned.real > 0 && !names::starts_processes(&planned.test);
             (planned.seeds, planned.real) = (1, is_real.into());
         }
         let sample: Vec<&Planned> = sample.iter().collect();

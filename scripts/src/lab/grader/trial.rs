@@ -8,15 +8,17 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use handout::course::Lab;
+use record::FailureKind;
 
 use super::bench::{Bench, Built};
 use super::machine::Machine;
 use super::points;
 use super::results::Graded;
 use super::scheme::{Planned, Scheme};
+use crate::runner::names::starts_processes;
 use crate::runner::process::Ended;
 use crate::runner::results::{Failed, Tally};
-use crate::runner::sandbox::{self, Limits, Sandbox};
+use crate::runner::sandbox::{Limits, Sandbox};
 use crate::runner::stop::Stop;
 use crate::runner::workspace::Test;
 use crate::runner::{Clock, Measured, Outcome, Purpose, Run, Runner, Seeds, logs, replay};
@@ -219,22 +221,24 @@ impl<'a> Trial<'a> {
 }
 
 impl Attempt {
-    fn headline(&self) -> Option<&str> {
-        self.run.failure.as_ref().map(|failure| failure.message.lines().next().unwrap_or_default())
+    /// Returns the first line of the message, if the run has failed with such a kind.
+    fn failed(&self, is_wanted: impl Fn(FailureKind) -> bool) -> Option<&str> {
+        let failure = self.run.failure.as_ref().filter(|it| is_wanted(it.finding.kind))?;
+        Some(failure.message.lines().next().unwrap_or_default())
     }
 
     /// Returns the message of a failure that the machine has caused.
     fn fault(&self) -> Option<&str> {
-        self.headline().filter(|line| sandbox::is_shortage(line))
+        self.failed(|kind| kind == FailureKind::Shortage)
     }
 
     /// Returns the message of a failure that other work on the machine may have caused.
     fn doubt(&self, was_disturbed: bool) -> Option<&str> {
-        let is_doubtful = |line: &&str| {
-            was_disturbed && !line.starts_with("not yet implemented")
-                || line.starts_with("timed out after")
-        };
-        self.fault().or(self.headline().filter(is_doubtful))
+        self.failed(|kind| match kind {
+            FailureKind::Shortage | FailureKind::TimedOut => true,
+            FailureKind::Todo => false,
+            _ => was_disturbed,
+        })
     }
 }
 
@@ -253,11 +257,6 @@ fn attempt(runner: &Runner, test: &Test, seed: u64) -> Result<Option<Attempt>> {
 /// run that has passed can show this: one that is stuck or ends its process has no trace either.
 fn needs_more_seeds(run: &Run) -> bool {
     run.failure.is_some() || run.measured.as_ref().is_none_or(Measured::is_simulation)
-}
-
-/// Returns whether a test runs in real time with both clocks. One run takes many seconds.
-pub(super) fn starts_processes(test: &Test) -> bool {
-    Lab::of(&test.package).is_some_and(|lab| lab.real_time.contains(&test.last_word()))
 }
 
 /// Does the work for each item on a thread of its own, and returns the first error.

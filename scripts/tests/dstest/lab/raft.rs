@@ -58,10 +58,11 @@ fn report(test: &str, seed: u64, verdict: &Verdict) {
     // another hash.
     let hash = if test == "depends_on_more_2C" { std::process::id() } else { 0 };
     let unknown = u8::from(test == "gives_up_2026");
+    let clock = if test == "insists_on_real_time" { ",\"clock\":\"real\"" } else { "" };
     let line = format!(
         "{{\"test\":\"{test}\",\"seed\":\"{seed:#x}\",\"verdict\":\"{word}\",\"virtual_s\":2.5,\
          \"cpu_s\":0.001,\"rpcs\":40,\"bytes\":99,\"ops\":1,\"panic\":{panic},\"place\":{place},\
-         \"unknown\":{unknown},\"hash\":\"{hash:#018x}\"}}\n"
+         \"unknown\":{unknown}{clock},\"hash\":\"{hash:#018x}\"}}\n"
     );
     // This variable has a line that the tester of a release wrote.
     let line = std::env::var("STORED_LINE").unwrap_or(line);
@@ -72,7 +73,8 @@ fn report(test: &str, seed: u64, verdict: &Verdict) {
 
 #[test]
 fn passes_2A() {
-    each("passes_2A", |_| Ok(()));
+    let has_failed = std::env::var("STORED_LINE").is_ok_and(|line| line.contains("\"failed\""));
+    each("passes_2A", |_| if has_failed { Err("as stored".to_owned()) } else { Ok(()) });
 }
 
 #[test]
@@ -154,4 +156,30 @@ fn gives_up_2026() {
 #[test]
 fn votes_twice_X() {
     each("votes_twice_X", |_| Ok(()));
+}
+
+/// The first call fails with the seeds 6 and 9, and the second with 3 and 8.
+#[test]
+fn calls_the_tester_twice() {
+    for bad in [[6, 9], [3, 8]] {
+        each("calls_the_tester_twice", |seed| match bad.contains(&seed) {
+            true => Err("five servers disagree".to_owned()),
+            false => Ok(()),
+        });
+    }
+}
+
+#[test]
+#[should_panic = "is lost"]
+fn expects_a_failure() {
+    each("expects_a_failure", |seed| match seed {
+        2 => Ok(()),
+        4 => Err("another failure".to_owned()),
+        _ => Err("a server is lost".to_owned()),
+    });
+}
+
+#[test]
+fn insists_on_real_time() {
+    each("insists_on_real_time", |_| Err("no worker".to_owned()));
 }

@@ -4,14 +4,15 @@ use std::env::var;
 
 /// Reports a failed run, and writes its bundle.
 fn fail(test: &str, rpcs: u64, hash: u32) {
-    fail_with(&format!("{rpcs} servers lead"), test, rpcs, hash);
+    fail_with("disagreement", test, rpcs, hash);
 }
 
-fn fail_with(message: &str, test: &str, rpcs: u64, hash: u32) {
+/// All messages are the same, so only the kind tells failures apart.
+fn fail_with(kind: &str, test: &str, rpcs: u64, hash: u32) {
     let seed = var("LAB_SEED").unwrap();
     let line = format!(
         r#"{{"test":"{test}","seed":"{seed}","verdict":"failed","virtual_s":2,"cpu_s":0,"rpcs":{rpcs},
-        "panic":"{message}","place":"a.rs:1:2","hash":"{hash:#018x}"}}"#
+        "panic":"wrong","finding":{{"kind":"{kind}"}},"place":"a.rs:1:2","hash":"{hash:#018x}"}}"#
     );
     std::fs::write(var("LAB_REPORT").unwrap(), line.replace('\n', "") + "\n").unwrap();
     if let Ok(folder) = var("LAB_BUNDLE") {
@@ -47,11 +48,11 @@ fn shrinks() {
 fn wrong_get() {
     let edits = var("LAB_EDITS").unwrap();
     if edits.contains("clients:") {
-        fail_with("history is not linearizable", "wrong_get", 9, 2);
+        fail_with("wrong_history", "wrong_get", 9, 2);
     } else if var("LAB_SEED").unwrap() == "0x1" && !edits.contains("fork") {
-        fail_with("get(k): the key is missing", "wrong_get", 500, 1);
+        fail_with("wrong_result", "wrong_get", 500, 1);
     }
-    fail_with("no leader", "wrong_get", 4, 3);
+    fail_with("no_progress", "wrong_get", 4, 3);
 }
 
 /// Fails early, but goes on: for 500 calls, or for 900 in a changed run.
@@ -60,7 +61,7 @@ fn goes_on() {
     let edits = var("LAB_EDITS").unwrap();
     let is_original = var("LAB_SEED").unwrap() == "0x1" && edits.starts_with("st");
     let limit = edits.split_once("calls:").map_or(u64::MAX, |(_, most)| most.parse().unwrap());
-    fail_with("logs differ", "goes_on", limit.min(if is_original { 500 } else { 900 }), 1);
+    fail_with("violation", "goes_on", limit.min(if is_original { 500 } else { 900 }), 1);
 }
 
 #[test]

@@ -1,0 +1,161 @@
+//! Judges the runs of a process.
+//!
+//! The report knows the seeds, and the test's harness has the last word: a test may expect a
+//! panic, return an error after its last run, or not use the tester at all.
+
+use record::line::Line;
+use record::{FailureKind, Finding};
+
+use super::process::Ended;
+use super::workspace::{Harness, Test};
+use super::{Cause, Clock, Failure, Measured, Run, Runner, Seeds, libtest, sandbox};
+
+/// What is known about a process that has ended, apart from its report.
+pub(super) struct Evidence<'a> {
+    pub(super) runner: &'a Runner,
+    pub(super) test: &'a Test,
+    pub(super) seeds: Seeds,
+    pub(super) cause: Cause,
+    pub(super) ended: Ended,
+    /// The end of the output.
+    pub(super) output: &'a str,
+}
+
+impl Evidence<'_> {
+    /// Returns the runs up to the first failure, and whether the test
+    /// [is regular](super::Outcome::is_regular).
+    pub(super) fn runs(&self, lines: Vec<Result<Line, String>>) -> (Vec<Run>, bool) {
+        let count = lines.len();
+        let is_readable = lines.iter().all(Result::is_ok);
+        let mut runs = self.reported(lines);
+        let has_failed = runs.iter().any(|run| run.failure.is_some());
+        let has_all = runs.len() as u64 == self.seeds.count;
+        let is_regular = self.is_success() && !has_failed && has_all && count == runs.len();
+        if self.has_passed() && is_readable && (runs.is_empty() || self.seeds.count == 1) {
+            self.pass(&mut runs);
+        } else if !(self.cause == Cause::Stopped || has_failed || has_all && self.is_success()) {
+            self.fail(&mut runs, has_all);
+        }
+        runs.iter_mut().filter_map(|run| run.failure.as_mut()).for_each(notice_shortage);
+        (runs, is_regular)
+    }
+
+    /// Returns the runs in the report. All lines of one seed are one run.
+    fn reported(&self, lines: Vec<Result<Line, String>>) -> Vec<Run> {
+        let mut runs: Vec<Run> = Vec::new();
+        for line in lines {
+            let offset = self.offset(line.as_ref().ok(), runs.len());
+            if offset == runs.len() {
+                runs.push(self.run_at(offset));
+            }
+            let run = &mut runs[offset];
+            let failure = match line {
+                Ok(line) => self.add(run, line),
+                Err(message) => Some(because(FailureKind::Forged, message)),
+            };
+            run.failure = run.failure.take().or(failure);
+        }
+        let first_failed = runs.iter().position(|run| run.failure.is_some());
+        runs.truncate(first_failed.map_or(runs.len(), |offset| offset + 1));
+        runs
+    }
+
+    /// Returns to which run a line belongs, if the report has had `known` runs before it.
+    fn offset(&self, line: Option<&Line>, known: usize) -> usize {
+        let seed =
+            line.and_then(|line| u64::from_str_radix(line.seed.strip_prefix("0x")?, 16).ok());
+        let offset = seed.map_or(u64::MAX, |seed| seed.wrapping_sub(self.seeds.start));
+        offset.min(known as u64).min(self.seeds.count - 1) as usize
+    }
+
+    /// Adds the figures of a line to its run. Returns the line's failure.
+    fn add(&self, run: &mut Run, line: Line) -> Option<Failure> {
+        let failure = line.failure();
+        if self.runner.clock == Clock::Virtual {
+            *run.seconds.get_or_insert(0.0) += line.cpu_s;
+        }
+        let measured = run.measured.get_or_insert_with(Measured::default);
+        measured.lab_seconds += line.virtual_s;
+        measured.rpcs = measured.rpcs.saturating_add(line.rpcs);
+        measured.faults = measured.faults.saturating_add(line.faults);
+        measured.unknown = measured.unknown.saturating_add(line.unknown);
+        measured.clock = line.clock;
+        measured.hash = line.hash;
+        measured.coverage = line.coverage;
+        failure
+    }
+
+    /// Returns a run without a result. In real time a process makes only one run, so the run
+    /// takes the time of the process.
+    fn run_at(&self, offset: usize) -> Run {
+        let seconds = (self.runner.clock == Clock::Real).then_some(self.ended.wall.as_secs_f64());
+        Run { seed: self.seeds.at(offset as u64), seconds, measured: None, failure: None }
+    }
+
+    fn is_success(&self) -> bool {
+        self.cause == Cause::Ended && self.ended.status.success()
+    }
+
+    /// Returns whether `cargo test` would count the test as passed. Code that nobody trusts could
+    /// print such a result itself.
+    fn has_passed(&self) -> bool {
+        let agrees = self.test.harness != Harness::Libtest || libtest::passed(self.output);
+        self.is_success() && agrees && self.runner.sandbox.is_none()
+    }
+
+    /// Makes the first run a passed one.
+    fn pass(&self, runs: &mut Vec<Run>) {
+        if runs.is_empty() {
+            runs.push(self.run_at(0));
+        }
+        let cpu = self.ended.user + self.ended.system;
+        runs[0].seconds.get_or_insert(cpu.as_secs_f64());
+        runs[0].failure = None;
+    }
+
+    /// Blames the run during which the process has ended. If all runs have lines, this is the last.
+    fn fail(&self, runs: &mut Vec<Run>, has_all: bool) {
+        let status = self.ended.status;
+        let failure = match &self.cause {
+            Cause::TimedOut(limit) => {
+                because(FailureKind::TimedOut, format!("timed out after {} s", limit.as_secs_f64()))
+            }
+            Cause::Exceeded(limit) => because(FailureKind::Exceeded, format!("the run {limit}")),
+            _ => libtest::failure(self.output).unwrap_or_else(|| {
+                let message = match has_all {
+                    true => format!("the process failed after its last run: {status}"),
+                    false => {
+                        format!("the run ended without a result, {status}{}", self.last_line())
+                    }
+                };
+                because(FailureKind::Crashed, message)
+            }),
+        };
+        if !has_all {
+            runs.push(self.run_at(runs.len()));
+        }
+        runs.last_mut().expect("a process has at least one seed").failure = Some(failure);
+    }
+
+    /// Returns the last line that the process wrote, which often says why it ended.
+    fn last_line(&self) -> String {
+        let line = self.output.lines().rev().find(|line| !line.trim().is_empty());
+        line.map_or(String::new(), |line| format!(": {}", line.trim()))
+    }
+}
+
+/// Returns a failure that the runner has found itself.
+fn because(kind: FailureKind, message: String) -> Failure {
+    Failure { message, place: None, finding: Finding::new(kind) }
+}
+
+/// Corrects the kind of a failure that the machine has caused. The errors of the system reach us
+/// only as its own words, in a panic or in the last line of a process.
+fn notice_shortage(failure: &mut Failure) {
+    use FailureKind::{Assertion, Crashed, Exceeded, Panic};
+    let line = failure.message.lines().next().unwrap_or_default();
+    let kind = &mut failure.finding.kind;
+    if matches!(kind, Assertion | Crashed | Exceeded | Panic) && sandbox::is_shortage(line) {
+        *kind = FailureKind::Shortage;
+    }
+}
