@@ -21,13 +21,16 @@ use crate::error::CallError;
 use crate::events;
 use crate::fault_plan::{self, FaultPlan};
 use crate::method_name::MethodName;
-use crate::network::core::{Core, WeakCore};
+use crate::network::core::{Closed, Core, WeakCore};
 use crate::payload::Payload;
 use crate::topology::{EndId, Route};
 
 /// The time between two checks of a waiting caller. Each check finds out
 /// whether the server is dead.
 const DEAD_CHECK: Duration = Duration::from_millis(100);
+
+/// How long a call on a closed network takes, so that a loop of retries costs little.
+const CLOSED_DELAY: Duration = Duration::from_millis(10);
 
 /// An end of the simulated network.
 #[derive(Clone)]
@@ -47,7 +50,14 @@ impl Transport for SimulatedEnd {
         // is left, do the same.
         let Some(network) = self.network.upgrade() else { thread::shut_down() };
         let bytes = argument.len();
-        let Some(accepted) = network.accept(self.id, bytes) else { thread::shut_down() };
+        let accepted = match network.accept(self.id, bytes) {
+            Ok(accepted) => accepted,
+            Err(Closed { returns: false }) => thread::shut_down(),
+            Err(Closed { returns: true }) => {
+                pause(CLOSED_DELAY, deadline);
+                return Ok(None);
+            }
+        };
         let number = accepted.number;
         let to = accepted.route.as_ref().map(|route| route.id);
         trace::event(events::Send { end: self.id, call: number, bytes, to });

@@ -71,7 +71,8 @@ impl ClientEnd {
     /// time limit.
     ///
     /// After the network's [`cleanup`](crate::Network::cleanup), a call does
-    /// not return. Instead it silently ends its thread.
+    /// not return. Instead it silently ends its thread. At the end of a lab's test,
+    /// this happens to clients. The calls of servers return `None`.
     ///
     /// # Panics
     ///

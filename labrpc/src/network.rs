@@ -224,8 +224,15 @@ impl Network {
     /// accepted continue. The network keeps its servers for these calls. To
     /// free the servers, delete them.
     pub fn cleanup(&self) {
+        self.cleanup_except(|_| false);
+    }
+
+    /// Closes the network as [`cleanup`](Self::cleanup) does, but lets some calls return `None`
+    /// after 10 ms. `returns` chooses them by the name of the called server. It runs on the
+    /// caller's thread, and must neither wait nor use the network.
+    pub fn cleanup_except(&self, returns: impl Fn(&Name) -> bool + Send + 'static) {
         trace::event(events::Cleanup {});
-        self.core.state.lock().closed = true;
+        self.core.state.lock().closed = Some(Box::new(returns));
     }
 }
 

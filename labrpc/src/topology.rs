@@ -43,6 +43,8 @@ impl Traced for ServerId {
 struct End {
     enabled: bool,
     server: Option<ServerId>,
+    /// The server to which a deleted end has led.
+    former: Option<ServerId>,
 }
 
 /// A server name, and the server that has this name now.
@@ -100,7 +102,7 @@ impl Topology {
     pub(crate) fn delete_end(&mut self, name: &Name) -> EndId {
         let id = self.end_id(name);
         self.end_ids.remove(name);
-        self.ends[id.0] = End::default();
+        self.ends[id.0] = End { former: self.ends[id.0].server, ..End::default() };
         id
     }
 
@@ -149,7 +151,7 @@ impl Topology {
     /// Returns the route of a new request from an end to its current server, if
     /// there is one.
     pub(crate) fn route(&mut self, end: EndId) -> Option<Route> {
-        let End { enabled: true, server: Some(id) } = self.ends[end.0] else { return None };
+        let End { enabled: true, server: Some(id), .. } = self.ends[end.0] else { return None };
         let slot = &mut self.slots[id.0];
         let server = Arc::clone(slot.server.as_ref().filter(|server| server.is_open())?);
         if slot.ingress.deaf {
@@ -165,13 +167,19 @@ impl Topology {
     /// Returns the owner of the server to which an end leads. If the end is enabled, also
     /// returns the bypass to that server's name.
     pub(crate) fn destination(&mut self, end: EndId) -> (Option<usize>, Option<EndId>) {
-        let End { enabled, server: Some(id) } = self.ends[end.0] else { return (None, None) };
+        let End { enabled, server: Some(id), .. } = self.ends[end.0] else { return (None, None) };
         let slot = &mut self.slots[id.0];
         let bypass = *slot.bypass.get_or_insert_with(|| {
-            self.ends.push(End { enabled: true, server: Some(id) });
+            self.ends.push(End { enabled: true, server: Some(id), former: None });
             EndId(self.ends.len() - 1)
         });
         (slot.server.as_ref().and_then(|server| server.owner()), enabled.then_some(bypass))
+    }
+
+    /// Returns the server name to which an end leads, or has led before it was deleted.
+    pub(crate) fn target(&self, end: EndId) -> Option<&Name> {
+        let End { server, former, .. } = self.ends[end.0];
+        server.or(former).map(|id| &self.slots[id.0].name)
     }
 
     /// Returns whether a route is still valid. Its end must be enabled, and the

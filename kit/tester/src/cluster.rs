@@ -105,8 +105,9 @@ impl<N: Node> Cluster<N> {
         n: usize,
         factory: impl Fn(Setup) -> N + Send + Sync + 'static,
     ) -> Self {
-        let names = (0..n).map(|i| Name::from(format!("{group}{i}"))).collect();
-        let (network, first_id) = (test_network.network().clone(), test_network.allocate_ids(n));
+        let names: Vec<_> = (0..n).map(|i| Name::from(format!("{group}{i}"))).collect();
+        let network = test_network.network().clone();
+        let first_id = test_network.allocate_ids(&names);
         let cluster = Cluster {
             test_network: test_network.clone(),
             wiring: Arc::new(Wiring::new(network, names, first_id)),

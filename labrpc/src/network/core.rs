@@ -9,6 +9,7 @@ use labrt::sync::Mutex;
 
 use crate::fault_plan::{Conditions, LOST_PER_MILLE};
 use crate::latency::Latency;
+use crate::name::Name;
 use crate::profile::Profile;
 use crate::topology::{EndId, Route, Topology};
 use crate::wire::Interceptor;
@@ -30,9 +31,17 @@ pub(crate) type WeakCore = Weak<Core>;
 pub(super) struct NetworkState {
     pub(super) conditions: Conditions,
     pub(super) topology: Topology,
-    /// Whether `cleanup` has closed the network. A closed network never opens
-    /// again.
-    pub(super) closed: bool,
+    /// This is set if the network is closed. A closed network never opens again.
+    pub(super) closed: Option<Survives>,
+}
+
+/// Says whether the thread of a call to this name survives a closed network.
+type Survives = Box<dyn Fn(&Name) -> bool + Send>;
+
+/// The network is closed.
+pub(crate) struct Closed {
+    /// Whether the call returns, instead of ending its thread.
+    pub(crate) returns: bool,
 }
 
 /// A request that the network has accepted.
@@ -56,7 +65,7 @@ impl Core {
             long_reordering: false,
             latency: Latency::default(),
         };
-        let state = NetworkState { conditions, topology: Topology::default(), closed: false };
+        let state = NetworkState { conditions, topology: Topology::default(), closed: None };
         Core {
             state: Mutex::new(state),
             interceptor: OnceLock::new(),
@@ -67,22 +76,22 @@ impl Core {
     }
 
     /// Accepts a request: counts it, and reads the network's settings once for
-    /// the whole call. Returns `None` if the network is closed.
-    pub(crate) fn accept(&self, end: EndId, bytes: u64) -> Option<Accepted> {
+    /// the whole call.
+    pub(crate) fn accept(&self, end: EndId, bytes: u64) -> Result<Accepted, Closed> {
         assert!(
             self.call_count() < self.most_calls.load(Relaxed),
             "the network has too many calls"
         );
         let mut state = self.state.lock();
-        if state.closed {
-            return None;
+        if let Some(survives) = &state.closed {
+            return Err(Closed { returns: state.topology.target(end).is_some_and(survives) });
         }
         let number = self.calls.fetch_add(1, Relaxed) + 1;
         self.bytes.fetch_add(bytes, Relaxed);
         let route = state.topology.route(end);
         let mut conditions = state.conditions;
         conditions.reliable &= !route.as_ref().is_some_and(|route| route.ingress.unreliable);
-        Some(Accepted { number, conditions, route })
+        Ok(Accepted { number, conditions, route })
     }
 
     /// Returns whether a reply on this route would still reach the caller.

@@ -112,6 +112,8 @@ impl Server for Process {
 pub(crate) struct RsmServer {
     rsm: Rsm<Counter>,
     counter: Counter,
+    /// The server's number in the run. The threads that a test's call starts belong to it.
+    id: Option<usize>,
 }
 
 impl RsmServer {
@@ -119,13 +121,13 @@ impl RsmServer {
     pub(crate) fn make(setup: Setup, max_raft_state: Option<usize>, counter: Counter) -> Self {
         let Setup { ends, me, persister, .. } = setup;
         let rsm = Rsm::make(ends, me, persister, max_raft_state, counter.clone());
-        RsmServer { rsm, counter }
+        RsmServer { rsm, counter, id: labrt::thread::server() }
     }
 }
 
 impl Server for RsmServer {
     fn submit(&self, op: Op) -> Option<u64> {
-        self.rsm.submit(&op).ok()
+        labrt::thread::on_behalf_of(self.id, || self.rsm.submit(&op).ok())
     }
 
     fn count(&self) -> u64 {

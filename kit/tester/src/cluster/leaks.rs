@@ -20,6 +20,9 @@ const SHUTDOWN_POLL: Duration = Duration::from_millis(5);
 /// What the check asks for, beyond the course.
 const RULE: &str = "ten seconds after `kill`, no thread holds the server";
 
+/// What the report says if it cannot name a thread.
+const NO_THREAD: &str = "a caller that has not returned or a cycle of `Arc`s may hold it";
+
 /// An object of a server that must be freed after the server is killed.
 pub(super) struct WatchedObject {
     pub(super) server: usize,
@@ -48,7 +51,7 @@ pub(super) fn wait_until_freed(
         }
         let mut holders = thread::describe_threads_of(first_id + server);
         if holders.is_empty() {
-            holders.push("a service or a timer still references it".to_owned());
+            holders.push(NO_THREAD.to_owned());
         }
         let message = format!(
             "server {server} (incarnation {incarnation}) is still there {SHUTDOWN_TIMEOUT:?} \

@@ -2,15 +2,20 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use labrpc::{ClientEnd, Name, Network, Profile};
-use labrt::Clock;
+use labrt::time::{self, Duration};
+use labrt::{Clock, thread};
 
 use crate::cluster::wiring::{Net, fresh_end};
 use crate::run::context::Context;
 use crate::run::options::RunOptions;
 use crate::run::outcome::Totals;
+use crate::run::shared::Shared;
+
+/// How long a server gets `None` from the servers of other clusters, after the network has closed.
+const GRACE: Duration = Duration::from_secs(2);
 
 /// The simulated network of a test, with one or several clusters.
 ///
@@ -20,8 +25,7 @@ use crate::run::outcome::Totals;
 /// [`Cluster::on`](crate::Cluster::on).
 ///
 /// A clone refers to the same test network. The network is closed when the last
-/// clone and the last cluster are dropped. A call that starts on a closed
-/// network never returns.
+/// clone and the last cluster are dropped. See [`close`](Self::close).
 #[derive(Clone, Debug)]
 pub struct TestNetwork(Arc<SharedNetwork>);
 
@@ -51,8 +55,26 @@ impl TestNetwork {
             bytes: counted.total_bytes(),
             ..Totals::default()
         });
-        let servers = AtomicUsize::new(0);
-        TestNetwork(Arc::new(SharedNetwork { network, servers, context: context.clone() }))
+        let shared = Arc::new(SharedNetwork {
+            network,
+            peers: Shared::default(),
+            is_closed: AtomicBool::new(false),
+            context: context.clone(),
+        });
+        // A server that still runs may hold a clone, with which it makes its ends.
+        let left_open = Arc::downgrade(&shared);
+        context.at_end(move || left_open.upgrade().into_iter().for_each(|shared| shared.close()));
+        TestNetwork(shared)
+    }
+
+    /// Closes the network: no new call reaches a server.
+    ///
+    /// The call of a client ends its thread. The call of a server returns `None`, so the server can
+    /// show that it ends its threads itself. There is one exception: a server may use the clerk of
+    /// another cluster, which never gives up. It is not the server's fault that this cluster has
+    /// gone, so after two seconds such a call ends its thread too.
+    pub fn close(&self) {
+        self.0.close();
     }
 
     /// The network, for settings that only some tests need.
@@ -68,9 +90,13 @@ impl TestNetwork {
         end
     }
 
-    /// Allocates consecutive ids for `n` servers, and returns the first id.
-    pub(crate) fn allocate_ids(&self, n: usize) -> usize {
-        self.0.servers.fetch_add(n, Relaxed)
+    /// Allocates consecutive ids for the servers of a cluster, and returns the first id.
+    pub(crate) fn allocate_ids(&self, names: &[Name]) -> usize {
+        self.0.peers.with(|peers| {
+            let first = peers.len();
+            peers.resize(first + names.len(), names.into());
+            first
+        })
     }
 
     /// The test.
@@ -82,9 +108,24 @@ impl TestNetwork {
 /// The state that all clones of a test network share.
 struct SharedNetwork {
     network: Network,
-    /// The number of allocated server ids.
-    servers: AtomicUsize,
+    /// For each server id, the names of the servers of its cluster.
+    peers: Shared<Vec<Arc<[Name]>>>,
+    is_closed: AtomicBool,
     context: Context,
+}
+
+impl SharedNetwork {
+    fn close(&self) {
+        if self.is_closed.swap(true, Relaxed) {
+            return;
+        }
+        let peers = self.peers.get();
+        let end_of_grace = time::peek() + GRACE;
+        self.network.cleanup_except(move |called| {
+            let of_caller = thread::server().and_then(|id| peers.get(id));
+            of_caller.is_some_and(|peers| peers.contains(called) || time::peek() < end_of_grace)
+        });
+    }
 }
 
 impl fmt::Debug for SharedNetwork {
@@ -98,7 +139,7 @@ impl Drop for SharedNetwork {
     /// simulated thread runs again.
     fn drop(&mut self) {
         if !(labrt::thread::panicking() && labrt::clock() == Clock::Virtual) {
-            self.network.cleanup();
+            self.close();
         }
     }
 }

@@ -8,6 +8,7 @@ mod bundles;
 mod cluster;
 mod counter;
 mod edits;
+mod endings;
 mod faults;
 mod kv;
 mod machines;

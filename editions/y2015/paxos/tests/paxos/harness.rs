@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use labrpc::Service;
-use labrt::thread::sleep;
+use labrt::thread::{on_behalf_of, sleep};
 use labrt::time::Duration;
 use paxos::{Fate, Paxos};
 use tester::{
@@ -44,7 +44,7 @@ pub(crate) trait Peer: Node {
 /// Makes the peers of this crate.
 pub(crate) fn reference() -> MakePeer {
     Factory::new(|Setup { ends, me, .. }: Setup, ()| -> Box<dyn Peer> {
-        Box::new(PaxosPeer(Paxos::make(ends, me)))
+        Box::new(PaxosPeer::new(Paxos::make(ends, me)))
     })
 }
 
@@ -60,15 +60,25 @@ trait Optional {
 impl Optional for Paxos {}
 
 /// A peer of this crate.
-pub(crate) struct PaxosPeer(pub(crate) Arc<Paxos>);
+pub(crate) struct PaxosPeer {
+    paxos: Arc<Paxos>,
+    /// The peer's number in the run. The threads that a test's call starts belong to it.
+    id: Option<usize>,
+}
+
+impl PaxosPeer {
+    pub(crate) fn new(paxos: Arc<Paxos>) -> Self {
+        PaxosPeer { paxos, id: labrt::thread::server() }
+    }
+}
 
 impl Node for PaxosPeer {
     fn services(&self) -> Vec<Service> {
-        vec![self.0.service()]
+        vec![self.paxos.service()]
     }
 
     fn kill(&self) {
-        self.0.kill();
+        self.paxos.kill();
     }
 
     /// Always false: Paxos has no leader.
@@ -77,33 +87,33 @@ impl Node for PaxosPeer {
     }
 
     fn watch(&self) -> Vec<Watch> {
-        vec![watch(&self.0)]
+        vec![watch(&self.paxos)]
     }
 
     fn describe(&self) -> Option<String> {
-        Some(self.0.describe()).filter(|description| !description.is_empty())
+        Some(self.paxos.describe()).filter(|description| !description.is_empty())
     }
 }
 
 impl Peer for PaxosPeer {
     fn start(&self, seq: u64, value: Bytes) {
-        self.0.start(seq, value);
+        on_behalf_of(self.id, || self.paxos.start(seq, value));
     }
 
     fn status(&self, seq: u64) -> Fate {
-        self.0.status(seq)
+        on_behalf_of(self.id, || self.paxos.status(seq))
     }
 
     fn done(&self, seq: u64) {
-        self.0.done(seq);
+        on_behalf_of(self.id, || self.paxos.done(seq));
     }
 
     fn max(&self) -> Option<u64> {
-        self.0.max()
+        on_behalf_of(self.id, || self.paxos.max())
     }
 
     fn min(&self) -> u64 {
-        self.0.min()
+        on_behalf_of(self.id, || self.paxos.min())
     }
 }
 

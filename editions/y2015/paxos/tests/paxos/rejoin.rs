@@ -17,7 +17,7 @@ const INSTANCES: u64 = 60;
 fn forgetful() -> MakePeer {
     Factory::new(|Setup { ends, me, incarnation, .. }: Setup, ()| -> Box<dyn Peer> {
         let saved = if incarnation == 1 { Saved::new() } else { Saved::lost() };
-        Box::new(PaxosPeer(Paxos::restore(ends, me, saved, ())))
+        Box::new(PaxosPeer::new(Paxos::restore(ends, me, saved, ())))
     })
 }
 

@@ -257,10 +257,10 @@ impl std::ops::Deref for Harness {
 }
 
 impl Drop for Harness {
-    /// Ends the calls of all threads, and stops all groups.
+    /// Closes the network, and stops all groups.
     fn drop(&mut self) {
         if !(thread::panicking() && labrt::clock() == labrt::Clock::Virtual) {
-            self.world.test_network.network().cleanup();
+            self.world.test_network.close();
             let groups = self.world.groups.lock().take();
             drop(groups);
         }

@@ -1,0 +1,93 @@
+//! At the end of a test, the calls of killed servers return `None`, as their skeletons promise.
+
+use std::sync::Arc;
+
+use labrpc::{ClientEnd, Service};
+use labrt::channel::unbounded;
+use labrt::thread::{go, sleep};
+use labrt::time::Duration;
+use tester::{ChildTest, Cluster, Context, Net, Node, Setup, TestNetwork, Watch, test, watch};
+
+/// A server with one thread, which holds it until its work is done.
+struct Worker(Arc<()>);
+
+impl Worker {
+    /// The work begins when the test has ended.
+    fn start(work: impl FnOnce() + Send + 'static) -> Self {
+        let server = Arc::new(());
+        let held = Arc::clone(&server);
+        go("worker", move || {
+            sleep(Duration::from_millis(500));
+            work();
+            drop(held);
+        });
+        Worker(server)
+    }
+}
+
+impl Node for Worker {
+    fn services(&self) -> Vec<Service> {
+        Vec::new()
+    }
+
+    fn kill(&self) {}
+
+    fn is_leader(&self) -> bool {
+        false
+    }
+
+    fn watch(&self) -> Vec<Watch> {
+        vec![watch(&self.0)]
+    }
+}
+
+fn ping(end: &ClientEnd) -> Option<()> {
+    end.call("Worker.Ping", &())
+}
+
+/// Calls on another thread, and waits for the result. The channel never disconnects.
+fn ping_in_parallel(end: ClientEnd) {
+    let (results_tx, results) = unbounded();
+    let sender = results_tx.clone();
+    go("call", move || sender.send(ping(&end)).unwrap());
+    assert_eq!(results.recv(), Ok(None));
+}
+
+fn retry_forever(end: ClientEnd) {
+    while ping(&end).is_none() {}
+}
+
+/// Starts and restarts a server whose work calls a peer.
+fn with_peer(ctx: &Context, work: fn(ClientEnd)) {
+    let make = move |mut setup: Setup| Worker::start(move || work(setup.ends.remove(1)));
+    Cluster::new(ctx, 2, Net::Reliable, make).restart(0);
+}
+
+/// Starts a server whose work calls another cluster. It keeps the network, as shardkv's does.
+fn with_stranger(ctx: &Context, work: fn(ClientEnd)) {
+    let network = TestNetwork::new(ctx, Net::Reliable);
+    let dialer = network.clone();
+    Cluster::on(&network, "group", 1, move |_| {
+        let dialer = dialer.clone();
+        Worker::start(move || work(dialer.dial("controller0")))
+    });
+}
+
+#[test]
+fn a_server_may_wait_for_its_calls_X() {
+    test("Test: a peer", |ctx| with_peer(ctx, ping_in_parallel));
+    test("Test: another cluster", |ctx| with_stranger(ctx, ping_in_parallel));
+}
+
+#[test]
+fn a_server_may_use_a_clerk_that_never_gives_up_X() {
+    test("Test", |ctx| with_stranger(ctx, retry_forever));
+}
+
+#[test]
+fn a_server_that_calls_its_peer_forever_fails_X() {
+    let run = || test("Test", |ctx| with_peer(ctx, retry_forever));
+    let Some(output) = ChildTest::new().run(run) else { return };
+    assert!(!output.passed());
+    output.assert_contains(&["server 0 (incarnation 1) is still there"]);
+}
