@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use printing::{escaped, escaped_name};
+use record::FailureKind;
 
 use super::options::Options;
 use super::paint::Paint;
@@ -181,6 +182,10 @@ impl<'a> Batch<'a> {
 
     /// Adds the outcome of a chunk to the results and keeps logs.
     fn record(&self, chunk: Chunk, outcome: &Outcome) {
+        let mut failures = outcome.runs.iter().filter_map(|run| run.failure.as_ref());
+        if chunk.seeds.count > 1 && failures.any(|it| it.finding.kind == FailureKind::Forged) {
+            return self.repeat_singly(chunk, outcome);
+        }
         let failed = outcome.runs.iter().any(|run| run.failure.is_some());
         if failed && self.options.until_fail {
             // End the batch before the rest of this chunk goes back to the plan.
@@ -198,13 +203,22 @@ impl<'a> Batch<'a> {
         outcome.discard();
     }
 
+    /// Hands a whole chunk back, because a damaged report does not tell which seed has damaged it.
+    fn repeat_singly(&self, chunk: Chunk, outcome: &Outcome) {
+        let mut state = self.state();
+        state.plan.set_regular(chunk.test, false);
+        state.plan.hand_back(chunk, 0, outcome.ended.wall);
+        self.handed_back.notify_all();
+        outcome.discard();
+    }
+
     /// Adds the runs of a chunk to the results. Returns the runs whose logs may be kept.
     fn count(&self, chunk: Chunk, outcome: &Outcome) -> Vec<FinishedRun> {
         let mut state = self.state();
         let runs = &outcome.runs;
         let failed = runs.iter().filter(|run| run.failure.is_some()).count() as u64;
         if outcome.is_regular {
-            state.plan.allow_batches(chunk.test);
+            state.plan.set_regular(chunk.test, true);
         }
         state.plan.hand_back(chunk, runs.len() as u64, outcome.ended.wall);
         state.left -= runs.len() as u64;

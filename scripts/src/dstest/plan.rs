@@ -139,9 +139,9 @@ impl Plan {
         size.min(queue.waiting().div_ceil(self.rules.workers)).max(1)
     }
 
-    /// Notes that a test [is regular](crate::runner::Outcome::is_regular).
-    pub(crate) fn allow_batches(&mut self, test: usize) {
-        self.queues[test].is_regular = true;
+    /// Notes whether a test [is regular](crate::runner::Outcome::is_regular).
+    pub(crate) fn set_regular(&mut self, test: usize, is_regular: bool) {
+        self.queues[test].is_regular = is_regular;
     }
 
     /// Takes a chunk back from a worker, which has run the first `ran` seeds.
@@ -192,7 +192,7 @@ mod tests {
     fn probe(plan: &mut Plan, milliseconds: u64) {
         let first = take(plan);
         assert_eq!(first.seeds, Seeds { start: 100, count: 1 });
-        plan.allow_batches(first.test);
+        plan.set_regular(first.test, true);
         plan.hand_back(first, 1, Duration::from_millis(milliseconds));
     }
 
