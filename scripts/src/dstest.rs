@@ -61,6 +61,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail};
 use batch::Batch;
+use handout::edition::is_of_other_years;
 use options::{Options, Subcommands};
 use paint::Paint;
 use printing::escaped_name;
@@ -129,7 +130,7 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode> {
     let years = Years::new(metadata.year(), options.year);
     let is_release = |count| options.is_release(count);
     let tests = packages::build(&options.tests, years, &mut workspace, &metadata, is_release)?;
-    let tests = without_ignored(options, names::select(&options.tests, years, &tests)?)?;
+    let tests = without_ignored(options, years, names::select(&options.tests, years, &tests)?)?;
     files.check()?;
     let stop = Stop::on_signals()?;
     let mut runner = Runner::new(options.clock(), options.timeout(), stop.clone())
@@ -155,8 +156,11 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode> {
 }
 
 /// Leaves out the tests that `cargo test` would not run either, and says so.
-fn without_ignored(options: &Options, tests: Vec<Test>) -> Result<Vec<Test>> {
-    let (kept, left_out): (Vec<_>, Vec<_>) = tests.into_iter().partition(|test| options.runs(test));
+fn without_ignored(options: &Options, years: Years, tests: Vec<Test>) -> Result<Vec<Test>> {
+    // Only a name that asks for the tests of other years selects them.
+    let is_asked_for = |test: &Test| years.has_lab(&test.package) && is_of_other_years(test.name());
+    let runs = |test: &Test| options.runs(test) || is_asked_for(test);
+    let (kept, left_out): (Vec<_>, Vec<_>) = tests.into_iter().partition(runs);
     let ignored = Vec::from_iter(left_out.iter().filter(|test| test.is_ignored).map(Test::name));
     let note = format!("ignored: {}; --include-ignored runs them", ignored.join(", "));
     match (kept.is_empty(), ignored.is_empty()) {

@@ -11,8 +11,8 @@ use crate::course::{FOLDERS_OF_YEARS, Lab, includes};
 pub use crate::item::Item;
 use crate::names::{Modules, Names};
 use crate::{
-    checkout, class, facades, git, links, lists, manifest, originals, packages, pages, settings,
-    sources,
+    checkout, class, facades, git, links, lists, manifest, originals, other_years, packages, pages,
+    settings, sources,
 };
 
 /// The files in the top folder of the kit that a handout also contains.
@@ -164,6 +164,9 @@ impl Handout {
                 }
                 Err(error) => error.into_bytes(),
             };
+            if self.lab_of(&path).is_some() && !is_students && path.ends_with("main.rs") {
+                items.push(settings::unformatted(&self.renamed(&path)));
+            }
             items.push(Item { path: self.renamed(&path), contents, is_students, is_program });
         }
         let of_kit = manifest::read(&kit.join("Cargo.toml"))?;
@@ -311,7 +314,7 @@ impl Handout {
             packages::lab(manifest::parse(path, &names.in_prose(modules, &text))?, for_tests)
         } else if path.starts_with(Path::new(lab.package).join("tests")) {
             let module = path.file_stem().unwrap_or_default().to_string_lossy();
-            without_kit_checks(&names.in_tests(&module, &text))
+            other_years::ignore(path, &without_kit_checks(&names.in_tests(&module, &text)))
         } else {
             without_kit_checks(&names.in_prose(modules, &text))
         })

@@ -8,6 +8,12 @@ use crate::course::{COURSE, Entry, Lab, Part, includes, leaf, split};
 /// digit, so the filter of no part selects it.
 pub const OTHER: &str = "OTHER";
 
+/// Returns whether a test in a workspace is one that only other years had.
+pub fn is_of_other_years(name: &str) -> bool {
+    let last = split(name).1;
+    last == OTHER || last.len() == 4 && last.parse().is_ok_and(|year: u16| year >= 2013)
+}
+
 impl Edition {
     /// Returns the edition of a year, or an error that lists the years.
     pub fn of(year: u16) -> Result<&'static Self, String> {

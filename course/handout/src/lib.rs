@@ -24,6 +24,7 @@
 //! | `pages` | the markers in the Markdown files |
 //! | `lists` | the parts in the README and the workflow, the chapters in the book |
 //! | `sources` | finds the tests in source files |
+//! | `other_years` | marks the tests that run only on request |
 //! | `contents` | which file of the kit goes where |
 //! | `checkout` | line ends and permissions |
 //! | `links` | the links in the Markdown files |
@@ -53,6 +54,7 @@ pub mod manifest;
 mod names;
 mod options;
 pub mod originals;
+mod other_years;
 mod packages;
 mod pages;
 mod readme;

@@ -80,6 +80,14 @@ pub(crate) fn aliases(kit: &Path) -> Result<Item, String> {
     Ok(Item { path: CONFIGURATION.into(), contents, is_students: true, is_program: false })
 }
 
+/// Returns the file that keeps `cargo fmt` away from the test program with this `main.rs`.
+pub(crate) fn unformatted(main: &Path) -> Item {
+    let text = "# These files belong to the course, and an update refuses to replace changed ones.\n\
+                disable_all_formatting = true\n";
+    let path = main.with_file_name("rustfmt.toml");
+    Item { path, contents: text.into(), is_students: false, is_program: false }
+}
+
 /// Adds the crate `log` to the manifest of a lab.
 pub(crate) fn add_log(lab: &mut DocumentMut) {
     add(lab, "dependencies", "log", &manifest::from_workspace());

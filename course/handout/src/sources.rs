@@ -54,8 +54,11 @@ fn is_in_name(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
-/// Returns the name with which a text begins.
+/// Returns the name with which a text begins, perhaps after an attribute.
 fn first_name(text: &str) -> Option<&str> {
+    let after_attribute =
+        text.trim_start().strip_prefix("#[").and_then(|text| text.split_once(']'));
+    let text = after_attribute.map_or(text, |(_, rest)| rest);
     text.trim_start().split(|c| !is_in_name(c)).next().filter(|name| !name.is_empty())
 }
 

@@ -30,9 +30,9 @@ pub(crate) const PART_A: Generic =
 
 /// Defines a generic test with these parameters.
 macro_rules! generic_test {
-    ($name:ident, $parameters:expr) => {
+    ($(#[$attribute:meta])* $name:ident, $parameters:expr) => {
         tester::lab_test!(
-            $name,
+            $(#[$attribute])* $name,
             $parameters.title(),
             |ctx, make| $crate::harness::generic(ctx, make, &$parameters),
             $crate::harness::reference()

@@ -119,10 +119,10 @@ tester::lab_test!(
 
 /// Defines a generic test of part B, and its form of 2016 to 2018.
 macro_rules! generic_tests {
-    ($name:ident, $until_2018:ident, $parameters:expr) => {
-        generic_test!($name, $parameters);
+    ($(#[$attribute:meta])* $name:ident, $(#[$its:meta])* $until_2018:ident, $parameters:expr) => {
+        generic_test!($(#[$attribute])* $name, $parameters);
         tester::lab_test!(
-            $until_2018,
+            $(#[$its])* $until_2018,
             $parameters.title(),
             |ctx, make| generic_until_2018(ctx, make, &$parameters),
             reference()

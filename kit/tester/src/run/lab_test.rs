@@ -23,13 +23,31 @@ use crate::run::context::Context;
 /// For a test with parameters, the body can be a closure. An optional last
 /// argument names the function that runs the test, such as
 /// [`test_alone`](crate::test_alone); the default is [`test`](crate::test()).
+///
+/// Attributes such as `#[ignore]` may stand before the name. After the name, a torture test has
+/// the [rules that it checks](Context::checks_rules), as in `rules = "paxos:1,4"`.
 #[macro_export]
 macro_rules! lab_test {
-    ($name:ident, $title:expr, $body:expr, $factory:expr $(,)?) => {
-        $crate::lab_test!($name, $title, $body, $factory, $crate::test);
+    ($(#[$attribute:meta])* $name:ident, rules = $rules:literal, $title:expr, $body:expr,
+        $factory:expr $(, $run:path)? $(,)?) => {
+        $crate::lab_test!(
+            $(#[$attribute])* $name,
+            $title,
+            |ctx, make| {
+                ctx.checks_rules($rules);
+                $crate::run_body(ctx, $body, make)
+            },
+            $factory
+            $(, $run)?
+        );
     };
-    ($name:ident, $title:expr, $body:expr, $factory:expr, $run:path $(,)?) => {
+    ($(#[$attribute:meta])* $name:ident, $title:expr, $body:expr, $factory:expr $(,)?) => {
+        $crate::lab_test!($(#[$attribute])* $name, $title, $body, $factory, $crate::test);
+    };
+    ($(#[$attribute:meta])* $name:ident, $title:expr, $body:expr, $factory:expr,
+        $run:path $(,)?) => {
         #[test]
+        $(#[$attribute])*
         fn $name() {
             $run(&$title, |ctx| $crate::run_body(ctx, $body, $factory));
         }

@@ -1,5 +1,6 @@
 //! The name of a test, and the command that repeats it.
 
+use std::ffi::OsString;
 use std::path::Path;
 
 use labrt::Clock;
@@ -80,11 +81,14 @@ impl TestName {
     /// Returns the command that runs this test of a test binary.
     fn command(&self, program: &Path, knows_package: bool) -> String {
         let Self { package, path, .. } = self;
+        let is_flag =
+            |argument: OsString| argument == "--ignored" || argument == "--include-ignored";
+        let ignored = if std::env::args_os().any(is_flag) { " --include-ignored" } else { "" };
         if !knows_package {
             // The name of the binary does not tell the package: several packages compile the
             // tests of Raft, each with another Raft.
             let program = printing::shell_quoted(program.as_os_str().as_encoded_bytes());
-            return format!("{program} {path} --exact --nocapture");
+            return format!("{program} {path} --exact{ignored} --nocapture");
         }
         // Keep the profile, because it decides whether an arithmetic
         // overflow panics.
@@ -95,7 +99,7 @@ impl TestName {
         let binary = file.rsplit_once('-').filter(|_| package.ends_with("-tests"));
         let binary = binary.map(|(name, _hash)| format!(" --test {}", name.replace('_', "-")));
         let binary = binary.unwrap_or_default();
-        format!("cargo test{profile} -p {package}{binary} {path} -- --exact --nocapture")
+        format!("cargo test{profile} -p {package}{binary} {path} -- --exact{ignored} --nocapture")
     }
 }
 

@@ -166,9 +166,9 @@ fn unreliable(ctx: &Context, make: MakeServer, edition: Edition) {
 
 /// Defines the test of an edition.
 macro_rules! edition_test {
-    ($name:ident, $title:literal, $body:ident, $edition:ident) => {
+    ($(#[$attribute:meta])* $name:ident, $title:literal, $body:ident, $edition:ident) => {
         tester::lab_test!(
-            $name,
+            $(#[$attribute])* $name,
             $title,
             |ctx, make| $body(ctx, make, Edition::$edition),
             reference()

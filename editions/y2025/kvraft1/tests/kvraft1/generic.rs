@@ -114,9 +114,9 @@ impl Generic {
 
 /// Defines a generic test with these parameters.
 macro_rules! generic_test {
-    ($name:ident, $parameters:expr) => {
+    ($(#[$attribute:meta])* $name:ident, $parameters:expr) => {
         tester::lab_test!(
-            $name,
+            $(#[$attribute])* $name,
             $parameters.title(),
             |ctx, make| $parameters.run(ctx, make),
             $crate::harness::reference()

@@ -132,9 +132,9 @@ fn use_alone(client: &Client<Clerk>, number: usize) {
 
 /// Defines a test with this number of clients.
 macro_rules! lock_clients_test {
-    ($name:ident, $clients:literal, $net:expr) => {
+    ($(#[$attribute:meta])* $name:ident, $clients:literal, $net:expr) => {
         tester::lab_test!(
-            $name,
+            $(#[$attribute])* $name,
             concat!("Test: ", $clients, " lock clients"),
             |ctx, make| lock_clients(ctx, make, $clients, $net),
             reference()

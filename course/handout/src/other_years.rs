@@ -1,0 +1,49 @@
+//! Makes the tests of other years run only on request. A student's code need not pass them.
+
+use std::path::Path;
+
+use crate::course::leaf;
+use crate::edition::is_of_other_years;
+use crate::sources;
+
+/// [`sources::tests_of`] splits at commas, so the reason has none.
+const IGNORE: &str = r#"#[ignore = "a test of other years: add `-- --ignored` to run it"] "#;
+
+/// Marks these tests in a file, which already has the names of its year.
+pub(crate) fn ignore(file: &Path, text: &str) -> String {
+    let tests = sources::tests_of(file, text);
+    let names = tests.iter().map(|test| leaf(test)).filter(|name| is_of_other_years(name));
+    names.fold(text.to_owned(), |mut text, name| {
+        let start = definition(&text, name).expect("the file defines the test");
+        text.insert_str(start, IGNORE);
+        text
+    })
+}
+
+/// Returns where the function with this name begins, or the argument of a macro.
+fn definition(text: &str, name: &str) -> Option<usize> {
+    let is_argument = |&start: &usize| {
+        let (before, after) = (&text[..start], &text[start + name.len()..]);
+        before.trim_end().ends_with(['(', ',']) && after.starts_with(',')
+    };
+    let argument = || text.match_indices(name).map(|(start, _)| start).find(is_argument);
+    text.find(&format!("#[test]\nfn {name}(")).or_else(argument)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_definitions_of_other_years_get_the_attribute() {
+        let marked = "// a_OTHER, b_2013\n@#[test]\nfn a_OTHER() {}\nlab_test!(c_2B, \"\");\n\
+                      both!(\n    @ab_2013,\n    @b_2013,\n    1\n);\n";
+        let file = Path::new("a.rs");
+        let ignored = ignore(file, &marked.replace('@', ""));
+        assert_eq!(ignored, marked.replace('@', IGNORE));
+        assert_eq!(
+            sources::tests_of(file, &ignored),
+            ["a::a_OTHER", "a::c_2B", "a::ab_2013", "a::b_2013"]
+        );
+    }
+}
