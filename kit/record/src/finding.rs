@@ -121,6 +121,26 @@ pub struct Finding {
     /// The names of the causes that the test has proved, such as `persistence`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub causes: Vec<String>,
+    /// The rules that the test checks.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub rules: Vec<Rule>,
+}
+
+/// A numbered rule of a lab.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Rule {
+    /// The name of a page in `book/src/labs`, such as `raft-2a`.
+    pub chapter: String,
+    /// The number in the list of that page.
+    pub number: u32,
+}
+
+impl Rule {
+    /// Names a rule.
+    pub fn new(chapter: &str, number: u32) -> Self {
+        Rule { chapter: chapter.to_owned(), number }
+    }
 }
 
 /// Each method but the first adds the witness of its name. A number may have any integer type;

@@ -6,6 +6,7 @@ use labrt::{Backtrace, Clock, Failure};
 use record::FailureKind;
 
 use crate::report::slips::{self, Slips};
+use crate::rules::chapter;
 use crate::run::outcome::Outcome;
 
 /// Returns the failure report: the failure and what explains it, the state of the
@@ -27,11 +28,13 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
         .location
         .as_ref()
         .map(|location| format!("at {location}") + &callers.collect::<String>());
+    let rules = chapter::lines(&outcome.finding.rules);
     let lines = (slips.of_machine.iter().flat_map(|slip| slip.lines()))
         .chain([first])
         .chain(outcome.run.notes.iter().flat_map(|note| note.lines()))
         .chain(details.lines())
         .chain(location.as_deref())
+        .chain(rules.iter().map(String::as_str))
         .chain(slips.of_habit.iter().flat_map(|slip| slip.lines()))
         .chain(outcome.descriptions.iter().flat_map(|description| description.lines()));
     for line in lines {

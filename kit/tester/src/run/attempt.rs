@@ -187,6 +187,10 @@ fn outcome(
     }
     let mut finding = finding.unwrap_or_default();
     finding.causes = context.causes();
+    // All tests check that a killed server ends, and that report names its rule itself.
+    if finding.kind != FailureKind::OutlivesKill {
+        finding.rules = context.rules();
+    }
     let failed = run.result.is_err();
     if failed {
         run.notes.splice(..0, context.take_explanations());

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use labrt::Failure;
 use labrt::thread::{Builder, JoinHandle, Process};
 use labrt::time::{Duration, Instant};
-use record::{FailureKind, Finding};
+use record::{FailureKind, Finding, Rule};
 
 use crate::faults::Faults;
 use crate::faults::coverage::Coverage;
@@ -69,6 +69,7 @@ struct RunState {
     limit: Shared<Option<Duration>>,
     failure: Shared<Option<(Failure, Finding)>>,
     causes: Shared<Vec<String>>,
+    rules: Shared<Vec<Rule>>,
     counters: Shared<Vec<Counter>>,
     states: Shared<Vec<StateOf>>,
     ops: Arc<AtomicU64>,
@@ -374,8 +375,23 @@ impl Context {
         self.0.descriptions.with(|descriptions| descriptions.push(Box::new(description)));
     }
 
-    /// Makes the failure report say that this test asks for more than the course does.
-    /// `rule` is one of the rules in the lab's chapter of the handbook.
+    /// Names the numbered rules that this test checks, as in `raft-2a:1,4 raft-2b:3`. Before each
+    /// colon stands a chapter in `book/src/labs`. The report of a failure prints the rules.
+    ///
+    /// # Panics
+    ///
+    /// If the list has another form.
+    pub fn checks_rules(&self, list: &str) {
+        let named = crate::rules::chapter::parse(list);
+        self.0.rules.with(|rules| rules.extend(named));
+    }
+
+    /// The rules that [`checks_rules`](Self::checks_rules) has got.
+    pub(crate) fn rules(&self) -> Vec<Rule> {
+        self.0.rules.get()
+    }
+
+    /// Makes the failure report say what this run asks for beyond the course.
     pub fn asks_more(&self, rule: &'static str) {
         self.describe(move || format!("note: this test asks for more than the course: {rule}"));
     }

@@ -1,0 +1,3 @@
+//! The numbered rules of the labs.
+
+pub(crate) mod chapter;

@@ -1,0 +1,128 @@
+//! The rules in the chapters of the handbook. A test has only their numbers, so that each rule
+//! is written once.
+
+use std::path::{Path, PathBuf};
+
+use record::Rule;
+
+/// The folder of the chapters, below the root of a workspace.
+const CHAPTERS: &str = "book/src/labs";
+
+/// Returns the rules of a list such as `raft-2a:1,4 raft-2b:3`.
+///
+/// # Panics
+///
+/// If the list has another form.
+pub(crate) fn parse(list: &str) -> Vec<Rule> {
+    let of_chapter = |item: &str| -> Option<Vec<Rule>> {
+        let (chapter, numbers) = item.split_once(':')?;
+        numbers.split(',').map(|number| Some(Rule::new(chapter, number.parse().ok()?))).collect()
+    };
+    let rules: Option<Vec<_>> = list.split_whitespace().map(of_chapter).collect();
+    rules
+        .unwrap_or_else(|| panic!("{list:?} is not a list of rules, such as \"paxos:1,4\""))
+        .concat()
+}
+
+/// Returns the lines of a report that name these rules. Without the handbook, as in a grader's
+/// sandbox, they have only the numbers.
+pub(crate) fn lines(rules: &[Rule]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for of_chapter in rules.chunk_by(|a, b| a.chapter == b.chapter) {
+        lines.push(format!("this test checks these rules of {}:", page(&of_chapter[0]).display()));
+        for rule in of_chapter {
+            let text = text(rule).unwrap_or_default();
+            lines.push(format!("  {}. {text}", rule.number).trim_end().to_owned());
+        }
+    }
+    lines
+}
+
+/// Returns the text of a rule, if a folder above the running test has its chapter.
+pub(crate) fn text(rule: &Rule) -> Option<String> {
+    let here = std::env::current_dir().ok()?;
+    let read = |root: &Path| std::fs::read_to_string(root.join(page(rule))).ok();
+    item(&here.ancestors().find_map(read)?, rule.number)
+}
+
+fn page(rule: &Rule) -> PathBuf {
+    format!("{CHAPTERS}/{}.md", rule.chapter).into()
+}
+
+/// Returns an item of a chapter's list of rules, as one line of plain text.
+fn item(chapter: &str, number: u32) -> Option<String> {
+    let label = format!("{number}. ");
+    let section = chapter.lines().skip_while(|line| *line != "## The rules").skip(1);
+    let section = section.take_while(|line| !line.starts_with("## "));
+    let mut lines = section.skip_while(|line| !line.starts_with(&label));
+    let first = &lines.next()?[label.len()..];
+    let more = lines.take_while(|line| line.starts_with(' ')).map(str::trim);
+    Some(without_links(&Vec::from_iter([first].into_iter().chain(more)).join(" ")))
+}
+
+/// Replaces each `[text](address)` with its text.
+fn without_links(markdown: &str) -> String {
+    let link = markdown.split_once("](").and_then(|(before, after)| {
+        let (before, text) = before.rsplit_once('[')?;
+        Some(format!("{before}{text}{}", without_links(after.split_once(')')?.1)))
+    });
+    link.unwrap_or_else(|| markdown.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_item_is_one_line_of_its_section() {
+        let chapter = "1. Read.\n## The rules\n\n1. Vote\n   *once*.\n10. See [a](b) and [c](d).\n\n\
+                       Text.\n## Questions\n2. Why?\n";
+        assert_eq!(item(chapter, 1).as_deref(), Some("Vote *once*."));
+        assert_eq!(item(chapter, 10).as_deref(), Some("See a and c."));
+        assert_eq!(item(chapter, 2), None);
+    }
+
+    #[test]
+    fn without_its_chapter_a_rule_has_only_its_number() {
+        let expected = ["this test checks these rules of book/src/labs/none.md:", "  3.", "  12."];
+        assert_eq!(lines(&parse("none:3,12")), expected);
+    }
+
+    /// Calls `visit` with each Rust file in the tests of the labs.
+    fn for_tests(folder: &Path, visit: &mut impl FnMut(&Path, &str)) {
+        const NO_LABS: [&str; 6] = ["kit", "course", "scripts", "labrpc", "target", ".git"];
+        for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+            let is_test = path.iter().any(|name| name == "tests");
+            if path.is_dir() && !NO_LABS.iter().any(|name| path.ends_with(name)) {
+                for_tests(&path, visit);
+            } else if is_test && path.extension().is_some_and(|extension| extension == "rs") {
+                visit(&path, &std::fs::read_to_string(&path).unwrap());
+            }
+        }
+    }
+
+    /// Returns the list of rules in the code between the names of two tests.
+    fn list_after_name(code: &str) -> Option<&str> {
+        let (_, list) = code.split_once("rules = \"").or(code.split_once("checks_rules(\""))?;
+        list.split('"').next()
+    }
+
+    #[test]
+    fn each_torture_test_names_rules_that_its_chapter_has() {
+        let (mut tests, mut faults) = (0, Vec::new());
+        for_tests(Path::new("../.."), &mut |path, source| {
+            let pieces = Vec::from_iter(source.split("_X"));
+            for pair in pieces.windows(2).filter(|pair| pair[1].starts_with([',', '('])) {
+                let name = pair[0].rsplit([' ', '(']).next().unwrap();
+                let test = format!("{}: {name}_X", path.display());
+                let rules = parse(list_after_name(pair[1]).unwrap_or_default());
+                faults.extend(rules.is_empty().then(|| format!("{test} names no rule")));
+                let lacking = rules.iter().filter(|rule| text(rule).is_none());
+                faults.extend(lacking.map(|rule| format!("{test}: no chapter has {rule:?}")));
+                tests += 1;
+            }
+        });
+        assert!(tests > 100, "the search has found only {tests} tests");
+        assert!(faults.is_empty(), "{}", faults.join("\n"));
+    }
+}
