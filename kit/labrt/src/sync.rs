@@ -25,6 +25,7 @@ use std::panic::Location;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
+use crate::cause::{Cause, Waiter};
 use crate::real::{self, activity};
 use crate::sim::{self, Awaited, LastUser, Sim, ThreadOperation};
 
@@ -256,11 +257,14 @@ impl LockState {
     /// this panic, the timers of other threads could delay the deadlock report.
     #[track_caller]
     fn record_wait(&self, sim: &Sim, operation: ThreadOperation) {
-        if let Some((holder, taken_at)) = self.holder.get() {
-            assert!(
-                operation != ThreadOperation::Lock || holder != sim.current_serial(),
+        if let Some((holder, taken_at)) = self.holder.get()
+            && operation == ThreadOperation::Lock
+            && holder == sim.current_serial()
+        {
+            let text = format!("{} waits for a lock at {}", sim.label(), Location::caller());
+            Cause::Deadlock(vec![Waiter { server: sim.server(), text }]).raise(format!(
                 "deadlock: this thread locks a mutex that it already holds (taken at {taken_at})"
-            );
+            ));
         }
         sim.record_wait(Awaited::new(&self.holder, operation));
     }
