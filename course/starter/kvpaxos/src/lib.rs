@@ -33,7 +33,7 @@
 //! * A server that was cut off has missed decisions. If it proposes something for an instance
 //!   that is decided already, Paxos tells it the decision.
 //! * To wait for a decision, call `status` again and again. Wait 10 ms before the second
-//!   call, and double the pause each time.
+//!   call, and double the pause up to 100 ms. Stop waiting when the server is killed.
 //!
 //! # What the tests need
 //!

@@ -27,7 +27,7 @@
 //!   the coordinator gives the task to another worker. It must not do so earlier.
 //! * No program may read an incomplete file. Write each file under a temporary name,
 //!   and rename it when it is complete. The temporary name must not begin with
-//!   `mr-out`.
+//!   `mr-out`. For the tests `_X`, let the coordinator rename the outputs: see the handbook.
 //! * Workers exit when the job is done, and not before. A call that returns `None` means
 //!   that the coordinator has exited, so the job is done.
 //!

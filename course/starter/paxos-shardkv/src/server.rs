@@ -24,7 +24,7 @@ pub struct ShardKv {
     me: usize,
     gid: u64,
     paxos: Arc<Paxos>,
-    /// Returns the configurations: `self.masters.query(Some(num))`.
+    /// Returns the configurations: `self.masters.query(Some(num))`. Do not hold the lock meanwhile.
     masters: paxos_shardmaster::Clerk,
     /// Connects to a server of another group. For example, to call its `get`:
     /// `KvClient::new((self.make_end)(name)).get(&args)`.

@@ -118,7 +118,7 @@ impl Paxos {
     /// the result is `true`.
     pub fn kill(&self) {
         self.dead.store(true, Ordering::Relaxed);
-        // Your code here, if any: wake your threads that wait for something.
+        // Your code here, if any: wake your threads. Lock the state before you notify a `Condvar`.
     }
 
     /// Returns whether the peer was killed.

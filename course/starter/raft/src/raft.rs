@@ -142,7 +142,7 @@ impl Raft {
     /// when the result is `true`. In Go: `Kill`.
     pub fn kill(&self) {
         self.dead.store(true, Ordering::Relaxed);
-        // Your code here, if any: wake your threads that wait for something.
+        // Your code here, if any: wake your threads. Lock the state before you notify a `Condvar`.
     }
 
     /// Returns whether the server was killed.

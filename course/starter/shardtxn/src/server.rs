@@ -34,7 +34,7 @@ pub struct ShardTxn {
     /// The size of Raft's saved state, in bytes, at which the server must take a
     /// snapshot. `None`: never.
     max_raft_state: Option<usize>,
-    /// Returns the configurations: `self.ctrler.query(Some(num))`.
+    /// Returns the configurations: `self.ctrler.query(Some(num))`. Do not hold the lock meanwhile.
     ctrler: shardctrler::Clerk,
     /// Connects to a server of another group. For example, to call its `get`:
     /// `KvClient::new((self.make_end)(name)).get(&args)`.

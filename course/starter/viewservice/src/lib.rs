@@ -19,7 +19,7 @@
 //!
 //! * The first server that pings becomes the primary of view 1.
 //! * A server is dead if it has not pinged for [`DEAD_PINGS`] intervals. It has lost its
-//!   data if it pings with the number 0.
+//!   data if it pings with 0 after a ping with a higher number.
 //! * A new view begins if the primary or the backup is dead or has lost its data. It also
 //!   begins if there is no backup, and another server pings.
 //! * Only the primary or the backup of a view can become the primary of the next view.
