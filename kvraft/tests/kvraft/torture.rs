@@ -15,21 +15,30 @@ fn walk(ctx: &Context, make: MakeServer, limits: &[Option<usize>]) {
     random_walk(ctx, ROUNDS, move |setup, _| make.make(setup, limit), clerk);
 }
 
-tester::lab_test!(walk_X, "Test: random faults", |ctx, make| walk(ctx, make, &[None]), reference());
+tester::lab_test!(
+    walk_X,
+    rules = "kvraft:3,7,9,13",
+    "Test: random faults",
+    |ctx, make| walk(ctx, make, &[None]),
+    reference()
+);
 tester::lab_test!(
     walk_with_snapshots_X,
+    rules = "kvraft:6,3,9,13",
     "Test: random faults, snapshots",
     |ctx, make| walk(ctx, make, &[Some(1), Some(150), Some(1000)]),
     reference()
 );
 tester::lab_test!(
     crowd_X,
+    rules = "kvraft:9,13",
     "Test: late requests among many clients",
     |ctx, make| crowd(&harness(ctx, make, Amount::Servers.up_to(3), Net::Reliable, None)),
     reference()
 );
 tester::lab_test!(
     sizes_X,
+    rules = "kvraft:12,13",
     "Test: many keys, large values, odd texts",
     |ctx, make| {
         let h = harness(ctx, make, Amount::Servers.up_to(3), Net::Reliable, Some(20_000));
@@ -39,6 +48,7 @@ tester::lab_test!(
 );
 tester::lab_test!(
     twins_X,
+    rules = "kvraft:4,3",
     "Test: new clients of two leaders",
     |ctx, make| harness(ctx, make, 3, Net::Reliable, None).check_twins(),
     reference()

@@ -31,16 +31,24 @@ fn walk(ctx: &Context, make: MakeServer) {
     harness(ctx, make, Net::Reliable).walk(4, Crashes::Never);
 }
 
-tester::lab_test!(walk_X, "Test: random faults", walk, reference());
+tester::lab_test!(walk_X, rules = "kvsrv:3,5,11,10", "Test: random faults", walk, reference());
 tester::lab_test!(
     sizes_X,
+    rules = "kvsrv:9,10",
     "Test: many keys, large values, odd texts",
     |ctx, make| harness(ctx, make, Net::Reliable).check_sizes(Crashes::Never),
     reference()
 );
-tester::lab_test!(shared_keys_X, "Test: shared keys, late requests", shared_keys, reference());
+tester::lab_test!(
+    shared_keys_X,
+    rules = "kvsrv:5,4,11",
+    "Test: shared keys, late requests",
+    shared_keys,
+    reference()
+);
 tester::lab_test!(
     crowd_X,
+    rules = "kvsrv:5,10",
     "Test: late requests among many clients",
     |ctx, make| crowd(&harness(ctx, make, Net::Reliable)),
     reference()

@@ -33,6 +33,7 @@ fn output_survives(context: &Context, app: &str) {
 #[test]
 fn word_count_survives_kill_9_X() {
     tester::test_in_real_time("Test (X): word count survives kill -9", |context| {
+        context.checks_rules("mapreduce:4,5,6,12");
         output_survives(context, "wc");
     });
 }
@@ -40,6 +41,7 @@ fn word_count_survives_kill_9_X() {
 #[test]
 fn indexer_survives_kill_9_X() {
     tester::test_in_real_time("Test (X): indexer survives kill -9", |context| {
+        context.checks_rules("mapreduce:4,5,6,12");
         output_survives(context, "indexer");
     });
 }

@@ -19,9 +19,6 @@ use crate::processes::{Ended, LIMIT, Place, Process};
 /// inputs, so jobs with different inputs have different outputs.
 pub(crate) const APP: &str = "straggler";
 
-/// What these tests ask for, and the course does not.
-pub(crate) const RULE: &str = "reports and files of an earlier job's workers must not count";
-
 /// The number of inputs of a job, which is also the number of its keys.
 pub(crate) const TASKS: usize = 4;
 
@@ -36,6 +33,21 @@ pub(crate) enum OldWorkers {
     /// The workers are stopped before the job is killed, and continue when the next
     /// job has ended.
     StoppedForLong,
+}
+
+impl OldWorkers {
+    /// Says what the workers did, for the report of a failure.
+    fn story(self) -> &'static str {
+        match self {
+            OldWorkers::Alive => "the workers of a killed job continued during the next job",
+            OldWorkers::Stopped => {
+                "the workers of a killed job were stopped, and continued during the next job"
+            }
+            OldWorkers::StoppedForLong => {
+                "the workers of a killed job were stopped, and continued after the next job"
+            }
+        }
+    }
 }
 
 /// Sleeps for a random time below `milliseconds`.
@@ -125,10 +137,11 @@ pub(crate) fn next_job_is_right(old_workers: OldWorkers) -> Vec<Ended> {
         workers.into_iter().map(|worker| worker.end_within(LIMIT)).collect()
     };
     let (old_ones, mine) = (end(workers), end(mine));
+    let story = old_workers.story();
     ensure!(
         has_ended,
         NoProgress { waiting: "the second job" },
-        "{old_workers:?}: the second job still runs; its workers: {mine:?}"
+        "the next job does not end\n{story}\nthe new workers: {mine:?}"
     );
     second.end_within(LIMIT).assert_success("mrcoordinator");
     let expected = Ok(expected(new));
@@ -136,13 +149,14 @@ pub(crate) fn next_job_is_right(old_workers: OldWorkers) -> Vec<Ended> {
         output,
         expected,
         WrongResult,
-        "{old_workers:?}, when the coordinator ended: {old_ones:?}"
+        "the output of the next job is wrong when its coordinator ends\n{story}\n\
+         the old workers: {old_ones:?}"
     );
     ensure_eq!(
         place.read_output(),
         expected,
         WrongResult,
-        "{old_workers:?}, when all workers had ended"
+        "a worker changed the output of the next job after its coordinator had ended\n{story}"
     );
     old_ones
 }
@@ -150,7 +164,7 @@ pub(crate) fn next_job_is_right(old_workers: OldWorkers) -> Vec<Ended> {
 #[test]
 fn old_workers_do_not_affect_the_next_job_X() {
     tester::test_in_real_time("Test (X): old workers do not affect the next job", |ctx| {
-        ctx.asks_more(RULE);
+        ctx.checks_rules("mapreduce:9,12");
         next_job_is_right(OldWorkers::Alive);
     });
 }
@@ -158,7 +172,7 @@ fn old_workers_do_not_affect_the_next_job_X() {
 #[test]
 fn stopped_workers_do_not_affect_the_next_job_X() {
     tester::test_in_real_time("Test (X): stopped workers do not affect the next job", |ctx| {
-        ctx.asks_more(RULE);
+        ctx.checks_rules("mapreduce:9,12");
         next_job_is_right(OldWorkers::Stopped);
         next_job_is_right(OldWorkers::StoppedForLong);
     });

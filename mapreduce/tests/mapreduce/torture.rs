@@ -93,12 +93,18 @@ fn job((app, faults): (Arc<dyn App>, Faults)) {
 
 #[test]
 fn simulated_word_count_survives_faults_X() {
-    tester::test("Test (X): word count survives faults", |ctx| jobs(ctx, &slow("wc")));
+    tester::test("Test (X): word count survives faults", |ctx| {
+        ctx.checks_rules("mapreduce:4,5,6,11");
+        jobs(ctx, &slow("wc"));
+    });
 }
 
 #[test]
 fn simulated_indexer_survives_faults_X() {
-    tester::test("Test (X): indexer survives faults", |ctx| jobs(ctx, &slow("indexer")));
+    tester::test("Test (X): indexer survives faults", |ctx| {
+        ctx.checks_rules("mapreduce:4,5,6,11");
+        jobs(ctx, &slow("indexer"));
+    });
 }
 
 /// An application whose keys and values are not plain words.
@@ -130,6 +136,7 @@ impl App for OddPairs {
 #[test]
 fn simulated_odd_pairs_arrive_unchanged_X() {
     tester::test("Test (X): odd pairs arrive unchanged", |ctx| {
+        ctx.checks_rules("mapreduce:10,5,6");
         jobs(ctx, &(Arc::new(OddPairs) as Arc<dyn App>));
     });
 }
@@ -173,6 +180,7 @@ impl App for Counted {
 #[test]
 fn simulated_tasks_run_once_without_faults_X() {
     tester::test("Test (X): tasks run once without faults", |ctx| {
+        ctx.checks_rules("mapreduce:4,3");
         in_parallel(ctx, &false, counted_job);
     });
 }
@@ -181,6 +189,7 @@ fn simulated_tasks_run_once_without_faults_X() {
 #[test]
 fn simulated_crash_repeats_only_one_task_X() {
     tester::test("Test (X): a crash repeats only one task", |ctx| {
+        ctx.checks_rules("mapreduce:4,3");
         in_parallel(ctx, &true, counted_job);
     });
 }
@@ -211,7 +220,7 @@ fn counted_job(app_crashes: bool) {
 #[test]
 fn simulated_reports_of_the_last_job_do_not_count_X() {
     tester::test("Test (X): reports of the last job do not count", |ctx| {
-        ctx.asks_more(crate::restarts::RULE);
+        ctx.checks_rules("mapreduce:9");
         in_parallel(ctx, &(), |()| {
             let folder = tempfile::tempdir().expect("a folder");
             let mut reports = Vec::new();

@@ -36,6 +36,7 @@ fn agrees_on_a_slow_network(ctx: &Context, make: MakeRaft) {
 
 tester::lab_test!(
     agrees_on_a_slow_network_X,
+    rules = "raft-2b:13,4",
     "Test: round trips longer than a heartbeat interval",
     agrees_on_a_slow_network,
     reference()

@@ -18,72 +18,119 @@ use crate::harness::{Snapshots, reference};
 
 tester::lab_test!(
     walk_X,
+    rules = "raft-2a:10 raft-2b:8,11 raft-2c:1",
     "Test: random faults",
     |ctx, make| walk::walk(ctx, make, Snapshots::Off),
     reference()
 );
 tester::lab_test!(
     walk_with_snapshots_X,
+    rules = "raft-2d:2,7 raft-2a:10 raft-2b:11",
     "Test: random faults with snapshots",
     |ctx, make| walk::walk(ctx, make, Snapshots::Eager),
     reference()
 );
-tester::lab_test!(stalls_X, "Test: threads stall between two locks", walk::stalls, reference());
-tester::lab_test!(backlog_X, "Test: a server is far behind", sizes::backlog, reference());
-tester::lab_test!(sizes_X, "Test: empty and large commands", sizes::sizes, reference());
+tester::lab_test!(
+    stalls_X,
+    rules = "raft-2a:6,10 raft-2b:11",
+    "Test: threads stall between two locks",
+    walk::stalls,
+    reference()
+);
+tester::lab_test!(
+    backlog_X,
+    rules = "raft-2b:12 raft-2c:6",
+    "Test: a server is far behind",
+    sizes::backlog,
+    reference()
+);
+tester::lab_test!(
+    sizes_X,
+    rules = "raft-2a:10 raft-2b:12",
+    "Test: empty and large commands",
+    sizes::sizes,
+    reference()
+);
 tester::lab_test!(
     stable_leader_X,
+    rules = "raft-2a:13,7",
     "Test: a leader stays if nothing fails",
     scenes::stable_leader,
     reference()
 );
-tester::lab_test!(one_server_X, "Test: a cluster of one server", scenes::one_server, reference());
+tester::lab_test!(
+    one_server_X,
+    rules = "raft-2a:11 raft-2b:10",
+    "Test: a cluster of one server",
+    scenes::one_server,
+    reference()
+);
 tester::lab_test!(
     halves_X,
+    rules = "raft-2b:5 raft-2a:3",
     "Test: half of the servers commit nothing",
     scenes::halves,
     reference()
 );
-tester::lab_test!(elections_X, "Test: voters restart in elections", scenes::elections, reference());
+tester::lab_test!(
+    elections_X,
+    rules = "raft-2a:2,6 raft-2c:1,2",
+    "Test: voters restart in elections",
+    scenes::elections,
+    reference()
+);
 tester::lab_test!(
     second_votes_X,
+    rules = "raft-2a:2 raft-2c:2,3",
     "Test: a voter restarts between two candidates",
     scenes::second_votes,
     reference()
 );
 tester::lab_test!(
     every_crash_point_X,
+    rules = "raft-2c:1,3 raft-2d:2",
     "Test: a crash at each save in turn",
     scenes::every_crash_point,
     reference()
 );
 tester::lab_test!(
     old_replies_X,
+    rules = "raft-2a:6 raft-2b:4",
     "Test: replies from an earlier term",
     scenes::old_replies,
     reference()
 );
-tester::lab_test!(figure_8_X, "Test: Figure 8, step by step", scenes::figure_8, reference());
+tester::lab_test!(
+    figure_8_X,
+    rules = "raft-2b:5,7",
+    "Test: Figure 8, step by step",
+    scenes::figure_8,
+    reference()
+);
 tester::lab_test!(
     catching_up_X,
+    rules = "raft-2d:4,5,7 raft-2b:11",
     "Test: a server catches up under load",
     scenes::catching_up,
     reference()
 );
 tester::lab_test!(
     deposed_leaders_X,
+    rules = "raft-2b:3,4,6 raft-2a:6",
     "Test: leaders in a minority come back",
     |ctx, make| scenes::deposed_leaders(ctx, make, Snapshots::Off),
     reference()
 );
 tester::lab_test!(
     deposed_leaders_with_snapshots_X,
+    rules = "raft-2d:5,6 raft-2b:3 raft-2a:6",
     "Test: leaders in a minority come back, with snapshots",
     |ctx, make| scenes::deposed_leaders(ctx, make, Snapshots::Eager),
     reference()
 );
 tester::lab_test!(
     useless_requests_X,
+    rules = "raft-2a:7,12",
     "Test: requests from an outdated server come again and again",
     scenes::useless_requests,
     reference()

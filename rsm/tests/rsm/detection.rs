@@ -39,8 +39,7 @@ caught!(
     leader_partition_with_snapshots,
     broken(Mistake::RejectsSome),
     SEEDS,
-    "of 100 callers in the minority have not waited",
-    "note: this test asks for more than the course: every caller"
+    "of 100 callers in the minority have not waited"
 );
 tester::lab_test!(
     course_allows_to_reject_some,

@@ -91,12 +91,12 @@ tester::lab_test!(
 /// The servers take a snapshot after each operation. So after the partition, the old
 /// leader gets a snapshot, and no entry that replaces the entries of its callers.
 pub(crate) fn leader_partition_with_snapshots(ctx: &Context, make: MakeServer) {
-    ctx.asks_more("every caller of a leader that is cut off must wait");
     cut_off_leader(ctx, make, Some(1), CALLERS);
 }
 
 tester::lab_test!(
     leader_partition_with_snapshots_X,
+    rules = "rsm:4,5",
     "Test: a leader without a majority, with snapshots",
     leader_partition_with_snapshots,
     reference()

@@ -99,6 +99,7 @@ pub(crate) fn shutdown_ends_submissions(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     shutdown_ends_submissions_X,
+    rules = "rsm:6",
     "Test: shutdown while callers wait",
     shutdown_ends_submissions,
     reference()
@@ -122,6 +123,7 @@ fn shutdown_overtakes_callers(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     shutdown_overtakes_callers_X,
+    rules = "rsm:6",
     "Test: shutdown while callers arrive",
     shutdown_overtakes_callers,
     reference()

@@ -70,6 +70,7 @@ fn the_log_stays_short_and_nothing_is_lost(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     the_log_stays_short_and_nothing_is_lost_X,
+    rules = "rsm:7,11",
     "Test: snapshots and restarts",
     the_log_stays_short_and_nothing_is_lost,
     reference()
@@ -91,6 +92,7 @@ fn the_log_shrinks_after_a_burst(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     the_log_shrinks_after_a_burst_X,
+    rules = "rsm:11,12",
     "Test: snapshots after a burst",
     the_log_shrinks_after_a_burst,
     reference()
@@ -104,6 +106,7 @@ fn without_a_limit_no_snapshot_is_taken(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     without_a_limit_no_snapshot_is_taken_X,
+    rules = "rsm:11",
     "Test: no snapshots",
     without_a_limit_no_snapshot_is_taken,
     reference()
@@ -129,6 +132,7 @@ fn a_server_that_was_disconnected_catches_up_from_a_snapshot(ctx: &Context, make
 
 tester::lab_test!(
     a_server_that_was_disconnected_catches_up_from_a_snapshot_X,
+    rules = "rsm:7,1,12",
     "Test: a snapshot for a peer",
     a_server_that_was_disconnected_catches_up_from_a_snapshot,
     reference()

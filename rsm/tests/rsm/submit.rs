@@ -57,6 +57,7 @@ fn every_reply_goes_to_its_caller(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     every_reply_goes_to_its_caller_X,
+    rules = "rsm:3,12",
     "Test: every reply goes to its caller",
     every_reply_goes_to_its_caller,
     reference()
@@ -65,7 +66,6 @@ tester::lab_test!(
 /// A single server waits for no peer. So it may execute an operation even before the
 /// caller begins to wait for the reply.
 fn a_single_server_replies(ctx: &Context, make: MakeServer) {
-    ctx.asks_more(tester::ONE_SERVER_RULE);
     let h = Harness::of(ctx, 1, make, None);
     for count in 1..=100 {
         h.inc_to(count, 1);
@@ -74,6 +74,7 @@ fn a_single_server_replies(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     a_single_server_replies_X,
+    rules = "rsm:8",
     "Test: one server",
     a_single_server_replies,
     reference()
@@ -94,6 +95,7 @@ fn a_follower_rejects_callers(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     a_follower_rejects_callers_X,
+    rules = "rsm:4",
     "Test: submission to a follower",
     a_follower_rejects_callers,
     reference()

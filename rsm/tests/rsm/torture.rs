@@ -22,12 +22,16 @@ fn walk(ctx: &Context, limits: &[Option<usize>]) {
 
 #[test]
 fn walk_X() {
-    tester::test("Test: random faults", |ctx| walk(ctx, &[None]));
+    tester::test("Test: random faults", |ctx| {
+        ctx.checks_rules("rsm:1,2,3,12");
+        walk(ctx, &[None]);
+    });
 }
 
 #[test]
 fn walk_with_snapshots_X() {
     tester::test("Test: random faults, snapshots", |ctx| {
+        ctx.checks_rules("rsm:7,1,3,12");
         walk(ctx, &[Some(1), Some(150), Some(1000)]);
     });
 }
@@ -35,6 +39,7 @@ fn walk_with_snapshots_X() {
 #[test]
 fn twins_X() {
     tester::test("Test: new clients of two leaders", |ctx| {
+        ctx.checks_rules("rsm:3");
         let (faults, referee) = (Faults::new(ctx), Arc::<Referee>::default());
         let cluster = Cluster::new(ctx, 3, Net::Reliable, move |setup| {
             let machine = faults.booting().expect("the server has a machine");

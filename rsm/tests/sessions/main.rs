@@ -114,6 +114,7 @@ impl tester::kv::Clerk for Clerk {
 #[test]
 fn late_requests_X() {
     tester::test("Test: late requests", |ctx| {
+        ctx.checks_rules("kvraft:9");
         let cluster = Cluster::new(ctx, 1, Net::Reliable, |_| StoreNode::default());
         let harness = Harness::new(cluster, Clerk::new);
         let clients = Mix::start(&harness);
@@ -125,7 +126,8 @@ fn late_requests_X() {
 /// The reply to a client's latest request is not the reply to an earlier one.
 #[test]
 fn an_old_request_gets_no_reply_X() {
-    tester::test("Test: an old request", |_| {
+    tester::test("Test: an old request", |ctx| {
+        ctx.checks_rules("kvraft:9");
         let (requests, mut sessions) = (Requests::new(), Sessions::new());
         let [old, new] = [requests.next(), requests.next()];
         ensure!(sessions.is_empty(), WrongResult, "new sessions are not empty");
@@ -144,7 +146,8 @@ fn an_old_request_gets_no_reply_X() {
 
 #[test]
 fn a_client_finds_every_leader_X() {
-    tester::test("Test: the search for the leader", |_| {
+    tester::test("Test: the search for the leader", |ctx| {
+        ctx.checks_rules("kvraft:8");
         let servers = Servers::new(vec![0, 1, 2]);
         for leader in [2, 1, 0, 1] {
             let call = |&server: &i32| Some((server == leader).then_some(server).ok_or(NotLeader));

@@ -44,6 +44,7 @@ fn deposed_leader(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     deposed_leader_X,
+    rules = "shardctrler:9",
     "Test: a deposed leader talks to a client",
     deposed_leader,
     reference()

@@ -79,7 +79,6 @@ fn take_some(gids: &mut Vec<Gid>) -> Vec<Gid> {
 /// A single client makes changes without faults. After each change the shards
 /// must be spread evenly, and as few shards as possible may move.
 fn balance(ctx: &Context, make: MakeServer) {
-    ctx.asks_more(tester::ONE_SERVER_RULE);
     let cluster = controllers(ctx, make, Net::Reliable, 1);
     let mut walker = Walker::new(ctx, 0, crate::harness::make_clerk(&cluster));
     // More groups than shards.
@@ -94,7 +93,6 @@ fn start_clients(
     cluster: &Controllers,
     stop: &Arc<AtomicBool>,
 ) -> Vec<Helper<History>> {
-    ctx.asks_more(LateRequests::RULE);
     let start = |number| {
         let (ends, stop) = (cluster.clerk_ends(), Arc::clone(stop));
         ends.connect(0..cluster.n());
@@ -154,6 +152,24 @@ fn two_leaders(ctx: &Context, make: MakeServer) {
     check_history(ctx, &cluster, history);
 }
 
-tester::lab_test!(twins_X, "Test: new clients of two leaders", two_leaders, reference());
-tester::lab_test!(balance_X, "Test: many groups, without faults", balance, reference());
-tester::lab_test!(random_walk_X, "Test: random changes and faults", random_walk, reference());
+tester::lab_test!(
+    twins_X,
+    rules = "shardctrler:1 kvraft:4",
+    "Test: new clients of two leaders",
+    two_leaders,
+    reference()
+);
+tester::lab_test!(
+    balance_X,
+    rules = "shardctrler:3,4,6,11",
+    "Test: many groups, without faults",
+    balance,
+    reference()
+);
+tester::lab_test!(
+    random_walk_X,
+    rules = "shardctrler:7,9,10,14",
+    "Test: random changes and faults",
+    random_walk,
+    reference()
+);

@@ -133,6 +133,7 @@ tester::lab_test!(
 );
 tester::lab_test!(
     deletion_with_crashes_X,
+    rules = "shardkv:9,8",
     "Test: shard deletion with crashes",
     deletion_with_crashes,
     reference()

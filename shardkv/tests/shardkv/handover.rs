@@ -53,7 +53,6 @@ pub(crate) fn crash_points(ctx: &Context, make: MakeServer) {
     let (faults, mut rng) = (Faults::new(ctx), labrt::rng());
     let h = Harness::with(ctx, make, Net::Reliable, one_of(&[None, Some(1), Some(300)]), 2);
     let walk = Walk::new(ctx).over(h.group(0), Crashes::Restart).over(h.group(1), Crashes::Restart);
-    ctx.asks_more(tester::LateRequests::RULE);
     h.late().set(30);
     h.ctrler().join(&[0, 1]);
     let mix = Mix::start(&h, 6, ms(60), repetitive_call);
@@ -169,7 +168,6 @@ fn kill_ends_retries(ctx: &Context, make: MakeServer) {
 /// loses requests and replies while the shard moves from group to group.
 pub(crate) fn one_client(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Net::Unreliable, Some(300));
-    ctx.asks_more(tester::LateRequests::RULE);
     h.late().set(100);
     h.ctrler().join(&[0, 1, 2]);
     let appender = h.ctrler().clerks().spawn_clients(1, |_, client| {
@@ -234,26 +232,65 @@ fn sizes(ctx: &Context, make: MakeServer) {
     bulk.check(h.ctrler().clerks());
 }
 
-tester::lab_test!(sizes_X, "Test: a large shard moves", sizes, reference());
-tester::lab_test!(new_names_X, "Test: the only group leaves and returns", new_names, reference());
-tester::lab_test!(crash_points_X, "Test: crashes in each step", crash_points, reference());
-tester::lab_test!(exchange_X, "Test: groups exchange their shards", exchange, reference());
+tester::lab_test!(
+    sizes_X,
+    rules = "shardkv:16,8,18",
+    "Test: a large shard moves",
+    sizes,
+    reference()
+);
+tester::lab_test!(
+    new_names_X,
+    rules = "shardkv:12,11",
+    "Test: the only group leaves and returns",
+    new_names,
+    reference()
+);
+tester::lab_test!(
+    crash_points_X,
+    rules = "shardkv:8,7,14,18",
+    "Test: crashes in each step",
+    crash_points,
+    reference()
+);
+tester::lab_test!(
+    exchange_X,
+    rules = "shardkv:19,4",
+    "Test: groups exchange their shards",
+    exchange,
+    reference()
+);
 tester::lab_test!(
     without_clients_X,
+    rules = "shardkv:17,8",
     "Test: restarts without clients",
     without_clients,
     reference()
 );
-tester::lab_test!(deposed_givers_X, "Test: deposed givers", deposed_givers, reference());
+tester::lab_test!(
+    deposed_givers_X,
+    rules = "shardkv:17,8",
+    "Test: deposed givers",
+    deposed_givers,
+    reference()
+);
 tester::lab_test!(
     kill_ends_retries_X,
+    rules = "shardkv:13,15",
     "Test: kill during a handover",
     kill_ends_retries,
     reference()
 );
-tester::lab_test!(one_client_X, "Test: one client while a shard moves", one_client, reference());
+tester::lab_test!(
+    one_client_X,
+    rules = "shardkv:6,14",
+    "Test: one client while a shard moves",
+    one_client,
+    reference()
+);
 tester::lab_test!(
     controller_minority_X,
+    rules = "shardkv:18",
     "Test: a controller with one server down",
     controller_minority,
     reference()

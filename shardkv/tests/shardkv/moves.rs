@@ -29,7 +29,7 @@ fn check_served(controller: &CtrlerHarness, table: &Table, served: &[String]) {
     ensure!(
         answers.iter().map(|(i, _)| i.to_string()).eq(served.iter().cloned()),
         WrongResult { expected: served, found: answers },
-        "{answers:?}"
+        "the gets that completed are not those of the running group's keys {served:?}: {answers:?}"
     );
 }
 

@@ -49,7 +49,7 @@ fn lagging_group_polls_immediately(ctx: &Context, make: MakeServer) {
         ensure!(
             there.is_some() || reply == Err(KvError::NotReady),
             WrongResult { found: reply },
-            "{reply:?}"
+            "a group replied {reply:?} to a shard of a configuration that it has not entered"
         );
         there
     });

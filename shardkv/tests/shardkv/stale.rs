@@ -104,15 +104,23 @@ fn two_leaders(ctx: &Context, make: MakeServer) {
     }
 }
 
-tester::lab_test!(twins_X, "Test: new clients of two leaders", two_leaders, reference());
+tester::lab_test!(
+    twins_X,
+    rules = "shardkv:6 kvraft:4",
+    "Test: new clients of two leaders",
+    two_leaders,
+    reference()
+);
 tester::lab_test!(
     interrupted_handovers_X,
+    rules = "shardkv:1,2",
     "Test: groups lose contact in each step",
     interrupted_handovers,
     reference()
 );
 tester::lab_test!(
     deposed_leader_X,
+    rules = "shardkv:1 kvraft:7",
     "Test: a deposed leader talks to clients",
     deposed_leader,
     reference()

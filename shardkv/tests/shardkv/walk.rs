@@ -34,7 +34,6 @@ pub(crate) fn repetitive_call(client: &Client<KvClerk>, key: &str) {
 pub(crate) fn walk(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>) -> Harness {
     Faults::new(ctx);
     let h = Harness::with(ctx, make, Net::Reliable, max_raft_state, GROUPS);
-    ctx.asks_more(tester::LateRequests::RULE);
     h.late().set(30);
     h.ctrler().join(&[0]);
     let mix = Mix::start(&h, CLIENTS, ms(60), repetitive_call);
@@ -50,4 +49,10 @@ pub(crate) fn random_walk(ctx: &Context, make: MakeServer) {
     (0..CLIENTS).for_each(|key| drop(client.get(&key.to_string())));
 }
 
-tester::lab_test!(random_walk_X, "Test: random changes and faults", random_walk, reference());
+tester::lab_test!(
+    random_walk_X,
+    rules = "shardkv:1,6,14,18",
+    "Test: random changes and faults",
+    random_walk,
+    reference()
+);

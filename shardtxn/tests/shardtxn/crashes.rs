@@ -52,24 +52,28 @@ fn crash_in_each_step(ctx: &Context, make: MakeServer, g: usize, victims: Victim
 
 tester::lab_test!(
     first_leader_crashes_X,
+    rules = "shardtxn:1,4,5,8",
     "Test: the first group's leader crashes in each step",
     |ctx, make| crash_in_each_step(ctx, make, 0, Victims::Leader),
     reference()
 );
 tester::lab_test!(
     second_leader_crashes_X,
+    rules = "shardtxn:1,4,5,8",
     "Test: the second group's leader crashes in each step",
     |ctx, make| crash_in_each_step(ctx, make, 1, Victims::Leader),
     reference()
 );
 tester::lab_test!(
     first_group_restarts_X,
+    rules = "shardtxn:3,4,5,8",
     "Test: the first group restarts in each step",
     |ctx, make| crash_in_each_step(ctx, make, 0, Victims::Group),
     reference()
 );
 tester::lab_test!(
     second_group_restarts_X,
+    rules = "shardtxn:3,4,5,8",
     "Test: the second group restarts in each step",
     |ctx, make| crash_in_each_step(ctx, make, 1, Victims::Group),
     reference()

@@ -162,19 +162,45 @@ fn cut_off_group(ctx: &Context, make: MakeServer) {
     h.check_no_locks();
 }
 
-tester::lab_test!(late_messages_X, "Test: late and repeated messages", late_messages, reference());
-tester::lab_test!(moving_shards_X, "Test: a bank whose shards move", moving_shards, reference());
+tester::lab_test!(
+    late_messages_X,
+    rules = "shardtxn:7,5,1,8",
+    "Test: late and repeated messages",
+    late_messages,
+    reference()
+);
+tester::lab_test!(
+    moving_shards_X,
+    rules = "shardtxn:8,7,1",
+    "Test: a bank whose shards move",
+    moving_shards,
+    reference()
+);
 tester::lab_test!(
     leave_under_load_X,
+    rules = "shardtxn:8",
     "Test: a group leaves although its keys are always locked",
     leave_under_load,
     reference()
 );
 tester::lab_test!(
     flipping_values_X,
+    rules = "shardtxn:2",
     "Test: reads of values that change and change back",
     flipping_values,
     reference()
 );
-tester::lab_test!(single_reads_X, "Test: reads after a commit", single_reads, reference());
-tester::lab_test!(cut_off_group_X, "Test: a group is cut off", cut_off_group, reference());
+tester::lab_test!(
+    single_reads_X,
+    rules = "shardtxn:2,3",
+    "Test: reads after a commit",
+    single_reads,
+    reference()
+);
+tester::lab_test!(
+    cut_off_group_X,
+    rules = "shardtxn:12,5,8",
+    "Test: a group is cut off",
+    cut_off_group,
+    reference()
+);

@@ -59,4 +59,10 @@ fn refusals(ctx: &Context, make: MakeServer) {
     });
 }
 
-tester::lab_test!(refusals_X, "Test: impossible transactions", refusals, reference());
+tester::lab_test!(
+    refusals_X,
+    rules = "shardtxn:11,8",
+    "Test: impossible transactions",
+    refusals,
+    reference()
+);

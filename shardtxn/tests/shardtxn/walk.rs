@@ -95,15 +95,23 @@ fn whole_store_without_faults(ctx: &Context, make: MakeServer) {
     clients.into_iter().for_each(Helper::join);
 }
 
-tester::lab_test!(bank_walk_X, "Test: a bank, random changes and faults", bank_walk, reference());
+tester::lab_test!(
+    bank_walk_X,
+    rules = "shardtxn:1,5,7,8,13",
+    "Test: a bank, random changes and faults",
+    bank_walk,
+    reference()
+);
 tester::lab_test!(
     whole_store_walk_X,
+    rules = "shardtxn:2,7,10,13",
     "Test: all kinds of calls, random changes and faults",
     whole_store,
     reference()
 );
 tester::lab_test!(
     whole_store_X,
+    rules = "shardtxn:2",
     "Test: all kinds of calls at the same time",
     whole_store_without_faults,
     reference()

@@ -58,9 +58,24 @@ const ELECTIONS: [&str; 3] = [
     "a leader or candidate does not follow the leader of a later term or of its own term",
 ];
 
+/// Why a server without peers does not lead.
+const ALONE_NO_LEADER: [&str; 2] = [
+    "a candidate counts its votes only when a reply arrives, but a single server gets no reply",
+    NO_ELECTION,
+];
+
+/// Why a leader without peers does not apply a command.
+const ALONE_NO_AGREEMENT: [&str; 3] = [
+    "the leader advances its commit index only when a reply arrives, but it gets no reply",
+    "the leader starts an election or steps down because it hears from no other server",
+    "the leader does not send its committed entries to the service",
+];
+
 /// What the harness saw in the last looks.
 #[derive(Default)]
 struct Seen {
+    /// Whether the cluster has only one server.
+    is_alone: bool,
     /// The connected servers.
     servers: BTreeSet<usize>,
     /// The servers that led.
@@ -76,7 +91,7 @@ struct Seen {
 impl Harness {
     /// Watches the connected servers for a moment, and describes what they do.
     pub(super) fn describe_progress(&self) -> String {
-        let mut seen = Seen::default();
+        let mut seen = Seen { is_alone: self.cluster.n() == 1, ..Seen::default() };
         self.calls.begin();
         for _ in 0..LOOKS {
             let mut latest = 0;
@@ -123,10 +138,21 @@ impl Seen {
         let first = self.terms.iter().copied().min().unwrap_or(0);
         let last = self.terms.iter().copied().max().unwrap_or(0);
         let progress = match self.leaders.is_empty() {
+            _ if self.is_alone => self.alone(last),
             true => self.without_leader(first, last),
             false => self.with_leader(first, last),
         };
         format!("in the next {:?} {progress}", INTERVAL * LOOKS as u32)
+    }
+
+    /// Describes a server without peers. It has nobody to call, so its calls show nothing.
+    fn alone(&self, term: u64) -> String {
+        let (seen, causes) = match self.leaders.is_empty() {
+            true => ("did not lead", &ALONE_NO_LEADER[..]),
+            false => ("led", &ALONE_NO_AGREEMENT[..]),
+        };
+        let causes = causes::possible(causes.iter().copied());
+        format!("the only server {seen}, and was in term {term} at the end\n{causes}")
     }
 
     /// Describes servers that elect no leader.
@@ -187,6 +213,7 @@ mod tests {
             *counts.entry(method.into()).or_default().entry(server).or_default() += 1;
         }
         let seen = Seen {
+            is_alone: false,
             servers: BTreeSet::from([0, 1, 2]),
             leaders: leaders.iter().copied().collect(),
             terms: terms.to_vec(),
@@ -194,6 +221,15 @@ mod tests {
             calls: CallCounts(counts),
         };
         seen.describe()
+    }
+
+    #[test]
+    fn the_causes_for_a_single_server_name_the_missing_reply() {
+        for (leaders, cause) in [(&[][..], "counts its votes only"), (&[0], "commit index only")] {
+            let leaders = leaders.iter().copied().collect();
+            let text = Seen { is_alone: true, leaders, ..Seen::default() }.describe();
+            assert!(text.contains(cause), "{text}");
+        }
     }
 
     #[test]

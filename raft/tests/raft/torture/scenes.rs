@@ -63,7 +63,7 @@ pub(crate) fn one_server(ctx: &Context, make: MakeRaft) {
     stage.heal();
 }
 
-/// A cluster of 2, 4 or 6 servers is split into halves. A half is no majority,
+/// A cluster of 2, 4 or 6 servers is split into halves. A half is not a majority,
 /// so the leader must not commit a new command.
 pub(crate) fn halves(ctx: &Context, make: MakeRaft) {
     let half = labrt::rng().between(1, 3) as usize;

@@ -7,10 +7,6 @@ use tester::{Amount, Context, randstring, wait_for};
 use super::stage::Stage;
 use crate::harness::{MakeRaft, Proposal, Snapshots, ms, random};
 
-/// What these tests ask for, beyond the course.
-const RULE: &str = "a command is any sequence of bytes, even an empty one, and a server may be \
-                    thousands of entries or a megabyte behind";
-
 /// How long a server may take to catch up. A leader may send few entries per heartbeat.
 const CATCH_UP: Duration = Duration::from_secs(60);
 
@@ -44,7 +40,6 @@ pub(crate) fn sizes(ctx: &Context, make: MakeRaft) {
 /// One of three servers is away while `fill` submits commands. Then it returns, on a network that
 /// loses messages at first. At the end all servers restart, and must still have the same commands.
 fn catch_up(ctx: &Context, make: MakeRaft, snapshots: Snapshots, fill: impl FnOnce(&Stage)) {
-    ctx.asks_more(RULE);
     let stage = Stage::new(ctx, make, 3, snapshots);
     let (h, away) = (&stage.h, one_of(&[stage.h.check_one_leader(), 0]));
     h.cluster().disconnect(away);

@@ -64,6 +64,7 @@ fn crash_point(ctx: &Context, make: MakeServer, storage: Storage) {
 
 tester::lab_test!(
     crash_point_X,
+    rules = "diskv:1,2,3,11",
     "Test: a crash at any change of a disk",
     |ctx, make| crash_point(ctx, make, Storage::Memory),
     reference()

@@ -129,7 +129,6 @@ pub(crate) fn simultaneous(ctx: &Context, make: MakeServer, storage: Storage) {
 
 /// Each append must return before the next round is due.
 pub(crate) fn simultaneous_in_time(ctx: &Context, make: MakeServer, storage: Storage) {
-    ctx.asks_more("an interrupted append returns at most 2.2 s after the restart");
     crash_during_appends(ctx, make, storage, |append| {
         ensure!(
             append.is_done(),

@@ -41,4 +41,10 @@ fn random_walk(ctx: &Context, make: MakeServer) {
     clients.stop();
 }
 
-tester::lab_test!(random_walk_X, "Test: random moves and crashes", random_walk, reference());
+tester::lab_test!(
+    random_walk_X,
+    rules = "diskv:1,2,11,12",
+    "Test: random moves and crashes",
+    random_walk,
+    reference()
+);

@@ -14,20 +14,22 @@ fn walk(ctx: &Context, make: MakeServer) {
     Faults::new(ctx);
     let h = harness(ctx, make, labrt::rng().between(1, 7) as usize);
     if h.all().len() == 1 {
-        ctx.asks_more(tester::ONE_SERVER_RULE);
+        ctx.checks_rules("kvpaxos:8");
     }
     h.walk(8, Crashes::Minority);
 }
 
 tester::lab_test!(
     sizes_X,
+    rules = "kvpaxos:10,1,11",
     "Test: many keys, large values, odd texts",
     |ctx, make| harness(ctx, make, 3).check_sizes(Crashes::Never),
     reference()
 );
-tester::lab_test!(walk_X, "Test: random faults", walk, reference());
+tester::lab_test!(walk_X, rules = "kvpaxos:2,3,7,11", "Test: random faults", walk, reference());
 tester::lab_test!(
     crowd_X,
+    rules = "kvpaxos:7,11",
     "Test: late requests among many clients",
     |ctx, make| crowd(&harness(ctx, make, 3)),
     reference()

@@ -105,4 +105,10 @@ fn check(ctx: &Context, history: &[Operation<Input, bool>]) -> CheckResult {
     }
 }
 
-tester::lab_test!(random_failure_X, "Test: a random failure", random_failure, reference());
+tester::lab_test!(
+    random_failure_X,
+    rules = "lockservice:1,2,3,4",
+    "Test: a random failure",
+    random_failure,
+    reference()
+);

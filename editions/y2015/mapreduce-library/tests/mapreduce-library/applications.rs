@@ -125,5 +125,8 @@ fn inverted_index_1E() {
 
 #[test]
 fn values_reach_their_keys_X() {
-    tester::test("Test: Reduce gets all values of its key", |_| check_tasks());
+    tester::test("Test: Reduce gets all values of its key", |ctx| {
+        ctx.checks_rules("mapreduce-library:1,2");
+        check_tasks();
+    });
 }

@@ -34,6 +34,7 @@ fn finish(h: &Harness, master: &Master, worker: usize) {
 #[test]
 fn random_faults_X() {
     tester::test("Test: random faults", |ctx| {
+        ctx.checks_rules("mapreduce-library:4,5,6,7");
         let faults = Faults::new(ctx);
         let mut h = Harness::of(ctx, 300, 30, 10);
         h.map = slow_map;
@@ -57,6 +58,7 @@ fn random_faults_X() {
 #[test]
 fn slow_and_missing_workers_X() {
     tester::test("Test: slow and missing workers", |ctx| {
+        ctx.checks_rules("mapreduce-library:7,5,6");
         ctx.set_limit(5 * LONG);
         let mut h = Harness::of(ctx, 100, one_of(&[1, 2, 5]), 3);
         let master = h.distributed();
@@ -79,6 +81,7 @@ fn slow_and_missing_workers_X() {
 #[test]
 fn many_tasks_X() {
     tester::test("Test: a thousand tasks", |ctx| {
+        ctx.checks_rules("mapreduce-library:7,8");
         let h = Harness::of(ctx, 1100, 1100, 1);
         let master = h.distributed();
         (1..4).for_each(|worker| h.worker(worker, Some(200)));

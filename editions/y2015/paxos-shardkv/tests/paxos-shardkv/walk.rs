@@ -35,5 +35,17 @@ fn sizes(ctx: &Context, make: MakeServer) {
     bulk.check(service.clerks());
 }
 
-tester::lab_test!(sizes_X, "Test: a large shard moves", sizes, reference());
-tester::lab_test!(random_walk_X, "Test: random moves and faults", random_walk, reference());
+tester::lab_test!(
+    sizes_X,
+    rules = "paxos-shardkv:9,3,10",
+    "Test: a large shard moves",
+    sizes,
+    reference()
+);
+tester::lab_test!(
+    random_walk_X,
+    rules = "paxos-shardkv:3,4,5,10",
+    "Test: random moves and faults",
+    random_walk,
+    reference()
+);

@@ -178,5 +178,17 @@ fn faults(ctx: &Context, make: MakeServer) {
     }
 }
 
-tester::lab_test!(balance_X, "Test: random changes", balance, reference());
-tester::lab_test!(random_faults_X, "Test: changes during faults", faults, reference());
+tester::lab_test!(
+    balance_X,
+    rules = "paxos-shardmaster:2,3,6,9",
+    "Test: random changes",
+    balance,
+    reference()
+);
+tester::lab_test!(
+    random_faults_X,
+    rules = "paxos-shardmaster:5,4,3,10",
+    "Test: changes during faults",
+    faults,
+    reference()
+);

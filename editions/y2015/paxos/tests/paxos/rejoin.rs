@@ -53,4 +53,10 @@ fn lost_disks(ctx: &Context, make: MakePeer) {
     }
 }
 
-tester::lab_test!(lost_disks_X, "Test: peers lose their disks", lost_disks, forgetful());
+tester::lab_test!(
+    lost_disks_X,
+    rules = "paxos:1",
+    "Test: peers lose their disks",
+    lost_disks,
+    forgetful()
+);

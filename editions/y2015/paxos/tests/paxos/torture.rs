@@ -14,10 +14,17 @@ use crate::services::Services;
 /// The number of rounds. At the end of a round, no fault is left.
 const ROUNDS: u64 = 8;
 
+/// The time limit of a test that waits for one instance after the other. The rules limit the time
+/// of each instance, so their sum must not end the test.
+const ONE_BY_ONE: Duration = Duration::from_secs(1500);
+
 /// Random proposals and all kinds of faults. In some runs, peers also die.
 fn walk(ctx: &Context, make: MakePeer) {
     Faults::new(ctx);
     let peers = labrt::rng().between(1, 7) as usize;
+    if peers == 1 {
+        ctx.checks_rules("paxos:9");
+    }
     let mut services = Services::new(Group::new(ctx, make, peers));
     let walk = Walk::new(ctx).over(Arc::clone(services.group.cluster()), Crashes::Minority);
     for _ in walk.rounds(ROUNDS) {
@@ -40,8 +47,7 @@ fn walk(ctx: &Context, make: MakePeer) {
 
 /// Loses messages as the course's unreliable network does, delays them by up to `delay`, and
 /// makes this many of 1000 requests arrive twice.
-fn bad_network(ctx: &Context, delay: Duration, doubled: u64) -> [Fault; 5] {
-    ctx.asks_more(tester::LateRequests::RULE);
+fn bad_network(delay: Duration, doubled: u64) -> [Fault; 5] {
     let [requests, replies] = [Kind::SlowRequests, Kind::SlowReplies].map(|k| k.up_to(delay / 2));
     let doubled = Kind::Doubled.per_mille(doubled).up_to(ms(3000));
     [
@@ -60,7 +66,7 @@ fn storm(ctx: &Context, make: MakePeer) {
     let mut services = Services::new(Group::new(ctx, make, peers));
     for seq in 0..100 {
         services.group.cluster().partition_at_random(2);
-        faults.set(bad_network(ctx, ms(10 << labrt::rng().below(4)), 500));
+        faults.set(bad_network(ms(10 << labrt::rng().below(4)), 500));
         for i in 0..peers {
             if labrt::rng().chance(2, 3) {
                 services.start(i, seq);
@@ -75,6 +81,7 @@ fn storm(ctx: &Context, make: MakePeer) {
 
 /// Half of the peers are not a majority, so they must not decide.
 fn halves(ctx: &Context, make: MakePeer) {
+    ctx.set_limit(ONE_BY_ONE);
     let group = Group::new(ctx, make, 4);
     for seq in 0..10 {
         let mut peers: Vec<usize> = group.all().collect();
@@ -92,7 +99,8 @@ fn halves(ctx: &Context, make: MakePeer) {
 /// All peers propose different values at the same moment, on a slow network that
 /// loses and repeats messages.
 fn contention(ctx: &Context, make: MakePeer) {
-    Faults::new(ctx).set(bad_network(ctx, ms(60), 100));
+    ctx.set_limit(ONE_BY_ONE);
+    Faults::new(ctx).set(bad_network(ms(60), 100));
     let group = Group::new(ctx, make, 5);
     for seq in 0..20 {
         group.all().for_each(|i| group.start(i, seq, i));
@@ -119,6 +127,7 @@ fn overtaking(ctx: &Context, make: MakePeer) {
 
 /// All peers propose, and some messages arrive only in their proposer's next round.
 fn old_rounds(ctx: &Context, make: MakePeer) {
+    ctx.set_limit(ONE_BY_ONE);
     let faults = Faults::new(ctx);
     let group = Group::new(ctx, make, 3);
     let held = [Kind::HeldReplies, Kind::HeldRequests].map(|k| k.per_mille(400).up_to(ms(1500)));
@@ -135,9 +144,39 @@ fn old_rounds(ctx: &Context, make: MakePeer) {
     }
 }
 
-tester::lab_test!(overtaking_X, "Test: requests overtake each other", overtaking, reference());
-tester::lab_test!(old_rounds_X, "Test: messages of earlier rounds", old_rounds, reference());
-tester::lab_test!(walk_X, "Test: random faults", walk, reference());
-tester::lab_test!(storm_X, "Test: every message is lost to some peers", storm, reference());
-tester::lab_test!(halves_X, "Test: half of the peers decide nothing", halves, reference());
-tester::lab_test!(contention_X, "Test: all peers propose at once", contention, reference());
+tester::lab_test!(
+    overtaking_X,
+    rules = "paxos:2,4,1,7",
+    "Test: requests overtake each other",
+    overtaking,
+    reference()
+);
+tester::lab_test!(
+    old_rounds_X,
+    rules = "paxos:5,8,1,7",
+    "Test: messages of earlier rounds",
+    old_rounds,
+    reference()
+);
+tester::lab_test!(walk_X, rules = "paxos:1,6,7,12", "Test: random faults", walk, reference());
+tester::lab_test!(
+    storm_X,
+    rules = "paxos:1,4,8,7",
+    "Test: every message is lost to some peers",
+    storm,
+    reference()
+);
+tester::lab_test!(
+    halves_X,
+    rules = "paxos:5,7",
+    "Test: half of the peers decide nothing",
+    halves,
+    reference()
+);
+tester::lab_test!(
+    contention_X,
+    rules = "paxos:3,1,7",
+    "Test: all peers propose at once",
+    contention,
+    reference()
+);

@@ -169,22 +169,43 @@ fn sizes(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     cut_from_backup_X,
+    rules = "pbservice:1,6,11",
     "Test: a cut between the two servers",
     cut_from_backup,
     reference()
 );
-tester::lab_test!(twins_X, "Test: two primaries with equal counters", twins, reference());
-tester::lab_test!(sizes_X, "Test: many keys, large values, odd texts", sizes, reference());
+tester::lab_test!(
+    twins_X,
+    rules = "pbservice:2,5",
+    "Test: two primaries with equal counters",
+    twins,
+    reference()
+);
+tester::lab_test!(
+    sizes_X,
+    rules = "pbservice:9,10",
+    "Test: many keys, large values, odd texts",
+    sizes,
+    reference()
+);
 tester::lab_test!(
     crash_in_transfer_X,
+    rules = "pbservice:5",
     "Test: the primary fails while the backup gets the data",
     crash_in_transfer,
     reference()
 );
 tester::lab_test!(
     unreachable_backup_X,
+    rules = "pbservice:1,6",
     "Test: the name of the backup leads to no server",
     unreachable_backup,
     reference()
 );
-tester::lab_test!(random_faults_X, "Test: random faults", random_faults, reference());
+tester::lab_test!(
+    random_faults_X,
+    rules = "pbservice:1,2,4,10,11",
+    "Test: random faults",
+    random_faults,
+    reference()
+);

@@ -155,5 +155,17 @@ fn flapping(ctx: &Context, make: MakeServer) {
     }
 }
 
-tester::lab_test!(flapping_X, "Test: the backup's link comes and goes", flapping, reference());
-tester::lab_test!(random_servers_X, "Test: servers fail at random", random_servers, reference());
+tester::lab_test!(
+    flapping_X,
+    rules = "viewservice:5,8",
+    "Test: the backup's link comes and goes",
+    flapping,
+    reference()
+);
+tester::lab_test!(
+    random_servers_X,
+    rules = "viewservice:2,3,4,8,9",
+    "Test: servers fail at random",
+    random_servers,
+    reference()
+);

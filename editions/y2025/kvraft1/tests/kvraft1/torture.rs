@@ -15,15 +15,23 @@ fn walk(ctx: &Context, make: MakeServer, limits: &[Option<usize>]) {
     random_walk(ctx, ROUNDS, move |setup, _| make.make(setup, limit), clerk);
 }
 
-tester::lab_test!(walk_X, "Test: random faults", |ctx, make| walk(ctx, make, &[None]), reference());
+tester::lab_test!(
+    walk_X,
+    rules = "kvraft1:1,4,6,10",
+    "Test: random faults",
+    |ctx, make| walk(ctx, make, &[None]),
+    reference()
+);
 tester::lab_test!(
     walk_with_snapshots_X,
+    rules = "kvraft1:5,1,4,10",
     "Test: random faults, snapshots",
     |ctx, make| walk(ctx, make, &[Some(1), Some(150), Some(1000)]),
     reference()
 );
 tester::lab_test!(
     unusual_arguments_X,
+    rules = "kvraft1:11",
     "Test: empty strings, versions that do not exist yet",
     |ctx, make| {
         let h = harness(ctx, make, 3, Net::Reliable, None);
@@ -33,6 +41,7 @@ tester::lab_test!(
 );
 tester::lab_test!(
     sizes_X,
+    rules = "kvraft1:9,5,10",
     "Test: many keys, large values, odd texts",
     |ctx, make| {
         let h = harness(ctx, make, Amount::Servers.up_to(3), Net::Reliable, Some(20_000));
@@ -42,6 +51,7 @@ tester::lab_test!(
 );
 tester::lab_test!(
     twins_X,
+    rules = "kvraft1:1 rsm:3",
     "Test: new clients of two leaders",
     |ctx, make| harness(ctx, make, 3, Net::Reliable, None).check_twins(),
     reference()

@@ -92,18 +92,38 @@ fn one_way(ctx: &Context, make: MakeServer) {
     );
 }
 
-tester::lab_test!(one_way_X, "Test: no reply reaches the client", one_way, reference());
-tester::lab_test!(walk_X, "Test: random faults", walk, reference());
+tester::lab_test!(
+    one_way_X,
+    rules = "kvsrv1:4,5,10",
+    "Test: no reply reaches the client",
+    one_way,
+    reference()
+);
+tester::lab_test!(walk_X, rules = "kvsrv1:3,4,7,10", "Test: random faults", walk, reference());
 tester::lab_test!(
     sizes_X,
+    rules = "kvsrv1:9,10",
     "Test: many keys, large values, odd texts",
     |ctx, make| harness(ctx, make, Net::Reliable).check_sizes(Crashes::Never),
     reference()
 );
-tester::lab_test!(shared_keys_X, "Test: shared keys, late requests", shared_keys, reference());
-tester::lab_test!(locks_X, "Test: locks that often get another holder", locks, reference());
+tester::lab_test!(
+    shared_keys_X,
+    rules = "kvsrv1:7,3,4",
+    "Test: shared keys, late requests",
+    shared_keys,
+    reference()
+);
+tester::lab_test!(
+    locks_X,
+    rules = "kvsrv1:6,9",
+    "Test: locks that often get another holder",
+    locks,
+    reference()
+);
 tester::lab_test!(
     unusual_arguments_X,
+    rules = "kvsrv1:11",
     "Test: empty strings, versions that do not exist yet",
     |ctx, make| check_unusual_arguments(&harness(ctx, make, Net::Reliable).make_clerk([0])),
     reference()

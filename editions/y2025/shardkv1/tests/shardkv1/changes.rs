@@ -213,4 +213,10 @@ tester::lab_test!(
     reference()
 );
 tester::lab_test!(shutdown_5A, "Test (5A): shutdown (reliable network)", shutdown, reference());
-tester::lab_test!(takes_snapshots_X, "Test: a group takes snapshots", takes_snapshots, reference());
+tester::lab_test!(
+    takes_snapshots_X,
+    rules = "shardkv1:12",
+    "Test: a group takes snapshots",
+    takes_snapshots,
+    reference()
+);

@@ -30,6 +30,7 @@ fn deposed_leaders(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     deposed_leaders_X,
+    rules = "shardkv1:9 kvraft1:4",
     "Test: leaders are cut off from their group",
     deposed_leaders,
     reference()

@@ -126,4 +126,10 @@ tester::lab_test!(
     progress_join,
     reference()
 );
-tester::lab_test!(exact_shards_X, "Test: one group is down", exact_shards, reference());
+tester::lab_test!(
+    exact_shards_X,
+    rules = "shardkv1:13",
+    "Test: one group is down",
+    exact_shards,
+    reference()
+);

@@ -76,5 +76,11 @@ fn come_back(ctx: &Context, make: MakeServer) {
     });
 }
 
-tester::lab_test!(crash_X, "Test: controllers crash", crash, reference());
-tester::lab_test!(come_back_X, "Test: old controllers come back", come_back, reference());
+tester::lab_test!(crash_X, rules = "shardkv1:7,2,4", "Test: controllers crash", crash, reference());
+tester::lab_test!(
+    come_back_X,
+    rules = "shardkv1:5,4,6",
+    "Test: old controllers come back",
+    come_back,
+    reference()
+);

@@ -62,7 +62,6 @@ fn random_walk(ctx: &Context, make: MakeServer) {
     let gids = Vec::from_iter((1..GROUPS).map(|_| h.new_gid()));
     gids.iter().for_each(|&gid| h.start_group(gid));
     let gids = [vec![GID_1], gids].concat();
-    ctx.asks_more(tester::LateRequests::RULE);
     h.repeat_requests(30);
     let load = Load::start(&h, CLIENTS);
 
@@ -140,6 +139,24 @@ fn sizes(ctx: &Context, make: MakeServer) {
     bulk.check(h.clerks());
 }
 
-tester::lab_test!(twins_X, "Test: two changes with the same number", twins, reference());
-tester::lab_test!(sizes_X, "Test: a large shard moves", sizes, reference());
-tester::lab_test!(random_walk_X, "Test: random changes and faults", random_walk, reference());
+tester::lab_test!(
+    twins_X,
+    rules = "shardkv1:6,7",
+    "Test: two changes with the same number",
+    twins,
+    reference()
+);
+tester::lab_test!(
+    sizes_X,
+    rules = "shardkv1:11,2,14",
+    "Test: a large shard moves",
+    sizes,
+    reference()
+);
+tester::lab_test!(
+    random_walk_X,
+    rules = "shardkv1:1,5,7,9,14",
+    "Test: random changes and faults",
+    random_walk,
+    reference()
+);
