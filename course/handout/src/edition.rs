@@ -71,8 +71,8 @@ impl Edition {
         Ok(self.labs_and_extras().filter(is_needed).collect())
     }
 
-    /// Returns the packages of exactly these labs, which come with a solution. The solutions
-    /// of the extra labs need the reference solutions of other labs, so they are an error.
+    /// Returns the packages of exactly these labs, which come with a solution. An extra lab
+    /// is an error.
     pub fn choose_solved(&self, names: &[String]) -> Result<Vec<&'static str>, String> {
         let solved = |name: &String| match self.lab(name)? {
             Lab { package, is_extra: true, .. } => {

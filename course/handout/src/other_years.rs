@@ -6,8 +6,8 @@ use crate::course::leaf;
 use crate::edition::is_of_other_years;
 use crate::sources;
 
-/// [`sources::tests_of`] splits at commas, so the reason has none.
-const IGNORE: &str = r#"#[ignore = "a test of other years: add `-- --ignored` to run it"] "#;
+/// The reason has no comma, because [`sources::tests_of`] splits at commas.
+const IGNORE: &str = r#"#[ignore = "a test of other years: add `-- --ignored`"] "#;
 
 /// Marks these tests in a file, which already has the names of its year.
 pub(crate) fn ignore(file: &Path, text: &str) -> String {
@@ -24,10 +24,10 @@ pub(crate) fn ignore(file: &Path, text: &str) -> String {
 fn definition(text: &str, name: &str) -> Option<usize> {
     let is_argument = |&start: &usize| {
         let (before, after) = (&text[..start], &text[start + name.len()..]);
-        before.trim_end().ends_with(['(', ',']) && after.starts_with(',')
+        before.trim_end().ends_with(['(', ',']) && after.starts_with([',', ')'])
     };
     let argument = || text.match_indices(name).map(|(start, _)| start).find(is_argument);
-    text.find(&format!("#[test]\nfn {name}(")).or_else(argument)
+    text.find(&format!("fn {name}(")).or_else(argument)
 }
 
 #[cfg(test)]
@@ -36,8 +36,8 @@ mod tests {
 
     #[test]
     fn only_definitions_of_other_years_get_the_attribute() {
-        let marked = "// a_OTHER, b_2013\n@#[test]\nfn a_OTHER() {}\nlab_test!(c_2B, \"\");\n\
-                      both!(\n    @ab_2013,\n    @b_2013,\n    1\n);\n";
+        let marked = "// a_OTHER, b_2013\n#[test]\n@fn a_OTHER() {}\nlab_test!(c_2B, \"\");\n\
+                      both!(\n    @ab_2013,\n    @b_2013,\n    1\n);\nfn helper() {}\n";
         let file = Path::new("a.rs");
         let ignored = ignore(file, &marked.replace('@', ""));
         assert_eq!(ignored, marked.replace('@', IGNORE));

@@ -27,7 +27,7 @@ pub fn tests_of(file: &Path, text: &str) -> Vec<String> {
     let mut rest = text;
     for line in text.split_inclusive('\n') {
         let code = line.trim();
-        if code.starts_with("#[") && code.contains("test") && !code.starts_with("#[cfg") {
+        if code.strip_prefix("#[").is_some_and(is_test_attribute) {
             names.extend(rest.split_once("fn ").and_then(|(_, after)| first_name(after)));
         } else if let Some((name, _)) = code.split_once("!(")
             && name.chars().all(|c| is_in_name(c) || c == ':')
@@ -50,6 +50,11 @@ pub fn tests_of(file: &Path, text: &str) -> Vec<String> {
     names.iter().map(|name| format!("{module}::{name}")).collect()
 }
 
+/// Returns whether the attribute with which a text begins has a name such as `test` or `rstest`.
+fn is_test_attribute(text: &str) -> bool {
+    text.split(['(', '=', ']']).next().is_some_and(|name| name.contains("test"))
+}
+
 fn is_in_name(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
@@ -70,6 +75,7 @@ mod tests {
     fn functions_and_macros_define_tests() {
         let text = r#"
 // lab_test!(comment_2A);
+#[allow(dead_code, reason = "only some tests need it")]
 fn persist_2() {
     assert!(ready_2A);
 }

@@ -133,7 +133,7 @@ impl Old<'_> {
                 if let Some(problem) = bypassed.into_iter().next() {
                     return Err(problem);
                 }
-            } else if self.is_begun(lab, items) {
+            } else if self.is_begun(lab, items) || self.has_other_solution(lab, items) {
                 continue;
             }
             self.record.renew(lab.package);
@@ -151,6 +151,14 @@ impl Old<'_> {
         let files = self.record.skeletons().chain(present).map(PathBuf::as_path);
         let mut own = files.filter(|path| self.handout.lab_at(path) == Some(lab));
         own.any(|path| !self.unedited.contains(path) && !is_new(path))
+    }
+
+    /// Returns whether a lab has a solution with files that today's solution lacks. The student's
+    /// later labs may use them.
+    fn has_other_solution(&self, lab: &Lab, items: &[Item]) -> bool {
+        let mut own = self.record.skeletons().filter(|path| self.handout.lab_at(path) == Some(lab));
+        self.handout.is_solved(lab.package)
+            && own.any(|path| items.iter().all(|item| item.path != *path))
     }
 
     /// Returns a warning for each real crate in the place of its facade. The update that brings

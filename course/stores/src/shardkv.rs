@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use cluster::{Config, Controller, Lab, Setup, Sharding};
-use shardctrler::ShardCtrler;
 use shardkv::{Clerk, ShardKv};
 
 static LAB: Lab = Lab {
@@ -14,7 +13,9 @@ static LAB: Lab = Lab {
     },
     clerk: |ends| cluster::clerk!(Clerk::new(ends.first, ends.by_name)),
     sharding: Some(Sharding {
-        server: |it| cluster::server!(ShardCtrler::make(it.peers, it.me, it.persister)),
+        server: |it| {
+            cluster::server!(shardctrler::ShardCtrler::make(it.peers, it.me, it.persister))
+        },
         clerk: |ends| Box::new(Admin(shardctrler::Clerk::new(ends.first))),
     }),
 };

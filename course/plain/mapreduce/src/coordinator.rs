@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use crate::rpc::{CoordinatorService, Finished, Next, Phase, Task};
+use crate::rpc::CoordinatorService;
+use crate::rpc::{Finished, Next, Phase, Task};
 
 /// How long a worker may take for a task.
 const TIME_LIMIT: Duration = Duration::from_secs(10);

@@ -9,7 +9,8 @@ use std::time::Duration;
 use labrpc::{ClientEnd, codec};
 use mrapps::{App, Env, ihash};
 
-use crate::rpc::{CoordinatorClient, Finished, Next, Phase, Task};
+use crate::rpc::CoordinatorClient;
+use crate::rpc::{Finished, Next, Phase, Task};
 
 /// How long a worker waits before it asks again.
 const PAUSE: Duration = Duration::from_millis(200);

@@ -5,7 +5,8 @@
 
 use std::sync::Arc;
 
-use crate::rpc::{CoordinatorService, ExampleArgs, ExampleReply};
+use crate::rpc::CoordinatorService;
+use crate::rpc::{ExampleArgs, ExampleReply};
 
 /// The coordinator of a job.
 pub struct Coordinator {

@@ -8,7 +8,8 @@ use std::path::Path;
 use labrpc::ClientEnd;
 use mrapps::{App, Env};
 
-use crate::rpc::{CoordinatorClient, ExampleArgs};
+use crate::rpc::CoordinatorClient;
+use crate::rpc::ExampleArgs;
 
 /// Works until the job is done. `mrworker` calls this function. When the function
 /// returns, `mrworker` exits. In Go: `Worker`, with `mapf` and `reducef`.

@@ -45,7 +45,8 @@ fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     let coordinator = Coordinator::make(inputs.to_vec(), N_REDUCE);
     let handlers = Arc::clone(&coordinator);
     let serving = listener.serve(move |_worker| {
-        Server::new().with_service(coordinator_service(Arc::clone(&handlers)))
+        let service = coordinator_service(Arc::clone(&handlers));
+        Server::new().with_service(service)
     })?;
     while !coordinator.done() {
         thread::sleep(Duration::from_secs(1));
