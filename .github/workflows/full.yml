@@ -13,11 +13,11 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 180
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # Some parts compare with the last release.
           fetch-depth: 0
-      - run: rustup show
+      - run: rustup toolchain install --no-self-update
       - uses: Swatinem/rust-cache@v2
       # Ubuntu 24.04 denies user namespaces to bubblewrap, which the grader's tests need.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0

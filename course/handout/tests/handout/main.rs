@@ -1,5 +1,6 @@
 //! Runs `handout` as a process, on this repository.
 
+mod automation;
 mod checkouts;
 mod commands;
 mod facades;

@@ -15,10 +15,15 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
-      - run: rustup show
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install --no-self-update
+      # Cargo rebuilds what is newer than the cache, and a checkout makes every file new. So the
+      # kit gets an old date, and the key of the cache changes with the kit instead.
+      - run: find kit labrpc scripts -exec touch -t 200001010000 {} +
       - uses: Swatinem/rust-cache@v2
         with:
+          key: ${{ hashFiles('kit/**', 'labrpc/**', 'scripts/**', 'Cargo.toml') }}
+          cache-workspace-crates: true
           # Until the last lab is done, some tests fail.
           cache-on-failure: true
       - name: Test
