@@ -90,6 +90,7 @@ use bundle::{Bundle, Found};
 use chart::Resolution;
 use error::Error;
 use events::Events;
+use filter::Watch;
 use groups::Groups;
 use indicatif::HumanCount;
 use input::Input;
@@ -214,9 +215,7 @@ fn show(args: &Args, mut input: Input, bundle: Option<&Bundle>) -> Result<(), Er
     print_header(bundle, &mut page).map_err(Error::Output)?;
     let hides_details = args.hides_details(io::stdout().is_terminal());
     let (mut text, mut hidden) = (Vec::new(), 0);
-    // These topics may be typing errors, until a line has them.
-    let mut unseen = [&filter.just[..], &filter.ignore].concat();
-    unseen.retain(|topic| !topic.is_of_course());
+    let mut watch = Watch::new(&filter);
     loop {
         // Before waiting for more lines, show the lines that were read.
         if input.is_about_to_wait() {
@@ -224,15 +223,17 @@ fn show(args: &Args, mut input: Input, bundle: Option<&Bundle>) -> Result<(), Er
         }
         if !input.read_line(&mut text).map_err(Error::Input)? {
             print_end(hidden, bundle, &mut page).map_err(Error::Output)?;
-            for topic in unseen {
-                printing::error_line!("dslogs: warning: no line has the topic {}", topic.name());
+            for warning in watch.warnings() {
+                printing::error_line!("dslogs: warning: {warning}");
             }
             return Ok(());
         }
-        let line = Line::parse(&text);
-        if let Line::Debug(line) = &line {
-            unseen.retain(|topic| *topic != line.topic);
-        }
+        let plain = reading::undecorated(&text);
+        let line = match Line::parse(&plain) {
+            Line::Foreign(_) => Line::Foreign(&text),
+            line => line,
+        };
+        watch.see(&line);
         match line {
             _ if !filter.shows(&line) => {}
             Line::Debug(DebugLine { topic, .. }) if hides_details && topic.is_detail() => {

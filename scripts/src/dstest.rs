@@ -210,7 +210,7 @@ fn merge(paths: &[PathBuf], files: &Files, coverage: bool, paint: Paint) -> Resu
     let mut joined: Option<Results> = None;
     for path in paths {
         let name = || escaped_name(path).into_owned();
-        let text = std::fs::read_to_string(path).with_context(name)?;
+        let text = reading::read_to_string(path).with_context(name)?;
         let results = Results::parse(&text).with_context(name)?;
         match &mut joined {
             None => joined = Some(results),

@@ -15,9 +15,10 @@ pub(crate) fn read(path: &Path) -> Result<Vec<u8>, String> {
     })
 }
 
-/// Reads a text, as [`read`] does.
+/// Reads a text, however it was saved. Its lines end with LF.
 pub(crate) fn read_text(path: &Path) -> Result<String, String> {
-    String::from_utf8(read(path)?).map_err(|error| failed("read", path, &io::Error::other(error)))
+    let text = reading::read_to_string(path).map_err(|error| failed("read", path, &error))?;
+    Ok(text.replace("\r\n", "\n"))
 }
 
 /// Writes a file in one step: after an interruption it has its old or its new contents. Creates

@@ -30,7 +30,7 @@ const TOP: [&str; 7] = [
 const KIT: &str = "kit";
 
 /// The packages that a handout has in this folder. Their own tests are left out.
-const KIT_PACKAGES: [&str; 13] = [
+const KIT_PACKAGES: [&str; 14] = [
     "arguments",
     "cluster",
     "handout",
@@ -41,6 +41,7 @@ const KIT_PACKAGES: [&str; 13] = [
     "porcupine",
     "porcupine-cli",
     "printing",
+    "reading",
     "record",
     "tester",
     "timeline",

@@ -1,7 +1,7 @@
 //! Reads commands, and finds or starts the cluster that runs them.
 
 use std::fs::{self, File};
-use std::io::{self, IsTerminal};
+use std::io::{self, BufRead, BufReader, IsTerminal};
 use std::process::Stdio;
 use std::sync::Arc;
 
@@ -177,12 +177,13 @@ fn read_commands(lab: &Lab, target: &Target, limit: Duration) -> Result<()> {
             "Try `put k v`, `status` and `kill leader`; `help` lists the commands."
         );
     }
+    let mut input = BufReader::new(reading::Text::new(io::stdin()));
     for number in 1.. {
         if is_prompt {
             printing::raw_to_stderr(&format!("{}> ", lab.name));
         }
         let mut line = String::new();
-        let goes_on = match io::stdin().read_line(&mut line) {
+        let goes_on = match input.read_line(&mut line) {
             Ok(0) => Ok(false),
             Ok(_) => run_line(&line, target, limit),
             Err(error) => bail!("cannot read line {number}: {error}"),
@@ -201,7 +202,7 @@ fn read_commands(lab: &Lab, target: &Target, limit: Duration) -> Result<()> {
 fn run_line(line: &str, target: &Target, limit: Duration) -> Result<bool> {
     let line = line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     if line.contains(['\0', '\r']) {
-        bail!("a script must be UTF-8 text, with LF or CR LF after each line");
+        bail!("a script must be text, with LF or CR LF after each line");
     }
     let words = shlex::split(line).context("a quote is not closed, or the line ends in \\")?;
     if words.is_empty() {

@@ -1,6 +1,5 @@
 //! The options that set the coordinator's address and the shared secret.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -87,7 +86,8 @@ impl Connection {
 /// Reads the secret from a file that only the user can access.
 fn read_token(file: &Path) -> Result<String, String> {
     let name = escaped_name(file);
-    let text = fs::read_to_string(file).map_err(|error| format!("token file {name}: {error}"))?;
+    let text =
+        reading::read_to_string(file).map_err(|error| format!("token file {name}: {error}"))?;
     let token = text.trim();
     if token.is_empty() {
         return Err(format!("token file {name} is empty"));

@@ -23,12 +23,11 @@ pub fn map(
     app: &dyn App,
     env: &dyn Env,
     file: &str,
-    mut input: impl Read,
+    input: impl Read,
     out: impl Write,
 ) -> Result<(), StreamError> {
     let mut contents = Vec::new();
-    input.read_to_end(&mut contents).map_err(StreamError::Read)?;
-    let contents = crate::input_file::unpack(contents).map_err(StreamError::Read)?;
+    reading::Text::new(input).read_to_end(&mut contents).map_err(StreamError::Read)?;
     // An executor uses the job id only in the names of files. A streaming Map
     // writes no files, so any id is right.
     let job = JobId::draw();

@@ -38,6 +38,47 @@ impl Filter {
     }
 }
 
+/// Watches the lines of a log, to tell the user about a filter that does not apply to them.
+pub(crate) struct Watch<'a> {
+    filter: &'a Filter,
+    /// These topics may be typing errors, until a line has them.
+    unseen: Vec<Topic>,
+    has_debug_lines: bool,
+    shows_debug_lines: bool,
+}
+
+impl<'a> Watch<'a> {
+    pub(crate) fn new(filter: &'a Filter) -> Self {
+        let mut unseen = [&filter.just[..], &filter.ignore].concat();
+        unseen.retain(|topic| !topic.is_of_course());
+        Watch { filter, unseen, has_debug_lines: false, shows_debug_lines: false }
+    }
+
+    pub(crate) fn see(&mut self, line: &Line<'_>) {
+        let Line::Debug(line) = line else { return };
+        self.unseen.retain(|topic| *topic != line.topic);
+        self.has_debug_lines = true;
+        self.shows_debug_lines |= self.filter.wants(line.topic, line.time);
+    }
+
+    /// Returns the warnings for the end of the log.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let Filter { just, ignore, from, to } = self.filter;
+        if just.is_empty() && ignore.is_empty() && (*from, *to) == (Moment::START, Moment::END) {
+            return Vec::new();
+        }
+        if !self.has_debug_lines {
+            let what = "the filter does not apply, because no line has the form `012345 VOTE S1 \
+                        text`; run the test with VERBOSE=1";
+            return vec![what.to_owned()];
+        }
+        if !self.shows_debug_lines && self.unseen.is_empty() {
+            return vec!["the filter hides all debug lines".to_owned()];
+        }
+        self.unseen.iter().map(|topic| format!("no line has the topic {}", topic.name())).collect()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,11 +1,12 @@
 //! Reads lines from a pipe, a file, or a file that grows.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, ErrorKind, Read, Seek};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use printing::escaped_name;
+use reading::Text;
 
 /// The interval at which dslogs checks a followed file for more lines.
 const POLL: Duration = Duration::from_millis(50);
@@ -22,20 +23,20 @@ pub(crate) fn named(path: &Path, error: &io::Error) -> io::Error {
 /// A file or a pipe. Its errors contain its name.
 pub(crate) struct Source {
     name: PathBuf,
-    reader: Box<dyn Read>,
+    reader: Text<'static>,
 }
 
 impl Source {
     /// Opens a file.
     pub(crate) fn open(path: &Path) -> io::Result<Source> {
         let file = File::open(path).map_err(|error| named(path, &error))?;
-        Ok(Source { name: path.to_owned(), reader: Box::new(file) })
+        Ok(Source { name: path.to_owned(), reader: Text::new(file) })
     }
 
     /// Opens a file that grows.
     fn follow(path: &Path) -> io::Result<Source> {
         let file = File::open(path).map_err(|error| named(path, &error))?;
-        Ok(Source { name: path.to_owned(), reader: Box::new(Follow::new(file)) })
+        Ok(Source { name: path.to_owned(), reader: Text::new(Follow { file, position: 0 }) })
     }
 }
 
@@ -48,6 +49,8 @@ impl Read for Source {
 /// A log that is read line by line: a pipe, a file, or a file that grows.
 pub(crate) struct Input {
     reader: BufReader<Source>,
+    /// The file that is read again from its start if it is truncated.
+    followed: Option<PathBuf>,
 }
 
 impl Input {
@@ -56,12 +59,13 @@ impl Input {
     pub(crate) fn open(file: Option<&Path>, follow: bool) -> io::Result<Input> {
         let source = match file {
             None => {
-                Source { name: "the standard input".into(), reader: Box::new(io::stdin().lock()) }
+                Source { name: "the standard input".into(), reader: Text::new(io::stdin().lock()) }
             }
             Some(path) if follow => Source::follow(path)?,
             Some(path) => Source::open(path)?,
         };
-        Ok(Input { reader: BufReader::with_capacity(1 << 16, source) })
+        let followed = file.filter(|_| follow).map(Path::to_owned);
+        Ok(Input { reader: BufReader::with_capacity(1 << 16, source), followed })
     }
 
     /// Returns whether the next read may wait for input, because no whole line is
@@ -75,26 +79,32 @@ impl Input {
     /// a part of it; only the last part has the line end.
     pub(crate) fn read_line(&mut self, text: &mut Vec<u8>) -> io::Result<bool> {
         text.clear();
-        Ok((&mut self.reader).take(MAX_LINE).read_until(b'\n', text)? > 0)
+        loop {
+            let count = (&mut self.reader).take(MAX_LINE).read_until(b'\n', text)?;
+            let is_at_end = !text.ends_with(b"\n") && (count as u64) < MAX_LINE;
+            let Some(path) = self.followed.as_deref().filter(|_| is_at_end) else {
+                return Ok(count > 0);
+            };
+            *self = Input::open(Some(path), true)?;
+            // The file was truncated in the middle of a line, whose rest will never come.
+            if count > 0 {
+                text.push(b'\n');
+                return Ok(true);
+            }
+        }
     }
 }
 
-/// A file that may grow: a read at its end waits for more bytes.
+/// A file that may grow: a read at its end waits for more bytes. It ends when it is truncated.
 struct Follow {
     file: File,
     /// The number of bytes read so far.
     position: u64,
-    /// Whether the bytes read so far end in the middle of a line.
-    mid_line: bool,
 }
 
 impl Follow {
-    fn new(file: File) -> Follow {
-        Follow { file, position: 0, mid_line: false }
-    }
-
-    /// Returns whether the file was truncated. Reading must then start again at the
-    /// beginning of the file. Returns `false` for a pipe, because a pipe has no length.
+    /// Returns whether the file was truncated. Returns `false` for a pipe, because a pipe has
+    /// no length.
     fn was_truncated(&self) -> io::Result<bool> {
         let metadata = self.file.metadata()?;
         Ok(metadata.is_file() && metadata.len() < self.position)
@@ -108,23 +118,11 @@ impl Read for Follow {
                 Err(error) if error.kind() == ErrorKind::Interrupted => continue,
                 result => result?,
             };
-            if count > 0 {
+            if count > 0 || self.was_truncated()? {
                 self.position += count as u64;
-                self.mid_line = buffer[count - 1] != b'\n';
                 return Ok(count);
             }
-            if self.was_truncated()? {
-                self.file.rewind()?;
-                self.position = 0;
-                // The file was truncated in the middle of a line. The rest of the line
-                // will never come, so end the line here.
-                if std::mem::take(&mut self.mid_line) && !buffer.is_empty() {
-                    buffer[0] = b'\n';
-                    return Ok(1);
-                }
-            } else {
-                std::thread::sleep(POLL);
-            }
+            std::thread::sleep(POLL);
         }
     }
 }
@@ -132,7 +130,7 @@ impl Read for Follow {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::io::Write;
+    use std::io::{Seek, Write};
 
     #[test]
     fn lines_keep_their_line_ends() {

@@ -31,8 +31,9 @@ pub(crate) struct DebugLine<'a> {
 impl Line<'_> {
     /// Parses a line. `text` ends with a line feed, except at the end of a file.
     pub(crate) fn parse(text: &[u8]) -> Line<'_> {
-        let content = without_end(text);
-        match DebugLine::parse(content) {
+        // cargo-nextest indents the output of tests.
+        let content = without_end(text).trim_ascii_start();
+        match DebugLine::parse(content).or_else(|| DebugLine::after_any_prefix(content)) {
             Some(line) => Line::Debug(line),
             None if is_seed(content) => Line::Seed(text),
             None => Line::Foreign(text),
@@ -48,6 +49,14 @@ pub(crate) fn without_end(text: &[u8]) -> &[u8] {
 }
 
 impl DebugLine<'_> {
+    /// Finds a debug line after an unknown prefix, such as that of `journalctl` or `grep -n`. It
+    /// needs a topic of the labs and a server, so that no filter hides other text by mistake.
+    fn after_any_prefix(content: &[u8]) -> Option<DebugLine<'_>> {
+        let starts = (1..content.len()).filter(|&at| b" \t:]".contains(&content[at - 1]));
+        let mut lines = starts.filter_map(|at| DebugLine::parse(&content[at..]));
+        lines.find(|line| line.topic.is_of_course() && line.peer.is_some())
+    }
+
     fn parse(content: &[u8]) -> Option<DebugLine<'_>> {
         // The time has at least six digits. Six digits are enough for 100 seconds; longer
         // runs print more.
@@ -159,7 +168,7 @@ mod tests {
             "100000 runs failed\n",
             "012345 12 S1\n",
             "012345 VOTE\n",
-            " 012345 VOTE S1\n",
+            "expected 100000 INFO lines\n",
             "99999999999999999999999 VOTE S1 more than 64 bits\n",
         ] {
             assert_eq!(Line::parse(text.as_bytes()), Line::Foreign(text.as_bytes()), "{text:?}");

@@ -6,6 +6,7 @@ mod damage;
 mod damaged;
 mod events;
 mod releases;
+mod saved;
 mod terminal;
 
 use std::fs::File;
@@ -163,7 +164,9 @@ fn times_are_given_in_seconds_or_digits() {
     assert_eq!(times(&["--from", "012350"]), ["1.2350", "1.2360"]);
     assert_eq!(times(&["--from", "0.3", "--to", "1.2345"]), ["0.3000", "1.2345"]);
     assert_eq!(times(&["--to", "0.1s"]), ["0.0000"; 3]);
-    assert_eq!(times(&["--from", "5"]), [""; 0]);
+    let late = run_on(&["--from", "5"], LOG);
+    assert!(!text(late.stdout).contains("s PERS"));
+    assert_eq!(text(late.stderr), "dslogs: warning: the filter hides all debug lines\n");
 }
 
 #[test]

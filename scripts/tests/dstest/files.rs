@@ -85,6 +85,9 @@ fn shards_are_merged() {
         let arguments = format!("{whole} --shard {shard}/3 --json {shard}.json");
         sandbox.run(&arguments).assert(1, &[]);
     }
+    // The `>` of Windows PowerShell saves a file in UTF-16.
+    let utf16 = Vec::from_iter(sandbox.read("2.json").encode_utf16().flat_map(u16::to_le_bytes));
+    std::fs::write(sandbox.path("2.json"), utf16).unwrap();
     let files = "merge 1.json 2.json 3.json --json all.json";
     let output = ChildOutput::new(sandbox.plain(files).output().unwrap());
     output.assert(1, &["40 runs, 4 failed", "4x server 7 is lost"]);

@@ -79,3 +79,21 @@ fn a_blocked_bubblewrap_gives_its_reason() {
     assert_eq!((output.status.code(), stderr.lines().count()), (Some(2), 1), "{stderr}");
     assert!(stderr.contains(reason), "{stderr}");
 }
+
+#[test]
+fn files_in_utf16_are_read() {
+    let scratch = tempfile::tempdir().unwrap();
+    let folder = scratch.path().to_str().unwrap();
+    std::fs::create_dir_all(scratch.path().join("raft/src")).unwrap();
+    let saved = |name: &str, text: &str| {
+        let bytes =
+            format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+        std::fs::write(scratch.path().join(name), bytes).unwrap();
+        format!("{folder}/{name}")
+    };
+    let table = saved("points.toml", "[rafft]\r\n2A = 1\r\n");
+    let error = String::from_utf8(lab(&["grade", folder, "--points", &table]).stderr).unwrap();
+    assert!(error.contains("there is no lab `rafft`"), "{error}");
+    let grades = saved("grades.json", include_str!("../releases/ec1a568/grades.json"));
+    assert_eq!(lab(&["merge", &grades]).status.code(), Some(0));
+}

@@ -74,8 +74,8 @@ fn pairs_may_come_from_an_editor() {
 }
 
 #[test]
-fn gzip_is_unpacked_and_utf16_is_refused() {
-    tester::test_in_real_time("Test: gzip is unpacked and UTF-16 is refused", |_| {
+fn gzip_and_utf16_are_read_and_zip_is_refused() {
+    tester::test_in_real_time("Test: gzip and UTF-16 are read, and ZIP is refused", |_| {
         let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
         gzip.write_all(&b"rain on the roof rain\n".repeat(9)).expect("there is room");
         let packed = gzip.finish().expect("there is room");
@@ -89,9 +89,9 @@ fn gzip_is_unpacked_and_utf16_is_refused() {
             let mut command = program("mrsequential");
             command.args(["wc", "in"]).current_dir(&folder).output().expect("the program starts")
         };
-        let refused = sequential(b"\xff\xfer\0a\0i\0n\0");
-        let error =
-            "mrsequential: cannot read input in: its format is UTF-16: convert it to UTF-8\n";
+        assert_eq!(mrapp(["map", "wc"], "f", b"\xff\xfer\0a\0i\0n\0").stdout, b"rain\t1\n");
+        let refused = sequential(b"PK\x03\x04");
+        let error = "mrsequential: cannot read input in: its format is ZIP: unpack it\n";
         assert_eq!((refused.status.code(), &refused.stderr[..]), (Some(1), error.as_bytes()));
         assert!(sequential(&packed).status.success());
         assert_eq!(

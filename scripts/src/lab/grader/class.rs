@@ -133,7 +133,7 @@ fn entry(paths: Vec<&Path>) -> Entry {
 /// Gradescope has for its folders.
 fn rename(entries: &mut [Entry], folder: &Path) -> Result<()> {
     let list = folder.join(downloads::METADATA);
-    let metadata = if list.is_file() { fs::read(&list) } else { Ok(Vec::new()) };
+    let metadata = if list.is_file() { reading::read(&list) } else { Ok(Vec::new()) };
     let metadata = metadata.with_context(|| cannot("read", &list))?;
     let metadata = String::from_utf8_lossy(&metadata);
     let submitters = downloads::submitters(&metadata);

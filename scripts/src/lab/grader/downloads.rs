@@ -46,7 +46,7 @@ pub(super) fn submitters(metadata: &str) -> BTreeMap<&str, String> {
     let mut teams: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     let mut folder = "";
     let mut is_list = false;
-    for line in metadata.trim_start_matches('\u{feff}').lines() {
+    for line in metadata.lines() {
         if line.starts_with("submission_") {
             folder = line.trim_end().trim_end_matches(':');
         } else if line.starts_with("  :") {

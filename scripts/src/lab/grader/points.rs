@@ -23,7 +23,7 @@ impl Points {
     /// Reads the instructor's table, if there is one.
     pub(super) fn read(path: Option<&Path>, edition: &Edition) -> Result<Self> {
         let Some(path) = path else { return Ok(Points::OfCourse) };
-        let text = std::fs::read_to_string(path).with_context(|| cannot("read", path))?;
+        let text = reading::read_to_string(path).with_context(|| cannot("read", path))?;
         Self::parse(&text, &printing::escaped_name(path), edition)
     }
 

@@ -159,13 +159,12 @@ impl Results {
 
     /// Reads a JSON file. A grader that has stopped before its first result leaves an empty one.
     pub(super) fn saved(path: &Path) -> Result<Option<Self>> {
-        let text = fs::read(path).with_context(|| cannot("read", path))?;
+        let text = reading::read(path).with_context(|| cannot("read", path))?;
         if text.is_empty() {
             return Ok(None);
         }
         let wrong = || format!("{} has no results of lab grade", printing::escaped_name(path));
-        let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text);
-        let mut results: Self = serde_json::from_slice(text).with_context(wrong)?;
+        let mut results: Self = serde_json::from_slice(&text).with_context(wrong)?;
         if results.format != FORMAT {
             bail!("{}: it has the format {}, not {FORMAT}", wrong(), results.format);
         }

@@ -208,7 +208,8 @@ impl<'a> Scheme<'a> {
     }
 }
 
-/// Reads the secret. Editors differ in what they put around a line.
+/// Reads the secret. Editors differ in what they put around a line. It is not decoded, because a
+/// secret may be random bytes.
 fn secret(path: &Path) -> Result<String> {
     let bytes = fs::read(path).with_context(|| cannot("read", path))?;
     let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).trim_ascii();

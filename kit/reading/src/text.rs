@@ -1,0 +1,144 @@
+//! Finds the format of a stream in its first bytes.
+
+use std::fs::File;
+use std::io::{self, Cursor, ErrorKind, Read};
+use std::mem;
+use std::path::Path;
+
+use flate2::read::MultiGzDecoder;
+
+use crate::utf16::{self, Utf16};
+
+/// The byte order mark in UTF-8.
+pub(crate) const MARK: &[u8] = "\u{feff}".as_bytes();
+
+const GZIP: &[u8] = b"\x1f\x8b";
+
+/// The formats that cannot be read: where the mark is, the mark, and the name. No text has such a
+/// mark.
+const REFUSED: [(usize, &[u8], &str); 15] = [
+    (0, b"\xff\xfe\0\0", "UTF-32"),
+    (0, b"\0\0\xfe\xff", "UTF-32"),
+    (0, GZIP, "gzip inside gzip"),
+    (4, b"1AY&SY", "bzip2"),
+    (0, b"\xfd7zXZ\0", "xz"),
+    (0, b"\x5d\0\0", "LZMA"),
+    (0, b"\x28\xb5\x2f\xfd", "Zstandard"),
+    (0, b"\x04\x22\x4d\x18", "LZ4"),
+    (0, b"\xff\x06\0\0sNaPpY", "Snappy"),
+    (0, b"\x78\x9c", "zlib"),
+    (0, b"\x1f\x9d", "compress (.Z)"),
+    (0, b"PK\x03\x04", "ZIP"),
+    (0, b"7z\xbc\xaf", "7z"),
+    (257, b"ustar\0", "tar"),
+    (257, b"ustar  \0", "tar"),
+];
+
+/// The number of bytes to wait for. Files and most pipes deliver enough for the longer marks too.
+const TELLING: usize = 4;
+
+type Source<'a> = Box<dyn Read + 'a>;
+
+/// A stream in UTF-8 without a byte order mark. Its source may be packed with gzip, and may be in
+/// UTF-16. Bytes that are not text stay invalid in UTF-8.
+///
+/// A read returns as soon as the source has some text, so the source may be a pipe or a terminal.
+/// If the source has another known format, such as zip, the first read returns an error that
+/// names the format.
+pub struct Text<'a> {
+    source: Source<'a>,
+    has_begun: bool,
+}
+
+impl<'a> Text<'a> {
+    /// Wraps a source, and reads nothing yet.
+    pub fn new(source: impl Read + 'a) -> Self {
+        Text { source: Box::new(source), has_begun: false }
+    }
+}
+
+impl Read for Text<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if !mem::replace(&mut self.has_begun, true) {
+            let source = mem::replace(&mut self.source, Box::new(io::empty()));
+            self.source = decoded(source)?;
+        }
+        self.source.read(buffer)
+    }
+}
+
+/// Reads a whole file as a [`Text`]. Single bytes that are not UTF-8 are not an error.
+///
+/// # Errors
+///
+/// If the file cannot be read, or has another format.
+pub fn read(path: &Path) -> io::Result<Vec<u8>> {
+    let file = File::open(path)?;
+    let mut text = Vec::new();
+    text.try_reserve_exact(usize::try_from(file.metadata()?.len()).unwrap_or(usize::MAX))?;
+    Text::new(file).read_to_end(&mut text)?;
+    Ok(text)
+}
+
+/// Reads a whole file as a [`Text`].
+///
+/// # Errors
+///
+/// If the file cannot be read, or is not text.
+pub fn read_to_string(path: &Path) -> io::Result<String> {
+    io::read_to_string(Text::new(File::open(path)?))
+}
+
+fn decoded(mut source: Source<'_>) -> io::Result<Source<'_>> {
+    let mut start = first_bytes(&mut source)?;
+    if start.starts_with(GZIP) {
+        source = Box::new(Gzip(MultiGzDecoder::new(joined(start, source))));
+        start = first_bytes(&mut source)?;
+    }
+    let has = |at: usize, mark| start.get(at..).is_some_and(|rest| rest.starts_with(mark));
+    if let Some((.., format)) = REFUSED.iter().find(|(at, mark, _)| has(*at, *mark)) {
+        let advice = if format.starts_with("UTF") { "convert it to UTF-8" } else { "unpack it" };
+        let message = format!("its format is {format}: {advice}");
+        return Err(io::Error::new(ErrorKind::InvalidData, message));
+    }
+    if let Some(order) = utf16::byte_order(&start) {
+        source = Box::new(Utf16::new(joined(start, source), order));
+        start = first_bytes(&mut source)?;
+    }
+    Ok(joined(start.strip_prefix(MARK).unwrap_or(&start).to_vec(), source))
+}
+
+/// Reads enough to tell the format, but does not wait for more than a line.
+fn first_bytes(source: &mut Source<'_>) -> io::Result<Vec<u8>> {
+    let mut start = Vec::new();
+    let mut buffer = [0; 1024];
+    while start.len() < TELLING && !start.contains(&b'\n') {
+        match source.read(&mut buffer) {
+            Ok(0) => {
+                // A terminal reports its end only once.
+                *source = Box::new(io::empty());
+                break;
+            }
+            Ok(count) => start.extend_from_slice(&buffer[..count]),
+            Err(error) if error.kind() == ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(start)
+}
+
+fn joined(start: Vec<u8>, rest: Source<'_>) -> Source<'_> {
+    Box::new(Cursor::new(start).chain(rest))
+}
+
+/// Unpacks gzip. Its errors name the format, which the name of the file may not show.
+struct Gzip<'a>(MultiGzDecoder<Source<'a>>);
+
+impl Read for Gzip<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let named = |error: io::Error| {
+            io::Error::new(error.kind(), format!("gzip cannot unpack it: {error}"))
+        };
+        self.0.read(buffer).map_err(named)
+    }
+}

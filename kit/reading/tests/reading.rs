@@ -1,0 +1,111 @@
+//! Tests of the formats and the decorations.
+
+use std::io::{self, Cursor, Read, Write};
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use reading::{Text, undecorated};
+
+/// A pipe that delivers its bytes one by one.
+struct Slow(Cursor<Vec<u8>>);
+
+impl Read for Slow {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.0.read(&mut buffer[..1])
+    }
+}
+
+fn read(bytes: &[u8]) -> Result<String, String> {
+    io::read_to_string(Text::new(bytes)).map_err(|error| error.to_string())
+}
+
+fn gzip(bytes: &[u8]) -> Vec<u8> {
+    let mut packer = GzEncoder::new(Vec::new(), Compression::fast());
+    packer.write_all(bytes).unwrap();
+    packer.finish().unwrap()
+}
+
+fn encodings(text: &str) -> [Vec<u8>; 3] {
+    let little = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let big = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
+    [text.into(), little, big]
+}
+
+#[test]
+fn every_format_gives_the_text() {
+    for text in ["", "a\n", &"put é 😀 ─\r\n".repeat(400)] {
+        for bytes in [encodings(text), encodings(&format!("\u{feff}{text}"))].concat() {
+            let (first, second) = bytes.split_at(bytes.len() / 2);
+            for saved in [gzip(&bytes), [gzip(first), gzip(second)].concat(), bytes] {
+                assert!(read(&saved).as_deref() == Ok(text), "{:?}", &saved[..8]);
+                if text.len() > 2 {
+                    let slow = Text::new(Slow(Cursor::new(saved)));
+                    assert_eq!(io::read_to_string(slow).unwrap(), text);
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn utf16_without_latin_letters_is_found() {
+    for (mark, text) in [("\u{feff}", "雨"), ("", "дождь на крыше")] {
+        for bytes in encodings(&format!("{mark}{text}")) {
+            assert_eq!(read(&bytes).as_deref(), Ok(text));
+        }
+    }
+}
+
+#[test]
+fn text_with_odd_bytes_stays() {
+    for text in [&b"PK and BZh"[..], b"caf\xe9", b"a\0b", b"ab\0cd\0ef\0gh\0", &[0; 64]] {
+        let mut found = Vec::new();
+        Text::new(text).read_to_end(&mut found).unwrap();
+        assert_eq!(found, text);
+    }
+}
+
+#[test]
+fn damage_and_other_formats_are_errors() {
+    let packed = gzip(b"one line\n");
+    for (bytes, message) in [
+        (&packed[..packed.len() - 1], "gzip cannot unpack it"),
+        (&gzip(&packed), "gzip inside gzip"),
+        (b"PK\x03\x04", "its format is ZIP: unpack it"),
+        (b"BZh91AY&SY\x01", "its format is bzip2: "),
+        (&gzip(&[&[b'a'; 257][..], b"ustar\0"].concat()), "its format is tar: "),
+        (b"\xff\xfe\0\0a\0\0\0", "UTF-32"),
+        (b"\xff\xfea\0b", "UTF-8"),
+        (b"\xff\xfea\0\x00\xd8b\0", "UTF-8"),
+    ] {
+        let error = read(bytes).expect_err(message);
+        assert!(error.contains(message), "{error}");
+    }
+}
+
+#[test]
+fn decorations_are_removed() {
+    for prefix in [
+        "\u{feff}",
+        "\x1b[1;32m\x1b[K\x1b(B\x1b[m",
+        "2024-01-31T23:59:59.1234567Z ",
+        "2024-01-31T23:59:59.123456Z 01E ",
+        "[2024-01-31T23:59:59.123Z] ",
+        "test (a, b)\tRun cargo test\t\u{feff}2024-01-31T23:59:59.1234567Z ^[[0m",
+        "\x1b[36mlabs_raft-1  | \x1b[0m2024-01-31T23:59:59.123456789+01:00 ",
+        "[pod/raft-1/test] ",
+    ] {
+        for line in ["0\t:ok\t:read\t1\r\n", "\n"] {
+            assert_eq!(undecorated(format!("{prefix}{line}").as_bytes()), line.as_bytes());
+        }
+    }
+}
+
+#[test]
+fn other_text_stays() {
+    for line in
+        ["{:value \"\\\"\x1b[1m\"}", "a\tb\tc", "a || b", "2024-01-31 x", "\x1b[2J", "\"^\\"]
+    {
+        assert_eq!(undecorated(line.as_bytes()), line.as_bytes());
+    }
+}

@@ -1,0 +1,55 @@
+//! Tests of logs as people save them.
+
+use std::io::{Seek, Write};
+
+use crate::{LOG, Live, run_on, shown, text};
+
+const LINES: &str =
+    "000120 TIMR S0 resets its timer\n000200 TEST start\n004305 CMIT S2 commits #1\n";
+
+fn utf16(text: &str) -> Vec<u8> {
+    text.encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
+#[test]
+fn filters_apply_to_saved_logs() {
+    let prefixed =
+        |prefix| LINES.lines().map(|line| format!("{prefix}{line}\r\n")).collect::<String>();
+    let entry = shown(&["--command", "1"], LINES);
+    for log in [
+        utf16(LINES),
+        utf16(&format!("\u{feff}{LINES}")),
+        format!("\u{feff}{LINES}").into(),
+        LINES.replace("CMIT", "\x1b[32mCMIT\x1b[0m").into(),
+        prefixed("    ").into(),
+        prefixed("test\tTest\t2024-01-31T23:59:59.1234567Z     ").into(),
+        prefixed("\x1b[36mraft-1  | \x1b[0m").into(),
+        LINES.replace("004305", "Jan 31 23:59:59 vm raft[123456]: 004305").into(),
+    ] {
+        assert_eq!(shown(&["-j", "CMIT"], &log), "  0.4305s CMIT S2 commits #1\n", "{log:?}");
+        assert_eq!(shown(&["--command", "1"], &log), entry, "{log:?}");
+    }
+}
+
+#[test]
+fn a_filter_that_cannot_apply_says_so() {
+    for filter in [["-j", "VOTE"], ["-i", "TIMR"], ["--to", "1"]] {
+        let warning = text(run_on(&filter, "12:00 VOTE S1 votes\n").stderr);
+        assert!(warning.starts_with("dslogs: warning: the filter does not apply"), "{warning}");
+    }
+    let warning = text(run_on(&["-j", "SNAP"], LOG).stderr);
+    assert_eq!(warning, "dslogs: warning: the filter hides all debug lines\n");
+}
+
+#[test]
+fn a_followed_file_in_utf16_may_begin_again() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let mut writer = file.as_file();
+    writer.write_all(&utf16("\u{feff}000001 VOTE S0 votes in the first run\r\n")).unwrap();
+    let mut live = Live::start(&[file.path().to_str().unwrap(), "--follow"]);
+    assert_eq!(live.line(), "  0.0001s VOTE S0 votes in the first run\n");
+    writer.set_len(0).unwrap();
+    writer.rewind().unwrap();
+    writer.write_all(&utf16("\u{feff}000002 VOTE S1 votes\r\n")).unwrap();
+    assert_eq!(live.line(), "  0.0002s VOTE S1 votes\n");
+}
