@@ -48,6 +48,11 @@ pub(crate) struct Args {
     #[arg(long, value_name = "VALUE", default_value = "nil", allow_negative_numbers = true)]
     pub(crate) init: String,
 
+    /// Fields of the events that do not matter, such as zone,attempt. An unknown field is an
+    /// error, because it may hold a key or a result
+    #[arg(long, value_name = "FIELDS", value_delimiter = ',', value_parser = field)]
+    pub(crate) ignore: Vec<String>,
+
     /// Take all operations as those of one register, even if its values look like [key value]
     #[arg(long)]
     pub(crate) one_register: bool,
@@ -136,6 +141,13 @@ impl Args {
     pub(crate) fn limits(&self) -> Limits {
         let bytes = self.memory.saturating_mul(1_000_000);
         Limits { steps: self.steps, bytes: Some(bytes), time: self.timeout }
+    }
+}
+
+fn field(text: &str) -> Result<String, String> {
+    match text.trim_start_matches(':') {
+        "process" | "type" | "f" | "key" | "value" => Err("this field always matters".into()),
+        name => Ok(name.to_owned()),
     }
 }
 

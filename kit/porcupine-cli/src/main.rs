@@ -2,12 +2,15 @@
 //! linearizable.
 //!
 //! The program reads all files before it checks or writes anything, so an
-//! invalid file stops it early. `args.rs` contains the command line,
-//! `subject.rs` contains a history with its model, and `show.rs` contains the output.
+//! invalid file stops it early. `args.rs` contains the command line, `text.rs` reads a file,
+//! `subject.rs` contains a history with its model, `advice.rs` finds a forgotten initial value,
+//! and `show.rs` contains the output.
 
+mod advice;
 mod args;
 mod show;
 mod subject;
+mod text;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -52,6 +55,12 @@ fn run(args: &Args) -> Result<u8, String> {
         let start = Instant::now();
         let report = subject.check(args);
         let time = start.elapsed();
+        if report.verdict == Verdict::Illegal
+            && args.init == "nil"
+            && let Some(advice) = subject.advice()
+        {
+            printing::error_line!("{}: {advice}", escaped_name(file));
+        }
         if let Some(page) = &args.page {
             let written = subject.save_page(&file.to_string_lossy(), &report, page);
             written

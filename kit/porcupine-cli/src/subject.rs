@@ -1,22 +1,18 @@
 //! A history from a file, with the model that it is checked against.
 
-use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::path::Path;
 
 use porcupine::kv::{KvModel, WholeKvModel};
 use porcupine::log::{History, LogError, RegistersModel};
 use porcupine::{
-    Model, Operation, Page, Report, check_operations, check_operations_on_all_cores,
+    InOrder, Model, Operation, Page, Report, check_operations, check_operations_on_all_cores,
     check_operations_verbose, explain,
 };
 use printing::escaped_name;
 
 use crate::args::{Args, ModelName};
-
-/// The size of the largest file that the program reads, in bytes. Such a file
-/// has about five million operations.
-const MAX_FILE_SIZE: u64 = 1_000_000_000;
+use crate::{advice, text};
 
 type Operations<M> = Vec<Operation<<M as Model>::Input, <M as Model>::Output>>;
 
@@ -34,7 +30,7 @@ impl Subject {
     /// Reads the history in a file. The error is a message of one line.
     pub(crate) fn read(file: &Path, args: &Args) -> Result<Subject, String> {
         let name = escaped_name(file);
-        let text = text_of(file)?;
+        let text = text::of(file)?;
         let message = |LogError { line, what }| match line {
             0 => format!("--init: {what}"),
             _ => format!("{name}:{line}: {what}"),
@@ -50,15 +46,28 @@ impl Subject {
         if args.one_register {
             history = history.without_keys();
         }
+        for field in &args.ignore {
+            history = history.without_field(field);
+        }
         let subject = if !args.model.map_or_else(|| history.is_kv(), |it| it == ModelName::Kv) {
             let registers = history.registers(&args.init);
             registers.map(|(model, operations)| Subject::Register(model, operations))
+        } else if !matches!(args.init.as_str(), "nil" | "\"\"") {
+            return Err(format!(
+                "{name}: --init is for registers, and the keys of a key/value service begin \
+                 empty: pass --model register, or put the first values in the history"
+            ));
         } else {
             history.kv().map(if args.no_partition { Subject::WholeKv } else { Subject::Kv })
         };
-        let subject = subject.map_err(message)?;
+        let subject = subject.map_err(|error| message(error) + &about_unknown_fields(&history))?;
         if subject.operations() == 0 {
             return Err(format!("{name}: all operations failed, so there is nothing to check"));
+        }
+        if !history.has_returns() {
+            return Err(format!(
+                "{name}: no operation ends with :ok, so there is nothing to check"
+            ));
         }
         print_notes(&name, &history, args);
         Ok(subject)
@@ -99,6 +108,14 @@ impl Subject {
         }
     }
 
+    /// Returns what the user may have forgotten, for a history that is not linearizable.
+    pub(crate) fn advice(&self) -> Option<String> {
+        match self {
+            Subject::Register(model, history) => advice::for_registers(model, history),
+            Subject::Kv(history) | Subject::WholeKv(history) => advice::for_kv(history),
+        }
+    }
+
     /// Writes the HTML page that shows the history. The report must come from a
     /// check of all partitions.
     pub(crate) fn save_page(&self, title: &str, report: &Report, path: &Path) -> io::Result<()> {
@@ -112,6 +129,20 @@ impl Subject {
             }
         }
     }
+}
+
+/// Returns the end of an error message, if the history has unknown fields.
+fn about_unknown_fields(history: &History) -> String {
+    const MOST: usize = 10;
+    let fields = Vec::from_iter(history.unknown_fields().into_iter().take(MOST));
+    if fields.is_empty() {
+        return String::new();
+    }
+    format!(
+        "; unknown fields: :{}; use :key, :value and :time, or pass --ignore for those that do not \
+         matter",
+        fields.join(" :")
+    )
 }
 
 /// Prints what the user may not expect of the way in which a file was read.
@@ -137,6 +168,16 @@ fn check<M>(model: &M, history: &[Operation<M::Input, M::Output>], args: &Args) 
 where
     M: Model<Input: Sync, Output: Sync, State: Send> + Sync,
 {
+    match InOrder::if_needed(model, history) {
+        Some(in_order) => search(&in_order, &in_order.operations(), args),
+        None => search(model, history, args),
+    }
+}
+
+fn search<M>(model: &M, history: &[Operation<M::Input, M::Output>], args: &Args) -> Report
+where
+    M: Model<Input: Sync, Output: Sync, State: Send> + Sync,
+{
     let (limits, full) = (args.limits(), args.is_full());
     if args.uses_all_cores() {
         check_operations_on_all_cores(model, history, limits, full)
@@ -145,43 +186,4 @@ where
     } else {
         check_operations(model, history, limits)
     }
-}
-
-/// Reads the text of a file. The error is a message of one line.
-fn text_of(file: &Path) -> Result<String, String> {
-    let name = escaped_name(file);
-    let bytes = bytes_of(file).map_err(|error| format!("{name}: cannot be read: {error}"))?;
-    let text = String::from_utf8(bytes).map_err(|error| {
-        let line = line_at(error.as_bytes(), error.utf8_error().valid_up_to());
-        format!("{name}:{line}: the line is not UTF-8")
-    })?;
-    // Some editors write a byte order mark, which is not a part of the text.
-    Ok(text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text))
-}
-
-/// Reads the content of a file, of a device, or of the standard input for `-`. The content of a
-/// device may never end, so there is a limit.
-fn bytes_of(file: &Path) -> io::Result<Vec<u8>> {
-    let (size, source): (_, Box<dyn Read>) = if file.as_os_str() == "-" {
-        (0, Box::new(io::stdin().lock()))
-    } else {
-        let file = File::open(file)?;
-        (file.metadata()?.len(), Box::new(file))
-    };
-    if size <= MAX_FILE_SIZE {
-        // Read one byte more than the limit, to see whether the input is
-        // longer.
-        let mut bytes = Vec::with_capacity(size as usize + 1);
-        source.take(MAX_FILE_SIZE + 1).read_to_end(&mut bytes)?;
-        if bytes.len() as u64 <= MAX_FILE_SIZE {
-            return Ok(bytes);
-        }
-    }
-    let megabytes = MAX_FILE_SIZE / 1_000_000;
-    Err(io::Error::other(format!("the file is larger than the limit of {megabytes} MB")))
-}
-
-/// Returns the number of the line that contains the byte at `position`, from 1.
-fn line_at(text: &[u8], position: usize) -> usize {
-    1 + text[..position].iter().filter(|&&byte| byte == b'\n').count()
 }

@@ -282,7 +282,9 @@ fn histories_of_jepsen_are_checked() {
         }
     }
     let read = "{:type :invoke, :f :read, :process 0}\n{:type :ok, :f :read, :value 3, :process 0}";
-    assert!(TestDir::new(read).stdout(&["history"], 1).contains("NOT linearizable"));
+    let output = TestDir::new(read).run(&["history"]);
+    assert!(text(output.stdout).contains("NOT linearizable"));
+    assert!(text(output.stderr).ends_with("if it is the initial value, pass --init 3\n"));
     assert!(TestDir::new(read).stdout(&["--init", "3", "history"], 0).contains(": linearizable"));
 }
 
@@ -308,10 +310,75 @@ fn invalid_history_of_jepsen_is_reported() {
             "4: process 0 invokes again before its operation returns",
         ),
         ("0 :invoke :write 5\n0 :fail :write 5", " all operations failed, so there is nothing"),
+        ("0 :invoke :read 5\n1 :invoke :write 6", " no operation ends with :ok, so there is"),
     ] {
         let error = TestDir::new(history).error(&["history"]);
         assert!(error.starts_with(&format!("porcupine: history:{message}")), "{error}");
     }
+}
+
+#[test]
+fn unknown_field_is_an_error_unless_it_is_ignored() {
+    let dir = TestDir::new(&EDN.replace("FOUND", "2").replace(":index", ":zone 1 :try"));
+    let error = dir.error(&["history"]);
+    assert!(error.contains("; unknown fields: :try :zone; "), "{error}");
+    assert!(dir.error(&["--ignore", "try", "history"]).contains("fields: :zone; "));
+    assert!(dir.error(&["--ignore", "key", "history"]).ends_with("this field always matters"));
+    assert_eq!(dir.run(&["--ignore", "try,:zone", "history"]).status.code(), Some(1));
+}
+
+#[test]
+fn only_a_possible_initial_value_gets_the_advice() {
+    let operation = |f, value| format!("0 :invoke :{f} {value}\n0 :ok :{f} {value}\n");
+    for (history, advice) in [
+        (operation("read", "0") + &operation("write", "0"), Some("--init 0")),
+        (operation("cas", "[:a :b]"), Some("--init :a")),
+        (operation("get", "\"a\""), Some("--model register --init \"a\"")),
+        (operation("write", "1") + &operation("read", "0"), None),
+    ] {
+        let dir = TestDir::new(&history);
+        let Some(advice) = advice else {
+            dir.stdout(&["history"], 1);
+            continue;
+        };
+        let note = text(dir.run(&["history"]).stderr).replace('\'', "");
+        assert!(note.ends_with(&format!("pass {advice}\n")), "{note}");
+        dir.stdout(&Vec::from_iter(advice.split(' ').chain(["history"])), 0);
+    }
+}
+
+#[test]
+fn init_does_not_apply_to_a_kv_history() {
+    let dir = TestDir::new("0 :invoke :get nil\n0 :ok :get nil");
+    assert!(dir.error(&["--init", "\"a\"", "history"]).contains("--init is for registers"));
+    dir.stdout(&["--init", "\"a\"", "--model", "register", "history"], 1);
+}
+
+/// Both clients return and call at the time 15. Each keeps its own order, and nothing else.
+#[test]
+fn equal_times_order_only_the_operations_of_one_client() {
+    let operation = |process, f, value, call| {
+        [("invoke", call), ("ok", call + 5)].map(|(kind, time)| {
+            format!("{{:process {process} :type :{kind} :f :{f} :value {value} :time {time}}}\n")
+        })
+    };
+    for (found, status) in [("1", 0), ("nil", 1)] {
+        let writer = [operation(0, "write", "1", 10), operation(0, "read", found, 15)].concat();
+        let reader = [operation(1, "read", "nil", 10), operation(1, "read", "nil", 15)].concat();
+        let dir = TestDir::new(&[writer, reader].concat().concat());
+        dir.stdout(&["--page", "page.html", "history"], status);
+    }
+}
+
+#[test]
+fn history_is_read_as_people_save_it() {
+    let history = EDN.replace("FOUND", "2").replace(":ok", "\x1b[32m:ok\x1b[0m");
+    let lines = history.lines().map(|line| format!("jepsen-1  | 2024-01-31T23:59:59Z {line}\r\n"));
+    let bytes = Vec::from_iter(String::from_iter(lines).encode_utf16().flat_map(u16::to_le_bytes));
+    let dir = TestDir::new("");
+    fs::write(dir.path("history"), bytes).expect("the directory is writable");
+    let shown = text(dir.run(&["history"]).stdout);
+    assert!(shown.starts_with("history: NOT linearizable: 3 operations, "), "{shown}");
 }
 
 #[test]
@@ -359,7 +426,7 @@ fn message_about_a_long_line_is_short() {
 fn line_ends_and_byte_order_marks_are_accepted() {
     let windows = TestDir::new(&format!("\u{feff}{}", STALE_READ.replace('\n', "\r\n")));
     assert!(windows.stdout(&["history"], 1).contains("NOT linearizable: 4 operations, "));
-    let one = TestDir::new("{:process 0, :type :invoke, :f :put, :key \"k\", :value \"\"}");
+    let one = TestDir::new("0 :invoke :put \"\"\r0 :ok :put \"\"\r");
     assert!(one.stdout(&["history"], 0).contains(": linearizable: 1 operation, "));
 
     for empty in ["", "\u{feff}", " \r\n\n"] {

@@ -121,6 +121,7 @@ mod deprecated;
 mod entries;
 mod explain;
 mod history;
+mod in_order;
 pub mod kv;
 pub mod log;
 mod longest;
@@ -139,6 +140,7 @@ pub use check::{Limits, check_events, check_operations, check_operations_verbose
 pub use deprecated::*;
 pub use explain::explain;
 pub use history::{EventError, EventKind, HistoryEvent, Operation, operations_of};
+pub use in_order::InOrder;
 pub use model::{Model, partition_by_key};
 pub use nondeterministic::{Nondeterministic, NondeterministicModel, States};
 pub use page::{Annotation, Lane, Page};

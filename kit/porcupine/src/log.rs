@@ -3,7 +3,8 @@
 //! as operations of registers or of a key/value service. The README of `porcupine-cli` has the
 //! rules.
 //!
-//! [`kv`] also writes histories, and [`Pairing`] helps to read other formats.
+//! [`kv`] also writes histories, and [`Pairing`] helps to read other formats. If a process calls at
+//! the very time of its last return, only [`InOrder`](crate::InOrder) keeps the two in order.
 
 mod event;
 mod history;
@@ -11,6 +12,7 @@ pub mod jepsen;
 pub mod kv;
 mod notation;
 mod registers;
+mod times;
 mod value;
 
 use std::collections::BTreeMap;
@@ -63,13 +65,20 @@ pub struct Pairing<I, O> {
     operations: Vec<Operation<I, Outcome<O>>>,
     /// For each process, the position of its operation in progress.
     open: BTreeMap<usize, usize>,
+    /// For each process, the time of its last return.
+    returned: BTreeMap<usize, i64>,
     last_time: i64,
 }
 
 // Implemented by hand, because `derive` would require `I: Default` and `O: Default`.
 impl<I, O> Default for Pairing<I, O> {
     fn default() -> Self {
-        Pairing { operations: Vec::new(), open: BTreeMap::new(), last_time: 0 }
+        Pairing {
+            operations: Vec::new(),
+            open: BTreeMap::new(),
+            returned: BTreeMap::new(),
+            last_time: 0,
+        }
     }
 }
 
@@ -78,10 +87,13 @@ impl<I, O> Pairing<I, O> {
     ///
     /// # Errors
     ///
-    /// If the process has an operation in progress.
+    /// If the process has an operation in progress, or one that has returned after `call`.
     pub fn invoke(&mut self, process: usize, input: I, call: i64) -> Result<(), String> {
         if self.open.insert(process, self.operations.len()).is_some() {
             return Err(format!("process {process} invokes again before its operation returns"));
+        }
+        if let Some(ret) = self.returned.get(&process).filter(|&&ret| call < ret) {
+            return Err(format!("process {process} invokes at {call}, before its return at {ret}"));
         }
         self.last_time = self.last_time.max(call);
         let output = Outcome::Unknown;
@@ -116,6 +128,9 @@ impl<I, O> Pairing<I, O> {
         self.last_time = self.last_time.max(ret);
         operation.ret = ret;
         operation.output = outcome(&operation.input)?;
+        if matches!(operation.output, Outcome::Known(_)) {
+            self.returned.insert(process, ret);
+        }
         Ok(())
     }
 

@@ -7,6 +7,9 @@ use super::value::Value;
 /// The start of the lines in Jepsen's logs of 2014.
 const OF_2014: &str = "INFO  jepsen.util - ";
 
+const UNREADABLE: &str = "the line looks like an event, but does not have the form \
+                          `0 :invoke :write 4`, and the file does not begin as EDN or JSON";
+
 /// The field `:type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
@@ -39,6 +42,26 @@ const FUNCTIONS: [(&str, Function); 6] = [
     ("append", Function::Append),
 ];
 
+/// The fields that say where and how an operation ran, but not what it did. Jepsen writes the
+/// first two, and its tests often add the others.
+const REMARKS: [&str; 15] = [
+    "error",
+    "exception",
+    "final?",
+    "node",
+    "host",
+    "server",
+    "client",
+    "thread",
+    "worker",
+    "process-name",
+    "latency",
+    "duration",
+    "debug",
+    "message",
+    "comment",
+];
+
 /// The call or the end of an operation. A missing field is nil.
 #[derive(Debug)]
 pub(super) struct Event<'a> {
@@ -50,9 +73,15 @@ pub(super) struct Event<'a> {
     pub(super) name: &'static str,
     pub(super) key: Value<'a>,
     pub(super) value: Value<'a>,
+    /// Whether the value is nil only because the field is missing.
+    pub(super) lacks_value: bool,
     /// The value before an append.
     pub(super) old: Value<'a>,
     pub(super) time: Value<'a>,
+    /// The event's place in the history, as Jepsen has counted it.
+    pub(super) index: Option<i64>,
+    /// The names of the fields that may change the meaning of the event.
+    pub(super) unknown: Vec<String>,
 }
 
 /// Returns the events of the clients, and the number of other events and lines.
@@ -66,13 +95,20 @@ pub(super) fn all(text: &str) -> Result<(Vec<Event<'_>>, usize), LogError> {
         notation::maps(text, |line, entries| Event::of_map(line, entries).map(&mut add))?;
     } else {
         let mut has_prefixes = false;
+        let mut follows_text = false;
         for (line, content) in (1..).zip(text.lines()).filter(|(_, it)| !it.trim().is_empty()) {
             let start = start_of_event(content);
             let is_bare = start.is_some_and(|start| content[..start].trim().is_empty());
             has_prefixes |= start.is_some() && !is_bare;
             // At the end of a log, the analysis repeats operations without the logger's prefix.
-            let start = start.filter(|_| !(is_bare && has_prefixes));
-            let event = start.map_or(Ok(None), |start| Event::of_line(line, content, start));
+            let is_repeated = is_bare && has_prefixes && follows_text;
+            follows_text = start.is_none() || is_repeated;
+            let event = match start {
+                _ if is_repeated => Ok(None),
+                Some(start) => Event::of_line(line, content, start),
+                None if resembles_event(content, has_prefixes) => Err(UNREADABLE.to_owned()),
+                None => Ok(None),
+            };
             add(event.map_err(|what| LogError::new(line, what))?);
         }
     }
@@ -99,6 +135,21 @@ fn start_of_event(line: &str) -> Option<usize> {
         let signs = [is_first || has_tab, is_number, has_type];
         (is_name && signs.into_iter().filter(|&sign| sign).count() >= 2).then_some(start)
     })
+}
+
+/// Returns whether a line has the words of an event in another form. To skip it would hide an
+/// operation. A logger's other lines quote events as maps, so there only columns count.
+fn resembles_event(line: &str, is_of_logger: bool) -> bool {
+    let line = line.to_ascii_lowercase();
+    let words = line.split(|it: char| !it.is_alphanumeric()).filter(|word| !word.is_empty());
+    let words = Vec::from_iter(words);
+    let is_function = |word: &str| FUNCTIONS.iter().any(|(name, _)| *name == word);
+    let is_columns = |three: &[&str]| {
+        three[0].parse::<u64>().is_ok() && kind(three[1]).is_some() && is_function(three[2])
+    };
+    let is_map = line.trim_start_matches([' ', '\t', '[', '(']).starts_with(['{', '#'])
+        && ["process", "type", "f"].iter().all(|field| words.contains(field));
+    is_map && !is_of_logger || words.windows(3).any(is_columns)
 }
 
 /// Returns the first word of a text, and the rest.
@@ -145,23 +196,50 @@ impl<'a> Event<'a> {
             unknown("f", "operation", &f, ":read, :write, :cas, :get, :put or :append")
         })?;
         let [key, value, old, time] = [const { Value::Nil }; 4];
-        Ok(Some(Event { line, process, kind, function, name, key, value, old, time }))
+        Ok(Some(Event {
+            line,
+            process,
+            kind,
+            function,
+            name,
+            key,
+            value,
+            lacks_value: false,
+            old,
+            time,
+            index: None,
+            unknown: Vec::new(),
+        }))
     }
 
     fn of_map(line: usize, entries: Entries<'a>) -> Result<Option<Event<'a>>, String> {
-        const FIELDS: [&str; 7] = ["process", "type", "f", "key", "value", "old", "time"];
+        const FIELDS: [&str; 8] = ["value", "process", "type", "f", "key", "old", "time", "index"];
         let mut fields = [const { None }; FIELDS.len()];
+        let mut unknown = Vec::new();
         for (name, value) in entries {
             let Some(at) = FIELDS.iter().position(|&field| name.name() == Some(field)) else {
+                if value != Value::Nil && !name.name().is_some_and(|it| REMARKS.contains(&it)) {
+                    unknown.push(name.name().map_or_else(|| name.to_string(), str::to_owned));
+                }
                 continue;
             };
             if fields[at].replace(value).is_some() {
                 return Err(format!("the field {name} occurs twice"));
             }
         }
-        let [process, kind, f, key, value, old, time] = fields.map(|it| it.unwrap_or(Value::Nil));
-        let event = Event::new(line, [process, kind, f])?;
-        Ok(event.map(|event| Event { key, value, old, time, ..event }))
+        let lacks_value = fields[0].is_none();
+        let [value, process, kind, f, key, old, time, index] =
+            fields.map(|it| it.unwrap_or(Value::Nil));
+        let Some(event) = Event::new(line, [process, kind, f])? else { return Ok(None) };
+        if old != Value::Nil && (event.kind, event.function) != (Kind::Ok, Function::Append) {
+            unknown.push("old".to_owned());
+        }
+        // After a failure, the other fields describe its cause.
+        if !event.has_value() {
+            unknown.clear();
+        }
+        let index = index.integer();
+        Ok(Some(Event { key, value, lacks_value, old, time, index, unknown, ..event }))
     }
 
     /// Reads the columns from `start` on: process, type, function, value, and perhaps an error.
@@ -175,6 +253,9 @@ impl<'a> Event<'a> {
         let Some(mut event) = Event::new(line, words)? else { return Ok(None) };
         let (column, error) = rest.split_once('\t').unwrap_or((rest, ""));
         match (event.kind, notation::first_value(column)) {
+            (Kind::Invoke, Ok((value, ""))) if !error.trim().is_empty() => {
+                return Err(format!("unexpected `{}` after the value {value}", error.trim()));
+            }
             (Kind::Invoke | Kind::Ok, parsed) => match parsed? {
                 (value, "") => event.value = value,
                 (value, more) => {
@@ -183,7 +264,7 @@ impl<'a> Event<'a> {
             },
             (Kind::Fail, Ok((value, "")))
                 if event.function == Function::Cas
-                    && content.starts_with(OF_2014)
+                    && content.trim_start().starts_with(OF_2014)
                     && error.trim().is_empty() =>
             {
                 (event.kind, event.value) = (Kind::Mismatch, value);
@@ -191,6 +272,11 @@ impl<'a> Event<'a> {
             _ => {}
         }
         Ok(Some(event))
+    }
+
+    /// Returns whether `:value` belongs to the operation. After a failure it may be the cause.
+    pub(super) fn has_value(&self) -> bool {
+        matches!(self.kind, Kind::Invoke | Kind::Ok)
     }
 
     /// Returns an error in the line of this event.

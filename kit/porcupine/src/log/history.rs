@@ -1,10 +1,10 @@
-//! Makes operations of the events in a file: finds their clients, times and keys.
+//! Makes operations of the events in a file: finds their clients and keys.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::event::{self, Event, Function, Kind};
 use super::value::Value;
-use super::{LogError, Outcome, Pairing};
+use super::{LogError, Outcome, Pairing, times};
 use crate::Operation;
 
 /// A parsed file: EDN, JSON, or Jepsen's `history.txt` or `jepsen.log`.
@@ -77,6 +77,11 @@ impl<'a> History<'a> {
         self.skipped
     }
 
+    /// Returns whether an operation has returned. If none has, every order fits the history.
+    pub fn has_returns(&self) -> bool {
+        self.events.iter().any(|event| matches!(event.kind, Kind::Ok | Kind::Mismatch))
+    }
+
     /// Returns the processes that have names, each with its number as a client.
     pub fn named_clients(&self) -> impl Iterator<Item = (usize, String)> {
         self.names.iter().map(|(name, &number)| (number, name.to_string()))
@@ -107,14 +112,39 @@ impl<'a> History<'a> {
         History { keys: if self.keys == Keys::Field { Keys::Field } else { Keys::None }, ..self }
     }
 
+    /// Returns the names of the unknown fields in calls and returns. Such a field may hold a key,
+    /// a result or a time, so the history gives no operations while it has one.
+    pub fn unknown_fields(&self) -> BTreeSet<&str> {
+        self.events.iter().flat_map(|event| &event.unknown).map(String::as_str).collect()
+    }
+
+    /// Declares that an unknown field does not matter. The name has no colon. Without `time`, the
+    /// order of the events is the order of time.
+    #[must_use]
+    pub fn without_field(mut self, name: &str) -> Self {
+        for event in &mut self.events {
+            event.unknown.retain(|field| field != name);
+            match name {
+                "time" => event.time = Value::Nil,
+                "index" => event.index = None,
+                "old" => event.old = Value::Nil,
+                _ => {}
+            }
+        }
+        self
+    }
+
     /// Returns the operations that may have happened. `interpret` makes the input and the output
     /// of a model.
     pub(super) fn operations<'h, I, O>(
         &'h self,
         mut interpret: impl FnMut(Call<'h, 'a>, End<'h, 'a>) -> Result<(I, O), LogError>,
     ) -> Result<Vec<Operation<I, O>>, LogError> {
+        if self.is_empty() && self.skipped > 0 {
+            return Err(LogError::new(1, "no line is an operation".to_owned()));
+        }
         let mut pairing = Pairing::default();
-        for (event, time) in self.events.iter().zip(self.times()?) {
+        for (event, time) in self.events.iter().zip(times::of(&self.events)?) {
             let client = number(&event.process).unwrap_or_else(|| self.names[&event.process]);
             let paired = match event.kind {
                 Kind::Invoke => pairing.invoke(client, event, time),
@@ -130,31 +160,14 @@ impl<'a> History<'a> {
             let (input, output) = interpret(input, output)?;
             Ok(Operation { client, input, call, output, ret })
         };
-        pairing.finish(None).into_iter().map(operation).collect()
-    }
-
-    /// Returns the time of each event: its `:time` if all have a whole number there, otherwise
-    /// its line. Events in one line get the next numbers.
-    fn times(&self) -> Result<Vec<i64>, LogError> {
-        let whole = |event: &Event| match event.time {
-            Value::Integer(time) => Some(time),
-            _ => None,
-        };
-        if let Some(times) = self.events.iter().map(whole).collect() {
-            return Ok(times);
-        }
-        let (mut place, mut latest) = (0, f64::MIN);
-        let next = |event: &Event| {
-            let time = whole(event).map(|time| time as f64);
-            let time = time.or_else(|| event.time.name()?.parse().ok()).unwrap_or(latest);
-            if time < latest {
-                let what = "the :time goes backwards: sort the events, or give each a whole number";
-                return Err(event.error(what.to_owned()));
+        let paired = pairing.finish(None);
+        let operations = paired.into_iter().map(operation).collect::<Result<_, _>>()?;
+        match self.events.iter().find(|event| !event.unknown.is_empty()) {
+            Some(event) => {
+                Err(event.error(format!("the field :{} may change the verdict", event.unknown[0])))
             }
-            (place, latest) = (i64::max(place + 1, event.line as i64), time);
-            Ok(place)
-        };
-        self.events.iter().map(next).collect()
+            None => Ok(operations),
+        }
     }
 
     /// Joins what the two events of an operation say. One of them may lack the key or the value.
@@ -166,6 +179,14 @@ impl<'a> History<'a> {
         let (mut key, mut value) = self.keys.split(event);
         let (process, name) = (&event.process, event.name);
         let is_read = event.function == Function::Read;
+        let without_value = match end {
+            _ if is_read => end.filter(|end| end.lacks_value),
+            Some(end) if !end.lacks_value => None,
+            _ => Some(event).filter(|event| event.lacks_value),
+        };
+        if let Some(event) = without_value {
+            return Err(event.error(format!("this :{name} has no :value")));
+        }
         let mut returned = None;
         if let Some(end) = end {
             let (end_key, end_value) = self.keys.split(end);
@@ -195,10 +216,7 @@ impl<'a> History<'a> {
 
 /// Returns the number of a process that has no name.
 fn number(process: &Value) -> Option<usize> {
-    match process {
-        Value::Integer(number) => u32::try_from(*number).ok().map(|number| number as usize),
-        _ => None,
-    }
+    u32::try_from(process.integer()?).ok().map(|number| number as usize)
 }
 
 fn outcome<'h, 'a>(
@@ -218,13 +236,6 @@ fn outcome<'h, 'a>(
         Kind::Mismatch if call.value != end.value => Outcome::Never,
         Kind::Invoke | Kind::Ok | Kind::Mismatch => Outcome::Known(Some(end)),
     })
-}
-
-impl Event<'_> {
-    /// Returns whether `:value` belongs to the operation. After a failure it may be the cause.
-    fn has_value(&self) -> bool {
-        matches!(self.kind, Kind::Invoke | Kind::Ok)
-    }
 }
 
 impl Keys {

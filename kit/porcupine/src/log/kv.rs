@@ -27,11 +27,7 @@ use crate::{Operation, TextPool};
 ///
 /// If a line is invalid.
 pub fn read(text: &str) -> Result<Vec<Operation<KvInput, KvOutput>>, LogError> {
-    let history = History::parse(text)?;
-    if history.is_empty() && history.skipped() > 0 {
-        return Err(LogError::new(1, "no line is an operation".to_owned()));
-    }
-    history.kv()
+    History::parse(text)?.kv()
 }
 
 impl History<'_> {

@@ -18,6 +18,13 @@ pub struct RegisterCall {
     pub(super) line: usize,
 }
 
+impl RegisterCall {
+    /// Returns the call without its key. Its values are numbers: see [`RegistersModel::value`].
+    pub fn input(&self) -> RegisterInput {
+        self.input
+    }
+}
+
 /// The model of the registers in one file. A register only compares its values, so the search
 /// works with their numbers.
 #[derive(Clone, Debug)]
@@ -73,6 +80,13 @@ impl History<'_> {
             Ok((RegisterCall { key, input, line: event.line }, output))
         })?;
         Ok((RegistersModel { values }, operations))
+    }
+}
+
+impl RegistersModel {
+    /// Returns the value with this number, in EDN.
+    pub fn value(&self, number: i64) -> Option<&str> {
+        self.values.get(usize::try_from(number).ok()?).map(String::as_str)
     }
 }
 

@@ -50,6 +50,13 @@ impl<'a> Value<'a> {
         }
     }
 
+    pub(super) fn integer(&self) -> Option<i64> {
+        match self {
+            Value::Integer(number) => Some(*number),
+            _ => None,
+        }
+    }
+
     /// Returns the elements of a list of two.
     pub(super) fn pair(&self) -> Option<(&Value<'a>, &Value<'a>)> {
         match self {

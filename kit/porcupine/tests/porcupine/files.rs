@@ -2,17 +2,24 @@
 
 use porcupine::log::{self, History, LogError};
 use porcupine::register::{RegisterInput, RegisterOutput};
-use porcupine::{Limits, Model, Verdict, check_operations};
+use porcupine::{InOrder, Limits, Model, Operation, Verdict, check_operations};
 
 use crate::support::Random;
 
 fn verdict(text: &str) -> Result<Verdict, LogError> {
-    let (history, limits) = (History::parse(text)?, Limits::REPLAYABLE);
+    let history = History::parse(text)?;
     if history.is_kv() {
-        return Ok(check_operations(&porcupine::kv::KvModel, &history.kv()?, limits).verdict);
+        return Ok(check(&porcupine::kv::KvModel, &history.kv()?));
     }
     let (model, operations) = history.registers("nil")?;
-    Ok(check_operations(&model, &operations, limits).verdict)
+    Ok(check(&model, &operations))
+}
+
+fn check<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>]) -> Verdict {
+    match InOrder::if_needed(model, history) {
+        Some(model) => check_operations(&model, &model.operations(), Limits::REPLAYABLE).verdict,
+        None => check_operations(model, history, Limits::REPLAYABLE).verdict,
+    }
 }
 
 /// Writes EDN for operations such as `write 1` and `read nil -> 1`, one after the other. More
@@ -46,7 +53,7 @@ fn keys_and_values_are_understood() {
         ("write 18446744073709551616N; read nil -> ?", "18446744073709551616", "0"),
         (r#"write "\u00e9\ud83d\ude00"; read nil -> ?"#, "\"é😀\"", "\"é\""),
         ("write {:a #{1 2} :b (3)}; read nil -> ?", "{:b [3], :a #{2 1}}", "{:a #{1} :b [3]}"),
-        ("write 1 :error #object[a.B 0x1f \"}\"] #_ x :c \\} :r #\"\\d\"; read nil -> ?", "1", "2"),
+        ("write 1 :error [#object[a.B 0x1f \"}\"] #_ x \\} #\"\\d\"]; read nil -> ?", "1", "2"),
         ("put 1 :key 5; get nil :key 5 -> ?", "1", "\"1\""),
         ("append \"a\" :key 1 :index 0; get nil :key 2 -> ?", "nil", "\"a\""),
     ] {
@@ -92,16 +99,70 @@ fn errors_name_their_line() {
     }
 }
 
+#[test]
+fn data_that_is_not_understood_is_an_error() {
+    let write = "0 :invoke :write 1\n0 :ok :write 1\n";
+    for (text, what) in [
+        (edn("write 1").replace(":value", ":v"), "this :write has no :value"),
+        (edn("get nil -> \"a\"").replace(":value", ":vlaue"), "this :get has no :value"),
+        (edn("write 1 :k 1; read nil :k 2 -> 1"), "the field :k may"),
+        (edn("read nil -> nil :result 1"), "the field :result may"),
+        (edn("cas [nil 1] -> [nil 1] :swapped false"), "the field :swapped may"),
+        (edn("write 2 :old 1"), "the field :old may"),
+        (edn("append \"a\" -> \"a\" :before \"b\""), "the field :before may"),
+        (edn("write 1 :time \"9ms\""), "the :time \"9ms\" is not a number or a date"),
+        (edn("write 1 :time \"2024-01-02\"; write 2 :time \"2024-01-01\""), "the :time goes back"),
+        (edn("write 1 :index 2; write 2 :index 0"), "the :index goes backwards"),
+        (edn("write 1 :time 5; write 2 :time 4"), "process 0 invokes at 4, before its return at 5"),
+        ("0\t:invoke\t:write\tkey\t1".to_owned(), "unexpected `1` after the value key"),
+        (format!("{write}1 INVOKE read nil\n1 OK read 2"), "the line looks like an event"),
+        (format!("{write}{}", edn("read nil -> 2")), "the line looks like an event"),
+        ("{:process :nemesis, :type :info, :f :start}".to_owned(), "no line is an operation"),
+    ] {
+        let error = verdict(&text).expect_err(what);
+        assert!(error.what.starts_with(what), "{what}: {error}");
+    }
+    let joined = "INFO jepsen.util - 0 :invoke :read nil\n0 :ok :read 2";
+    assert_eq!(verdict(joined), Ok(Verdict::Illegal));
+}
+
+#[test]
+fn the_usual_fields_of_jepsen_do_not_matter() {
+    let failed = "{:process 1 :type :invoke :f :write :value 2}\
+                  {:process 1 :type :fail :f :write :cause :refused :exception {}}";
+    let text = edn("write 1 :index 0 :node \"n1\" :error :slow :other nil; read nil -> 1") + failed;
+    assert_eq!(verdict(&text), Ok(Verdict::Ok));
+}
+
+#[test]
+fn only_the_operations_of_one_client_keep_their_order_at_equal_times() {
+    for (write, read) in [("write", "read"), ("put", "get")] {
+        let operations = |found| {
+            let operations = format!(
+                "{write} \"a\" T; {write} \"b\" T; {write} \"c\" T; {read} nil T -> {found} T"
+            );
+            edn(&operations.replace('T', ":time 7"))
+        };
+        let other = edn(&format!("{read} nil :time 7 -> nil :time 7")).replace("ss 0", "ss 1");
+        assert_eq!(verdict(&(operations("\"c\"") + &other)), Ok(Verdict::Ok));
+        for stale in ["nil", "\"a\"", "\"b\""] {
+            assert_eq!(verdict(&operations(stale)), Ok(Verdict::Illegal), "{stale}");
+        }
+        let later = operations("\"c\"") + &other.replace(":time 7", ":time 8");
+        assert_eq!(verdict(&later), Ok(Verdict::Illegal));
+    }
+}
+
 /// Only the lines of 2014 say that a failed compare-and-set has found another value.
 #[test]
 fn a_failed_operation_never_happened() {
-    let lines = ["0\t:invoke\t:cas\t[nil 1]", "0\t:fail\t:cas\t[nil 1]"];
     for (prefix, error, expected) in [
         ("", "", Verdict::Ok),
         ("INFO  jepsen.util - ", "\t:no-leader", Verdict::Ok),
         ("INFO  jepsen.util - ", "", Verdict::Illegal),
     ] {
-        let text = lines.map(|line| format!("{prefix}{line}{error}\n")).concat();
+        let text =
+            format!("{prefix}0\t:invoke\t:cas\t[nil 1]\n{prefix}0\t:fail\t:cas\t[nil 1]{error}\n");
         assert_eq!(verdict(&text), Ok(expected), "{text}");
     }
 }
@@ -123,15 +184,11 @@ fn the_reader_of_numbers_returns_the_numbers_of_the_file() {
 const NOTATIONS: [[&str; 3]; 8] = [
     ["", "{:process $p, :type :$t, :f :$f, :value $v}\n", ""],
     ["; a test\n(", "#jepsen.history.Op{:index 1N :value $v\n :f :$f :type :$t :process $p} ", ")"],
-    ["[", r#"{"process":$p,"type":"$t","f":"$f","value":$v,"skew":{"a":0.5}},"#, "]"],
+    ["[", r#"{"process":$p,"type":"$t","f":"$f","value":$v,"debug":{"a":0.5}},"#, "]"],
     ["", "{ \"type\": \"$t\", \"f\": \"$f\", \"value\": $v, \"process\": \"c$p\" }\r\n", ""],
     [":nemesis\t:info\t:start\t<cut>\n", "$p\t:$t\t:$f\t$v\n", ""],
     ["[main] up\n", "INFO [1:02,3] jepsen worker 1 - jepsen.util $p\t:$t\t:$f\t$v\n", ""],
-    [
-        "1{GMT} {:type :ok :f :x}\n",
-        "1:02\tINFO\t[w 1] jepsen.print: $p\t:$t\t:$f\t$v\tno: \"{\n",
-        "",
-    ],
+    ["1{GMT} {:type :ok :f :x}\n", "1:02\tINFO\t[w 1] jepsen.print: $p\t:$t\t:$f\t$v$e\n", ""],
     ["", "INFO jepsen.util - $p   :$t :$f    $v\n", "Prefix was:\n0\t:ok\t:read\t1\n"],
 ];
 
@@ -161,6 +218,7 @@ fn random_file(random: &mut Random, [start, event, end]: [&str; 3]) -> (String, 
             }
         };
         let line = event.replace("$p", &process.to_string()).replace("$t", kind);
+        let line = line.replace("$e", if kind == "ok" { "\tno: \"{" } else { "" });
         text += &line.replace("$f", f).replace("$v", &value);
     }
     (text + end, descriptions)

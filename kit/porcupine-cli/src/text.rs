@@ -1,0 +1,51 @@
+//! Reads the text of a history.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::Path;
+
+use printing::escaped_name;
+use reading::Text;
+
+/// The size of the largest file that the program reads, in bytes. Such a file
+/// has about five million operations.
+const MAX_FILE_SIZE: u64 = 1_000_000_000;
+
+/// Reads the text of a file, without the decorations of its lines. The error is a message of one
+/// line.
+pub(crate) fn of(file: &Path) -> Result<String, String> {
+    let name = escaped_name(file);
+    let bytes = bytes_of(file).map_err(|error| format!("{name}: cannot be read: {error}"))?;
+    let line_end = if bytes.contains(&b'\n') { b'\n' } else { b'\r' };
+    let mut text = String::with_capacity(bytes.len());
+    for (number, line) in (1..).zip(bytes.split(|&byte| byte == line_end)) {
+        let line = reading::undecorated(line);
+        let line = str::from_utf8(&line);
+        text += line.map_err(|_| format!("{name}:{number}: the line is not UTF-8"))?;
+        text.push('\n');
+    }
+    text.pop();
+    Ok(text)
+}
+
+/// Reads the content of a file, of a device, or of the standard input for `-`. The content of a
+/// device may never end, so there is a limit.
+fn bytes_of(file: &Path) -> io::Result<Vec<u8>> {
+    let (size, source) = if file.as_os_str() == "-" {
+        (0, Text::new(io::stdin().lock()))
+    } else {
+        let file = File::open(file)?;
+        (file.metadata()?.len(), Text::new(file))
+    };
+    if size <= MAX_FILE_SIZE {
+        // Read one byte more than the limit, to see whether the input is
+        // longer.
+        let mut bytes = Vec::with_capacity(size as usize + 1);
+        source.take(MAX_FILE_SIZE + 1).read_to_end(&mut bytes)?;
+        if bytes.len() as u64 <= MAX_FILE_SIZE {
+            return Ok(bytes);
+        }
+    }
+    let megabytes = MAX_FILE_SIZE / 1_000_000;
+    Err(io::Error::other(format!("the file is larger than the limit of {megabytes} MB")))
+}
