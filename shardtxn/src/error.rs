@@ -12,7 +12,7 @@ use crate::transaction::MAX_KEYS;
 pub enum TxnError {
     /// The transaction has no keys.
     NoKeys,
-    /// A list of keys contains this key twice.
+    /// A list of keys contains this key twice, or `swap` has got it as both keys.
     RepeatedKey(String),
     /// The transaction has this many keys, which is more than [`MAX_KEYS`].
     TooManyKeys(u64),

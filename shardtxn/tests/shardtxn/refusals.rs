@@ -44,8 +44,13 @@ fn refusals(ctx: &Context, make: MakeServer) {
     for other in [one, two] {
         let (a, b) = (key(one, "a"), key(other, "b"));
         client.multi_put(&[(&a, "1"), (&b, "2")]);
-        for (outcome, expected) in refused(client.clerk(), [&a, &b]) {
-            ensure_eq!(outcome, Err(expected), WrongResult, "the outcome of the call");
+        for (number, (outcome, expected)) in (1..).zip(refused(client.clerk(), [&a, &b])) {
+            ensure_eq!(
+                outcome,
+                Err(expected),
+                WrongResult,
+                "call {number} of the function `refused`"
+            );
             // Another client can use the keys at once.
             h.client().check(&[(&a, Some("1")), (&b, Some("2")), ("undeclared", None)]);
             h.client().multi_put(&[(&a, "1"), (&b, "2")]);

@@ -27,7 +27,8 @@ pub(crate) fn do_map(
     map: MapFunction,
 ) {
     // `mrapps::ihash(&pair.key)` helps to choose the reduce task of a pair. All pairs with the
-    // same key must go to the same reduce task.
+    // same key must go to the same reduce task. `file` is in `folder`. Use `reduce_name` and
+    // `write_pairs`, also for a reduce task without pairs.
     todo!("1A: call `map` with the contents of the file, and write its pairs to the files")
 }
 
@@ -40,6 +41,7 @@ pub(crate) fn do_reduce(
     n_map: usize,
     reduce: ReduceFunction,
 ) {
+    // Use `read_pairs`, `result_name` and `write_pairs`, because `merge` reads the results.
     todo!("1A: read the pairs of all map tasks, call `reduce` for each key, write the results")
 }
 

@@ -72,7 +72,7 @@ impl Clerk {
 
     fn execute(&self, transaction: Transaction) -> Result<Values, TxnError> {
         // All clients must choose the coordinator by the same rule, for example the owner of
-        // the transaction's first shard. Then transactions that need the same keys refuse each
+        // the transaction's lowest shard. Then transactions that need the same keys refuse each
         // other's locks less often.
         todo!("T: send the transaction to its coordinator until it is executed")
     }

@@ -26,14 +26,14 @@ pub type Writes = BTreeMap<String, Option<String>>;
 /// Computes the new values from an argument and the values that a transaction has read.
 /// Do not change this type.
 ///
-/// A function of the tests can panic. `labrt::catch_panic` calls it so that the server
-/// continues.
+/// A function of the tests can panic. `labrt::catch_panic(|| function(...))` returns the
+/// message of the panic as an `Err`, so that the server continues.
 pub type Function = fn(argument: &str, values: &Values) -> Writes;
 
 /// The functions that transactions can call, by name. Do not change this type.
 pub type Functions = BTreeMap<&'static str, Function>;
 
-/// The largest number of keys in a transaction. Do not change this number.
+/// The largest number of different keys in a transaction. Do not change this number.
 pub const MAX_KEYS: usize = 100;
 
 /// Why a transaction can never be executed. Such a transaction has no effect, and leaves
@@ -42,7 +42,7 @@ pub const MAX_KEYS: usize = 100;
 pub enum TxnError {
     /// The transaction has no keys.
     NoKeys,
-    /// A list of keys contains this key twice.
+    /// A list of keys contains this key twice, or `swap` has got it as both keys.
     RepeatedKey(String),
     /// The transaction has this many keys, which is more than [`MAX_KEYS`].
     TooManyKeys(u64),

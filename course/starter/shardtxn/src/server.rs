@@ -125,7 +125,8 @@ impl ShardTxn {
 
         let applier = Arc::clone(&server);
         thread::spawn(move || applier.applier(&applied));
-        // Your code here: start a thread that asks the controller for new configurations.
+        // Your code here: start a thread that asks the controller for new configurations, and
+        // one that continues unfinished transactions while this server leads.
         server
     }
 
