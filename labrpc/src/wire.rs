@@ -27,6 +27,8 @@ pub struct Destination {
     /// If the end is enabled: a wire to the same name that nobody can disable. It carries a
     /// request that has left its sender, and arrives whatever happens to the sender later.
     pub bypass: Option<Wire>,
+    /// Whether the network is [closed](crate::Network::cleanup).
+    pub is_closed: bool,
 }
 
 impl Wire {
@@ -34,9 +36,9 @@ impl Wire {
     pub fn destination(&self) -> Destination {
         let SimulatedEnd { network, id } = &self.0;
         let Some(core) = network.upgrade() else { return Destination::default() };
-        let (server, bypass) = core.destination(*id);
+        let ((server, bypass), is_closed) = core.destination(*id);
         let wire = |id| Wire(SimulatedEnd { network: network.clone(), id });
-        Destination { server, bypass: bypass.map(wire) }
+        Destination { server, bypass: bypass.map(wire), is_closed }
     }
 }
 

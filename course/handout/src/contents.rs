@@ -103,16 +103,11 @@ impl Handout {
         self.items_of(kit, &git::files(kit)?)
     }
 
-    /// Returns the path that a file of the kit would get. `all` are the files of the kit.
-    pub(crate) fn place_of(
-        &self,
-        kit: &Path,
-        source: &Path,
-        all: &[PathBuf],
-    ) -> Result<Option<PathBuf>, String> {
+    /// Returns the path that a file of the kit would get.
+    pub(crate) fn place_of(&self, kit: &Path, source: &Path) -> Result<Option<PathBuf>, String> {
         let tests: Vec<_> =
             manifest::test_folders(&manifest::read(&kit.join(FOR_SKELETONS))?).collect();
-        Ok(self.place(source, all, &tests).map(|(path, _)| self.renamed(&path)))
+        Ok(self.place(source, &tests).map(|(path, _)| self.renamed(&path)))
     }
 
     /// Returns the files that are made from these files of the kit.
@@ -131,7 +126,7 @@ impl Handout {
                 .iter()
                 .any(|module| path.starts_with(module) || path.with_extension("") == *module)
         };
-        let place = |source: &PathBuf| Some((source.clone(), self.place(source, files, &tests)?));
+        let place = |source: &PathBuf| Some((source.clone(), self.place(source, &tests)?));
         let mut pending: Vec<_> =
             files.iter().filter(|path| !is_fixture(path)).filter_map(place).collect();
         let modules = modules(kit, &pending)?;
@@ -209,9 +204,9 @@ impl Handout {
     }
 
     /// Returns the path of a file of the kit in the handout, and whether the file is the
-    /// student's. Returns `None` for a file that does not go into the handout. `all` are
-    /// the files of the kit, and `tests` the folders of the tests that the skeletons can run.
-    fn place(&self, source: &Path, all: &[PathBuf], tests: &[PathBuf]) -> Option<(PathBuf, bool)> {
+    /// student's. Returns `None` for a file that does not go into the handout.
+    /// `tests` are the folders of the tests that students get.
+    fn place(&self, source: &Path, tests: &[PathBuf]) -> Option<(PathBuf, bool)> {
         let mut groups = FOLDERS_OF_YEARS.iter().chain(&GROUPS);
         let flat = groups.find_map(|group| source.strip_prefix(group).ok()).unwrap_or(source);
         let names: Vec<&str> = flat.iter().map(|name| name.to_str()).collect::<Option<_>>()?;
@@ -261,13 +256,7 @@ impl Handout {
             [lab, "tests", ..] => {
                 given(self.has(lab) && tests.iter().any(|folder| source.starts_with(folder)))
             }
-            [lab, ..] => {
-                let plain = Path::new(COURSE).join(PLAIN).join(lab);
-                let is_only_solution = || !all.iter().any(|path| path.starts_with(&plain));
-                let is_needed =
-                    if self.is_solved(lab) { is_only_solution() } else { self.is_given(flat) };
-                is_needed.then(|| (path(), true))
-            }
+            [lab, ..] => (!self.is_solved(lab) && self.is_given(flat)).then(|| (path(), true)),
             [] => None,
         }
     }

@@ -17,7 +17,7 @@ impl Handout {
         let items = self.items_of(kit, &files)?;
         let mut left_out = Vec::new();
         for source in &untracked {
-            let Some(path) = self.place_of(kit, source, &files)? else { continue };
+            let Some(path) = self.place_of(kit, source)? else { continue };
             let (shown, name) = (printing::escaped_name(source), path.file_stem());
             let declaration = format!("mod {};", name.unwrap_or_default().to_string_lossy());
             let parent = path.parent().unwrap_or(&path);

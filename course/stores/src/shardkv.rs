@@ -5,6 +5,9 @@ use std::collections::BTreeMap;
 use cluster::{Config, Controller, Lab, Setup, Sharding};
 use shardkv::{Clerk, ShardKv};
 
+// Apart from the others, because its name in other years would come at another place.
+use shardctrler::ShardCtrler;
+
 static LAB: Lab = Lab {
     name: "shardkv",
     has_versions: false,
@@ -13,9 +16,7 @@ static LAB: Lab = Lab {
     },
     clerk: |ends| cluster::clerk!(Clerk::new(ends.first, ends.by_name)),
     sharding: Some(Sharding {
-        server: |it| {
-            cluster::server!(shardctrler::ShardCtrler::make(it.peers, it.me, it.persister))
-        },
+        server: |it| cluster::server!(ShardCtrler::make(it.peers, it.me, it.persister)),
         clerk: |ends| Box::new(Admin(shardctrler::Clerk::new(ends.first))),
     }),
 };

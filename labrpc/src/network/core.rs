@@ -109,9 +109,10 @@ impl Core {
         self.state.lock().topology.is_current(route)
     }
 
-    /// See [`Topology::destination`].
-    pub(crate) fn destination(&self, end: EndId) -> (Option<usize>, Option<EndId>) {
-        self.state.lock().topology.destination(end)
+    /// Returns the result of [`Topology::destination`], and whether the network is closed.
+    pub(crate) fn destination(&self, end: EndId) -> ((Option<usize>, Option<EndId>), bool) {
+        let mut state = self.state.lock();
+        (state.topology.destination(end), state.closed.is_some())
     }
 
     /// Counts the bytes of a delivered reply.

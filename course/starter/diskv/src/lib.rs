@@ -60,5 +60,5 @@ mod server;
 
 pub use crate::client::Clerk;
 pub use crate::common::MakeEnd;
-pub use crate::disk::{Directory, Disk};
+pub use crate::disk::{Directory, Disk, decode_key, encode_key};
 pub use crate::server::DiskKv;

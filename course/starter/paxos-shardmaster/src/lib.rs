@@ -24,8 +24,8 @@
 //! * A Move moves only one shard. The next Join or Leave makes the numbers of shards
 //!   equal again.
 //! * The Join of a group that is present must do no harm, and neither must the Leave of a
-//!   group that is not. So a clerk may repeat a request, and you need not recognise that. A
-//!   group that has left never joins again.
+//!   group that is not. So a clerk may repeat a request, and the tests do not ask you to
+//!   recognise that. A group that has left never joins again.
 //! * All servers must compute the same configurations, so the result must not depend on
 //!   the order of a hash map.
 //!

@@ -47,8 +47,12 @@ impl Link {
 impl Transport for Link {
     fn call(&self, method: MethodName<'_>, argument: Payload, deadline: Option<Instant>) -> Reply {
         let from = thread::server();
-        let Destination { server: to, bypass, .. } =
+        let Destination { server: to, bypass, is_closed, .. } =
             self.wire.as_ref().map(Wire::destination).unwrap_or_default();
+        if is_closed {
+            // The network decides how calls end now, also those of a machine that is down.
+            return self.end.call(method, argument, deadline);
+        }
         let sender = from.and_then(|id| self.faults.machine(id));
         let call = Call { link: self, method, deadline, from, to, bypass, sender };
         if call.is_sender_down() {

@@ -6,6 +6,7 @@ use labrpc::{ClientEnd, Service};
 use labrt::channel::unbounded;
 use labrt::thread::{go, sleep};
 use labrt::time::Duration;
+use tester::faults::Faults;
 use tester::{ChildTest, Cluster, Context, Net, Node, Setup, TestNetwork, Watch, test, watch};
 
 /// A server with one thread, which holds it until its work is done.
@@ -63,14 +64,16 @@ fn with_peer(ctx: &Context, work: fn(ClientEnd)) {
     Cluster::new(ctx, 2, Net::Reliable, make).restart(0);
 }
 
-/// Starts a server whose work calls another cluster. It keeps the network, as shardkv's does.
+/// Starts and crashes a server whose work calls another cluster. It keeps the network, as
+/// the servers of shardkv do.
 fn with_stranger(ctx: &Context, work: fn(ClientEnd)) {
     let network = TestNetwork::new(ctx, Net::Reliable);
     let dialer = network.clone();
-    Cluster::on(&network, "group", 1, move |_| {
+    let cluster = Cluster::on(&network, "group", 1, move |_| {
         let dialer = dialer.clone();
         Worker::start(move || work(dialer.dial("controller0")))
     });
+    cluster.crash(0);
 }
 
 #[test]
@@ -82,6 +85,10 @@ fn a_server_may_wait_for_its_calls_X() {
 #[test]
 fn a_server_may_use_a_clerk_that_never_gives_up_X() {
     test("Test", |ctx| with_stranger(ctx, retry_forever));
+    test("Test: on a machine that is down", |ctx| {
+        Faults::new(ctx);
+        with_stranger(ctx, retry_forever);
+    });
 }
 
 #[test]
