@@ -34,19 +34,28 @@ const GIVEN_FILES: [&str; 7] = [
 ];
 
 /// Functions and types that a skeleton gives, and that its solution has kept.
-const GIVEN_ITEMS: [(&str, &str); 12] = [
+const GIVEN_ITEMS: [(&str, &str); 21] = [
+    ("diskv/src/server.rs", "DiskKv make"),
+    ("kvpaxos/src/server.rs", "make services kill killed describe"),
+    ("kvraft/src/server.rs", "services is_leader kill killed describe"),
     ("kvraft1/src/server.rs", "Op services"),
     ("kvsrv1/src/rpc.rs", "KvError"),
     (
         "mapreduce-library/src/tasks.rs",
         "reduce_name result_name merge write_pairs read_pairs write_lines or_die",
     ),
-    ("paxos-shardkv/src/server.rs", "make"),
+    ("paxos/src/paxos.rs", "Fate kill killed service describe make"),
+    ("paxos-shardkv/src/server.rs", "ShardKv make services kill killed"),
+    ("paxos-shardmaster/src/client.rs", "new join leave move_shard query ask_all"),
+    ("paxos-shardmaster/src/server.rs", "make services paxos kill killed"),
     ("pbservice/src/server.rs", "make services"),
     ("rsm/src/rsm.rs", "StateMachine make"),
+    ("shardctrler/src/client.rs", "ask_all"),
+    ("shardkv/src/server.rs", "ShardKv make services is_leader kill killed"),
     ("shardkv1/src/shardgrp/server.rs", "Op Reply services"),
     ("shardtxn/src/client.rs", "multi_get multi_put swap call"),
     ("shardtxn/src/common.rs", "Transaction TxnError"),
+    ("shardtxn/src/server.rs", "ShardTxn make services is_leader kill killed"),
     ("shardtxn/tests/shardtxn/harness/nodes.rs", "reference"),
     ("viewservice/src/client.rs", "new ping get primary"),
     ("viewservice/src/server.rs", "make services"),

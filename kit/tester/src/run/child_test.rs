@@ -111,7 +111,7 @@ impl ChildTest {
     fn command(self, path: &str) -> Command {
         let binary = std::env::current_exe().expect("the system knows the path of this program");
         let mut command = Command::new(binary);
-        command.args([path, "--exact", "--include-ignored"]).args(self.arguments);
+        command.args([path, "--exact"]).args(super::name::ignored_flag()).args(self.arguments);
         for (name, _) in std::env::vars_os() {
             let text = name.to_string_lossy();
             if text.starts_with("LAB_") || text.starts_with("RUST_") || text == "VERBOSE" {

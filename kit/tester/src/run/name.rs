@@ -1,6 +1,5 @@
 //! The name of a test, and the command that repeats it.
 
-use std::ffi::OsString;
 use std::path::Path;
 
 use labrt::Clock;
@@ -81,9 +80,7 @@ impl TestName {
     /// Returns the command that runs this test of a test binary.
     fn command(&self, program: &Path, knows_package: bool) -> String {
         let Self { package, path, .. } = self;
-        let is_flag =
-            |argument: OsString| argument == "--ignored" || argument == "--include-ignored";
-        let ignored = if std::env::args_os().any(is_flag) { " --include-ignored" } else { "" };
+        let ignored = ignored_flag().map(|flag| format!(" {flag}")).unwrap_or_default();
         if !knows_package {
             // The name of the binary does not tell the package: several packages compile the
             // tests of Raft, each with another Raft.
@@ -101,6 +98,12 @@ impl TestName {
         let binary = binary.unwrap_or_default();
         format!("cargo test{profile} -p {package}{binary} {path} -- --exact{ignored} --nocapture")
     }
+}
+
+/// Returns the flag with which another process runs the current test, if it may be an ignored one.
+pub(crate) fn ignored_flag() -> Option<&'static str> {
+    const FLAG: &str = "--include-ignored";
+    std::env::args_os().any(|argument| argument == "--ignored" || argument == FLAG).then_some(FLAG)
 }
 
 #[cfg(test)]
