@@ -20,6 +20,7 @@ use crate::end::Transport;
 use crate::error::CallError;
 use crate::events;
 use crate::fault_plan::{self, FaultPlan};
+use crate::heard;
 use crate::method_name::MethodName;
 use crate::network::core::{Closed, Core, WeakCore};
 use crate::payload::Payload;
@@ -115,11 +116,16 @@ impl Call<'_> {
             log::debug!(target: "DROP", "{} gets no reply to {self}: request lost", caller());
             return Ok(None);
         }
-        let outcome = self.start_handler(network, argument)?;
+        let request = argument.content().map(|content| format!("{} {content}", self.method));
+        let heard = request.as_ref().map(|request| format!("{request} from {}", caller()));
+        let outcome = self.start_handler(network, argument, heard)?;
         match self.wait_for(&outcome) {
             CallOutcome::Reply(reply) => {
                 let reply = reply?;
                 self.network.count_reply(reply.len());
+                if let Some((request, content)) = request.zip(reply.content()) {
+                    heard::note(format!("the reply {content} of {} to {request}", self.callee()));
+                }
                 trace::event(events::Reply { end, call, bytes: reply.len(), to });
                 log::trace!(target: "TRCE", "{} gets the reply to {self}", caller());
                 Ok(Some(reply))
@@ -142,11 +148,12 @@ impl Call<'_> {
         }
     }
 
-    /// Starts the handler on its own thread, when the request arrives.
+    /// Starts the handler on its own thread, when the request arrives. `heard` describes it.
     fn start_handler(
         &self,
         network: &WeakCore,
         argument: Payload,
+        heard: Option<String>,
     ) -> Result<OneshotReceiver<CallOutcome>, CallError> {
         let method = self.route.server.method(self.method)?;
         let handler = Arc::clone(method.handler());
@@ -162,6 +169,7 @@ impl Call<'_> {
             }
             trace::event(events::Deliver { to: route.id, call, bytes: argument.len() });
             route.server.count_request();
+            heard.into_iter().for_each(heard::note);
             let reply = handler(argument).transpose();
             // Discard the reply if the network was dropped, or if the route is no longer
             // valid.
@@ -170,6 +178,7 @@ impl Call<'_> {
                 return done.send_after(Duration::ZERO, CallOutcome::Dead);
             };
             if let Ok(reply) = &reply {
+                labrt::steps::reply();
                 let content = || reply.content().unwrap_or_default().to_owned();
                 trace::note(events::Response { call }, content);
             }
@@ -212,15 +221,18 @@ impl Call<'_> {
             timeout = DEAD_CHECK;
         }
     }
+
+    /// Returns the name of the called server in log lines.
+    fn callee(&self) -> String {
+        let owner = self.route.server.owner();
+        owner.map_or_else(|| self.route.name.to_string(), |server| format!("S{server}"))
+    }
 }
 
 /// For log lines: the method and the server.
 impl fmt::Display for Call<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.route.server.owner() {
-            Some(server) => write!(f, "{} of S{server}", self.method),
-            None => write!(f, "{} of {}", self.method, self.route.name),
-        }
+        write!(f, "{} of {}", self.method, self.callee())
     }
 }
 

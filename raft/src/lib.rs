@@ -181,6 +181,7 @@ mod snapshot;
 mod state;
 mod ticker;
 mod timing;
+mod view;
 
 pub use crate::apply_msg::{ApplyMsg, Command};
 pub use crate::log::{Entry, Position};
@@ -189,3 +190,4 @@ pub use crate::messages::{
     RaftService, RequestVoteArgs, RequestVoteReply, raft_service,
 };
 pub use crate::raft::Raft;
+pub use crate::view::View;

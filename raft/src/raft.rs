@@ -153,6 +153,7 @@ impl Raft {
     /// Runs one rule on the state. Then saves what changed, wakes the threads
     /// that have something to do, releases the lock and makes the calls. Does
     /// nothing after `kill`.
+    #[track_caller]
     fn step<R>(&self, rule: impl FnOnce(&mut State) -> R) -> Option<R> {
         let mut state = self.state.lock();
         if state.killed {
@@ -243,6 +244,7 @@ fn run_call(end: ClientEnd, raft: &Weak<Raft>, peer: usize, request: Request) {
 }
 
 /// Runs a step, unless Raft is gone.
+#[track_caller]
 fn with(raft: &Weak<Raft>, rule: impl FnOnce(&mut State)) {
     if let Some(raft) = raft.upgrade() {
         raft.step(rule);

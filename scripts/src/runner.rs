@@ -279,6 +279,8 @@ impl Runner {
         };
         command.env("LAB_REPORT", report);
         command.env("LAB_CLOCK", self.clock.name());
+        // A grade rests only on what a client can see.
+        command.envs(self.sandbox.is_some().then_some(("LAB_VIEWS", "0")));
         command.envs(self.has_processes.then_some(("LAB_SERVERS", "processes")));
         command.env("LAB_SEED", format!("{:#x}", seeds.start));
         command.env("LAB_RUNS", seeds.count.to_string());

@@ -66,6 +66,11 @@ impl Server {
             None => "locked".to_owned(),
         }
     }
+
+    /// Shows the state to the test's rules. Returns `None` if it is locked.
+    pub fn view(&self) -> Option<Stamped> {
+        Some(*self.current.try_lock()?)
+    }
 }
 
 impl ReplicaService for Server {

@@ -6,9 +6,10 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use labrt::time::Duration;
 use porcupine::register::{RegisterInput, RegisterModel, RegisterOutput};
 use porcupine::{Limits, Operation, Verdict, check_operations};
-use quorum::{Client, Server};
+use quorum::{Client, Server, Stamped};
 use tester::clients::{self, Calls, CheckedPage, Frame, Harness};
 use tester::faults::{Crashes, Faults, Walk};
+use tester::rules::Rules;
 use tester::{Cluster, Net};
 
 tester::node! {
@@ -55,12 +56,21 @@ fn read_or_write(client: &clients::Client<Client, RegisterCalls>, value: i64) {
     }
 }
 
+/// The tester checks this at each step of a server.
+fn rules() -> Rules<Stamped> {
+    Rules::new(()).rule("a server keeps the newest value", |(), step, _| match step.change() {
+        Some((before, after)) if after < before => Err(step.broke("it takes an older one")),
+        _ => Ok(()),
+    })
+}
+
 #[test]
 fn survives_faults() {
     tester::test("Test: the register survives random faults", |ctx| {
         Faults::new(ctx);
         let start = |setup: tester::Setup| Node(Server::start(setup.persister));
         let cluster = Cluster::new(ctx, 3, Net::Reliable, start);
+        cluster.check_rules(rules(), |node| node.0.view());
         let harness = Harness::new(cluster, Client::new);
 
         let is_over = Arc::new(AtomicBool::new(false));

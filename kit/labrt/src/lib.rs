@@ -130,7 +130,7 @@
 //! | layer | modules |
 //! |---|---|
 //! | the run | `run`; `overflow`, `watchdog` report failures |
-//! | primitives | [`channel`], [`storage`], [`collections`]; [`sync`], [`thread`], [`time`], [`trace`], [`work`], [`stall`], `hook`, `monitor`, `progress`, `rng` |
+//! | primitives | [`channel`], [`storage`], [`collections`]; [`sync`], [`thread`], [`time`], [`trace`], [`work`], [`stall`], [`steps`], `hook`, `monitor`, `progress`, `rng` |
 //! | modes | `sim`, `real`, `platform` |
 //! | values | `config`, `environment`, `failure`, `cause`, `backtrace`, `stats`, `outcome`, `observer`; `trace::{kind, moment, history}`, `rng::generator`, `thread::{exit, life, locals, name}`, `overflow::facts`, `watchdog::heartbeat` |
 
@@ -143,6 +143,7 @@ pub mod channel;
 pub mod collections;
 pub mod fork;
 pub mod stall;
+pub mod steps;
 pub mod storage;
 pub mod sync;
 pub mod thread;

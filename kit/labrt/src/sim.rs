@@ -48,6 +48,7 @@ use crate::cause::Cause;
 use crate::failure::Failure;
 use crate::overflow::facts::{LineBuffer, Overflow};
 use crate::rng::generator::Streams;
+use crate::steps::Watcher;
 use crate::thread::exit::unwind;
 use crate::thread::life::Life;
 use crate::thread::locals::Locals;
@@ -331,6 +332,25 @@ impl Sim {
     #[inline]
     pub(crate) fn record(&self, kind: &'static Kind, numbers: &[u64; FIELDS], site: CallSite) {
         self.scheduler.borrow_mut().record(Origin::Event, kind, numbers, site);
+    }
+
+    /// See [`crate::steps::watch`].
+    pub(crate) fn set_watcher(&self, watcher: Option<Watcher>) {
+        // Drop the old function after the borrow, because it may own channels.
+        let old = std::mem::replace(&mut self.scheduler.borrow_mut().watcher, watcher);
+        drop(old);
+    }
+
+    /// Returns the watcher of steps and the current thread's server, if its steps count.
+    #[inline]
+    pub(crate) fn watcher(&self) -> Option<(Watcher, usize)> {
+        let mut scheduler = self.scheduler.try_borrow_mut().ok()?;
+        if scheduler.watcher.is_none() || scheduler.phase() != Phase::Running {
+            return None;
+        }
+        let slot = scheduler.current();
+        let server = scheduler.threads.find(slot).filter(|thread| !thread.unwinding)?.server?;
+        Some((scheduler.watcher.clone()?, server))
     }
 
     /// Whether the run has a recorder.

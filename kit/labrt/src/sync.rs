@@ -269,6 +269,17 @@ impl LockState {
         sim.record_wait(Awaited::new(&self.holder, operation));
     }
 
+    /// Wakes waiting threads after an exclusive guard was dropped. If the guard was used for
+    /// writing, this ends a [step](crate::steps).
+    #[inline]
+    fn release(&self, has_written: bool, wake: fn(&Self)) {
+        let taken = self.holder.get().filter(|_| has_written);
+        wake(self);
+        if let Some((_, site)) = taken {
+            crate::steps::end(Some(site));
+        }
+    }
+
     /// Wakes one waiting thread, after an exclusive guard was dropped.
     #[inline]
     fn wake_one(&self) {

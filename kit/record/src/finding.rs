@@ -22,6 +22,8 @@ pub enum FailureKind {
     Disagreement,
     /// A server has done what its protocol forbids, such as a commit without a majority.
     Violation,
+    /// The view of a server shows a step that a rule forbids: see [`Finding::breach`].
+    BrokenRule,
     /// Something that must happen has not happened in time.
     NoProgress,
     /// A thread or an object of a server is still there long after its kill.
@@ -124,6 +126,24 @@ pub struct Finding {
     /// The rules that the test checks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<Rule>,
+    /// The first step at which the view of a server has broken a rule.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub breach: Option<Breach>,
+}
+
+/// A step that has broken a rule.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Breach {
+    /// The name of the rule: a chapter and a number, as in `raft-2a:1`, or any text.
+    pub rule: String,
+    /// The server, with the number that it has in the trace.
+    pub server: u64,
+    /// The time of the step, in nanoseconds.
+    pub nanos: u64,
+    /// Where the step has taken its lock, as `file:line`. The start of a server has no place.
+    pub place: Option<String>,
 }
 
 /// A numbered rule of a lab.

@@ -22,4 +22,4 @@ pub mod line;
 pub mod name;
 pub mod trace;
 
-pub use finding::{FailureKind, Finding, Rule};
+pub use finding::{Breach, FailureKind, Finding, Rule};

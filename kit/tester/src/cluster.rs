@@ -22,6 +22,7 @@ pub(crate) mod node;
 pub mod processes;
 pub(crate) mod status;
 pub(crate) mod test_network;
+mod views;
 pub(crate) mod wiring;
 
 use std::sync::{Arc, Weak};
@@ -40,6 +41,7 @@ use crate::cluster::wiring::{Net, Wiring};
 use crate::faults::fault_log::{Incident, IncidentKind};
 use crate::faults::{Kind, Machine};
 use crate::report::description::shorten;
+use crate::rules::watch::Event;
 use crate::run::context::Context;
 use crate::run::outcome::Totals;
 use crate::run::shared::Shared;
@@ -62,6 +64,8 @@ pub struct Cluster<N: Node> {
     wiring: Arc<Wiring>,
     factory: Box<dyn Fn(Setup) -> N + Send + Sync>,
     nodes: Nodes<N>,
+    /// The machines of the servers, if the test has faults.
+    machines: Arc<Shared<Vec<Option<Arc<Machine>>>>>,
     saved: Arc<Shared<Vec<Arc<Persister>>>>,
     status: Arc<Shared<Status>>,
     watched: Arc<Shared<Vec<WatchedObject>>>,
@@ -113,6 +117,7 @@ impl<N: Node> Cluster<N> {
             wiring: Arc::new(Wiring::new(network, names, first_id)),
             factory: Box::new(factory),
             nodes: Arc::new(Shared::new((0..n).map(|_| None).collect())),
+            machines: Arc::new(Shared::new(vec![None; n])),
             saved: Arc::new(Shared::new((0..n).map(|_| Arc::new(Persister::new())).collect())),
             status: Arc::new(Shared::new(Status::new(n))),
             watched: Arc::default(),
@@ -235,6 +240,7 @@ impl<N: Node> Cluster<N> {
             network.delete_server(wiring.servers()[i].clone());
             (0..wiring.servers().len()).for_each(|peer| wiring.enable(i, peer, false));
         });
+        self.machines.with(|machines| machines[i] = Some(machine));
         Arc::new(storage)
     }
 
@@ -253,8 +259,13 @@ impl<N: Node> Cluster<N> {
         let object: Weak<N> = Arc::downgrade(&node);
         self.watch(i, incarnation, node.watch().into_iter().chain([object as Watch]));
         let services = node.services();
+        let is_first = self.status.with(|status| status.incarnations.iter().sum::<u64>() == 1);
+        if let Some(name) = node.replica_rule().filter(|_| is_first) {
+            self.compare_replicas(name);
+        }
         self.nodes.with(|nodes| nodes[i] = Some(node));
         self.status.with(|status| status.alive[i] = true);
+        self.tell_rules(i, Event::Boot);
         // Add the server to the network last, so that the harness knows the server before
         // the first request arrives.
         let server = services.into_iter().fold(Server::new(), Server::with_service);
@@ -279,7 +290,7 @@ impl<N: Node> Cluster<N> {
     /// Crashes server `i`. The server keeps the state that it has saved until
     /// now. Does nothing if the server is dead.
     pub fn crash(&self, i: usize) {
-        let Some(node) = self.nodes.with(|nodes| nodes[i].take()) else { return };
+        let Some(node) = self.take(i) else { return };
         trace::event(events::Crash { peer: self.server_id(i) });
         self.note(i, IncidentKind::Crash);
         log::info!(target: "TEST", "S{} crashes", self.server_id(i));
@@ -299,7 +310,7 @@ impl<N: Node> Cluster<N> {
     /// replies. Until the next start, the server's threads can call other
     /// servers. Does nothing if the server is dead.
     pub fn kill(&self, i: usize) {
-        let Some(node) = self.nodes.with(|nodes| nodes[i].take()) else { return };
+        let Some(node) = self.take(i) else { return };
         trace::event(events::Crash { peer: self.server_id(i) });
         self.note(i, IncidentKind::Crash);
         log::info!(target: "TEST", "S{} is killed", self.server_id(i));
@@ -309,6 +320,12 @@ impl<N: Node> Cluster<N> {
         });
         self.network().close_server(self.names()[i].clone());
         self.stop(i, &node);
+    }
+
+    /// Takes a server out of the cluster, if it is alive.
+    fn take(&self, i: usize) -> Option<Arc<N>> {
+        self.tell_rules(i, Event::Stop);
+        self.nodes.with(|nodes| nodes[i].take())
     }
 
     /// Stops a server. The server's threads may still write for a moment. They
@@ -408,7 +425,7 @@ impl<N: Node> Drop for Cluster<N> {
             return;
         }
         for i in 0..self.n() {
-            if let Some(node) = self.nodes.with(|nodes| nodes[i].take()) {
+            if let Some(node) = self.take(i) {
                 self.stop(i, &node);
             }
         }

@@ -74,7 +74,7 @@
 //! | `run` | one test, from its options to its outcome; the [`Context`] |
 //! | `cluster` | the servers of a test and their network; also as [`processes`] |
 //! | [`faults`] | the faults of the torture tests, and the walk that injects them |
-//! | `rules` | the numbered rules of the labs |
+//! | [`rules`] | the numbered rules of the labs, and their checks at each step |
 //! | `report` | what a run prints, and what it leaves behind |
 //! | `suites` | what similar labs share: [`clients`], [`kv`], [`versioned`], [`sharded`] |
 //!
@@ -89,7 +89,7 @@ mod deprecated;
 pub mod faults;
 mod platform;
 mod report;
-mod rules;
+pub mod rules;
 mod run;
 mod suites;
 

@@ -32,6 +32,8 @@ mod mistake;
 pub(crate) mod node;
 mod process;
 mod proposal;
+mod rules;
+mod view;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -137,6 +139,7 @@ impl Harness {
             node::start(&make, &kept, counter.around(setup))
         });
         cluster.set_reliable(net == Net::Reliable);
+        cluster.check_rules(rules::all(n), RaftNode::view);
         Harness { cluster: Arc::new(cluster), ledger, calls, edition, context: context.clone() }
     }
 

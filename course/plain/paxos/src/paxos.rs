@@ -304,3 +304,31 @@ impl Paxos {
         Arc::new(Paxos { peers, me, dead, state })
     }
 }
+
+/// What a peer shows of one instance, so that the tests can check the rules at each step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct View {
+    /// The number of the instance.
+    pub seq: u64,
+    /// The highest number that the acceptor has promised, or `(0, 0)`. A number is a pair, such as
+    /// a round and a peer. For a single number, use `(number, 0)`.
+    pub promised: (u64, u64),
+    /// The number and the value of the proposal that the acceptor has accepted last.
+    pub accepted: Option<((u64, u64), Bytes)>,
+    /// The decision, if this peer knows it.
+    pub decided: Option<Bytes>,
+}
+
+impl Paxos {
+    /// Returns the views of all instances that are not forgotten, or `None` if the state is locked.
+    pub fn view(&self) -> Option<Vec<View>> {
+        let number = |ballot: Ballot| (ballot.round, ballot.peer as u64);
+        let view = |(&seq, instance): (&u64, &Instance)| View {
+            seq,
+            promised: number(instance.promised),
+            accepted: instance.accepted.clone().map(|it| (number(it.ballot), it.value)),
+            decided: instance.decided.clone(),
+        };
+        Some(self.state.try_lock()?.instances.iter().map(view).collect())
+    }
+}

@@ -19,4 +19,4 @@ extern crate labstd as std;
 
 mod raft;
 
-pub use crate::raft::{ApplyMsg, Raft, raft_service};
+pub use crate::raft::{ApplyMsg, Raft, View, raft_service};

@@ -78,4 +78,4 @@ extern crate labstd as std;
 
 mod paxos;
 
-pub use crate::paxos::{Fate, Paxos};
+pub use crate::paxos::{Fate, Paxos, View};

@@ -150,3 +150,29 @@ impl Paxos {
         Arc::new(Paxos { peers, me, dead, state })
     }
 }
+
+/// What a peer shows of one instance, so that the tests can check the rules at each step.
+/// Do not change this type.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct View {
+    /// The number of the instance.
+    pub seq: u64,
+    /// The highest number that the acceptor has promised, or `(0, 0)`. A number is a pair, such as
+    /// a round and a peer. For a single number, use `(number, 0)`.
+    pub promised: (u64, u64),
+    /// The number and the value of the proposal that the acceptor has accepted last.
+    pub accepted: Option<((u64, u64), Bytes)>,
+    /// The decision, if this peer knows it.
+    pub decided: Option<Bytes>,
+}
+
+impl Paxos {
+    /// Returns the views of all instances that are not forgotten, or `None` if the state is locked.
+    /// This is optional, and it does not count for your grade. With it, a test names the step at
+    /// which a peer breaks a rule.
+    pub fn view(&self) -> Option<Vec<View>> {
+        let state = self.state.try_lock()?;
+        // Your code here: return a `View` for each instance, in any order.
+        None
+    }
+}

@@ -212,3 +212,34 @@ impl Raft {
         raft
     }
 }
+
+/// What a server shows of its state, so that the tests can check the rules of Figure 2 at each
+/// step. Do not change this type.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct View {
+    /// The current term.
+    pub term: u64,
+    /// The server that has this server's vote in the current term.
+    pub voted_for: Option<usize>,
+    /// Whether this server believes that it leads.
+    pub is_leader: bool,
+    /// The last index that the snapshot includes; 0 without a snapshot.
+    pub snapshot_index: u64,
+    /// The term of the entry at that index; 0 without a snapshot.
+    pub snapshot_term: u64,
+    /// The terms of the entries after the snapshot, without a dummy entry.
+    pub terms: Vec<u64>,
+    /// The last index that is known to be committed.
+    pub commit_index: u64,
+}
+
+impl Raft {
+    /// Returns the view, or `None` if the state is locked. This is optional, and it does not count
+    /// for your grade. With it, a test names the line at which your server breaks a rule.
+    pub fn view(&self) -> Option<View> {
+        let state = self.state.try_lock()?;
+        // Your code here (2A, 2B, 2D): return `Some(View { ... })`. Use 0 and an empty `Vec` for
+        // what a later part adds. If your state has several locks, take them all with `try_lock`.
+        None
+    }
+}

@@ -111,6 +111,7 @@ mod rejoin;
 mod replica;
 mod state;
 mod storage;
+mod view;
 
 pub use crate::acceptor::Acceptor;
 pub use crate::messages::{
@@ -120,3 +121,4 @@ pub use crate::paxos::Paxos;
 pub use crate::replica::{Replica, StateMachine};
 pub use crate::state::Fate;
 pub use crate::storage::{Limits, Saved, Storage};
+pub use crate::view::View;

@@ -11,6 +11,7 @@ use parking_lot::{Condvar, Mutex};
 use crate::messages::{PaxosClient, PaxosService, Reply, Request, paxos_service};
 use crate::state::{Fate, State};
 use crate::storage::{Saved, Storage};
+use crate::view::View;
 
 /// How long a proposer waits for the answers to its messages. Usually the
 /// network reports a lost message much earlier.
@@ -158,6 +159,11 @@ impl Paxos {
         let state = self.state.try_lock();
         state.map_or_else(|| "(its lock is held)".to_owned(), |state| state.to_string())
     }
+
+    /// Returns the views of all instances that are not forgotten, or `None` if the state is locked.
+    pub fn view(&self) -> Option<Vec<View>> {
+        Some(self.state.try_lock()?.views())
+    }
 }
 
 /// The handler for the other peers.
@@ -176,6 +182,7 @@ impl Paxos {
     /// Runs one rule on the state, saves what has changed, and sends the
     /// messages. Does nothing after `kill`. If the storage fails, the peer stops as
     /// after `kill`.
+    #[track_caller]
     fn step<R>(&self, rule: impl FnOnce(&mut State) -> R) -> Option<R> {
         let mut state = self.state.lock();
         if state.killed {

@@ -13,6 +13,7 @@ use crate::acceptor::Acceptor;
 use crate::messages::{Answer, Ballot, Proposal, Reply, Request, Step};
 use crate::proposer::Proposer;
 use crate::storage::{Limits, Saved, Storage};
+use crate::view::View;
 
 /// What a peer knows about an instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -100,6 +101,11 @@ impl State {
     /// The lowest instance that this peer has not forgotten.
     pub(crate) fn min(&self) -> u64 {
         self.needs.iter().copied().min().expect("there is at least one peer")
+    }
+
+    /// The views of all instances that are not forgotten.
+    pub(crate) fn views(&self) -> Vec<View> {
+        self.instances.iter().map(|(&seq, instance)| View::new(seq, &instance.acceptor)).collect()
     }
 
     /// What this peer knows about an instance.

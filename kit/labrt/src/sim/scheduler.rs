@@ -29,6 +29,7 @@ use crate::cause::Cause;
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::rng::generator::Streams;
+use crate::steps::Watcher;
 use crate::thread::name::ThreadName;
 use crate::trace::history::Trace;
 use crate::trace::kind::{Declared, FIELDS};
@@ -140,6 +141,7 @@ pub(crate) struct Scheduler {
     pub(crate) decisions: u64,
     pub(crate) peak_threads: usize,
     pub(crate) trace: Trace,
+    pub(super) watcher: Option<Watcher>,
     /// Called for every step.
     recorder: Option<Recorder>,
 }
@@ -182,6 +184,7 @@ impl Scheduler {
             decisions: 0,
             peak_threads: 0,
             trace: Trace::new(config.keep_events),
+            watcher: None,
             recorder,
         }
     }

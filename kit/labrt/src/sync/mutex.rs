@@ -52,14 +52,14 @@ impl<T: ?Sized> Mutex<T> {
                 self.state.acquire(sim, ThreadOperation::Lock, || self.inner.try_lock())
             }
         };
-        MutexGuard { mutex: self, inner: Some(guard) }
+        MutexGuard { mutex: self, inner: Some(guard), has_written: false }
     }
 
     /// Takes the lock if it is free.
     #[track_caller]
     pub fn try_lock(&self) -> Option<MutexGuard<'_, T>> {
         let guard = self.state.try_acquire(|| self.inner.try_lock())?;
-        Some(MutexGuard { mutex: self, inner: Some(guard) })
+        Some(MutexGuard { mutex: self, inner: Some(guard), has_written: false })
     }
 
     /// Takes the lock if it becomes free within `timeout`.
@@ -70,7 +70,7 @@ impl<T: ?Sized> Mutex<T> {
             |_| self.inner.try_lock(),
             |timeout| self.inner.try_lock_for(timeout),
         )?;
-        Some(MutexGuard { mutex: self, inner: Some(guard) })
+        Some(MutexGuard { mutex: self, inner: Some(guard), has_written: false })
     }
 
     /// Takes the lock if it becomes free before `deadline`.
@@ -122,6 +122,7 @@ pub struct MutexGuard<'a, T: ?Sized> {
     /// `None` only while the thread waits for a condition variable, and in
     /// [`unlocked`](Self::unlocked).
     inner: Option<parking_lot::MutexGuard<'a, T>>,
+    has_written: bool,
 }
 
 impl<'a, T: ?Sized> MutexGuard<'a, T> {
@@ -156,11 +157,12 @@ impl<'a, T: ?Sized> MutexGuard<'a, T> {
         self.mutex.state.address()
     }
 
-    /// Unlocks the mutex for the duration of a wait; [`MutexGuard::relock`]
-    /// locks it again.
+    /// Unlocks the mutex. After a wait, [`MutexGuard::relock`] locks it again.
+    #[inline]
     pub(super) fn unlock(&mut self) {
         self.inner = None;
-        self.mutex.state.wake_one();
+        // A reference from before a wait cannot write after it, because the wait borrows the guard.
+        self.mutex.state.release(std::mem::take(&mut self.has_written), LockState::wake_one);
     }
 
     #[track_caller]
@@ -183,6 +185,7 @@ impl<T: ?Sized> Deref for MutexGuard<'_, T> {
 impl<T: ?Sized> DerefMut for MutexGuard<'_, T> {
     #[inline]
     fn deref_mut(&mut self) -> &mut T {
+        self.has_written = true;
         self.inner.as_mut().expect(HELD)
     }
 }
@@ -190,8 +193,8 @@ impl<T: ?Sized> DerefMut for MutexGuard<'_, T> {
 impl<T: ?Sized> Drop for MutexGuard<'_, T> {
     #[inline]
     fn drop(&mut self) {
-        if self.inner.take().is_some() {
-            self.mutex.state.wake_one();
+        if self.inner.is_some() {
+            self.unlock();
         }
     }
 }

@@ -241,7 +241,7 @@ impl<T: ?Sized> Drop for RwLockReadGuard<'_, T> {
 impl<T: ?Sized> Drop for RwLockWriteGuard<'_, T> {
     fn drop(&mut self) {
         self.inner = None;
-        self.lock.state.wake_all();
+        self.lock.state.release(true, LockState::wake_all);
     }
 }
 

@@ -6,6 +6,8 @@ use std::sync::{Arc, Weak};
 use labrpc::{ClientEnd, Service};
 use labrt::storage::Persister;
 
+use crate::rules::Show;
+
 /// A weak reference that shows whether an object is still alive.
 pub type Watch = Weak<dyn Any + Send + Sync>;
 
@@ -50,6 +52,18 @@ pub trait Node: Send + Sync + 'static {
     fn describe(&self) -> Option<String> {
         None
     }
+
+    /// If the servers of the cluster are replicas, returns the name of the [rule](crate::rules)
+    /// that they have the same state at the same index of their log.
+    fn replica_rule(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Calls `show` with the last index that the server has applied, and with the state that all
+    /// replicas share. Does nothing if they are locked.
+    fn show_replica(&self, show: Show<'_>) {
+        let _ = show;
+    }
 }
 
 /// Defines a newtype of an `Arc` of a server, and implements [`Node`] for it with the
@@ -78,9 +92,13 @@ pub trait Node: Send + Sync + 'static {
 /// The server needs the methods `services`, `kill` and `is_leader`. After `without`,
 /// list those that it does not need: `kill` then does nothing, and `is_leader` is
 /// always false. The method `describe() -> String` is always optional.
+///
+/// For replicas, end with `replicas "the name of a rule";`. If the server has the method
+/// `show_replica(&self, show: impl FnOnce(u64, &dyn Debug))`, the tester then compares their states.
 #[macro_export]
 macro_rules! node {
-    ($(#[$doc:meta])* $vis:vis struct $node:ident($server:ty) $(without $($missing:ident),+)?;) => {
+    ($(#[$doc:meta])* $vis:vis struct $node:ident($server:ty) $(without $($missing:ident),+)?;
+        $(replicas $rule:literal;)?) => {
         $(#[$doc])*
         $vis struct $node(std::sync::Arc<$server>);
 
@@ -92,6 +110,8 @@ macro_rules! node {
                 fn describe(&self) -> String {
                     String::new()
                 }
+
+                fn show_replica(&self, _: $crate::rules::Show<'_>) {}
 
                 $($($crate::node!(@default $missing);)+)?
             }
@@ -118,6 +138,16 @@ macro_rules! node {
                 fn describe(&self) -> Option<String> {
                     Some(self.0.describe()).filter(|description| !description.is_empty())
                 }
+
+                $(
+                    fn replica_rule(&self) -> Option<&'static str> {
+                        Some($rule)
+                    }
+
+                    fn show_replica(&self, show: $crate::rules::Show<'_>) {
+                        self.0.show_replica(show);
+                    }
+                )?
             }
         };
     };
@@ -150,6 +180,14 @@ impl<N: Node + ?Sized> Node for Box<N> {
 
     fn describe(&self) -> Option<String> {
         N::describe(self)
+    }
+
+    fn replica_rule(&self) -> Option<&'static str> {
+        N::replica_rule(self)
+    }
+
+    fn show_replica(&self, show: Show<'_>) {
+        N::show_replica(self, show);
     }
 }
 

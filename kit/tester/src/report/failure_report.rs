@@ -22,21 +22,18 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
     let seconds = failure.time.as_secs_f64();
     let mut text = format!("--- FAIL: {} ({}) at {seconds:.3} s", test.path, test.title);
     let _ = writeln!(text, " in thread {}", failure.thread);
-    let (first, details) = failure.message.split_once('\n').unwrap_or((&failure.message, ""));
-    let callers = outcome.run.callers.iter().map(|line| format!(", called at {line}"));
-    let location = failure
-        .location
-        .as_ref()
-        .map(|location| format!("at {location}") + &callers.collect::<String>());
     let rules = chapter::lines(&outcome.finding.rules);
+    // The step says all, and the place of the panic is in the tester.
+    let symptom = match outcome.finding.kind {
+        FailureKind::BrokenRule => Vec::new(),
+        _ => symptom(outcome, failure),
+    };
     let lines = (slips.of_machine.iter().flat_map(|slip| slip.lines()))
-        .chain([first])
-        .chain(outcome.run.notes.iter().flat_map(|note| note.lines()))
-        .chain(details.lines())
-        .chain(location.as_deref())
-        .chain(rules.iter().map(String::as_str))
+        .chain(outcome.breach.iter().chain(&symptom).map(String::as_str))
+        .chain(rules.iter().filter(|_| outcome.breach.is_empty()).map(String::as_str))
         .chain(slips.of_habit.iter().flat_map(|slip| slip.lines()))
-        .chain(outcome.descriptions.iter().flat_map(|description| description.lines()));
+        .chain(outcome.descriptions.iter().flat_map(|description| description.lines()))
+        .chain(outcome.offer.as_deref());
     for line in lines {
         let _ = writeln!(text, "    {line}");
     }
@@ -56,6 +53,17 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
         text.push_str("LAB_BACKTRACE=1 adds the calls of all threads\n");
     }
     text
+}
+
+/// Returns the message of a failure, its explanations and its place.
+fn symptom(outcome: &Outcome, failure: &Failure) -> Vec<String> {
+    let (first, details) = failure.message.split_once('\n').unwrap_or((&failure.message, ""));
+    let callers: String =
+        outcome.run.callers.iter().map(|at| format!(", called at {at}")).collect();
+    let location = failure.location.as_ref().map(|location| format!("at {location}{callers}"));
+    let notes = outcome.run.notes.iter().flat_map(|note| note.lines());
+    let lines = [first].into_iter().chain(notes).chain(details.lines());
+    lines.map(str::to_owned).chain(location).collect()
 }
 
 /// Returns the line that replaces the report if a run ended at a `todo!`. The line

@@ -1,7 +1,7 @@
 //! The rules in the chapters of the handbook. A test has only their numbers, so that each rule
 //! is written once.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use record::Rule;
 
@@ -24,12 +24,18 @@ pub(crate) fn parse(list: &str) -> Vec<Rule> {
         .concat()
 }
 
+/// Returns the rule with a name such as `raft-2a:1`.
+pub(crate) fn rule(name: &str) -> Option<Rule> {
+    let (chapter, number) = name.split_once(':')?;
+    Some(Rule::new(chapter, number.parse().ok()?))
+}
+
 /// Returns the lines of a report that name these rules. Without the handbook, as in a grader's
 /// sandbox, they have only the numbers.
 pub(crate) fn lines(rules: &[Rule]) -> Vec<String> {
     let mut lines = Vec::new();
     for of_chapter in rules.chunk_by(|a, b| a.chapter == b.chapter) {
-        lines.push(format!("this test checks these rules of {}:", page(&of_chapter[0]).display()));
+        lines.push(format!("this test checks these rules of {}:", page(&of_chapter[0])));
         for rule in of_chapter {
             let text = text(rule).unwrap_or_default();
             lines.push(format!("  {}. {text}", rule.number).trim_end().to_owned());
@@ -45,8 +51,9 @@ pub(crate) fn text(rule: &Rule) -> Option<String> {
     item(&here.ancestors().find_map(read)?, rule.number)
 }
 
-fn page(rule: &Rule) -> PathBuf {
-    format!("{CHAPTERS}/{}.md", rule.chapter).into()
+/// Returns the path of a rule's chapter.
+pub(crate) fn page(rule: &Rule) -> String {
+    format!("{CHAPTERS}/{}.md", rule.chapter)
 }
 
 /// Returns an item of a chapter's list of rules, as one line of plain text.

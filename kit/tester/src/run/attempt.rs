@@ -70,6 +70,7 @@ fn explain(test: &Test, outcome: &mut Outcome) {
         if again.failure() == outcome.failure() {
             outcome.run.notes = again.run.notes;
             outcome.finding = again.finding;
+            outcome.breach = again.breach;
         }
     }
 }
@@ -87,6 +88,7 @@ pub(crate) fn run_once(
     let context = Context::new(lines);
     if test.name.is_of_course() {
         context.on_leak().with(|on_leak| *on_leak = OnLeak::Warn);
+        context.checks().be_lenient();
     }
     let body = simulation(test, options.config.seed, &context);
     logging::start(options);
@@ -191,6 +193,8 @@ fn outcome(
     if finding.kind != FailureKind::OutlivesKill {
         finding.rules = context.rules();
     }
+    let (breach, breach_lines) = context.checks().breach().unzip();
+    finding.breach = breach;
     let failed = run.result.is_err();
     if failed {
         run.notes.splice(..0, context.take_explanations());
@@ -210,6 +214,8 @@ fn outcome(
         test,
         options,
         finding,
+        breach: breach_lines.unwrap_or_default(),
+        offer: context.checks().offer(),
         totals: context.totals(),
         ops: context.ops(),
         faults: context.incidents().with(|all| fault_log::count_faults(all)),

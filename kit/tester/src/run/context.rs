@@ -14,6 +14,7 @@ use crate::faults::Faults;
 use crate::faults::coverage::Coverage;
 use crate::faults::fault_log::{Incident, IncidentKind, nanos};
 use crate::report::output::{Columns, TestLines, passed_line};
+use crate::rules::verdict::Checks;
 use crate::run::findings::raise;
 use crate::run::options::RunOptions;
 use crate::run::outcome::Totals;
@@ -70,6 +71,7 @@ struct RunState {
     failure: Shared<Option<(Failure, Finding)>>,
     causes: Shared<Vec<String>>,
     rules: Shared<Vec<Rule>>,
+    rule_checks: Checks,
     counters: Shared<Vec<Counter>>,
     states: Shared<Vec<StateOf>>,
     ops: Arc<AtomicU64>,
@@ -389,6 +391,10 @@ impl Context {
     /// The rules that [`checks_rules`](Self::checks_rules) has got.
     pub(crate) fn rules(&self) -> Vec<Rule> {
         self.0.rules.get()
+    }
+
+    pub(crate) fn checks(&self) -> &Checks {
+        &self.0.rule_checks
     }
 
     /// Makes the failure report say what this run asks for beyond the course.

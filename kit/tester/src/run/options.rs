@@ -9,11 +9,21 @@ use real_lazy_static::lazy_static;
 use crate::run::edits::Edits;
 
 lazy_static! {
-    static ref OPTIONS: (RunOptions, Edits, bool) = Variables::from_env(|variables| {
+    static ref OPTIONS: Options = Variables::from_env(|variables| {
         let (mut options, edits) = (RunOptions::read(variables)?, Edits::read(variables)?);
         let has_processes = options.read_servers(variables, std::env::var_os("LAB_CLOCK"))?;
-        Ok((options, edits, has_processes))
+        let parse = |text: &str| ["0", "1"].iter().position(|value| *value == text);
+        let has_views = variables.read("LAB_VIEWS", "0 or 1", parse)? != Some(0);
+        Ok(Options { public: options, edits, has_processes, has_views })
     });
+}
+
+/// All options of this process. [`RunOptions`] gets no new field, because users build it.
+struct Options {
+    public: RunOptions,
+    edits: Edits,
+    has_processes: bool,
+    has_views: bool,
 }
 
 /// How a test runs, and which reports it writes.
@@ -51,17 +61,22 @@ impl RunOptions {
     /// malformed value or an unknown `LAB_` name ends the process, see
     /// [`Variables::from_env`].
     pub fn from_env() -> &'static RunOptions {
-        &OPTIONS.0
+        &OPTIONS.public
     }
 
     /// Returns the edits of all runs of this process.
     pub(crate) fn edits() -> &'static Edits {
-        &OPTIONS.1
+        &OPTIONS.edits
     }
 
     /// Returns whether servers run as processes.
     pub(crate) fn has_processes() -> bool {
-        OPTIONS.2
+        OPTIONS.has_processes
+    }
+
+    /// Returns whether the tester checks rules on the views of servers.
+    pub(crate) fn has_views() -> bool {
+        OPTIONS.has_views
     }
 
     /// Reads `LAB_SERVERS`, and returns whether it asks for processes. These select the real
@@ -121,6 +136,9 @@ impl RunOptions {
         }
         if Self::has_processes() {
             vars.push_str(" LAB_SERVERS=processes");
+        }
+        if !Self::has_views() {
+            vars.push_str(" LAB_VIEWS=0");
         }
         if self.check {
             vars.push_str(" LAB_CHECK=1");

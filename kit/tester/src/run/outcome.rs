@@ -31,6 +31,10 @@ pub(crate) struct Outcome {
     pub(crate) run: Run<()>,
     /// The kind of the failure and its witnesses, if the run failed.
     pub(crate) finding: Finding,
+    /// The lines about the step that has broken a rule.
+    pub(crate) breach: Vec<String>,
+    /// The line that offers rules to servers without a view.
+    pub(crate) offer: Option<String>,
     /// The counts of the clusters, or `None` if there were no clusters.
     pub(crate) totals: Option<Totals>,
     /// The number of operations or agreements.
@@ -92,6 +96,8 @@ impl Outcome {
                 backtraces: Vec::new(),
             },
             finding: Finding::default(),
+            breach: Vec::new(),
+            offer: None,
             totals: None,
             ops: 0,
             faults: 0,

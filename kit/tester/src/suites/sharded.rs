@@ -78,6 +78,14 @@ impl Node for ShardNode {
         self.server.describe()
     }
 
+    fn replica_rule(&self) -> Option<&'static str> {
+        self.server.replica_rule()
+    }
+
+    fn show_replica(&self, show: crate::rules::Show<'_>) {
+        self.server.show_replica(show);
+    }
+
     fn watch(&self) -> Vec<Watch> {
         self.server.watch()
     }

@@ -16,3 +16,4 @@ mod outside;
 #[cfg(unix)]
 mod processes;
 mod releases;
+mod rules;

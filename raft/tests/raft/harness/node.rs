@@ -15,6 +15,7 @@ use tester::{Factory, Node, Setup, Watch, watch};
 
 use super::mistake::Mistake;
 use super::process::RaftProcess;
+use super::view::View;
 use super::{Ledger, Life};
 
 labrt::trace_events! {
@@ -39,6 +40,10 @@ pub(crate) trait Peer: Send + Sync + 'static {
     fn kill(&self);
     /// Returns a line about the Raft's state for reports. Must never wait.
     fn describe(&self) -> Option<String>;
+    /// Returns the Raft's view, if it has one. Must never wait.
+    fn view(&self) -> Option<View> {
+        None
+    }
     /// The service that other Rafts call.
     fn service(&self) -> Service;
     /// Lets the harness check that the Raft is freed after `kill`.
@@ -107,6 +112,19 @@ impl Peer for RaftUnderTest {
         Some(self.0.describe()).filter(|line| !line.is_empty())
     }
 
+    fn view(&self) -> Option<View> {
+        let view = self.0.view()?;
+        Some(View {
+            term: view.term,
+            voted_for: view.voted_for,
+            is_leader: view.is_leader,
+            snapshot_index: view.snapshot_index,
+            snapshot_term: view.snapshot_term,
+            terms: view.terms,
+            commit_index: view.commit_index,
+        })
+    }
+
     fn service(&self) -> Service {
         raft::raft_service(Arc::clone(&self.0))
     }
@@ -116,17 +134,21 @@ impl Peer for RaftUnderTest {
     }
 }
 
-/// Gives `Raft` a method `describe` if it has none. If `Raft` has its own
-/// method `describe`, Rust calls that method, not the method of this trait.
-#[allow(dead_code, reason = "unused if Raft has a method describe")]
-trait Describe {
+/// Gives `Raft` the optional methods that it lacks. If `Raft` has its own method of
+/// the same name, Rust calls that method, not the method of this trait.
+#[allow(dead_code, reason = "unused if Raft has these methods")]
+trait Optional {
     /// Returns an empty line.
     fn describe(&self) -> String {
         String::new()
     }
+
+    fn view(&self) -> Option<View> {
+        None
+    }
 }
 
-impl Describe for Raft {}
+impl Optional for Raft {}
 
 /// Makes the Rafts of a test. Each Raft gets the channel to which it sends its
 /// messages.
@@ -196,6 +218,11 @@ impl RaftNode {
     /// Returns the current term, and whether this server leads, without a check.
     pub(super) fn ask(&self) -> (u64, bool) {
         self.raft.state()
+    }
+
+    /// Returns the Raft's view, if it has one and it is not locked.
+    pub(super) fn view(&self) -> Option<View> {
+        self.raft.view()
     }
 
     /// Returns whether this server was killed. The harness does not check the

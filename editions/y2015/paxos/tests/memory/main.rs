@@ -25,7 +25,7 @@ static ALLOCATOR: CountingAllocator = CountingAllocator::new();
 const LONG: usize = 1_000_000;
 
 fn forget_mem(ctx: &Context, make: MakePeer) {
-    let group = Group::new(ctx, make, 3);
+    let group = Group::without_rules(ctx, make, 3);
     group.start(0, 0, "x");
     group.wait_for(0, 3);
     for seq in 1..=10 {

@@ -12,13 +12,18 @@
 //! paxos.min() -> u64                        the lowest instance that is not forgotten
 //! paxos.kill()
 //! paxos.describe() -> String                optional, for failure reports
+//! paxos.view() -> Option<Vec<View>>         optional, for the rules; the skeleton has the fields
 //!
 //! enum Fate { Decided(Bytes), Pending, Forgotten }
 //! ```
 //!
 //! The methods take `&self` or `self: &Arc<Self>`.
 
+#[path = "harness/rules.rs"]
+mod rules;
+
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use bytes::Bytes;
 use labrpc::Service;
@@ -28,6 +33,11 @@ use paxos::{Fate, Paxos};
 use tester::{
     Cluster, Context, Factory, Net, Node, Setup, TestNetwork, Watch, ensure, fail, watch,
 };
+
+use rules::{View, Views};
+
+/// With more instances, reading a view at each step would take too long.
+const MOST_VIEWS: usize = 60;
 
 /// Makes the peers of a test.
 pub(crate) type MakePeer = Factory<Box<dyn Peer>>;
@@ -39,6 +49,7 @@ pub(crate) trait Peer: Node {
     fn done(&self, seq: u64);
     fn max(&self) -> Option<u64>;
     fn min(&self) -> u64;
+    fn view(&self) -> Option<Views>;
 }
 
 /// Makes the peers of this crate.
@@ -54,6 +65,10 @@ pub(crate) fn reference() -> MakePeer {
 trait Optional {
     fn describe(&self) -> String {
         String::new()
+    }
+
+    fn view(&self) -> Option<Views> {
+        None
     }
 }
 
@@ -115,6 +130,18 @@ impl Peer for PaxosPeer {
     fn min(&self) -> u64 {
         on_behalf_of(self.id, || self.paxos.min())
     }
+
+    fn view(&self) -> Option<Views> {
+        let views = self.paxos.view()?.into_iter().map(|view| View {
+            seq: view.seq,
+            promised: view.promised,
+            accepted: view.accepted,
+            decided: view.decided,
+        });
+        let mut views = Vec::from_iter(views);
+        views.sort_by_key(|view| view.seq);
+        Some(views)
+    }
 }
 
 /// The peers of a test.
@@ -123,8 +150,21 @@ pub(crate) struct Group {
 }
 
 impl Group {
-    /// Starts `n` peers on a reliable network.
+    /// Starts `n` peers on a reliable network, and checks the rules at each of their steps.
     pub(crate) fn new(ctx: &Context, make: MakePeer, n: usize) -> Self {
+        let group = Self::without_rules(ctx, make, n);
+        let has_ended = AtomicBool::new(false);
+        group.cluster.check_rules(rules::all(), move |peer| {
+            let views = (!has_ended.load(Relaxed)).then(|| peer.view())??;
+            has_ended.store(views.len() > MOST_VIEWS, Relaxed);
+            Some(views)
+        });
+        group
+    }
+
+    /// Starts `n` peers on a reliable network. The rules would keep all values in memory, and do
+    /// not expect restarts.
+    pub(crate) fn without_rules(ctx: &Context, make: MakePeer, n: usize) -> Self {
         let group = Self::stopped(ctx, make, n);
         group.all().for_each(|i| group.cluster.restart(i));
         group

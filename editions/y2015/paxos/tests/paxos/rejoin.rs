@@ -25,7 +25,7 @@ fn forgetful() -> MakePeer {
 /// two instances until it votes again.
 fn lost_disks(ctx: &Context, make: MakePeer) {
     let peers = if labrt::rng().chance(1, 2) { 3 } else { 5 };
-    let group = Group::new(ctx, make, peers);
+    let group = Group::without_rules(ctx, make, peers);
     let mut decisions = BTreeMap::new();
     let mut learn = |seq: u64| {
         for i in group.all() {

@@ -1,0 +1,207 @@
+//! The rules of Paxos that the tester checks at each step, if the peers show their views.
+//!
+//! Each rule holds for every safe design, so it may ask for less than the chapter. For example, a
+//! peer may drop its votes when it knows the decision.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use bytes::Bytes;
+use tester::rules::{self, Broken, Kind, Rules};
+
+type Number = (u64, u64);
+
+/// The fields of the `View` of the crate under test.
+#[derive(PartialEq)]
+pub(crate) struct View {
+    pub(crate) seq: u64,
+    pub(crate) promised: Number,
+    pub(crate) accepted: Option<(Number, Bytes)>,
+    pub(crate) decided: Option<Bytes>,
+}
+
+/// The views of one peer, in the order of their instances.
+pub(crate) type Views = Vec<View>;
+
+type Step = rules::Step<Views>;
+type Servers<'a> = rules::Servers<'a, Views>;
+type Verdict = Result<(), Broken>;
+
+/// The past of each instance.
+pub(super) type Memory = BTreeMap<u64, Past>;
+
+#[derive(Default)]
+pub(super) struct Past {
+    votes: Vec<Vote>,
+    /// The first decision, and its peer.
+    decision: Option<(Bytes, usize)>,
+}
+
+/// A peer has accepted a proposal.
+struct Vote {
+    number: Number,
+    value: Bytes,
+    step: Step,
+}
+
+/// Returns the rules. A cause comes before its consequences.
+pub(super) fn all() -> Rules<Views, Memory> {
+    Rules::new(Memory::new())
+        .rule("paxos:2", an_acceptor_keeps_its_promise)
+        .rule("paxos:3", a_number_has_one_value)
+        .rule("paxos:4", later_proposals_have_the_chosen_value)
+        .rule("paxos:5", a_majority_has_accepted_a_decision)
+        .rule("paxos:1", an_instance_has_one_decision)
+        .remember(remember)
+}
+
+fn an_acceptor_keeps_its_promise(_: &Memory, step: &Step, _: &Servers) -> Verdict {
+    for (before, after) in changes(step).filter(|(_, after)| after.decided.is_none()) {
+        let Some(promise) = before.map(View::promise) else { continue };
+        let accepted = new_vote(step, before, after).map(|vote| vote.number);
+        let text = match accepted.filter(|&number| number < promise) {
+            Some(number) => format!("it accepts {number:?} after its promise for {promise:?}"),
+            None if after.promise() < promise => {
+                format!("it takes back its promise for {promise:?}")
+            }
+            None => continue,
+        };
+        return Err(broke(step, after.seq, &text));
+    }
+    Ok(())
+}
+
+fn a_number_has_one_value(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
+    for (seq, Vote { number, value, .. }) in new_votes(step) {
+        let is_rival = |vote: &&Vote| vote.number == number && vote.value != value;
+        if let Some(rival) = votes(memory, seq).find(is_rival) {
+            let (peer, other) = (rival.step.server, &rival.value);
+            let text = format!(
+                "it accepts {value:?} with the number {number:?}, with which S{peer} has accepted \
+                 {other:?}: two proposers have used this number"
+            );
+            return Err(broke(step, seq, &text));
+        }
+    }
+    Ok(())
+}
+
+fn later_proposals_have_the_chosen_value(
+    memory: &Memory,
+    step: &Step,
+    servers: &Servers,
+) -> Verdict {
+    for (seq, new) in new_votes(step) {
+        let all = || votes(memory, seq).chain([&new]);
+        let voters = |number| all().filter(|vote| vote.number == number).count();
+        // Only a pair with the new vote's number can be new.
+        let pairs = all().flat_map(|vote| [(vote, &new), (&new, vote)]);
+        let mut rivals = pairs.filter(|(a, b)| a.number < b.number && a.value != b.value);
+        if let Some((chosen, later)) =
+            rivals.find(|(it, _)| voters(it.number) >= servers.majority())
+        {
+            let text = format!(
+                "it accepts {:?} with the number {:?}, although a majority accepts {:?} with {:?}: \
+                 the proposer has not taken the value that it must",
+                later.value, later.number, chosen.value, chosen.number
+            );
+            return Err(broke(&later.step, seq, &text));
+        }
+    }
+    Ok(())
+}
+
+/// One step may accept two proposals and so hide the first. So the numbers may differ here.
+fn a_majority_has_accepted_a_decision(memory: &Memory, step: &Step, servers: &Servers) -> Verdict {
+    let shows_votes = || memory.values().any(|past| !past.votes.is_empty());
+    for (seq, value) in new_decisions(step).filter(|&(seq, _)| decision(memory, seq).is_none()) {
+        let has_accepted = |peer| {
+            peer == step.server
+                || votes(memory, seq).any(|vote| vote.step.server == peer && vote.value == value)
+        };
+        let voters = servers.may_hold(servers.majority(), has_accepted).len();
+        if voters < servers.majority() && shows_votes() {
+            let all = servers.all().len();
+            let text = format!(
+                "it decides {value:?}, which at most {voters} of {all} peers have accepted"
+            );
+            return Err(broke(step, seq, &text));
+        }
+    }
+    Ok(())
+}
+
+fn an_instance_has_one_decision(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
+    for (seq, value) in new_decisions(step) {
+        if let Some((first, peer)) = decision(memory, seq).filter(|(first, _)| first != value) {
+            return Err(broke(step, seq, &format!("it decides {value:?}, but S{peer} {first:?}")));
+        }
+    }
+    Ok(())
+}
+
+fn remember(memory: &mut Memory, step: &Step) {
+    for (seq, vote) in new_votes(step) {
+        memory.entry(seq).or_default().votes.push(vote);
+    }
+    for (seq, value) in new_decisions(step) {
+        memory.entry(seq).or_default().decision.get_or_insert((value.clone(), step.server));
+    }
+}
+
+fn votes(memory: &Memory, seq: u64) -> impl Iterator<Item = &Vote> {
+    memory.get(&seq).into_iter().flat_map(|past| &past.votes)
+}
+
+fn decision(memory: &Memory, seq: u64) -> Option<&(Bytes, usize)> {
+    memory.get(&seq)?.decision.as_ref()
+}
+
+/// Returns the instances that a step has changed, before and after.
+fn changes(step: &Step) -> impl Iterator<Item = (Option<&View>, &View)> {
+    let after = step.after().iter().filter(|_| step.kind == Kind::Change);
+    let pairs = after.map(|after| (step.before().and_then(|all| find(all, after.seq)), after));
+    pairs.filter(|&(before, after)| before != Some(after))
+}
+
+fn find(views: &Views, seq: u64) -> Option<&View> {
+    views.binary_search_by_key(&seq, |view| view.seq).ok().map(|at| &views[at])
+}
+
+/// A peer may keep the decision in the place of its vote, so such a change is not a vote.
+fn new_vote(step: &Step, before: Option<&View>, after: &View) -> Option<Vote> {
+    let is_new = before.is_none_or(|before| before.accepted != after.accepted);
+    let (number, value) = after.accepted.clone().filter(|_| is_new && after.decided.is_none())?;
+    Some(Vote { number, value, step: step.clone() })
+}
+
+fn new_votes(step: &Step) -> impl Iterator<Item = (u64, Vote)> {
+    changes(step).filter_map(|(before, after)| Some((after.seq, new_vote(step, before, after)?)))
+}
+
+fn new_decisions(step: &Step) -> impl Iterator<Item = (u64, &Bytes)> {
+    let is_new = |(before, after): &(Option<&View>, &View)| {
+        before.is_none_or(|before| before.decided != after.decided)
+    };
+    changes(step).filter(is_new).filter_map(|(_, after)| Some((after.seq, after.decided.as_ref()?)))
+}
+
+/// Blames a step, and shows only this instance.
+fn broke(step: &Step, seq: u64, text: &str) -> Broken {
+    let show = |views: &Views| find(views, seq).map_or("no votes".to_owned(), View::to_string);
+    step.broke_in(format!("in instance {seq}, {text}"), show)
+}
+
+impl View {
+    /// Accepting a proposal is a promise too.
+    fn promise(&self) -> Number {
+        self.accepted.as_ref().map_or(self.promised, |(number, _)| self.promised.max(*number))
+    }
+}
+
+impl fmt::Display for View {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let View { promised, accepted, decided, .. } = self;
+        write!(f, "promised={promised:?} accepted={accepted:?} decided={decided:?}")
+    }
+}

@@ -1,0 +1,68 @@
+//! Connects the servers of a cluster to [rules](crate::rules).
+
+use std::sync::Arc;
+
+use labrt::sync::peek_at;
+use labrt::time;
+
+use super::Cluster;
+use super::node::Node;
+use crate::rules::watch::{Event, Read, Watched};
+use crate::rules::{Rules, replicas, verdict};
+
+impl<N: Node> Cluster<N> {
+    /// Checks these rules from now on. `view` reads the view of a server. As
+    /// [`Node::describe`], it must not wait: it returns `None` if a part of the state is locked.
+    pub fn check_rules<V, M>(
+        &self,
+        rules: Rules<V, M>,
+        view: impl Fn(&N) -> Option<V> + Send + 'static,
+    ) where
+        V: PartialEq + Send + Sync + 'static,
+        M: Send + 'static,
+    {
+        let peek = self.peek();
+        let read = move |i| {
+            let mut seen = None;
+            peek(i, &mut |node| seen = view(node));
+            seen
+        };
+        self.watch_views(rules, Box::new(read));
+    }
+
+    /// Checks the rule of this name: replicas with the same index have the same state.
+    pub(super) fn compare_replicas(&self, name: &'static str) {
+        let peek = self.peek();
+        let (rules, read) =
+            replicas::rule(name, move |i, show| peek(i, &mut |node| node.show_replica(show)));
+        self.watch_views(rules, read);
+    }
+
+    /// Tells the rules what has happened to server `i`.
+    pub(super) fn tell_rules(&self, i: usize, event: Event) {
+        verdict::take(self.context(), self.server_id(i), event);
+    }
+
+    fn watch_views<V, M>(&self, rules: Rules<V, M>, read: Read<V>)
+    where
+        V: PartialEq + Send + Sync + 'static,
+        M: Send + 'static,
+    {
+        let living = Vec::from_iter((0..self.n()).filter(|&i| self.is_alive(i)));
+        let watched = Watched::new(rules, read, self.server_id(0), self.n());
+        verdict::add(self.context(), watched, living.iter().map(|&i| self.server_id(i)));
+    }
+
+    /// Returns a function that looks at a server without any effect on the run. It leaves out a
+    /// server whose machine has failed: nobody learns of its steps, so they may break any rule.
+    fn peek(&self) -> impl Fn(usize, &mut dyn FnMut(&N)) + Send + use<N> {
+        let (nodes, machines) = (Arc::clone(&self.nodes), Arc::clone(&self.machines));
+        move |i, look| {
+            if machines.with(|all| all[i].as_ref().is_some_and(|machine| machine.has_failed())) {
+                return;
+            }
+            // A view that panics or waits is like one that is locked.
+            let _ = peek_at(time::peek(), || nodes.with(|nodes| nodes[i].as_deref().map(look)));
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! The rule that replicas which have applied the same index have the same state.
+//!
+//! A state may have megabytes, so the tester writes it out only within a budget: at each step
+//! while states are small, and later now and then. If one replica has shown an index, all do.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Debug, Write};
+use std::sync::Arc;
+
+use super::watch::Read;
+use super::{Broken, Rules, Servers, Step, difference};
+use crate::run::shared::Shared;
+
+/// The bytes of text that a cluster may cost from its start.
+const FIRST_BYTES: usize = 100_000;
+
+/// The bytes that each step adds to the budget.
+const BYTES_PER_STEP: usize = 2;
+
+/// Gets the index that a replica has applied, and its state.
+pub type Show<'a> = &'a mut dyn FnMut(u64, &dyn Debug);
+
+/// The view of a replica.
+#[derive(PartialEq)]
+pub(crate) struct Replica {
+    index: u64,
+    /// `None` if the budget was not enough.
+    state: Option<Arc<str>>,
+}
+
+/// For each index, the first step that has shown its state.
+type Memory = BTreeMap<u64, Step<Replica>>;
+
+/// Decides which states are written out.
+#[derive(Default)]
+struct Budget {
+    earned: usize,
+    spent: usize,
+    /// The length of the latest text.
+    length: usize,
+    /// For each index with a text, the servers that have shown it.
+    shown: BTreeMap<u64, Vec<usize>>,
+}
+
+impl Budget {
+    fn text(&mut self, server: usize, index: u64, state: &dyn Debug) -> Option<Arc<str>> {
+        self.earned += BYTES_PER_STEP;
+        let left = (FIRST_BYTES + self.earned).saturating_sub(self.spent);
+        let is_due = self.shown.get(&index).is_some_and(|servers| !servers.contains(&server));
+        if !is_due && left <= self.length {
+            return None;
+        }
+        // A wrong state may be longer than the right one, but not without a limit.
+        let mut text =
+            Limited(String::new(), if is_due { 4 * FIRST_BYTES + self.earned } else { left });
+        let is_whole = write!(text, "{state:?}").is_ok();
+        self.spent += text.0.len();
+        self.length = if is_whole { text.0.len() } else { 2 * text.1 };
+        if is_due || is_whole && !self.shown.contains_key(&index) {
+            self.shown.entry(index).or_default().push(server);
+        }
+        is_whole.then(|| text.0.into())
+    }
+}
+
+/// A text with a largest length.
+struct Limited(String, usize);
+
+impl Write for Limited {
+    fn write_str(&mut self, more: &str) -> fmt::Result {
+        let fits = self.0.len() + more.len() <= self.1;
+        fits.then(|| self.0.push_str(more)).ok_or(fmt::Error)
+    }
+}
+
+/// Returns the rule under this name, and the function that reads its views with `show`.
+pub(crate) fn rule(
+    name: &'static str,
+    show: impl Fn(usize, Show<'_>) + Send + 'static,
+) -> (Rules<Replica, Memory>, Read<Replica>) {
+    let budget = Shared::<Budget>::default();
+    let read = move |server| {
+        let mut view = None;
+        show(server, &mut |index, state| {
+            let state = budget.with(|budget| budget.text(server, index, state));
+            view = Some(Replica { index, state });
+        });
+        view
+    };
+    (Rules::new(Memory::new()).rule(name, replicas_agree).remember(remember), Box::new(read))
+}
+
+fn remember(memory: &mut Memory, step: &Step<Replica>) {
+    if step.after().state.is_some() {
+        memory.entry(step.after().index).or_insert_with(|| step.clone());
+    }
+}
+
+fn replicas_agree(
+    memory: &Memory,
+    step: &Step<Replica>,
+    _: &Servers<'_, Replica>,
+) -> Result<(), Broken> {
+    let Replica { index, state: Some(state) } = step.after() else { return Ok(()) };
+    let Some(first) = memory.get(index) else { return Ok(()) };
+    let earlier = first.after().state.as_deref().expect("the memory has only steps with a state");
+    let Some([theirs, ours]) = difference::between(earlier, state) else { return Ok(()) };
+    let (other, seconds) = (first.origin.id, first.origin.time.as_secs_f64());
+    let [theirs, ours] = [theirs, ours].map(|text| record::debug::without_middle(&text, 100));
+    let text = format!(
+        "at index {index} it has {ours}, but S{other} had {theirs} there, at {seconds:.3} s"
+    );
+    Err(step.broke_in(text, |view| {
+        format!("index {}: {}", view.index, view.state.as_deref().unwrap_or("(not read)"))
+    }))
+}

@@ -1,0 +1,99 @@
+//! A step of a server, and the claim that it has broken a rule.
+
+use std::fmt::Debug;
+use std::panic::Location;
+use std::sync::Arc;
+
+use labrt::time::{self, Duration};
+
+/// Why a rule sees a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Kind {
+    /// The server has started. The view before is the last one before its crash.
+    Start,
+    /// A thread has changed the view.
+    Change,
+    /// The rules have seen this change before. Now its handler has replied.
+    Reply,
+}
+
+/// One step of a server. A rule may keep a clone, and blame it later.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Step<V> {
+    /// The index of the server in its cluster.
+    pub server: usize,
+    /// Why the rule sees the step.
+    pub kind: Kind,
+    pub(super) before: Option<Arc<V>>,
+    pub(super) after: Arc<V>,
+    pub(super) origin: Arc<Origin>,
+}
+
+/// Who has made a step, where and when.
+#[derive(Debug)]
+pub(super) struct Origin {
+    /// The number of the server in the run.
+    pub(super) id: usize,
+    pub(super) time: Duration,
+    pub(super) thread: String,
+    /// `None` for the start of a server.
+    pub(super) lock: Option<&'static Location<'static>>,
+    pub(super) message: Option<String>,
+}
+
+/// The claim that a step has broken a rule.
+#[derive(Debug)]
+pub struct Broken {
+    pub(super) text: String,
+    pub(super) origin: Arc<Origin>,
+    pub(super) before: Option<String>,
+    pub(super) after: String,
+}
+
+impl Origin {
+    /// Describes the step that the calling thread has just made.
+    pub(super) fn here(id: usize, lock: Option<&'static Location<'static>>) -> Arc<Self> {
+        let (thread, message) = (labrt::thread::label(), labrpc::latest_message());
+        Arc::new(Origin { id, time: time::peek(), thread, lock, message })
+    }
+}
+
+impl<V> Step<V> {
+    /// The view before the step. The first start of a server has none.
+    pub fn before(&self) -> Option<&V> {
+        self.before.as_deref()
+    }
+
+    /// The view after the step.
+    pub fn after(&self) -> &V {
+        &self.after
+    }
+
+    /// The views before and after the step, if it is a [`Kind::Change`].
+    pub fn change(&self) -> Option<(&V, &V)> {
+        Some((self.before()?, self.after())).filter(|_| self.kind == Kind::Change)
+    }
+
+    /// Blames this step. The text says what was wrong.
+    pub fn broke(&self, text: impl Into<String>) -> Broken
+    where
+        V: Debug,
+    {
+        self.broke_in(text, |view| format!("{view:?}"))
+    }
+
+    /// Blames this step, and shows only the part of its views that `show` returns.
+    pub fn broke_in(&self, text: impl Into<String>, show: impl Fn(&V) -> String) -> Broken {
+        let (before, after) = (self.before().map(&show), show(self.after()));
+        Broken { text: text.into(), origin: Arc::clone(&self.origin), before, after }
+    }
+}
+
+impl<V> Clone for Step<V> {
+    fn clone(&self) -> Self {
+        let (after, origin) = (Arc::clone(&self.after), Arc::clone(&self.origin));
+        Step { before: self.before.clone(), after, origin, ..*self }
+    }
+}

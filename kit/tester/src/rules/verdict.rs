@@ -1,0 +1,177 @@
+//! The checks of a run, and what a broken rule does to its test.
+
+use std::collections::BTreeMap;
+use std::panic::Location;
+use std::sync::Arc;
+
+use labrt::Clock;
+use record::debug::without_middle;
+use record::{Breach, FailureKind, Finding};
+
+use super::chapter;
+use super::step::Broken;
+use super::watch::{End, Event, Watch, Watched};
+use crate::run::context::Context;
+use crate::run::options::RunOptions;
+use crate::run::shared::Shared;
+
+/// The number of characters that a report keeps at each end of a view or a message.
+const KEPT: usize = 150;
+
+/// The checks of all clusters of a run.
+#[derive(Default)]
+pub(crate) struct Checks(Shared<State>);
+
+#[derive(Default)]
+struct State {
+    watches: Vec<Box<dyn Watch>>,
+    /// Whether a broken rule is only a warning.
+    is_lenient: bool,
+    /// For the addresses of file names, whether the file belongs to the kit.
+    files: BTreeMap<usize, bool>,
+    /// A rule that could not be checked, because the servers show no view.
+    unused: Option<&'static str>,
+    /// The broken rule, and the lines about it.
+    breach: Option<(Breach, Vec<String>)>,
+}
+
+impl Checks {
+    /// Makes a broken rule a warning. The course's verdict rests on what a client can see.
+    pub(crate) fn be_lenient(&self) {
+        self.0.with(|state| state.is_lenient = true);
+    }
+
+    /// Returns the broken rule, and the lines about it.
+    pub(crate) fn breach(&self) -> Option<(Breach, Vec<String>)> {
+        self.0.with(|state| state.breach.clone())
+    }
+
+    /// Returns the line that offers rules to servers without a view.
+    pub(crate) fn offer(&self) -> Option<String> {
+        let rule = self.0.with(|state| {
+            state.unused.or_else(|| state.watches.iter().find_map(|watch| watch.unused_rule()))
+        });
+        let page = chapter::page(&chapter::rule(rule?)?);
+        Some(format!("with a view, the tests could name the step that breaks a rule: see {page}"))
+    }
+}
+
+/// Begins to check the rules of a cluster, unless the run cannot or must not. `living` has the
+/// numbers of its servers that run already.
+pub(crate) fn add<V, M>(
+    context: &Context,
+    mut watched: Watched<V, M>,
+    mut living: impl Iterator<Item = usize>,
+) where
+    V: PartialEq + Send + Sync + 'static,
+    M: Send + 'static,
+{
+    if labrt::clock() != Clock::Virtual || !RunOptions::has_views() {
+        return;
+    }
+    if let Some(end) = living.find_map(|id| watched.take(id, Event::Boot).err()) {
+        return finish(context, end);
+    }
+    context.checks().0.with(|state| state.watches.push(Box::new(watched)));
+    let context = context.clone();
+    labrt::steps::watch(Some(Arc::new(move |end| match end.lock {
+        Some(lock) => take(&context, end.server, Event::Unlock(end.thread, lock)),
+        None => take(&context, end.server, Event::Reply(end.thread)),
+    })));
+}
+
+/// Passes an event of the server with this number to the rules.
+///
+/// # Panics
+///
+/// If a rule is broken, except in a test of the course.
+pub(crate) fn take(context: &Context, id: usize, event: Event) {
+    let Err(end) = context.checks().0.with(|state| state.take(id, event)) else { return };
+    if context.checks().0.with(|state| state.watches.is_empty()) {
+        labrt::steps::watch(None);
+    }
+    finish(context, end);
+}
+
+fn finish(context: &Context, end: End) {
+    match end {
+        End::Broken(rule, broken) => judge(context, rule, &broken),
+        End::Impossible(why) => context.warn(&format!("{why}; so the rules are not checked")),
+        End::NoViews => {}
+    }
+}
+
+impl State {
+    /// Removes the checks that end.
+    fn take(&mut self, id: usize, event: Event) -> Result<(), End> {
+        if matches!(event, Event::Unlock(_, lock) if self.is_of_kit(lock)) {
+            return Ok(());
+        }
+        let mut results = self.watches.iter_mut().map(|watch| watch.take(id, event)).enumerate();
+        let Some((at, Err(end))) = results.find(|(_, result)| result.is_err()) else {
+            return Ok(());
+        };
+        self.unused = self.unused.or(self.watches.remove(at).unused_rule());
+        if matches!(end, End::Broken(..)) {
+            // Whatever follows may be a consequence.
+            self.watches.clear();
+        }
+        Err(end)
+    }
+
+    fn is_of_kit(&mut self, lock: &Location<'_>) -> bool {
+        let address = lock.file().as_ptr().addr();
+        *self.files.entry(address).or_insert_with(|| labrt::is_framework(lock.file()))
+    }
+}
+
+fn judge(context: &Context, rule: &'static str, broken: &Broken) {
+    let origin = &broken.origin;
+    let mut breach = Breach::default();
+    breach.rule = rule.to_owned();
+    breach.server = origin.id as u64;
+    breach.nanos = origin.time.as_nanos() as u64;
+    breach.place = origin.lock.map(place);
+    let lines = lines(rule, broken);
+    // Only a recorded run has the contents of the message.
+    context.explain_in_replay();
+    let is_lenient = context.checks().0.with(|state| {
+        state.breach = Some((breach, lines.clone()));
+        state.is_lenient
+    });
+    if is_lenient {
+        return context.warn(&lines.join("\n    "));
+    }
+    let mut finding = Finding::new(FailureKind::BrokenRule).servers([origin.id]);
+    finding.check = origin.lock.map(place);
+    crate::raise(finding, lines[0].clone());
+}
+
+/// Describes a broken rule. The first line does not depend on whether the run is recorded.
+fn lines(rule: &str, Broken { text, origin, before, after }: &Broken) -> Vec<String> {
+    let numbered = chapter::rule(rule);
+    let name = numbered.as_ref().map_or_else(
+        || format!("the rule that {rule}"),
+        |rule| format!("rule {} of {}", rule.number, chapter::page(rule)),
+    );
+    let step = match origin.lock {
+        Some(lock) => format!("thread {}, under the lock at {}", origin.thread, place(lock)),
+        None => "its start".to_owned(),
+    };
+    let step = format!("at {:.3} s, {step}", origin.time.as_secs_f64());
+    let short = |text: &String| without_middle(text, KEPT);
+    let details = [
+        ("rule", numbered.and_then(|rule| chapter::text(&rule))),
+        ("step", Some(step)),
+        ("message", origin.lock.and(origin.message.as_ref()).map(short)),
+        ("before", before.as_ref().map(short)),
+        ("after", Some(short(after))),
+    ];
+    let line = |(label, text): (&str, Option<String>)| Some(format!("  {label:7} {}", text?));
+    let first = format!("S{} breaks {name}: {text}", origin.id);
+    [first].into_iter().chain(details.into_iter().filter_map(line)).collect()
+}
+
+fn place(lock: &Location<'_>) -> String {
+    format!("{}:{}", printing::with_slashes(lock.file()), lock.line())
+}

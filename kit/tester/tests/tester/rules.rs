@@ -1,0 +1,157 @@
+//! Rules at each step: what they see, what a report says, and what they never claim.
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use labrpc::Service;
+use labrt::sync::Mutex;
+use tester::rules::{Kind, Rules};
+use tester::{ChildOutput, ChildTest, Cluster, Context, Net, test};
+
+/// A server with a number. As a replica, it counts the calls as its index.
+#[derive(Default)]
+struct Register(Mutex<(u64, i64)>);
+
+impl Register {
+    fn services(self: &Arc<Self>) -> Vec<Service> {
+        let register = Arc::clone(self);
+        vec![Service::new("Register").method("Set", move |value: i64| {
+            let mut state = register.0.lock();
+            *state = (state.0 + 1, value);
+        })]
+    }
+
+    fn view(&self) -> Option<i64> {
+        Some(self.0.try_lock()?.1)
+    }
+
+    fn show_replica(&self, show: impl FnOnce(u64, &dyn Debug)) {
+        if let Some(state) = self.0.try_lock() {
+            show(state.0, &BTreeMap::from([("other", 0), ("value", state.1)]));
+        }
+    }
+}
+
+tester::node! {
+    struct Single(Register) without kill, is_leader;
+}
+
+tester::node! {
+    struct Replica(Register) without kill, is_leader;
+    replicas "replicas agree";
+}
+
+fn set<N: tester::Node>(cluster: &Cluster<N>, server: usize, value: i64) {
+    let ends = cluster.clerk_ends();
+    ends.connect([server]);
+    ends.ends()[server].call::<_, ()>("Register.Set", &value).expect("the network is reliable");
+}
+
+fn never_falls() -> Rules<i64> {
+    let rules = Rules::new(()).unless(|&value: &i64, _| (value < 0).then(|| "negative".into()));
+    rules.rule("raft-2a:1", |(), step, _| match step.change() {
+        Some((before, after)) if after < before => Err(step.broke("the number falls")),
+        _ => Ok(()),
+    })
+}
+
+/// Sets these values at server 1, and then fails or not.
+fn run(
+    child: ChildTest,
+    view: fn(&Single) -> Option<i64>,
+    values: &'static [i64],
+    fails: bool,
+) -> Option<ChildOutput> {
+    child.run(|| {
+        test("Test", move |ctx: &Context| {
+            let cluster = Cluster::new(ctx, 2, Net::Reliable, |_| Single(Arc::default()));
+            cluster.check_rules(never_falls(), view);
+            values.iter().for_each(|&value| set(&cluster, 1, value));
+            assert!(!fails, "the symptom");
+        });
+    })
+}
+
+const VIEW: fn(&Single) -> Option<i64> = |node| node.0.view();
+
+const BREACH: &str = "S1 breaks rule 1 of book/src/labs/raft-2a.md: the number falls";
+
+#[test]
+fn a_broken_rule_fails_at_its_step_X() {
+    let Some(output) = run(ChildTest::new(), VIEW, &[5, 3], true) else { return };
+    output.assert_contains(&[
+        BREACH,
+        "rule    The term of a server never decreases.\n",
+        "under the lock at kit/tester/tests/tester/rules.rs:20\n",
+        "message Register.Set 3 from ",
+        "before  5\n",
+        "after   3\n",
+    ]);
+    assert!(!output.passed() && !output.stderr.contains("the symptom"), "{}", output.stderr);
+}
+
+#[test]
+fn a_test_of_the_course_only_warns_2A() {
+    let Some(output) = run(ChildTest::new(), VIEW, &[5, 3, 1], false) else { return };
+    assert!(output.passed());
+    assert_eq!(output.stderr.matches(BREACH).count(), 1, "{}", output.stderr);
+}
+
+#[test]
+fn the_warning_heads_a_later_report_2A() {
+    let Some(output) = run(ChildTest::new(), VIEW, &[5, 3], true) else { return };
+    let (_, report) = output.stderr.split_once("--- FAIL").expect("the test fails");
+    let places = [BREACH, "message Register.Set 3", "the symptom"].map(|text| report.find(text));
+    assert!(places.is_sorted() && places[0].is_some(), "{report}");
+}
+
+#[test]
+fn a_variable_switches_the_rules_off_X() {
+    let child = ChildTest::new().env("LAB_VIEWS", "0");
+    let Some(output) = run(child, VIEW, &[5, 3], false) else { return };
+    assert!(output.passed() && !output.stderr.contains("rule "), "{}", output.stderr);
+}
+
+#[test]
+fn an_impossible_view_ends_the_checks_X() {
+    let Some(output) = run(ChildTest::new(), VIEW, &[5, -1, 3, 1], false) else { return };
+    assert!(output.passed());
+    output.assert_contains(&["warning: the view of S1 is impossible: negative"]);
+}
+
+#[test]
+fn without_a_view_a_failure_offers_one_X() {
+    let Some(output) = run(ChildTest::new(), |_| panic!("no view"), &[5, 3], true) else { return };
+    output.assert_contains(&["the symptom", "with a view, the tests could name the step"]);
+}
+
+#[test]
+fn a_rule_can_blame_the_step_whose_reply_a_restart_has_undone_X() {
+    let body = |ctx: &Context| {
+        let cluster = Cluster::new(ctx, 1, Net::Reliable, |_| Single(Arc::default()));
+        let rules = Rules::<i64, Option<tester::rules::Step<i64>>>::new(None)
+            .remember(|told, step| *told = (step.kind == Kind::Reply).then(|| step.clone()))
+            .rule("a reply holds", |told, step, _| match told {
+                Some(told) if step.kind == Kind::Start => Err(told.broke("it is lost")),
+                _ => Ok(()),
+            });
+        cluster.check_rules(rules, VIEW);
+        set(&cluster, 0, 7);
+        cluster.restart(0);
+    };
+    let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
+    output.assert_contains(&["S0 breaks the rule that a reply holds: it is lost", "after   7\n"]);
+}
+
+#[test]
+fn replicas_must_agree_at_an_index_X() {
+    let body = |ctx: &Context| {
+        let cluster = Cluster::new(ctx, 2, Net::Reliable, |_| Replica(Arc::default()));
+        for (server, value) in [(0, 4), (0, 5), (1, 4), (1, 6)] {
+            set(&cluster, server, value);
+        }
+    };
+    let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
+    output.assert_contains(&[r#"at index 2 it has {"value": 6}, but S0 had {"value": 5} there"#]);
+}

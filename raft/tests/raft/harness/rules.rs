@@ -1,0 +1,47 @@
+//! The rules of Figure 2 that the tester checks at each step, if the Raft shows a view.
+//!
+//! Each rule holds for every safe design, so it may ask for less than its chapter. The front page
+//! of [`tester::rules`] says what a rule must allow for.
+
+mod commits;
+mod logs;
+mod memory;
+mod votes;
+
+use tester::rules::{self, Broken, Rules};
+
+use super::view::View;
+use memory::Memory;
+
+type Step = rules::Step<View>;
+type Servers<'a> = rules::Servers<'a, View>;
+type Verdict = Result<(), Broken>;
+
+/// Returns the rules for a cluster. A cause comes before its consequences.
+pub(super) fn all(servers: usize) -> Rules<View, Memory> {
+    Rules::new(Memory::new(servers))
+        .unless(View::impossible)
+        .rule("raft-2a:1", votes::a_term_never_falls)
+        .rule("raft-2c:1", votes::a_vote_survives_a_restart)
+        .rule("raft-2a:2", votes::a_server_votes_once)
+        .rule("raft-2a:5", votes::a_vote_is_for_a_candidate_of_its_term)
+        .rule("raft-2b:7", votes::a_vote_is_for_a_log_as_new)
+        .rule("raft-2a:3", votes::a_leader_has_a_majority)
+        .rule("raft-2d:5", logs::a_snapshot_never_goes_back)
+        .rule("raft-2d:1", logs::a_snapshot_has_the_term_of_its_entry)
+        .rule("raft-2c:1", logs::entries_survive_a_restart)
+        .rule("raft-2c:3", logs::a_restored_log_matches)
+        .rule("raft-2b:1", logs::a_leader_keeps_its_entries)
+        .rule("raft-2b:1", logs::only_the_leader_adds_entries)
+        .rule("raft-2b:2", logs::logs_match)
+        .rule("raft-2d:6", logs::a_snapshot_keeps_later_entries)
+        .rule("raft-2b:3", logs::a_follower_removes_only_at_a_conflict)
+        .rule("raft-2b:5", commits::a_leader_commits_with_a_majority)
+        .rule("raft-2b:6", commits::a_follower_commits_what_is_committed)
+        .remember(Memory::remember)
+}
+
+/// Writes servers as `S0, S2`.
+fn names(servers: &[usize]) -> String {
+    Vec::from_iter(servers.iter().map(|server| format!("S{server}"))).join(", ")
+}

@@ -1,0 +1,158 @@
+//! The rules about entries and snapshots.
+
+use tester::rules::Kind;
+
+use super::memory::{Memory, leads};
+use super::{Servers, Step, Verdict};
+use crate::harness::view::{Entry, View};
+
+pub(super) fn a_snapshot_never_goes_back(_: &Memory, step: &Step, _: &Servers) -> Verdict {
+    match step.change().map(|(before, after)| (before.snapshot_index, after.snapshot_index)) {
+        Some((before, after)) if after < before => {
+            Err(step.broke(format!("its snapshot goes back from index {before} to {after}")))
+        }
+        _ => Ok(()),
+    }
+}
+
+pub(super) fn a_snapshot_has_the_term_of_its_entry(
+    memory: &Memory,
+    step: &Step,
+    _: &Servers,
+) -> Verdict {
+    let View { snapshot_index: index, snapshot_term: shown, .. } = *step.after();
+    match memory.committed_at(index) {
+        Some(term) if term != shown => Err(step.broke(format!(
+            "its snapshot ends with entry {index} of term {shown}, but this entry is of term {term}"
+        ))),
+        _ => Ok(()),
+    }
+}
+
+pub(super) fn entries_survive_a_restart(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
+    let confirmed = memory.servers[step.server].confirmed.as_ref();
+    let Some((confirmed, before)) =
+        confirmed.filter(|_| step.kind == Kind::Start).zip(step.before())
+    else {
+        return Ok(());
+    };
+    let (after, entry @ (index, term)) = (step.after(), confirmed.after().last());
+    // The crash may hide a step that has removed the entry for a good reason.
+    let terms = confirmed.after().term..=before.term.max(after.term);
+    if after.has(entry) || !all_leaders_have(memory, terms, entry) {
+        return Ok(());
+    }
+    Err(confirmed.broke(format!(
+        "it has confirmed entry {index} of term {term}, but has not saved or not restored it: it \
+         restarts with {after:?}"
+    )))
+}
+
+pub(super) fn a_restored_log_matches(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
+    match step.kind {
+        Kind::Start => matches_from(memory, step, 0),
+        _ => Ok(()),
+    }
+}
+
+pub(super) fn a_leader_keeps_its_entries(_: &Memory, step: &Step, _: &Servers) -> Verdict {
+    let as_leader =
+        |(before, after): &(&View, &View)| before.is_leader && leads(after, before.term);
+    match step.change().filter(as_leader).and_then(first_removed) {
+        Some((index, term)) => {
+            Err(step.broke(format!("it removes entry {index} of term {term} while it leads")))
+        }
+        None => Ok(()),
+    }
+}
+
+pub(super) fn only_the_leader_adds_entries(
+    memory: &Memory,
+    step: &Step,
+    servers: &Servers,
+) -> Verdict {
+    let Some((before, after)) = step.change() else { return Ok(()) };
+    let (index, term) = after.last();
+    let Some(leader) = memory.leaders.get(&term) else { return Ok(()) };
+    let is_invented = leader.end.is_some_and(|end| index > end) && !before.has((index, term));
+    if !is_invented || leads(before, term) || leads(after, term) || !servers.is_known(leader.server)
+    {
+        return Ok(());
+    }
+    Err(step.broke(format!(
+        "it adds entry {index} of term {term}, which S{} has not made while it led this term",
+        leader.server
+    )))
+}
+
+pub(super) fn logs_match(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
+    let Some((before, after)) = step.change() else { return Ok(()) };
+    matches_from(memory, step, before.first_difference(after))
+}
+
+pub(super) fn a_snapshot_keeps_later_entries(
+    memory: &Memory,
+    step: &Step,
+    servers: &Servers,
+) -> Verdict {
+    match step.change() {
+        Some((before, after)) if after.snapshot_index > before.snapshot_index => {
+            a_follower_removes_only_at_a_conflict(memory, step, servers)
+        }
+        _ => Ok(()),
+    }
+}
+
+pub(super) fn a_follower_removes_only_at_a_conflict(
+    memory: &Memory,
+    step: &Step,
+    _: &Servers,
+) -> Verdict {
+    let Some(change @ (before, after)) = step.change() else { return Ok(()) };
+    match first_removed(change) {
+        Some(entry @ (index, term))
+            if all_leaders_have(memory, before.term..=after.term, entry) =>
+        {
+            Err(step.broke(format!(
+                "it removes entry {index} of term {term}, which its leader has too"
+            )))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns the first entry that is neither in the later log nor in its snapshot.
+fn first_removed((before, after): (&View, &View)) -> Option<Entry> {
+    before.entries_from(before.first_difference(after)).next()
+}
+
+/// Returns whether the leaders of these terms have had an entry. The last term must have a known
+/// leader, because a leader may send entries before the end of its first step.
+fn all_leaders_have(memory: &Memory, terms: std::ops::RangeInclusive<u64>, entry: Entry) -> bool {
+    memory.leaders.contains_key(terms.end())
+        && memory.leaders.range(terms).all(|(_, leader)| memory.has(leader, entry))
+}
+
+/// Checks that each entry from an index on follows the same entry as in the log of its leader.
+fn matches_from(memory: &Memory, step: &Step, first: u64) -> Verdict {
+    let view = step.after();
+    for (index, term) in view.entries_from(first) {
+        let Some(leader) = memory.leaders.get(&term) else { continue };
+        let (inherited_index, inherited_term) = leader.inherited;
+        let previous = view.term_at(index - 1).expect("the snapshot or the log has it");
+        let expected = if index - 1 == inherited_index { inherited_term } else { term };
+        if index <= inherited_index {
+            return Err(step.broke(format!(
+                "it has entry {index} of term {term}, but the leader of this term has begun with \
+                 entry {}",
+                inherited_index + 1
+            )));
+        } else if previous != expected {
+            return Err(step.broke(format!(
+                "it has entry {index} of term {term} after one of term {previous}, but its leader \
+                 had it after one of term {expected}"
+            )));
+        }
+    }
+    Ok(())
+}

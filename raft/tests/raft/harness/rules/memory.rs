@@ -1,0 +1,174 @@
+//! What the rules remember of earlier steps.
+
+use std::collections::BTreeMap;
+
+use tester::rules::Kind;
+
+use super::Step;
+use crate::harness::view::{Entry, View};
+
+/// The past of a cluster.
+pub(crate) struct Memory {
+    pub(super) servers: Vec<Past>,
+    /// The leader of each term.
+    pub(super) leaders: BTreeMap<u64, Leader>,
+    /// The terms of the committed entries, from index 1. A term that nobody has shown is 0.
+    pub(super) committed: Vec<u64>,
+}
+
+/// The past of one server.
+#[derive(Default)]
+pub(super) struct Past {
+    pub(super) highest_term: u64,
+    /// For each term, the servers for which it has voted.
+    pub(super) votes: BTreeMap<u64, Vec<usize>>,
+    /// For each term, the step at which it has become a candidate.
+    pub(super) candidacies: BTreeMap<u64, Step>,
+    /// The latest vote on which an election may depend.
+    pub(super) vote: Option<Vote>,
+    /// The latest step whose new entries it has confirmed in a reply, while it has them.
+    pub(super) confirmed: Option<Step>,
+}
+
+pub(super) struct Vote {
+    pub(super) term: u64,
+    pub(super) candidate: usize,
+    pub(super) given: Step,
+    /// Whether another server may know of it.
+    pub(super) is_told: bool,
+    /// The step that has taken it back.
+    pub(super) cleared: Option<Step>,
+}
+
+pub(super) struct Leader {
+    pub(super) server: usize,
+    /// Its latest step as the leader.
+    pub(super) latest: Step,
+    /// The last entry of earlier terms in its log.
+    pub(super) inherited: Entry,
+    /// The highest index that it has given to an entry. `None` after its restart, because a crash
+    /// can hide a step.
+    pub(super) end: Option<u64>,
+}
+
+/// Returns the other server for which a step votes.
+pub(super) fn new_vote(step: &Step) -> Option<usize> {
+    let (before, after) = (step.before()?, step.after());
+    let is_new = (before.term, before.voted_for) != (after.term, after.voted_for);
+    after.voted_for.filter(|&candidate| is_new && candidate != step.server)
+}
+
+/// Returns whether a step makes its server the leader of a term.
+pub(super) fn is_election(step: &Step) -> bool {
+    step.change().is_some_and(|(before, after)| after.is_leader && !leads(before, after.term))
+}
+
+pub(super) fn leads(view: &View, term: u64) -> bool {
+    view.is_leader && view.term == term
+}
+
+impl Memory {
+    pub(super) fn new(servers: usize) -> Self {
+        let servers = (0..servers).map(|_| Past::default()).collect();
+        Memory { servers, leaders: BTreeMap::new(), committed: Vec::new() }
+    }
+
+    /// Returns whether a server is known as the leader of a term.
+    pub(super) fn has_led(&self, server: usize, term: u64) -> bool {
+        self.leaders.get(&term).is_some_and(|leader| leader.server == server)
+    }
+
+    /// Returns the term of the committed entry at an index.
+    pub(super) fn committed_at(&self, index: u64) -> Option<u64> {
+        self.committed.get(index.checked_sub(1)? as usize).copied().filter(|&term| term > 0)
+    }
+
+    /// Returns whether a leader has had an entry in its log or in its snapshot.
+    pub(super) fn has(&self, leader: &Leader, (index, term): Entry) -> bool {
+        let view = leader.latest.after();
+        let covered = self.committed_at(index).filter(|_| index < view.snapshot_index);
+        view.term_at(index).or(covered) == Some(term)
+    }
+
+    pub(super) fn remember(&mut self, step: &Step) {
+        if step.kind == Kind::Reply {
+            return self.remember_reply(step);
+        }
+        self.remember_vote(step);
+        self.remember_leader(step);
+        let after = step.after();
+        let confirmed = &mut self.servers[step.server].confirmed;
+        confirmed.take_if(|confirmed| !after.has(confirmed.after().last()));
+        let newly_committed = self.committed.len() as u64 + 1..=after.commit_index;
+        self.committed.extend(newly_committed.map(|index| after.term_at(index).unwrap_or(0)));
+    }
+
+    fn remember_reply(&mut self, step: &Step) {
+        let (past, after) = (&mut self.servers[step.server], step.after());
+        if let Some(vote) = &mut past.vote {
+            vote.is_told |= vote.term == after.term && new_vote(step) == Some(vote.candidate);
+        }
+        let is_new = step.before().is_some_and(|before| !before.has(after.last()));
+        // Replies can leave in another order than their steps.
+        let is_newest = past.confirmed.as_ref().is_none_or(|it| it.after().last() < after.last());
+        if is_new && is_newest && !after.is_leader {
+            past.confirmed = Some(step.clone());
+        }
+    }
+
+    fn remember_vote(&mut self, step: &Step) {
+        let (me, View { term, voted_for, .. }) = (step.server, step.after());
+        let open = new_vote(step).filter(|&candidate| {
+            self.servers[candidate].candidacies.contains_key(term)
+                && !self.leaders.contains_key(term)
+        });
+        let has_peers = self.servers.len() > 1;
+        let past = &mut self.servers[me];
+        past.highest_term = past.highest_term.max(*term);
+        if let Some(candidate) = *voted_for {
+            let votes = past.votes.entry(*term).or_default();
+            votes.extend((!votes.contains(&candidate)).then_some(candidate));
+            if candidate == me && step.kind == Kind::Change {
+                past.candidacies.entry(*term).or_insert_with(|| step.clone());
+            }
+        }
+        if step.kind == Kind::Start {
+            past.vote.take_if(|vote| !vote.is_told);
+            // A restart may undo a candidacy, and the server may stand again with another log.
+            past.candidacies.split_off(&(term + 1));
+        } else if let Some(candidate) = open {
+            let given = step.clone();
+            past.vote = Some(Vote { term: *term, candidate, given, is_told: false, cleared: None });
+        } else if let Some(given) = past.candidacies.get(term).filter(|_| is_election(step)) {
+            let (given, is_told) = (given.clone(), has_peers);
+            past.vote = Some(Vote { term: *term, candidate: me, given, is_told, cleared: None });
+        } else if let Some(vote) = &mut past.vote
+            && vote.term == *term
+            && Some(vote.candidate) != *voted_for
+        {
+            vote.cleared.get_or_insert_with(|| step.clone());
+        }
+    }
+
+    fn remember_leader(&mut self, step: &Step) {
+        let (server, after) = (step.server, step.after());
+        if step.kind == Kind::Start {
+            let own = self.leaders.values_mut().filter(|leader| leader.server == server);
+            return own.for_each(|leader| leader.end = None);
+        }
+        if is_election(step) {
+            let earlier = after.entries_from(0).take_while(|&(_, term)| term < after.term);
+            let inherited = earlier.last().unwrap_or((after.snapshot_index, after.snapshot_term));
+            let leader = Leader { server, latest: step.clone(), inherited, end: Some(0) };
+            self.leaders.insert(after.term, leader);
+        }
+        // One step may add entries and then step down.
+        for view in step.before().into_iter().chain([after]).filter(|view| view.is_leader) {
+            let Some(leader) = self.leaders.get_mut(&view.term) else { continue };
+            leader.end = leader.end.map(|end| end.max(after.last().0));
+            if leads(after, view.term) {
+                leader.latest = step.clone();
+            }
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! The rules about terms, votes and elections.
+
+use tester::rules::Kind;
+
+use super::memory::{Memory, Vote, is_election, new_vote};
+use super::{Servers, Step, Verdict, names};
+
+pub(super) fn a_term_never_falls(_: &Memory, step: &Step, _: &Servers) -> Verdict {
+    match step.change() {
+        Some((before, after)) if after.term < before.term => {
+            Err(step.broke(format!("its term falls from {} to {}", before.term, after.term)))
+        }
+        _ => Ok(()),
+    }
+}
+
+pub(super) fn a_vote_survives_a_restart(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
+    let vote = memory.servers[step.server].vote.as_ref().filter(|_| step.kind == Kind::Start);
+    let Some(Vote { term, candidate, given, is_told: true, cleared: None }) = vote else {
+        return Ok(());
+    };
+    let after = step.after();
+    if after.term > *term || (after.term, after.voted_for) == (*term, Some(*candidate)) {
+        return Ok(());
+    }
+    Err(given.broke(format!(
+        "it has told others of its vote for S{candidate} in term {term}, but has not saved or not \
+         restored it: it restarts with {after:?}"
+    )))
+}
+
+/// A candidate that has given up may vote for another one, and any server for the leader.
+pub(super) fn a_server_votes_once(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
+    let Some((_, after)) = step.change() else { return Ok(()) };
+    let Some((second, first)) = new_vote(step).zip(memory.servers[step.server].vote.as_ref())
+    else {
+        return Ok(());
+    };
+    let Vote { term, candidate, cleared, .. } = first;
+    if *term != after.term
+        || [second, step.server].contains(candidate)
+        || memory.has_led(second, *term)
+    {
+        return Ok(());
+    }
+    Err(match cleared {
+        Some(cleared) => cleared.broke(format!(
+            "it takes back its vote for S{candidate} in term {term}, and later votes for S{second}"
+        )),
+        None => step.broke(format!("it votes for S{second} in term {term}, after S{candidate}")),
+    })
+}
+
+pub(super) fn a_vote_is_for_a_candidate_of_its_term(
+    memory: &Memory,
+    step: &Step,
+    servers: &Servers,
+) -> Verdict {
+    let Some((before, after)) = step.change() else { return Ok(()) };
+    let Some(candidate) = new_vote(step).filter(|_| before.voted_for != after.voted_for) else {
+        return Ok(());
+    };
+    if memory.servers[candidate].highest_term >= after.term || !servers.is_known(candidate) {
+        return Ok(());
+    }
+    Err(step.broke(format!(
+        "it votes in term {} for S{candidate}, which has never been in this term",
+        after.term
+    )))
+}
+
+pub(super) fn a_vote_is_for_a_log_as_new(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
+    let Some(((before, after), candidate)) = step.change().zip(new_vote(step)) else {
+        return Ok(());
+    };
+    let Some(candidacy) = memory.servers[candidate].candidacies.get(&after.term) else {
+        return Ok(());
+    };
+    // Each of the two steps may also have changed its log.
+    let theirs = [candidacy.after()].into_iter().chain(candidacy.before());
+    let theirs = theirs.max_by_key(|view| view.recency()).expect("a step has a view");
+    let ours = before.recency().min(after.recency());
+    if theirs.recency() >= ours || memory.has_led(candidate, after.term) {
+        return Ok(());
+    }
+    let (index, term) = theirs.last();
+    Err(step.broke(format!(
+        "it votes for S{candidate}, whose log is older than its own: it ends with entry {index} of \
+         term {term}"
+    )))
+}
+
+pub(super) fn a_leader_has_a_majority(memory: &Memory, step: &Step, servers: &Servers) -> Verdict {
+    let (me, term) = (step.server, step.after().term);
+    let shows_votes = || memory.servers.iter().any(|past| !past.votes.is_empty());
+    if !is_election(step) || !shows_votes() {
+        return Ok(());
+    }
+    let may_have_voted = |server: usize| {
+        let past = &memory.servers[server];
+        match past.votes.get(&term) {
+            Some(votes) => votes.contains(&me),
+            None if server == me => step.after().voted_for == Some(me),
+            // One step may have voted, and then entered a later term.
+            None => past.highest_term > term,
+        }
+    };
+    let voters = servers.may_hold(servers.majority(), may_have_voted);
+    if voters.len() >= servers.majority() {
+        return Ok(());
+    }
+    Err(step.broke(match voters.is_empty() {
+        true => format!("it leads term {term}, in which nobody has voted for it"),
+        false => format!("it leads term {term} with only the votes of {}", names(&voters)),
+    }))
+}
