@@ -1,5 +1,6 @@
 //! The server, which submits every call to the replicated state machine.
 
+use std::fmt;
 use std::sync::Arc;
 
 use labrpc::codec::SharedStr;
@@ -55,6 +56,11 @@ impl KvServer {
     /// waits.
     pub fn describe(&self) -> String {
         self.rsm.raft().describe()
+    }
+
+    /// Lets a test compare the replicas, see [`Rsm::show_replica`].
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn fmt::Debug)) {
+        self.rsm.show_replica(|index, store| show(index, store));
     }
 }
 

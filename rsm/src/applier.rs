@@ -64,7 +64,7 @@ impl<S: StateMachine> Applier<S> {
         let op: Option<S::Op> = labrpc::codec::decode_message(command)
             .unwrap_or_else(|error| panic!("cannot decode log entry {index}: {error}"));
         let mut shared = self.shared.lock();
-        let Shared { machine, waiters } = &mut *shared;
+        let Shared { machine, applied, waiters } = &mut *shared;
         let waiting = match op {
             Some(op) => waiters.applied((term, index), machine.apply(op)),
             None => {
@@ -72,6 +72,7 @@ impl<S: StateMachine> Applier<S> {
                 None
             }
         };
+        *applied = Some(index);
         let is_due = self.compaction.applied(length, || self.persister.raft_state_size());
         let snapshot = is_due.then(|| machine.snapshot());
         drop(shared);
@@ -99,6 +100,7 @@ impl<S: StateMachine> Applier<S> {
         trace::event(Restore { index });
         let mut shared = self.shared.lock();
         shared.machine.restore(snapshot);
+        shared.applied = Some(index);
         // Another leader sent the snapshot, so this server no longer leads `term` or earlier terms.
         shared.waiters.end_terms(term);
         drop(shared);
@@ -162,7 +164,7 @@ mod tests {
     fn applier() -> Applier<Sum> {
         Applier {
             server_id: 0,
-            shared: Shared::locked(Sum(0)),
+            shared: Shared::locked(Sum(0), Some(0)),
             raft: Weak::new(),
             persister: Arc::default(),
             compaction: Compaction::new(Some(100), 0),

@@ -65,7 +65,7 @@ impl<S: StateMachine> Rsm<S> {
         if !snapshot.is_empty() {
             machine.restore(&snapshot);
         }
-        let shared = Shared::locked(machine);
+        let shared = Shared::locked(machine, snapshot.is_empty().then_some(0));
         let (apply_tx, messages) = crossbeam_channel::bounded(APPLY_CAPACITY);
         let raft = Raft::make(peers, me, Arc::clone(&persister), apply_tx);
         // `me` is unique only within a group of servers, but the id is unique within the
@@ -121,6 +121,17 @@ impl<S: StateMachine> Rsm<S> {
     /// simulation has failed. Returns `None` if the lock is held. `look` must not wait.
     pub fn peek<T>(&self, look: impl FnOnce(&S) -> T) -> Option<T> {
         self.shared.try_lock().map(|shared| look(&shared.machine))
+    }
+
+    /// Calls `show` with the last applied index and the state, so that a test can
+    /// compare the replicas. Does nothing if the lock is held, or after a start
+    /// from a snapshot until the next command. `show` must not wait.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &S)) {
+        if let Some(shared) = self.shared.try_lock()
+            && let Some(index) = shared.applied
+        {
+            show(index, &shared.machine);
+        }
     }
 
     /// Returns whether this server believes that it is the leader.

@@ -13,13 +13,16 @@ pub(crate) struct Shared<S: StateMachine> {
     /// The state machine. When a caller has the reply to an operation, the
     /// state machine has applied that operation.
     pub(crate) machine: S,
+    /// The last index that the state machine includes. After a start from a
+    /// snapshot, it is unknown until Raft sends a command or a snapshot.
+    pub(crate) applied: Option<u64>,
     /// The callers that wait for their operation to be executed.
     pub(crate) waiters: Waiters<S::Reply>,
 }
 
 impl<S: StateMachine> Shared<S> {
     /// Creates the state of a server without callers.
-    pub(crate) fn locked(machine: S) -> Arc<Mutex<Self>> {
-        Arc::new(Mutex::new(Shared { machine, waiters: Waiters::new() }))
+    pub(crate) fn locked(machine: S, applied: Option<u64>) -> Arc<Mutex<Self>> {
+        Arc::new(Mutex::new(Shared { machine, applied, waiters: Waiters::new() }))
     }
 }

@@ -1,5 +1,6 @@
 //! One server of the controller.
 
+use std::fmt;
 use std::sync::Arc;
 
 use labrpc::{ClientEnd, Service};
@@ -48,6 +49,11 @@ impl ShardCtrler {
     /// Stops this server. Returns immediately.
     pub fn kill(&self) {
         self.rsm.kill();
+    }
+
+    /// Lets a test compare the replicas, see [`Rsm::show_replica`].
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn fmt::Debug)) {
+        self.rsm.show_replica(|index, controller| show(index, controller));
     }
 
     fn change(&self, change: Change, request: RequestId) -> Result<(), KvError> {

@@ -100,6 +100,11 @@ impl<M: Machine> ShardKv<M> {
     pub fn kill(&self) {
         self.replica.kill();
     }
+
+    /// Lets a test compare the replicas, see [`Rsm::show_replica`].
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn fmt::Debug)) {
+        self.rsm().show_replica(|index, machine| show(index, machine.as_ref()));
+    }
 }
 
 impl<M: Machine> ShardKvService for ShardKv<M> {

@@ -1,6 +1,7 @@
 //! The latest changes of a group's keys.
 
 use std::collections::{BTreeSet, VecDeque};
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +12,7 @@ const REMEMBERED: usize = 256;
 /// Counts the changes of a group's keys, and remembers which keys were changed
 /// last. So a reader can find out whether a key has changed since an earlier
 /// read. The values alone do not show this: a key can get its old value back.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Changes {
     /// The number of changes so far.
     count: u64,
@@ -45,6 +46,13 @@ impl Changes {
     pub(crate) fn touch(&self, keys: &BTreeSet<String>, earlier: u64) -> bool {
         let new = (self.count - earlier) as usize;
         new > self.latest.len() || self.latest.iter().take(new).any(|key| keys.contains(key))
+    }
+}
+
+/// Leaves out the latest keys, in which correct replicas may differ.
+impl fmt::Debug for Changes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Changes").field("count", &self.count).finish()
     }
 }
 

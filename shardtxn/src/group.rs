@@ -124,6 +124,11 @@ impl TxnGroup {
     pub(crate) fn coordinator(&self) -> &Coordinator {
         &self.coordinator
     }
+
+    /// Returns the parts that the log determines. The functions belong to the program.
+    pub(crate) fn replicated(&self) -> impl fmt::Debug {
+        (&self.store, &self.coordinator, &self.participant)
+    }
 }
 
 impl StateMachine for TxnGroup {

@@ -120,6 +120,13 @@ impl<M: Machine> ShardTxn<M> {
         self.kv.kill();
     }
 
+    /// Lets a test compare the replicas, see [`rsm::Rsm::show_replica`].
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn fmt::Debug)) {
+        self.kv.rsm().show_replica(|index, machine| {
+            show(index, &AsRef::<TxnGroup>::as_ref(machine).replicated());
+        });
+    }
+
     /// Reads keys of several groups without locks. Returns `None` if this is
     /// impossible now, or if one group owns all keys: it needs no locks anyway.
     fn read_unlocked(&self, keys: &Keys) -> Option<Values> {

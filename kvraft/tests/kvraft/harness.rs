@@ -10,6 +10,8 @@
 //! server.is_leader() -> bool
 //! server.kill()
 //! server.describe() -> String           optional, for failure reports
+//! server.show_replica(show: impl FnOnce(u64, &dyn Debug))
+//!                                       optional, to compare the replicas
 //! KvServer::LOG_GROWTH: usize           optional, see `until_2018`
 //!
 //! Clerk::new(ends: Vec<ClientEnd>) -> Clerk
@@ -67,6 +69,7 @@ pub(crate) fn until_2018(
 tester::node! {
     /// A server of the cluster.
     struct KvNode(KvServer);
+    replicas "kvraft:2";
 }
 
 tester::kv_clerk! {

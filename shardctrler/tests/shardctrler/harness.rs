@@ -13,6 +13,8 @@
 //! server.is_leader() -> bool
 //! server.kill()
 //! server.describe() -> String           optional, for failure reports
+//! server.show_replica(show: impl FnOnce(u64, &dyn Debug))
+//!                                       optional, to compare the replicas
 //!
 //! Clerk::new(ends: Vec<ClientEnd>) -> Clerk
 //! clerk.join(groups: &BTreeMap<u64, Vec<String>>)
@@ -64,6 +66,7 @@ pub(crate) fn reference() -> MakeServer {
 tester::node! {
     /// A server of the cluster.
     struct CtrlerNode(ShardCtrler);
+    replicas "shardctrler:7";
 }
 
 /// What a clerk returns for a change: nothing, or a result.

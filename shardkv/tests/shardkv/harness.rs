@@ -22,6 +22,8 @@
 //! server.is_leader() -> bool
 //! server.kill()
 //! server.describe() -> String           optional, for failure reports
+//! server.show_replica(show: impl FnOnce(u64, &dyn Debug))
+//!                                       optional, to compare the replicas
 //!
 //! Clerk::new(ctrlers: Vec<ClientEnd>, make_end: MakeEnd) -> Clerk
 //! clerk.get(key: &str) -> String

@@ -135,4 +135,11 @@ impl KvPaxos {
         let state = self.state.try_lock().map(|state| format!("{state:?}"));
         state.unwrap_or_else(|| "its state is locked".to_owned())
     }
+
+    /// Lets the tests compare this server with the other replicas.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn std::fmt::Debug)) {
+        if let Some(state) = self.state.try_lock() {
+            show(state.next_seq, &*state);
+        }
+    }
 }

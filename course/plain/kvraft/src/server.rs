@@ -60,10 +60,12 @@ struct State {
     /// operation. The value has the client, the operation's number, and the channel
     /// for the result.
     waiting: BTreeMap<u64, (u64, u64, Sender<String>)>,
+    /// The last index that `data` includes. It is unknown right after a start from a snapshot.
+    applied: Option<u64>,
 }
 
 /// The replicated state, which is also the snapshot. (3B)
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 struct Data {
     values: BTreeMap<String, String>,
     /// The number of each client's last write.
@@ -120,6 +122,8 @@ impl KvServer {
         if persister.snapshot_size() > 0 {
             state.data =
                 codec::decode(&persister.snapshot()).expect("a server encoded this snapshot");
+        } else {
+            state.applied = Some(0);
         }
         let (apply_tx, applied) = bounded(0);
         let raft = Raft::make(servers, me, Arc::clone(&persister), apply_tx);
@@ -153,6 +157,7 @@ impl KvServer {
                     let op: Op = codec::decode(&command).expect("every command is an operation");
                     let mut state = self.state.lock();
                     let value = state.data.execute(&op);
+                    state.applied = Some(index);
                     if let Some((client, number, done)) = state.waiting.remove(&index)
                         && (client, number) == (op.client, op.number)
                     {
@@ -164,11 +169,21 @@ impl KvServer {
                         self.raft.snapshot(index, codec::encode(&state.data).into());
                     }
                 }
-                ApplyMsg::Snapshot { bytes, .. } => {
-                    self.state.lock().data =
-                        codec::decode(&bytes).expect("a server encoded this snapshot");
+                ApplyMsg::Snapshot { index, bytes, .. } => {
+                    let mut state = self.state.lock();
+                    state.data = codec::decode(&bytes).expect("a server encoded this snapshot");
+                    state.applied = Some(index);
                 }
             }
+        }
+    }
+
+    /// Lets the tests compare this server with the other replicas.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn std::fmt::Debug)) {
+        if let Some(state) = self.state.try_lock()
+            && let Some(index) = state.applied
+        {
+            show(index, &state.data);
         }
     }
 }

@@ -19,6 +19,7 @@ enum Op {
 }
 
 /// The value and the version of each key. Every server has a copy.
+#[derive(Debug)]
 struct State(BTreeMap<String, (String, Version)>);
 
 impl StateMachine for State {
@@ -95,5 +96,10 @@ impl KvServer {
     /// Stops this server. Returns immediately.
     pub fn kill(&self) {
         self.rsm.raft().kill();
+    }
+
+    /// Lets the tests compare this server with the other replicas.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn std::fmt::Debug)) {
+        self.rsm.show_replica(|index, state| show(index, state));
     }
 }

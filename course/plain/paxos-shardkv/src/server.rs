@@ -159,4 +159,11 @@ impl ShardKv {
     fn killed(&self) -> bool {
         self.dead.load(Ordering::Relaxed)
     }
+
+    /// Lets the tests compare this server with the other replicas.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn std::fmt::Debug)) {
+        if let Some(store) = self.store.try_lock() {
+            show(store.next_seq, &*store);
+        }
+    }
 }

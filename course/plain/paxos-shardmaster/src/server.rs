@@ -188,4 +188,11 @@ impl ShardMaster {
     fn killed(&self) -> bool {
         self.dead.load(Ordering::Relaxed)
     }
+
+    /// Lets the tests compare this server with the other replicas.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn std::fmt::Debug)) {
+        if let Some(state) = self.state.try_lock() {
+            show(state.next_seq, &*state);
+        }
+    }
 }

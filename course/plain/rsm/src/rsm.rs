@@ -47,6 +47,8 @@ pub struct Rsm<S: StateMachine> {
 
 struct State<S: StateMachine> {
     machine: S,
+    /// The last index that `machine` includes. It is unknown right after a start from a snapshot.
+    applied: Option<u64>,
     /// The waiting callers, by the index that Raft returned for their operation: the
     /// operation's id, and the channel for the reply.
     waiting: BTreeMap<u64, (u64, Sender<S::Reply>)>,
@@ -65,10 +67,12 @@ impl<S: StateMachine> Rsm<S> {
         max_raft_state: Option<usize>,
         mut machine: S,
     ) -> Rsm<S> {
-        if persister.snapshot_size() > 0 {
+        let has_snapshot = persister.snapshot_size() > 0;
+        if has_snapshot {
             machine.restore(&persister.snapshot());
         }
-        let state = State { machine, waiting: BTreeMap::new(), killed: false };
+        let applied = (!has_snapshot).then_some(0);
+        let state = State { machine, applied, waiting: BTreeMap::new(), killed: false };
         let state = Arc::new(Mutex::new(state));
         let (apply_tx, applied) = bounded(0);
         let raft = Raft::make(servers, me, Arc::clone(&persister), apply_tx);
@@ -111,6 +115,15 @@ impl<S: StateMachine> Rsm<S> {
             }
         }
     }
+
+    /// Calls `show` with the last applied index and the state machine, unless they are locked.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &S)) {
+        if let Some(state) = self.state.try_lock()
+            && let Some(index) = state.applied
+        {
+            show(index, &state.machine);
+        }
+    }
 }
 
 /// The thread that reads Raft's messages.
@@ -127,7 +140,11 @@ impl<S: StateMachine> Reader<S> {
         while let Ok(message) = applied.recv() {
             match message {
                 ApplyMsg::Command { index, command } => self.execute(index, &command),
-                ApplyMsg::Snapshot { bytes, .. } => self.state.lock().machine.restore(&bytes),
+                ApplyMsg::Snapshot { index, bytes, .. } => {
+                    let mut state = self.state.lock();
+                    state.machine.restore(&bytes);
+                    state.applied = Some(index);
+                }
             }
         }
         let mut state = self.state.lock();
@@ -140,6 +157,7 @@ impl<S: StateMachine> Reader<S> {
         let (id, op) = codec::decode::<(u64, S::Op)>(command).expect("submit encoded this");
         let mut state = self.state.lock();
         let reply = state.machine.apply(op);
+        state.applied = Some(index);
         if let Some((waiting, reply_tx)) = state.waiting.remove(&index)
             && waiting == id
         {

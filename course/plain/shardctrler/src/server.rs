@@ -45,6 +45,8 @@ struct State {
     /// The requests that wait, by the index that Raft returned: the command, and where
     /// to send the configuration.
     waiting: BTreeMap<u64, (Bytes, Sender<Config>)>,
+    /// The index of the last executed command.
+    applied: u64,
 }
 
 impl State {
@@ -152,6 +154,7 @@ impl ShardCtrler {
         let op = codec::decode(command).expect("every command is an operation");
         let mut state = self.state.lock();
         let config = state.execute(op);
+        state.applied = index;
         // Another leader's command may have this index. Then the request gets no reply.
         if let Some((expected, done)) = state.waiting.remove(&index)
             && expected == *command
@@ -170,6 +173,7 @@ impl ShardCtrler {
             configs: vec![Config::default()],
             last_change: BTreeMap::new(),
             waiting: BTreeMap::new(),
+            applied: 0,
         };
         let (messages, applied) = bounded(0);
         let raft = Raft::make(servers, me, persister, messages);
@@ -200,5 +204,12 @@ impl ShardCtrler {
         // The run has stopped, so nobody would release the lock. `try_lock` does not wait for it.
         let newest = self.state.try_lock().map(|state| format!("{:?}", state.newest()));
         format!("S{}: {}", self.me, newest.unwrap_or_else(|| "its state is locked".to_owned()))
+    }
+
+    /// Lets the tests compare this server with the other replicas.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn std::fmt::Debug)) {
+        if let Some(state) = self.state.try_lock() {
+            show(state.applied, &(&state.configs, &state.last_change));
+        }
     }
 }

@@ -66,6 +66,8 @@ struct State {
     /// The requests that wait, by the index that Raft returned: the command, and where
     /// to send the result.
     waiting: BTreeMap<u64, (Bytes, Sender<Result<String, KvError>>)>,
+    /// The last index that `data` includes. It is unknown right after a start from a snapshot.
+    applied: Option<u64>,
 }
 
 /// The replicated state, which is also the snapshot.
@@ -187,9 +189,10 @@ impl ShardKv {
         while let Ok(message) = applied.recv() {
             match message {
                 ApplyMsg::Command { index, command } => self.apply_command(index, &command),
-                ApplyMsg::Snapshot { bytes, .. } => {
-                    self.state.lock().data =
-                        codec::decode(&bytes).expect("a server encoded this snapshot");
+                ApplyMsg::Snapshot { index, bytes, .. } => {
+                    let mut state = self.state.lock();
+                    state.data = codec::decode(&bytes).expect("a server encoded this snapshot");
+                    state.applied = Some(index);
                 }
             }
         }
@@ -199,6 +202,7 @@ impl ShardKv {
         let op = codec::decode(command).expect("every command is an operation");
         let mut state = self.state.lock();
         let result = state.data.execute(op);
+        state.applied = Some(index);
         // Another leader's command may have this index. Then the request gets no reply.
         if let Some((expected, done)) = state.waiting.remove(&index)
             && expected == *command
@@ -289,11 +293,13 @@ impl ShardKv {
         ctrlers: Vec<ClientEnd>,
         make_end: MakeEnd,
     ) -> Arc<ShardKv> {
-        let data = if persister.snapshot_size() > 0 {
+        let has_snapshot = persister.snapshot_size() > 0;
+        let data = if has_snapshot {
             codec::decode(&persister.snapshot()).expect("a server encoded this snapshot")
         } else {
             Data { gid: group, ..Data::default() }
         };
+        let state = State { data, waiting: BTreeMap::new(), applied: (!has_snapshot).then_some(0) };
         let (messages, applied) = bounded(0);
         let raft = Raft::make(servers, me, Arc::clone(&persister), messages);
         let ctrler = shardctrler::Clerk::new(ctrlers);
@@ -305,7 +311,7 @@ impl ShardKv {
             ctrler,
             make_end,
             killed: AtomicBool::new(false),
-            state: Mutex::new(State { data, waiting: BTreeMap::new() }),
+            state: Mutex::new(state),
         });
         let (applier, poller) = (Arc::clone(&kv), Arc::clone(&kv));
         thread::spawn(move || applier.applier(&applied));
@@ -340,5 +346,14 @@ impl ShardKv {
         let data = self.state.try_lock().map(|state| format!("{:?}", state.data));
         let data = data.unwrap_or_else(|| "its state is locked".to_owned());
         format!("S{}: {data}", self.me)
+    }
+
+    /// Lets the tests compare this server with the other replicas.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn std::fmt::Debug)) {
+        if let Some(state) = self.state.try_lock()
+            && let Some(index) = state.applied
+        {
+            show(index, &state.data);
+        }
     }
 }

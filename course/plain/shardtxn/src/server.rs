@@ -59,6 +59,8 @@ struct State {
     waiting: BTreeMap<u64, (Bytes, Sender<Result<Reply, KvError>>)>,
     /// The attempts on which a thread of this server works now.
     coordinating: BTreeSet<AttemptId>,
+    /// The last index that `data` includes. It is unknown right after a start from a snapshot.
+    applied: Option<u64>,
 }
 
 impl KvService for ShardTxn {
@@ -136,9 +138,10 @@ impl ShardTxn {
         while let Ok(message) = applied.recv() {
             match message {
                 ApplyMsg::Command { index, command } => self.apply_command(index, &command),
-                ApplyMsg::Snapshot { bytes, .. } => {
-                    self.state.lock().data =
-                        codec::decode(&bytes).expect("a server encoded this snapshot");
+                ApplyMsg::Snapshot { index, bytes, .. } => {
+                    let mut state = self.state.lock();
+                    state.data = codec::decode(&bytes).expect("a server encoded this snapshot");
+                    state.applied = Some(index);
                 }
             }
         }
@@ -148,6 +151,7 @@ impl ShardTxn {
         let op = codec::decode(command).expect("every command is an operation");
         let mut state = self.state.lock();
         let result = state.data.apply(op, &self.functions);
+        state.applied = Some(index);
         // Another leader's command may have this index. Then the request gets no reply.
         if let Some((expected, done)) = state.waiting.remove(&index)
             && expected == *command
@@ -301,12 +305,15 @@ impl ShardTxn {
         make_end: MakeEnd,
         functions: Functions,
     ) -> Arc<ShardTxn> {
-        let data = if persister.snapshot_size() > 0 {
+        let has_snapshot = persister.snapshot_size() > 0;
+        let data = if has_snapshot {
             codec::decode(&persister.snapshot()).expect("a server encoded this snapshot")
         } else {
             Data::new(gid)
         };
-        let state = State { data, waiting: BTreeMap::new(), coordinating: BTreeSet::new() };
+        let applied = (!has_snapshot).then_some(0);
+        let state =
+            State { data, waiting: BTreeMap::new(), coordinating: BTreeSet::new(), applied };
         let (apply_tx, applied) = bounded(0);
         let raft = Raft::make(servers, me, Arc::clone(&persister), apply_tx);
         let server = Arc::new(ShardTxn {
@@ -359,5 +366,14 @@ impl ShardTxn {
         let state = self.state.try_lock().map(|state| format!("{:?}", state.data));
         let state = state.unwrap_or_else(|| "its state is locked".to_owned());
         format!("G{} S{}: {state}", self.gid, self.me)
+    }
+
+    /// Lets the tests compare this server with the other replicas.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn std::fmt::Debug)) {
+        if let Some(state) = self.state.try_lock()
+            && let Some(index) = state.applied
+        {
+            show(index, &state.data);
+        }
     }
 }

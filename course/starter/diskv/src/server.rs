@@ -89,4 +89,10 @@ impl DiskKv {
     fn killed(&self) -> bool {
         self.dead.load(Ordering::Relaxed)
     }
+
+    /// Lets the tests compare the replicas. This is optional, and it does not count for your grade.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn std::fmt::Debug)) {
+        // Your code here: if `try_lock` gets the state, call `show` with the next instance to
+        // execute and with the replicated data. Leave out what is local to this server.
+    }
 }

@@ -112,4 +112,10 @@ impl ShardCtrler {
         let newest = self.state.try_lock().map(|state| format!("{:?}", state.configs.last()));
         newest.unwrap_or_else(|| "its state is locked".to_owned())
     }
+
+    /// Lets the tests compare the replicas. This is optional, and it does not count for your grade.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn std::fmt::Debug)) {
+        // Your code here: if `try_lock` gets the state, call `show` with the last applied index
+        // and with the replicated data. Leave out what is local, such as the waiting requests.
+    }
 }

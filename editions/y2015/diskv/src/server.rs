@@ -1,5 +1,6 @@
 //! A server that keeps its state on a disk.
 
+use std::fmt;
 use std::sync::Arc;
 use std::thread;
 
@@ -75,6 +76,11 @@ impl DiskKv {
     /// Stops this server. Returns immediately.
     pub fn kill(&self) {
         self.server.kill();
+    }
+
+    /// Lets a test compare the replicas, see [`Replica::show_replica`].
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn fmt::Debug)) {
+        self.server.show_replica(show);
     }
 }
 

@@ -1,5 +1,6 @@
 //! The server, which lets Paxos agree on every call.
 
+use std::fmt;
 use std::sync::Arc;
 
 use labrpc::{ClientEnd, Service};
@@ -38,6 +39,11 @@ impl KvPaxos {
     /// Describes this server's Paxos in one line, for failure reports. Never waits.
     pub fn describe(&self) -> String {
         self.replica.paxos().describe()
+    }
+
+    /// Lets a test compare the replicas, see [`Replica::show_replica`].
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn fmt::Debug)) {
+        self.replica.show_replica(|next, store| show(next, store));
     }
 }
 

@@ -1,5 +1,6 @@
 //! A server of a group: its handlers.
 
+use std::fmt;
 use std::sync::Arc;
 use std::thread;
 
@@ -55,6 +56,11 @@ impl ShardKv {
     /// Stops this server. Returns immediately.
     pub fn kill(&self) {
         self.replica.kill();
+    }
+
+    /// Lets a test compare the replicas, see [`Replica::show_replica`].
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn fmt::Debug)) {
+        self.replica.show_replica(|next, group| show(next, group));
     }
 }
 

@@ -1,5 +1,6 @@
 //! The server, which lets Paxos agree on every call.
 
+use std::fmt;
 use std::sync::Arc;
 
 use labrpc::{ClientEnd, Service};
@@ -36,6 +37,11 @@ impl ShardMaster {
     /// Stops this server. Returns immediately.
     pub fn kill(&self) {
         self.replica.kill();
+    }
+
+    /// Lets a test compare the replicas, see [`Replica::show_replica`].
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn fmt::Debug)) {
+        self.replica.show_replica(|next, history| show(next, history));
     }
 }
 

@@ -171,6 +171,14 @@ impl<S: StateMachine> Replica<S> {
         self.executed.lock().next
     }
 
+    /// Calls `show` with the [next](Self::next) instance and the state, so that a test can
+    /// compare the replicas. Does nothing if the lock is held. `show` must not wait.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &S)) {
+        if let Some(executed) = self.executed.try_lock() {
+            show(executed.next, &executed.machine);
+        }
+    }
+
     /// Stops this server. Returns immediately.
     pub fn kill(&self) {
         self.paxos.kill();

@@ -1,5 +1,6 @@
 //! The server, which submits every request to the replicated state machine.
 
+use std::fmt;
 use std::sync::Arc;
 
 use kvsrv1::rpc::{GetArgs, KvService, PutArgs, kv_service};
@@ -46,6 +47,11 @@ impl KvServer {
     /// Describes this server's Raft in one line, for failure reports. Never waits.
     pub fn describe(&self) -> String {
         self.0.raft().describe()
+    }
+
+    /// Lets a test compare the replicas, see [`Rsm::show_replica`].
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn fmt::Debug)) {
+        self.0.show_replica(|index, map| show(index, map));
     }
 
     /// Replicates an operation, and returns its result after this server has executed it.

@@ -37,6 +37,7 @@ pub(crate) fn reference() -> MakeServer {
 tester::node! {
     /// A server of this crate.
     struct KvNode(ShardKv);
+    replicas "shardkv:20";
 }
 
 tester::portable! {

@@ -24,6 +24,7 @@ impl CtrlerNode {
 tester::node! {
     /// A server of this crate.
     struct GroupNode(ShardTxn);
+    replicas "shardtxn:14";
 }
 
 /// Makes the servers of this crate.

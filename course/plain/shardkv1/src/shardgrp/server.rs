@@ -58,6 +58,7 @@ impl Shard {
 }
 
 /// The state, of which every server of the group has a copy.
+#[derive(Debug)]
 struct State {
     shards: Vec<Shard>,
 }
@@ -197,5 +198,10 @@ impl KvServer {
             Ok(reply) => reply,
             Err(NotLeader) => Err(KvError::WrongLeader),
         }
+    }
+
+    /// Lets the tests compare this server with the other replicas.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn std::fmt::Debug)) {
+        self.rsm.show_replica(|index, state| show(index, state));
     }
 }

@@ -137,4 +137,10 @@ impl KvServer {
         self.rsm.raft().kill();
         // Your code here, if any.
     }
+
+    /// Lets the tests compare the replicas. This is optional, and it does not count for your grade.
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn std::fmt::Debug)) {
+        // Your code here: call `show` with the last applied index and with the state machine.
+        // Give your `Rsm` a method that reads both, with `try_lock`.
+    }
 }

@@ -13,6 +13,8 @@
 //! server.services() -> Vec<Service>     the services that clerks, peers and other
 //!                                       groups call
 //! server.kill()
+//! server.show_replica(show: impl FnOnce(u64, &dyn Debug))
+//!                                       optional, to compare the replicas
 //!
 //! Clerk::new(masters: Vec<ClientEnd>, make_end: MakeEnd) -> Clerk
 //! clerk.get(key: &str) -> String
@@ -54,6 +56,7 @@ pub(crate) fn reference() -> MakeServer {
 tester::node! {
     /// A server of this crate.
     struct KvNode(DiskKv) without is_leader;
+    replicas "diskv:13";
 }
 
 tester::kv_clerk! {
@@ -83,6 +86,14 @@ impl Node for MachineNode {
 
     fn watch(&self) -> Vec<Watch> {
         self.server.watch()
+    }
+
+    fn replica_rule(&self) -> Option<&'static str> {
+        self.server.replica_rule()
+    }
+
+    fn show_replica(&self, show: tester::rules::Show<'_>) {
+        self.server.show_replica(show);
     }
 }
 

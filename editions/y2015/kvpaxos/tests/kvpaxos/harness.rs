@@ -8,6 +8,8 @@
 //! server.services() -> Vec<Service>     the services that clerks and servers call
 //! server.kill()
 //! server.describe() -> String           optional, for failure reports
+//! server.show_replica(show: impl FnOnce(u64, &dyn Debug))
+//!                                       optional, to compare the replicas
 //!
 //! Clerk::new(ends: Vec<ClientEnd>) -> Clerk
 //! clerk.get(key: &str) -> String
@@ -36,6 +38,7 @@ pub(crate) fn reference() -> MakeServer {
 tester::node! {
     /// A server of the cluster.
     struct KvNode(KvPaxos) without is_leader;
+    replicas "kvpaxos:12";
 }
 
 tester::kv_clerk! {

@@ -9,6 +9,8 @@
 //! server.services() -> Vec<Service>     the services that clerks, peers and other
 //!                                       groups call
 //! server.kill()
+//! server.show_replica(show: impl FnOnce(u64, &dyn Debug))
+//!                                       optional, to compare the replicas
 //!
 //! Clerk::new(masters: Vec<ClientEnd>, make_end: MakeEnd) -> Clerk
 //! clerk.get(key: &str) -> String
@@ -39,6 +41,7 @@ pub(crate) fn reference() -> MakeServer {
 tester::node! {
     /// A server of a group.
     struct KvNode(ShardKv) without is_leader;
+    replicas "paxos-shardkv:11";
 }
 
 tester::kv_clerk! {

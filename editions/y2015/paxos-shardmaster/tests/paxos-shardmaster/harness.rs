@@ -12,6 +12,8 @@
 //! server.paxos() -> &Arc<Paxos>         the Paxos inside the server: a type with a
 //!                                       method min() -> u64
 //! server.kill()
+//! server.show_replica(show: impl FnOnce(u64, &dyn Debug))
+//!                                       optional, to compare the replicas
 //!
 //! Clerk::new(ends: Vec<ClientEnd>) -> Clerk
 //! clerk.join(gid: u64, servers: &[String])
@@ -49,6 +51,7 @@ pub(crate) fn reference() -> MakeServer {
 tester::node! {
     /// A server of this crate.
     struct MasterNode(ShardMaster) without is_leader;
+    replicas "paxos-shardmaster:4";
 }
 
 impl Master for MasterNode {

@@ -10,6 +10,8 @@
 //! server.is_leader() -> bool
 //! server.kill()
 //! server.describe() -> String           optional, for failure reports
+//! server.show_replica(show: impl FnOnce(u64, &dyn Debug))
+//!                                       optional, to compare the replicas
 //!
 //! kvraft1::Clerk::new(ends: Vec<ClientEnd>) -> Clerk, which implements kvsrv1::KvClerk
 //! kvsrv1::KvError::{NoKey, WrongVersion, Maybe}
@@ -40,6 +42,7 @@ tester::portable! {
 tester::node! {
     /// A server of the cluster.
     struct KvNode(KvServer);
+    replicas "kvraft1:12";
 }
 
 tester::versioned_clerk! {

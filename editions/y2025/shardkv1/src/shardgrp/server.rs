@@ -1,5 +1,6 @@
 //! A server of a group, which submits every call to the replicated state machine.
 
+use std::fmt;
 use std::sync::Arc;
 
 use kvsrv1::rpc::{GetArgs, KvService, PutArgs, kv_service};
@@ -53,6 +54,11 @@ impl KvServer {
         let group = self.0.peek(Group::to_string);
         let group = group.as_deref().unwrap_or("(the group's lock is held)");
         format!("{group} {}", self.0.raft().describe())
+    }
+
+    /// Lets a test compare the replicas, see [`Rsm::show_replica`].
+    pub fn show_replica(&self, show: impl FnOnce(u64, &dyn fmt::Debug)) {
+        self.0.show_replica(|index, group| show(index, group));
     }
 
     /// Replicates an operation, and returns its result.

@@ -14,6 +14,8 @@
 //! server.is_leader() -> bool
 //! server.kill()
 //! server.describe() -> String           optional, for failure reports
+//! server.show_replica(show: impl FnOnce(u64, &dyn Debug))
+//!                                       optional, to compare the replicas
 //!
 //! ShardCtrler::new(store: ClientEnd, make_end: MakeEnd) -> ShardCtrler
 //! ctrler.init_config(first: &ShardConfig)

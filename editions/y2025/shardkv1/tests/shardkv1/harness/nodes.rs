@@ -39,6 +39,7 @@ tester::portable! {
 tester::node! {
     /// A server of a group.
     struct KvNode(KvServer);
+    replicas "shardkv1:15";
 }
 
 tester::node! {
