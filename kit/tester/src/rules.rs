@@ -77,7 +77,7 @@ impl<V, M> Rules<V, M> {
         self
     }
 
-    /// Sets the function that updates the memory, after a step has kept all rules.
+    /// Sets the function that updates the memory, after the rules have seen a step.
     pub fn remember(self, remember: fn(&mut M, &Step<V>)) -> Self {
         Rules { remember, ..self }
     }

@@ -162,11 +162,11 @@ impl<V: PartialEq, M> Watched<V, M> {
 
     fn check(&mut self, step: &Step<V>) -> Result<(), End> {
         let servers = Servers { all: &self.servers, read: &self.read };
-        for (name, check) in &self.rules.checks {
-            check(&self.rules.memory, step, &servers).map_err(|it| End::Broken(name, it))?;
-        }
+        let verdict = self.rules.checks.iter().try_for_each(|(name, check)| {
+            check(&self.rules.memory, step, &servers).map_err(|it| End::Broken(name, it))
+        });
         (self.rules.remember)(&mut self.rules.memory, step);
-        Ok(())
+        verdict
     }
 }
 

@@ -36,7 +36,21 @@ function readLines() {
   return lines;
 }
 
-const events = readEvents();
+/** The events of a Raft that say the same as those of its view. */
+const OWN_EVENTS = { __proto__: null, view_role: "role", view_entries: "entries", view_snapshot: "snapshot", view_commit: "commit" };
+
+/** Turns the events of a view into those of a Raft that records its own. */
+function fromView(event) {
+  const kind = OWN_EVENTS[event.kind] ?? event.kind;
+  if (event.kind !== "view_role") return { ...event, kind };
+  const { is_leader: leads, vote } = event.fields;
+  const role = leads ? "leader" : vote === event.server ? "candidate" : "follower";
+  return { ...event, kind, fields: { ...event.fields, role } };
+}
+
+const recorded = readEvents();
+const hasOwnEvents = recorded.some((event) => event.kind === "role");
+const events = hasOwnEvents ? recorded.filter((event) => !OWN_EVENTS[event.kind]) : recorded.map(fromView);
 const lines = readLines();
 const failedAt = (bundle.time_s ?? 0) * 1e9;
 const lastMoment = ({ sent, delivered, answered, ended }) => Math.max(sent, delivered, answered, ended);

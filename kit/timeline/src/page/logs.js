@@ -1,13 +1,13 @@
 // The log of each server at one moment, replayed from the events.
 
-const LOG_KINDS = new Set(["start", "save", "commit", "apply", "snapshot", "install", "boot"]);
+const LOG_KINDS = new Set(["start", "save", "entries", "commit", "apply", "snapshot", "install", "boot"]);
 const logEvents = events.filter((event) => LOG_KINDS.has(event.kind));
 
 const emptyLog = () => ({ terms: new Map(), last: 0, base: 0, commit: 0, applied: 0 });
 
 /** Changes a log as an event says. */
 function replay(log, { kind, fields }) {
-  if (kind === "save" || kind === "start") {
+  if (kind === "save" || kind === "start" || kind === "entries") {
     const { first = fields.index, last = fields.index, term } = fields;
     // New entries replace everything from their first index on.
     for (let at = last + 1; at <= log.last; at++) log.terms.delete(at);

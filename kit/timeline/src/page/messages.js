@@ -55,7 +55,7 @@ const threadName = (thread) => data.threads[thread] || "other threads";
 const knowsRoles = events.some((event) => event.kind === "role");
 
 /**
- * Guesses the roles of servers from a message, for a Raft that does not record its roles: a
+ * Guesses the roles of servers from a message, for a Raft without events or a view: a
  * server that asks for votes is a candidate, and a server that sends entries is a leader.
  */
 function guessRoles({ from, target, method, request }, t, isDelivered) {

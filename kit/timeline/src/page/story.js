@@ -5,6 +5,7 @@ const MARKS = {
   __proto__: null,
   start: ["entries", "+", (f) => `takes #${f.index}`],
   save: ["entries", "▪", (f) => `saves ${range(f)}`],
+  entries: ["entries", "▪", (f) => (f.first > f.last ? `removes all after #${f.last}` : `adds ${range(f)}`)],
   commit: ["entries", "✓", (f) => `commits #${f.index}`],
   apply: ["entries", "●", (f) => `applies #${f.index}`],
   snapshot: ["entries", "◆", (f) => `snapshot up to #${f.index}`],
@@ -159,7 +160,7 @@ function addSteps() {
 
 /** Shows the debug lines of servers that record no events of their own, such as a student's Raft. */
 function addLines() {
-  if (knowsRoles) return;
+  if (hasOwnEvents) return;
   for (const line of lines) {
     if (line.server === null || ["TEST", "DROP", "TIMR"].includes(line.topic)) continue;
     const text = line.text.replace(/^S\d+ /, "");

@@ -4,6 +4,7 @@
 //! of [`tester::rules`] says what a rule must allow for.
 
 mod commits;
+mod events;
 mod logs;
 mod memory;
 mod votes;
@@ -38,7 +39,10 @@ pub(super) fn all(servers: usize) -> Rules<View, Memory> {
         .rule("raft-2b:3", logs::a_follower_removes_only_at_a_conflict)
         .rule("raft-2b:5", commits::a_leader_commits_with_a_majority)
         .rule("raft-2b:6", commits::a_follower_commits_what_is_committed)
-        .remember(Memory::remember)
+        .remember(|memory, step| {
+            memory.remember(step);
+            events::record(step);
+        })
 }
 
 /// Writes servers as `S0, S2`.

@@ -9,7 +9,7 @@ pub(super) fn a_leader_commits_with_a_majority(
     step: &Step,
     servers: &Servers,
 ) -> Verdict {
-    let Some(change) = step.change().filter(is_by_leader) else { return Ok(()) };
+    let Some(change) = step.change().filter(|(_, after)| after.is_leader) else { return Ok(()) };
     agrees_with_earlier_commits(memory, step)?;
     let Some(entry @ (index, term)) = unsafe_commit(memory, change, servers) else { return Ok(()) };
     let holders = holders(servers, entry, servers.majority());
@@ -30,7 +30,7 @@ pub(super) fn a_follower_commits_what_is_committed(
     step: &Step,
     servers: &Servers,
 ) -> Verdict {
-    let Some(change) = step.change().filter(|change| !is_by_leader(change)) else { return Ok(()) };
+    let Some(change) = step.change().filter(|(_, after)| !after.is_leader) else { return Ok(()) };
     agrees_with_earlier_commits(memory, step)?;
     let Some((index, term)) = unsafe_commit(memory, change, servers) else { return Ok(()) };
     let leader = memory.leaders.get(&step.after().term);
@@ -39,10 +39,6 @@ pub(super) fn a_follower_commits_what_is_committed(
     }
     Err(step
         .broke(format!("it commits entry {index} of term {term}, which no leader has committed")))
-}
-
-fn is_by_leader((before, after): &(&View, &View)) -> bool {
-    before.is_leader || after.is_leader
 }
 
 fn agrees_with_earlier_commits(memory: &Memory, step: &Step) -> Verdict {
