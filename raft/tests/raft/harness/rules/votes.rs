@@ -20,7 +20,9 @@ pub(super) fn a_vote_survives_a_restart(memory: &Memory, step: &Step, _: &Server
         return Ok(());
     };
     let after = step.after();
-    if after.term > *term || (after.term, after.voted_for) == (*term, Some(*candidate)) {
+    // The crash may hide a step that has put the leader in the place of the vote.
+    let is_right = |server| server == *candidate || memory.has_led(server, *term);
+    if after.term > *term || after.term == *term && after.voted_for.is_some_and(is_right) {
         return Ok(());
     }
     Err(given.broke(format!(
