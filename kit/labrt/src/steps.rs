@@ -26,20 +26,34 @@ use std::sync::Arc;
 
 use crate::sim;
 
-/// The end of a step of a server.
+/// What a thread of a server has just done.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
-pub struct End {
-    /// The server that the calling thread works for.
+pub struct Action {
+    /// The server that the thread works for.
     pub server: usize,
-    /// The number of the calling thread.
+    /// The number of the thread.
     pub thread: u32,
-    /// Where the thread has taken the lock. `None` means that it sends the reply to a call instead.
-    pub lock: Option<&'static Location<'static>>,
+    /// The kind of the action, and its place.
+    pub what: What,
+}
+
+/// The kind of an [`Action`].
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum What {
+    /// The thread has released the lock that it took at this place.
+    Unlock(&'static Location<'static>),
+    /// It has saved the server's state.
+    Save(&'static Location<'static>),
+    /// It has read the saved state.
+    Load(&'static Location<'static>),
+    /// It sends the reply to a call.
+    Reply,
 }
 
 /// Runs on the thread that has made a step. It may panic, but must make no operation.
-pub type Watcher = Arc<dyn Fn(&End) + Send + Sync>;
+pub type Watcher = Arc<dyn Fn(&Action) + Send + Sync>;
 
 /// Sets the function that learns of all steps from now on.
 pub fn watch(watcher: Option<Watcher>) {
@@ -50,13 +64,13 @@ pub fn watch(watcher: Option<Watcher>) {
 
 /// Says that the reply of the calling handler leaves its server.
 pub fn reply() {
-    end(None);
+    tell(What::Reply);
 }
 
 #[inline]
-pub(crate) fn end(lock: Option<&'static Location<'static>>) {
+pub(crate) fn tell(what: What) {
     let Some(sim) = sim::current() else { return };
     if let Some((watcher, server)) = sim.watcher() {
-        watcher(&End { server, thread: sim.current_serial(), lock });
+        watcher(&Action { server, thread: sim.current_serial(), what });
     }
 }

@@ -1,10 +1,12 @@
 //! Stable storage: the state that survives a crash of a server.
 
+use std::panic::Location;
 use std::sync::Arc;
 use std::{fmt, ptr};
 
 use bytes::Bytes;
 
+use crate::steps::{self, What};
 use crate::sync::Mutex;
 use crate::{trace, work};
 
@@ -94,6 +96,7 @@ impl Saved {
             self.snapshot = new.clone();
         }
         trace::event(Persist { state: self.raft_state_size(), snapshot: self.snapshot.len() });
+        steps::tell(What::Save(Location::caller()));
         if let Some(observer) = &observer {
             observer.after(&change);
         }
@@ -163,7 +166,13 @@ impl Persister {
     }
 
     /// Returns the saved Raft state; empty if nothing was saved.
+    #[track_caller]
     pub fn raft_state(&self) -> Bytes {
+        steps::tell(What::Load(Location::caller()));
+        self.joined_state()
+    }
+
+    fn joined_state(&self) -> Bytes {
         let saved = self.saved.lock();
         [&saved.head[..], &saved.log].concat().into()
     }

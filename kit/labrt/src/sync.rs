@@ -28,6 +28,7 @@ use std::time::Duration;
 use crate::cause::{Cause, Waiter};
 use crate::real::{self, activity};
 use crate::sim::{self, Awaited, LastUser, Sim, ThreadOperation};
+use crate::steps::{self, What};
 
 /// The message for `expect` when a guard must hold its lock.
 const HELD: &str = "a guard holds its lock";
@@ -276,7 +277,7 @@ impl LockState {
         let taken = self.holder.get().filter(|_| has_written);
         wake(self);
         if let Some((_, site)) = taken {
-            crate::steps::end(Some(site));
+            steps::tell(What::Unlock(site));
         }
     }
 

@@ -32,8 +32,8 @@ mod mistake;
 pub(crate) mod node;
 mod process;
 mod proposal;
-mod rules;
-mod view;
+pub(crate) mod rules;
+pub(crate) mod view;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -22,6 +22,8 @@ mod detection;
 mod election;
 mod harness;
 mod persistence;
+#[cfg(feature = "fixtures")]
+mod rule_checks;
 mod slow_network;
 mod snapshot;
 mod torture;

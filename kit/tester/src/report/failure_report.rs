@@ -23,9 +23,8 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
     let mut text = format!("--- FAIL: {} ({}) at {seconds:.3} s", test.path, test.title);
     let _ = writeln!(text, " in thread {}", failure.thread);
     let rules = chapter::lines(&outcome.finding.rules);
-    // The step says all, and the place of the panic is in the tester.
     let symptom = match outcome.finding.kind {
-        FailureKind::BrokenRule => Vec::new(),
+        FailureKind::BrokenRule => Vec::from_iter(callers_of_step(outcome, failure)),
         _ => symptom(outcome, failure),
     };
     let lines = (slips.of_machine.iter().flat_map(|slip| slip.lines()))
@@ -53,6 +52,13 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
         text.push_str("LAB_BACKTRACE=1 adds the calls of all threads\n");
     }
     text
+}
+
+/// Returns the calls that have led to a broken rule, unless the rule blames an earlier step.
+fn callers_of_step(outcome: &Outcome, failure: &Failure) -> Option<String> {
+    let is_now = u128::from(outcome.finding.breach.as_ref()?.nanos) == failure.time.as_nanos();
+    let callers = Some(&outcome.run.callers).filter(|callers| is_now && !callers.is_empty())?;
+    Some(format!("  calls   {}", callers.join(", from ")))
 }
 
 /// Returns the message of a failure, its explanations and its place.

@@ -6,6 +6,9 @@ use std::sync::Arc;
 
 use labrt::time::{self, Duration};
 
+/// A place in the source.
+pub(super) type Site = &'static Location<'static>;
+
 /// Why a rule sees a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -39,7 +42,8 @@ pub(super) struct Origin {
     pub(super) time: Duration,
     pub(super) thread: String,
     /// `None` for the start of a server.
-    pub(super) lock: Option<&'static Location<'static>>,
+    pub(super) lock: Option<Site>,
+    pub(super) saved: Option<Site>,
     pub(super) message: Option<String>,
 }
 
@@ -50,13 +54,15 @@ pub struct Broken {
     pub(super) origin: Arc<Origin>,
     pub(super) before: Option<String>,
     pub(super) after: String,
+    /// If a restart has shown the mistake: where the server has read its saved state.
+    pub(super) loaded: Option<Site>,
 }
 
 impl Origin {
     /// Describes the step that the calling thread has just made.
-    pub(super) fn here(id: usize, lock: Option<&'static Location<'static>>) -> Arc<Self> {
+    pub(super) fn here(id: usize, lock: Option<Site>, saved: Option<Site>) -> Arc<Self> {
         let (thread, message) = (labrt::thread::label(), labrpc::latest_message());
-        Arc::new(Origin { id, time: time::peek(), thread, lock, message })
+        Arc::new(Origin { id, time: time::peek(), thread, lock, saved, message })
     }
 }
 
@@ -87,7 +93,7 @@ impl<V> Step<V> {
     /// Blames this step, and shows only the part of its views that `show` returns.
     pub fn broke_in(&self, text: impl Into<String>, show: impl Fn(&V) -> String) -> Broken {
         let (before, after) = (self.before().map(&show), show(self.after()));
-        Broken { text: text.into(), origin: Arc::clone(&self.origin), before, after }
+        Broken { text: text.into(), origin: Arc::clone(&self.origin), before, after, loaded: None }
     }
 }
 

@@ -5,6 +5,7 @@ use std::panic::Location;
 use std::sync::Arc;
 
 use labrt::Clock;
+use labrt::steps::What;
 use record::debug::without_middle;
 use record::{Breach, FailureKind, Finding};
 
@@ -74,9 +75,8 @@ pub(crate) fn add<V, M>(
     }
     context.checks().0.with(|state| state.watches.push(Box::new(watched)));
     let context = context.clone();
-    labrt::steps::watch(Some(Arc::new(move |end| match end.lock {
-        Some(lock) => take(&context, end.server, Event::Unlock(end.thread, lock)),
-        None => take(&context, end.server, Event::Reply(end.thread)),
+    labrt::steps::watch(Some(Arc::new(move |action| {
+        take(&context, action.server, Event::Thread(action.thread, action.what));
     })));
 }
 
@@ -104,7 +104,7 @@ fn finish(context: &Context, end: End) {
 impl State {
     /// Removes the checks that end.
     fn take(&mut self, id: usize, event: Event) -> Result<(), End> {
-        if matches!(event, Event::Unlock(_, lock) if self.is_of_kit(lock)) {
+        if matches!(event, Event::Thread(_, What::Unlock(lock)) if self.is_of_kit(lock)) {
             return Ok(());
         }
         let mut results = self.watches.iter_mut().map(|watch| watch.take(id, event)).enumerate();
@@ -148,7 +148,7 @@ fn judge(context: &Context, rule: &'static str, broken: &Broken) {
 }
 
 /// Describes a broken rule. The first line does not depend on whether the run is recorded.
-fn lines(rule: &str, Broken { text, origin, before, after }: &Broken) -> Vec<String> {
+fn lines(rule: &str, Broken { text, origin, before, after, loaded }: &Broken) -> Vec<String> {
     let numbered = chapter::rule(rule);
     let name = numbered.as_ref().map_or_else(
         || format!("the rule that {rule}"),
@@ -160,12 +160,16 @@ fn lines(rule: &str, Broken { text, origin, before, after }: &Broken) -> Vec<Str
     };
     let step = format!("at {:.3} s, {step}", origin.time.as_secs_f64());
     let short = |text: &String| without_middle(text, KEPT);
+    let saved =
+        origin.saved.map_or("nothing in this step".into(), |at| format!("at {}", place(at)));
     let details = [
         ("rule", numbered.and_then(|rule| chapter::text(&rule))),
         ("step", Some(step)),
         ("message", origin.lock.and(origin.message.as_ref()).map(short)),
         ("before", before.as_ref().map(short)),
         ("after", Some(short(after))),
+        ("saved", loaded.and(origin.lock).map(|_| saved)),
+        ("loaded", loaded.map(|site| format!("at {}", place(site)))),
     ];
     let line = |(label, text): (&str, Option<String>)| Some(format!("  {label:7} {}", text?));
     let first = format!("S{} breaks {name}: {text}", origin.id);

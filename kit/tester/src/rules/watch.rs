@@ -2,11 +2,12 @@
 
 use std::collections::VecDeque;
 use std::fmt;
-use std::panic::Location;
 use std::sync::Arc;
 
+use labrt::steps::What;
+
 use super::Rules;
-use super::step::{Broken, Kind, Origin, Step};
+use super::step::{Broken, Kind, Origin, Site, Step};
 
 /// The number of a server's latest steps whose handlers may still reply.
 const UNREPLIED: usize = 8;
@@ -21,10 +22,8 @@ pub(crate) type Read<V> = Box<dyn Fn(usize) -> Option<V> + Send>;
 #[derive(Clone, Copy)]
 pub(crate) enum Event {
     Boot,
-    /// The thread with this number has released the lock that it took at this place.
-    Unlock(u32, &'static Location<'static>),
-    /// The reply of the thread with this number leaves.
-    Reply(u32),
+    /// The thread with this number has done something.
+    Thread(u32, What),
     /// The server is about to crash.
     Stop,
 }
@@ -57,6 +56,10 @@ struct Server<V> {
     life: Life,
     /// The latest steps, with the numbers of their threads.
     unreplied: VecDeque<(u32, Step<V>)>,
+    /// The thread and the place of a save whose step has not ended.
+    saved: Option<(u32, Site)>,
+    /// Where the server has last read its saved state.
+    loaded: Option<Site>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -126,7 +129,13 @@ pub(crate) struct Watched<V, M> {
 
 impl<V: PartialEq, M> Watched<V, M> {
     pub(crate) fn new(rules: Rules<V, M>, read: Read<V>, first_id: usize, count: usize) -> Self {
-        let server = |_| Server { view: None, life: Life::Down, unreplied: VecDeque::new() };
+        let server = |_| Server {
+            view: None,
+            life: Life::Down,
+            unreplied: VecDeque::new(),
+            saved: None,
+            loaded: None,
+        };
         let servers = (0..count).map(server).collect();
         Watched { rules, read, first_id, servers, attempts: Some(0) }
     }
@@ -135,7 +144,8 @@ impl<V: PartialEq, M> Watched<V, M> {
     fn step(
         &mut self,
         i: usize,
-        lock: Option<&'static Location<'static>>,
+        lock: Option<Site>,
+        saved: Option<Site>,
     ) -> Result<Option<Step<V>>, End> {
         let kind = match self.servers[i].life {
             Life::Starting => Kind::Start,
@@ -157,13 +167,15 @@ impl<V: PartialEq, M> Watched<V, M> {
         let (server, after) = (&mut self.servers[i], Arc::new(view));
         server.life = Life::Running;
         let before = server.view.replace(Arc::clone(&after));
-        Ok(Some(Step { server: i, kind, before, after, origin: Origin::here(id, lock) }))
+        Ok(Some(Step { server: i, kind, before, after, origin: Origin::here(id, lock, saved) }))
     }
 
     fn check(&mut self, step: &Step<V>) -> Result<(), End> {
         let servers = Servers { all: &self.servers, read: &self.read };
+        let loaded = self.servers[step.server].loaded.filter(|_| step.kind == Kind::Start);
         let verdict = self.rules.checks.iter().try_for_each(|(name, check)| {
-            check(&self.rules.memory, step, &servers).map_err(|it| End::Broken(name, it))
+            check(&self.rules.memory, step, &servers)
+                .map_err(|it| End::Broken(name, Broken { loaded, ..it }))
         });
         (self.rules.remember)(&mut self.rules.memory, step);
         verdict
@@ -178,24 +190,31 @@ impl<V: PartialEq + Send + Sync, M: Send> Watch for Watched<V, M> {
         match event {
             Event::Boot => {
                 self.servers[i].life = Life::Starting;
-                self.step(i, None)?.map_or(Ok(()), |step| self.check(&step))?;
+                self.step(i, None, None)?.map_or(Ok(()), |step| self.check(&step))?;
             }
-            Event::Unlock(thread, lock) => {
-                let Some(step) = self.step(i, Some(lock))? else { return Ok(()) };
+            Event::Thread(thread, What::Unlock(lock)) => {
+                let saved = self.servers[i].saved.filter(|&(its, _)| its == thread);
+                let Some(step) = self.step(i, Some(lock), saved.map(|(_, site)| site))? else {
+                    return Ok(());
+                };
                 self.check(&step)?;
+                self.servers[i].saved = None;
                 let unreplied = &mut self.servers[i].unreplied;
                 if unreplied.len() == UNREPLIED {
                     unreplied.pop_front();
                 }
                 unreplied.extend((step.kind == Kind::Change).then_some((thread, step)));
             }
-            Event::Reply(thread) => {
+            Event::Thread(thread, What::Save(site)) => self.servers[i].saved = Some((thread, site)),
+            Event::Thread(_, What::Load(site)) => self.servers[i].loaded = Some(site),
+            Event::Thread(thread, What::Reply) => {
                 let is_its = |(its, _): &(u32, _)| *its == thread;
                 while let Some(at) = self.servers[i].unreplied.iter().position(is_its) {
                     let (_, step) = self.servers[i].unreplied.remove(at).expect("it is there");
                     self.check(&Step { kind: Kind::Reply, ..step })?;
                 }
             }
+            Event::Thread(..) => {}
             Event::Stop => {
                 let is_known = Servers { all: &self.servers, read: &self.read }.is_known(i);
                 self.servers[i].life = if is_known { Life::Down } else { Life::Lost };

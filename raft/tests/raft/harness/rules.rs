@@ -19,7 +19,7 @@ type Servers<'a> = rules::Servers<'a, View>;
 type Verdict = Result<(), Broken>;
 
 /// Returns the rules for a cluster. A cause comes before its consequences.
-pub(super) fn all(servers: usize) -> Rules<View, Memory> {
+pub(crate) fn all(servers: usize) -> Rules<View, Memory> {
     Rules::new(Memory::new(servers))
         .unless(View::impossible)
         .rule("raft-2a:1", votes::a_term_never_falls)

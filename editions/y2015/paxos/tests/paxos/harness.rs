@@ -20,7 +20,7 @@
 //! The methods take `&self` or `self: &Arc<Self>`.
 
 #[path = "harness/rules.rs"]
-mod rules;
+pub(crate) mod rules;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};

@@ -23,6 +23,8 @@ mod rejoin;
 #[cfg(feature = "fixtures")]
 mod replica;
 mod rpc_count;
+#[cfg(feature = "fixtures")]
+mod rule_checks;
 mod services;
 mod torture;
 

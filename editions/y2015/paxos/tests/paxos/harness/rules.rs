@@ -28,10 +28,10 @@ type Servers<'a> = rules::Servers<'a, Views>;
 type Verdict = Result<(), Broken>;
 
 /// The past of each instance.
-pub(super) type Memory = BTreeMap<u64, Past>;
+pub(crate) type Memory = BTreeMap<u64, Past>;
 
 #[derive(Default)]
-pub(super) struct Past {
+pub(crate) struct Past {
     votes: Vec<Vote>,
     /// The first decision, and its peer.
     decision: Option<(Bytes, usize)>,
@@ -45,7 +45,7 @@ struct Vote {
 }
 
 /// Returns the rules. A cause comes before its consequences.
-pub(super) fn all() -> Rules<Views, Memory> {
+pub(crate) fn all() -> Rules<Views, Memory> {
     Rules::new(Memory::new())
         .rule("paxos:2", an_acceptor_keeps_its_promise)
         .rule("paxos:3", a_number_has_one_value)

@@ -1,0 +1,113 @@
+//! Each rule names the step that breaks it, and leaves unusual but safe steps alone.
+//!
+//! A script has steps of three servers. A step is the server and its new view: term, vote, `L` for a
+//! leader, the snapshot as `INDEX@TERM`, the terms of the log, and the commit index. Each step is a
+//! call with a reply. `restart` comes before the view that a server has after a crash, and `locked`
+//! before one that nobody can read.
+
+use std::sync::Arc;
+
+use labrpc::Service;
+use labrt::sync::Mutex;
+use tester::{ChildTest, Cluster, Context, Net};
+
+use crate::harness::rules;
+use crate::harness::view::View;
+
+/// A server whose view is the text of its latest step.
+struct Scripted(Mutex<String>);
+
+impl Scripted {
+    fn services(self: &Arc<Self>) -> Vec<Service> {
+        let server = Arc::clone(self);
+        vec![Service::new("Script").method("Step", move |step: String| *server.0.lock() = step)]
+    }
+
+    fn view(&self) -> Option<View> {
+        let step = self.0.try_lock().filter(|step| !step.contains("locked"))?;
+        let field = |start| step.split(' ').find_map(|word| word.strip_prefix(start));
+        let number = |text: &str| text.parse::<u64>().expect("the script has a number");
+        let snapshot = step.split(' ').find_map(|word| word.split_once('@')).unwrap_or(("0", "0"));
+        Some(View {
+            term: field('T').map_or(0, number),
+            voted_for: field('v').map(|server| number(server) as usize),
+            is_leader: field('L').is_some(),
+            snapshot_index: number(snapshot.0),
+            snapshot_term: number(snapshot.1),
+            terms: field('[').unwrap_or("").matches(char::is_numeric).map(number).collect(),
+            commit_index: field('c').map_or(0, number),
+        })
+    }
+}
+
+tester::node! {
+    struct Node(Scripted) without kill, is_leader;
+}
+
+fn play(ctx: &Context, script: &str) {
+    let restored = Arc::new(Mutex::new(String::new()));
+    let view = Arc::clone(&restored);
+    let make = move |_| Node(Arc::new(Scripted(Mutex::new(view.lock().clone()))));
+    let cluster = Cluster::new(ctx, 3, Net::Reliable, make);
+    cluster.check_rules(rules::all(3), |node| node.0.view());
+    let clerk = cluster.clerk_ends();
+    clerk.connect(0..3);
+    for step in script.split("; ") {
+        let server = step[1..2].parse().expect("a step begins with its server");
+        if step.contains("restart") {
+            step.clone_into(&mut restored.lock());
+            cluster.restart(server);
+        } else {
+            clerk.ends()[server].call::<_, ()>("Script.Step", step).expect("a reply");
+        }
+    }
+}
+
+/// Defines a test with a script, and the texts that its report must have. Without texts it passes.
+macro_rules! script {
+    ($name:ident: $($steps:expr),+ => $($text:literal),*) => {
+        #[test]
+        fn $name() {
+            let run = || tester::test("Test: a script", |ctx| play(ctx, &[$($steps),+].join("; ")));
+            let Some(output) = ChildTest::new().run(run) else { return };
+            let texts: &[&str] = &[$($text),*];
+            assert_eq!(output.passed(), texts.is_empty(), "{}", output.stderr);
+            assert!(!output.stderr.contains("impossible"), "{}", output.stderr);
+            output.assert_contains(texts);
+        }
+    };
+}
+
+/// S0 leads term 1 with the vote of S1, and both have two entries.
+const FIRST: &str = "S0 T1 v0; S1 T1 v0; S0 T1 v0 L; S0 T1 v0 L [1,1]; S1 T1 v0 [1,1]";
+
+/// Then S1 leads term 2 with the vote of S2.
+const SECOND: &str = "S1 T2 v1 [1,1]; S2 T2 v1; S1 T2 v1 L [1,1]";
+
+script!(a_term_falls: "S0 T2", "S0 T1" => "S0 breaks rule 1 of book/src/labs/raft-2a");
+script!(a_second_vote: "S0 T1 v0; S2 T1 v2; S1 T1 v0; S1 T1 v2" => "S1 breaks rule 2 of");
+script!(a_vote_taken_back: "S0 T1 v0; S2 T1 v2; S1 T1 v0; S1 T1; S1 T1 v2" => "takes back", "after   term=1 vote=none");
+script!(a_vote_of_an_old_term: "S0 T1 v0; S1 T2; S1 T2 v0" => "S1 breaks rule 5 of");
+script!(a_vote_for_an_older_log: FIRST, "S2 T2 v2; S1 T2 v2 [1,1]" => "S1 breaks rule 7 of");
+script!(an_earlier_vote_counts: "S0 T1 v0; S1 T1 v0; S0 T2 v0; S0 T2 v0 L" => "only the votes of S0");
+script!(a_vote_is_lost: "S0 T1 v0; S1 T1 v0; S1 restart T1" => "S1 breaks rule 1 of book/src/labs/raft-2c");
+script!(an_entry_is_lost: FIRST, "S1 restart T1 v0 [1]" => "confirmed entry 2 of term 1");
+script!(a_leader_removes: FIRST, "S0 T1 v0 L [1]" => "entry 2 of term 1 while it leads");
+script!(a_follower_adds: FIRST, "S1 T1 v0 [1,1,1]" => "S1 breaks rule 1 of book/src/labs/raft-2b");
+script!(logs_differ: FIRST, SECOND, "S1 T2 v1 L [1,1,2]; S2 T2 v1 [1,2]" => "S2 breaks rule 2 of");
+script!(a_late_request_shortens: FIRST, "S1 T1 v0 [1]" => "S1 breaks rule 3 of");
+script!(a_snapshot_drops_entries: FIRST, "S0 T1 v0 L [1,1] c1; S1 T1 v0 1@1 c1" => "S1 breaks rule 6 of book/src/labs/raft-2d");
+script!(a_snapshot_goes_back: FIRST, "S0 T1 v0 L 2@1 c2; S2 T1 2@1 c2; S2 T1 1@1 c1" => "S2 breaks rule 5 of");
+script!(a_snapshot_has_another_term: FIRST, "S0 T1 v0 L [1,1] c2; S2 T2 2@2 c2" => "is of term 1");
+script!(a_minority_commits: FIRST, "S0 T1 v0 L [1,1,1] c3" => "only in the log of S0");
+script!(an_old_term_commits: FIRST, SECOND, "S1 T2 v1 L [1,1] c2" => "Figure 8");
+script!(a_follower_commits: FIRST, SECOND, "S0 T2 [1,1]; S0 T2 [1,1] c2" => "S0 breaks rule 6 of");
+
+script!(a_candidate_may_clear_its_vote: FIRST, "S2 T1 v2; S2 T1; S2 T1 v0" =>);
+script!(a_candidate_may_vote_for_another: "S0 T1 v0; S1 T1 v1; S1 T1 v0; S0 T1 v0 L" =>);
+script!(one_step_may_hide_a_vote: "S0 T1 v0; S1 T2; S0 T1 v0 L" =>);
+script!(a_locked_server_may_have_voted: "S0 T1 v0; S1 locked; S0 T1 v0 L; S0 T1 v0 L [1] c1" =>);
+script!(a_leader_may_save_its_own_entries_late: FIRST, "S0 T1 v0 L [1,1,1]; S0 restart T1 v0 [1,1]" =>);
+script!(what_all_have_may_be_committed: FIRST, SECOND, "S2 T2 v1 [1,1]; S1 T2 v1 L [1,1] c2" =>);
+script!(a_follower_may_count_itself: FIRST, "S1 T1 v0 [1,1] c2" =>);
+script!(a_conflict_may_only_shorten: FIRST, "S0 T1 v0 L [1,1,1]", SECOND, "S0 T2 [1,1]" =>);
