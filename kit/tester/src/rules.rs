@@ -62,12 +62,20 @@ pub struct Rules<V, M = ()> {
     checks: Vec<(&'static str, Check<V, M>)>,
     remember: fn(&mut M, &Step<V>),
     impossible: Impossible<V>,
+    /// What is left of the budget, and the size of a view.
+    budget: (usize, fn(&V) -> usize),
 }
 
 impl<V, M> Rules<V, M> {
     /// Creates an empty list of rules.
     pub fn new(memory: M) -> Self {
-        Rules { memory, checks: Vec::new(), remember: |_, _| (), impossible: |_, _| None }
+        Rules {
+            memory,
+            checks: Vec::new(),
+            remember: |_, _| (),
+            impossible: |_, _| None,
+            budget: (0, |_| 0),
+        }
     }
 
     /// Adds a rule, which runs after the earlier ones. Its name is a sentence, or a chapter of the
@@ -86,6 +94,12 @@ impl<V, M> Rules<V, M> {
     /// of servers. Such a view ends all checks with a warning, because it would cause false claims.
     pub fn unless(self, impossible: Impossible<V>) -> Self {
         Rules { impossible, ..self }
+    }
+
+    /// Ends the checks when the sizes of all views that were read exceed this budget. A view that
+    /// grows with a log would otherwise make a long run slow.
+    pub fn within(self, budget: usize, size: fn(&V) -> usize) -> Self {
+        Rules { budget: (budget, size), ..self }
     }
 }
 

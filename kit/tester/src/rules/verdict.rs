@@ -97,7 +97,7 @@ fn finish(context: &Context, end: End) {
     match end {
         End::Broken(rule, broken) => judge(context, rule, &broken),
         End::Impossible(why) => context.warn(&format!("{why}; so the rules are not checked")),
-        End::NoViews => {}
+        End::NoViews | End::TooCostly => {}
     }
 }
 

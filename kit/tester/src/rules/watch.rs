@@ -34,6 +34,7 @@ pub(super) enum End {
     /// A view must be wrong, for this reason.
     Impossible(String),
     NoViews,
+    TooCostly,
 }
 
 /// The checks of one cluster, whatever the type of its views.
@@ -157,6 +158,8 @@ impl<V: PartialEq, M> Watched<V, M> {
             return if self.attempts > Some(PATIENCE) { Err(End::NoViews) } else { Ok(None) };
         };
         self.attempts = None;
+        let (left, size) = &mut self.rules.budget;
+        *left = left.checked_sub(size(&view)).ok_or(End::TooCostly)?;
         if kind == Kind::Change && self.servers[i].view.as_deref() == Some(&view) {
             return Ok(None);
         }

@@ -18,10 +18,14 @@ type Step = rules::Step<View>;
 type Servers<'a> = rules::Servers<'a, View>;
 type Verdict = Result<(), Broken>;
 
+/// The number of entries in all views of a run. Only tests with logs of many hundred entries reach it.
+const BUDGET: usize = 2_000_000;
+
 /// Returns the rules for a cluster. A cause comes before its consequences.
 pub(crate) fn all(servers: usize) -> Rules<View, Memory> {
     Rules::new(Memory::new(servers))
         .unless(View::impossible)
+        .within(BUDGET, |view| view.terms.len())
         .rule("raft-2a:1", votes::a_term_never_falls)
         .rule("raft-2c:1", votes::a_vote_survives_a_restart)
         .rule("raft-2a:2", votes::a_server_votes_once)

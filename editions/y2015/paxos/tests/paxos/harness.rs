@@ -23,7 +23,6 @@
 pub(crate) mod rules;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use bytes::Bytes;
 use labrpc::Service;
@@ -35,9 +34,6 @@ use tester::{
 };
 
 use rules::{View, Views};
-
-/// With more instances, reading a view at each step would take too long.
-const MOST_VIEWS: usize = 60;
 
 /// Makes the peers of a test.
 pub(crate) type MakePeer = Factory<Box<dyn Peer>>;
@@ -153,12 +149,7 @@ impl Group {
     /// Starts `n` peers on a reliable network, and checks the rules at each of their steps.
     pub(crate) fn new(ctx: &Context, make: MakePeer, n: usize) -> Self {
         let group = Self::without_rules(ctx, make, n);
-        let has_ended = AtomicBool::new(false);
-        group.cluster.check_rules(rules::all(), move |peer| {
-            let views = (!has_ended.load(Relaxed)).then(|| peer.view())??;
-            has_ended.store(views.len() > MOST_VIEWS, Relaxed);
-            Some(views)
-        });
+        group.cluster.check_rules(rules::all(), |peer| peer.view());
         group
     }
 

@@ -44,9 +44,13 @@ struct Vote {
     step: Step,
 }
 
+/// The number of instances in all views of a run. Only tests with more than fifty reach it.
+const BUDGET: usize = 100_000;
+
 /// Returns the rules. A cause comes before its consequences.
 pub(crate) fn all() -> Rules<Views, Memory> {
     Rules::new(Memory::new())
+        .within(BUDGET, Vec::len)
         .rule("paxos:2", an_acceptor_keeps_its_promise)
         .rule("paxos:3", a_number_has_one_value)
         .rule("paxos:4", later_proposals_have_the_chosen_value)
