@@ -40,11 +40,23 @@ struct Budget {
     length: usize,
     /// For each index with a text, the servers that have shown it.
     shown: BTreeMap<u64, Vec<usize>>,
+    /// For each server, the latest index at which the budget was not enough.
+    skipped: BTreeMap<usize, u64>,
 }
 
 impl Budget {
     fn text(&mut self, server: usize, index: u64, state: &dyn Debug) -> Option<Arc<str>> {
         self.earned += BYTES_PER_STEP;
+        // A later look at the same index would blame a step that has changed nothing.
+        if self.skipped.get(&server) == Some(&index) {
+            return None;
+        }
+        let text = self.write(server, index, state);
+        self.skipped.extend(text.is_none().then_some((server, index)));
+        text
+    }
+
+    fn write(&mut self, server: usize, index: u64, state: &dyn Debug) -> Option<Arc<str>> {
         let left = (FIRST_BYTES + self.earned).saturating_sub(self.spent);
         let is_due = self.shown.get(&index).is_some_and(|servers| !servers.contains(&server));
         if !is_due && left <= self.length {

@@ -175,7 +175,7 @@ impl<V: PartialEq, M> Watched<V, M> {
 
     fn check(&mut self, step: &Step<V>) -> Result<(), End> {
         let servers = Servers { all: &self.servers, read: &self.read };
-        let loaded = self.servers[step.server].loaded.filter(|_| step.kind == Kind::Start);
+        let loaded = self.servers[step.server].loaded.filter(|_| step.origin.lock.is_none());
         let verdict = self.rules.checks.iter().try_for_each(|(name, check)| {
             check(&self.rules.memory, step, &servers)
                 .map_err(|it| End::Broken(name, Broken { loaded, ..it }))
