@@ -40,7 +40,8 @@ pub(super) struct Origin {
     /// The number of the server in the run.
     pub(super) id: usize,
     pub(super) time: Duration,
-    pub(super) thread: String,
+    /// Writing the name costs much, so only a repeated run has it.
+    pub(super) thread: Option<String>,
     /// `None` for the start of a server.
     pub(super) lock: Option<Site>,
     pub(super) saved: Option<Site>,
@@ -61,7 +62,8 @@ pub struct Broken {
 impl Origin {
     /// Describes the step that the calling thread has just made.
     pub(super) fn here(id: usize, lock: Option<Site>, saved: Option<Site>) -> Arc<Self> {
-        let (thread, message) = (labrt::thread::label(), labrpc::latest_message());
+        let thread = labrt::replaying().then(labrt::thread::label);
+        let message = labrpc::latest_message();
         Arc::new(Origin { id, time: time::peek(), thread, lock, saved, message })
     }
 }

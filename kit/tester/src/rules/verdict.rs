@@ -133,7 +133,7 @@ fn judge(context: &Context, rule: &'static str, broken: &Broken) {
     breach.nanos = origin.time.as_nanos() as u64;
     breach.place = origin.lock.map(place);
     let lines = lines(rule, broken);
-    // Only a recorded run has the contents of the message.
+    // Only a recorded run has the thread and the contents of the message.
     context.explain_in_replay();
     let is_lenient = context.checks().0.with(|state| {
         state.breach = Some((breach, lines.clone()));
@@ -154,8 +154,9 @@ fn lines(rule: &str, Broken { text, origin, before, after, loaded }: &Broken) ->
         || format!("the rule that {rule}"),
         |rule| format!("rule {} of {}", rule.number, chapter::page(rule)),
     );
+    let thread = origin.thread.as_ref().map(|name| format!("thread {name}, ")).unwrap_or_default();
     let step = match origin.lock {
-        Some(lock) => format!("thread {}, under the lock at {}", origin.thread, place(lock)),
+        Some(lock) => format!("{thread}under the lock at {}", place(lock)),
         None => "its start".to_owned(),
     };
     let step = format!("at {:.3} s, {step}", origin.time.as_secs_f64());

@@ -19,7 +19,7 @@ type Servers<'a> = rules::Servers<'a, View>;
 type Verdict = Result<(), Broken>;
 
 /// The number of entries in all views of a run. Only tests with logs of many hundred entries reach it.
-const BUDGET: usize = 2_000_000;
+const BUDGET: usize = 1_000_000;
 
 /// Returns the rules for a cluster. A cause comes before its consequences.
 pub(crate) fn all(servers: usize) -> Rules<View, Memory> {
