@@ -24,7 +24,7 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
     let _ = writeln!(text, " in thread {}", failure.thread);
     let rules = chapter::lines(&outcome.finding.rules);
     let symptom = match outcome.finding.kind {
-        FailureKind::BrokenRule => Vec::from_iter(callers_of_step(outcome, failure)),
+        FailureKind::BrokenRule => Vec::new(),
         _ => symptom(outcome, failure),
     };
     let lines = (slips.of_machine.iter().flat_map(|slip| slip.lines()))
@@ -52,13 +52,6 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
         text.push_str("LAB_BACKTRACE=1 adds the calls of all threads\n");
     }
     text
-}
-
-/// Returns the calls that have led to a broken rule, unless the rule blames an earlier step.
-fn callers_of_step(outcome: &Outcome, failure: &Failure) -> Option<String> {
-    let is_now = u128::from(outcome.finding.breach.as_ref()?.nanos) == failure.time.as_nanos();
-    let callers = Some(&outcome.run.callers).filter(|callers| is_now && !callers.is_empty())?;
-    Some(format!("  calls   {}", callers.join(", from ")))
 }
 
 /// Returns the message of a failure, its explanations and its place.

@@ -104,7 +104,8 @@ fn finish(context: &Context, end: End) {
 impl State {
     /// Removes the checks that end.
     fn take(&mut self, id: usize, event: Event) -> Result<(), End> {
-        if matches!(event, Event::Thread(_, What::Unlock(lock)) if self.is_of_kit(lock)) {
+        if matches!(event, Event::Thread(_, What::Unlock(at) | What::Save(at)) if self.is_of_kit(at))
+        {
             return Ok(());
         }
         let mut results = self.watches.iter_mut().map(|watch| watch.take(id, event)).enumerate();
@@ -140,7 +141,8 @@ fn judge(context: &Context, rule: &'static str, broken: &Broken) {
         state.is_lenient
     });
     if is_lenient {
-        return context.warn(&lines.join("\n    "));
+        let place = origin.lock.map(|lock| format!(" (at {})", place(lock))).unwrap_or_default();
+        return context.warn(&format!("{}{place}", lines[0]));
     }
     let mut finding = Finding::new(FailureKind::BrokenRule).servers([origin.id]);
     finding.check = origin.lock.map(place);

@@ -195,6 +195,10 @@ fn outcome(
     }
     let (breach, breach_lines) = context.checks().breach().unzip();
     finding.breach = breach;
+    if let (Err(failure), FailureKind::BrokenRule) = (&mut run.result, finding.kind) {
+        // The place of the panic is in the tester.
+        failure.location.clone_from(&finding.check);
+    }
     let failed = run.result.is_err();
     if failed {
         run.notes.splice(..0, context.take_explanations());
