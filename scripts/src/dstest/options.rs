@@ -186,11 +186,11 @@ pub(crate) struct Options {
     #[arg(long, overrides_with = "dev")]
     release: bool,
 
-    /// Also run the tests that have #[ignore].
+    /// Also run the tests that have `#[ignore]`.
     #[arg(long, conflicts_with = "ignored")]
     include_ignored: bool,
 
-    /// Run only the tests that have #[ignore].
+    /// Run only the tests that have `#[ignore]`.
     #[arg(long)]
     ignored: bool,
 

@@ -8,8 +8,7 @@ use std::path::Path;
 use labrpc::ClientEnd;
 use mrapps::{App, Env};
 
-use crate::rpc::CoordinatorClient;
-use crate::rpc::ExampleArgs;
+use crate::rpc::{self, CoordinatorClient};
 
 /// Works until the job is done. `mrworker` calls this function. When the function
 /// returns, `mrworker` exits. In Go: `Worker`, with `mapf` and `reducef`.
@@ -30,7 +29,7 @@ pub fn work(end: ClientEnd, app: &dyn App, env: &dyn Env, folder: &Path) {
 
 /// Shows how to call the coordinator. In Go: `CallExample`.
 fn call_example(coordinator: &CoordinatorClient) {
-    match coordinator.example(&ExampleArgs { x: 99 }) {
+    match coordinator.example(&rpc::ExampleArgs { x: 99 }) {
         // This prints 100.
         Some(reply) => printing::error_line!("reply.y {}", reply.y),
         None => printing::error_line!("the coordinator does not reply"),

@@ -1,4 +1,4 @@
-//! Output for tools: a [line](record::line) per run, and the summary of a batch.
+//! Output for tools: a [`record::line`] per run, and the summary of a batch.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};

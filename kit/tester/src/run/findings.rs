@@ -8,7 +8,7 @@ use std::sync::Arc;
 use labrt::{Cause, Failure, Waiter};
 use record::{FailureKind, Finding};
 
-/// Makes a [`Finding`](crate::Finding) from a [kind](crate::FailureKind) and witnesses. Each
+/// Makes a [`Finding`] from a [kind](crate::FailureKind) and witnesses. Each
 /// witness has the name of a method of `Finding`, and is only borrowed.
 ///
 /// ```
