@@ -52,7 +52,9 @@ const isHeartbeat = ({ entries, request }) =>
 /** Returns the name of a thread. Threads without a name share a lane. */
 const threadName = (thread) => data.threads[thread] || "other threads";
 
-const knowsRoles = events.some((event) => event.kind === "role");
+/** The views end early if they cost too much, or after a broken rule. */
+const lastView = recorded.findLast((event) => OWN_EVENTS[event.kind])?.t ?? -1;
+const knowsRoles = (t) => hasOwnEvents || t <= lastView;
 
 /**
  * Guesses the roles of servers from a message, for a Raft without events or a view: a
@@ -61,7 +63,7 @@ const knowsRoles = events.some((event) => event.kind === "role");
 function guessRoles({ from, target, method, request }, t, isDelivered) {
   const role = /vote/i.test(method) ? "candidate" : /append|heartbeat|snapshot/i.test(method) ? "leader" : null;
   const term = Number(/"term":(\d+)/i.exec(request)?.[1] ?? 0);
-  if (knowsRoles || !role || !term || from.kind !== "server") return;
+  if (knowsRoles(t) || !role || !term || from.kind !== "server") return;
   const lane = isDelivered ? target : from;
   const last = lane.spans.at(-1);
   if (last && last.to === undefined) {
