@@ -50,7 +50,7 @@ impl Transport for SimulatedEnd {
         // A call after `cleanup` ends its thread. If no handle to the network
         // is left, do the same.
         let Some(network) = self.network.upgrade() else { thread::shut_down() };
-        let bytes = argument.len();
+        let bytes = argument.size();
         let accepted = match network.accept(self.id, bytes) {
             Ok(accepted) => accepted,
             Err(Closed { returns: false }) => thread::shut_down(),
@@ -112,7 +112,7 @@ impl Call<'_> {
         let (end, call, to) = (self.route.end, self.number, Some(self.route.id));
         if self.plan.request.lost {
             pause(self.plan.request.delay, self.deadline);
-            trace::event(events::DropRequest { end, call, bytes: argument.len(), to });
+            trace::event(events::DropRequest { end, call, bytes: argument.size(), to });
             log::debug!(target: "DROP", "{} gets no reply to {self}: request lost", caller());
             return Ok(None);
         }
@@ -122,11 +122,11 @@ impl Call<'_> {
         match self.wait_for(&outcome) {
             CallOutcome::Reply(reply) => {
                 let reply = reply?;
-                self.network.count_reply(reply.len());
+                self.network.count_reply(reply.size());
                 if let Some((request, content)) = request.zip(reply.content()) {
                     heard::note(format!("the reply {content} of {} to {request}", self.callee()));
                 }
-                trace::event(events::Reply { end, call, bytes: reply.len(), to });
+                trace::event(events::Reply { end, call, bytes: reply.size(), to });
                 log::trace!(target: "TRCE", "{} gets the reply to {self}", caller());
                 Ok(Some(reply))
             }
@@ -167,7 +167,7 @@ impl Call<'_> {
             if let Some(None) = turn {
                 return done.send_after(Duration::ZERO, CallOutcome::Dead);
             }
-            trace::event(events::Deliver { to: route.id, call, bytes: argument.len() });
+            trace::event(events::Deliver { to: route.id, call, bytes: argument.size() });
             route.server.count_request();
             heard.into_iter().for_each(heard::note);
             let reply = handler(argument).transpose();
@@ -184,7 +184,7 @@ impl Call<'_> {
             }
             match reply {
                 Ok(reply) if back.lost => {
-                    done.send_after(Duration::ZERO, CallOutcome::Lost(reply.len()));
+                    done.send_after(Duration::ZERO, CallOutcome::Lost(reply.size()));
                 }
                 // From here the reply is on the wire. It arrives even if the
                 // server, the end or the network goes away.

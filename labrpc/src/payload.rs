@@ -61,7 +61,7 @@ impl Payload {
     }
 
     /// Returns the number of payload bytes, as the network counts them.
-    pub(crate) fn len(&self) -> u64 {
+    pub fn size(&self) -> u64 {
         self.bytes.len() as u64
     }
 }

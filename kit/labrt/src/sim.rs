@@ -187,7 +187,7 @@ impl Sim {
             self.yield_now(operation);
         }
         if has_stalls && operation.may_stall() {
-            self.stall(Location::caller());
+            self.stall(operation, Location::caller());
         }
     }
 

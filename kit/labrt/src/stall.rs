@@ -39,6 +39,13 @@ pub struct Stop {
     /// Equal for all threads of a [`Process`](crate::thread::Process). The value itself
     /// differs from run to run.
     pub process: usize,
+    /// The number of the thread, as in the trace.
+    pub thread: u32,
+    /// Whether the thread is about to lock.
+    pub is_lock: bool,
+    /// Whether the thread has waited since its previous stop, other than for a lock or a
+    /// condition variable.
+    pub has_waited: bool,
 }
 
 /// Returns how long a thread stalls. It may draw random numbers, but must not wait or lock.
@@ -48,6 +55,13 @@ pub type Decide = Arc<dyn Fn(&Stop) -> Duration + Send + Sync>;
 pub fn set(decide: Option<Decide>) {
     if let Some(sim) = sim::current() {
         sim.set_stalls(decide);
+    }
+}
+
+/// Ends the stall of one [thread](Stop::thread), if it is in progress.
+pub fn release_thread(thread: u32) {
+    if let Some(sim) = sim::current() {
+        sim.release_stall_of(thread);
     }
 }
 

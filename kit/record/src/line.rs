@@ -63,6 +63,10 @@ pub struct Line {
     /// The faults and situations that the run has looked for, and whether each has happened.
     #[serde(default, skip_serializing_if = "Coverage::is_empty")]
     pub coverage: Coverage<bool>,
+    /// If this is the run of a sweep with one or two faults: these faults, as a value of
+    /// `LAB_EDITS`. With it, the seed makes only this run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub edits: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     key: Option<String>,
 }

@@ -3,8 +3,8 @@
 //! A test creates its [`Faults`] before its network. Then every server runs on a [`Machine`],
 //! and every client end is a faulty link. Machines, links and threads obey the list of active
 //! [`Fault`]s, so the faults work with any code, whatever messages it sends. A [`Walk`] puts
-//! random faults on this list, and a scene puts chosen ones there. The course's tests create no
-//! `Faults`, so they have only the course's faults.
+//! random faults on this list, and a scene puts chosen ones there. A [`sweep`] tries one fault
+//! after the other. The course's tests create no `Faults`, so they have only the course's faults.
 //!
 //! ```
 //! use labrt::time::Duration;
@@ -35,6 +35,7 @@
 //! | `machine` | what faults do to saves, and crashes |
 //! | `threads` | what faults do to threads: stalls and pauses |
 //! | `walk` | chooses faults, restarts servers and heals |
+//! | [`sweep`] | repeats a short scene with each single fault |
 //! | `situations` | what a walk observes, for `dstest --coverage` |
 //! | `twins` | a scene with two leaders whose counters are equal |
 //! | `late`, `save_alarm` | repeated requests and a signal at a save, for scenes |
@@ -52,6 +53,7 @@ mod link;
 mod machine;
 mod save_alarm;
 mod situations;
+pub mod sweep;
 #[cfg(test)]
 mod tests;
 mod threads;
@@ -94,6 +96,8 @@ struct State {
     machines: Shared<BTreeMap<usize, Arc<Machine>>>,
     held: Held,
     threads: threads::Threads,
+    /// The scene of a sweep, while it runs.
+    scene: Shared<Option<sweep::Playing>>,
     /// The number of links so far.
     links: AtomicU64,
     /// The number of the lab's moves so far.

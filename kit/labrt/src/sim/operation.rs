@@ -66,6 +66,12 @@ impl ThreadOperation {
         self.kind().name()
     }
 
+    /// Whether the thread holds a lock after this operation.
+    pub(crate) fn takes_lock(self) -> bool {
+        use ThreadOperation::{Lock, Read, TryLockFor, Wait, Write};
+        matches!(self, Lock | TryLockFor | Read | Write | Wait)
+    }
+
     /// Whether a test may [stall](crate::stall) the thread before this operation.
     pub(crate) fn may_stall(self) -> bool {
         self.may_preempt()

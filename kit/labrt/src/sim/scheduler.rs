@@ -348,6 +348,7 @@ impl Scheduler {
         thread.operation = operation;
         thread.site = site;
         thread.blocked_since = self.now;
+        thread.has_waited |= !operation.takes_lock();
         // Set no timer for a wait that never times out: while a timer is set,
         // the scheduler does not report a deadlock.
         let deadline = deadline.filter(|&deadline| deadline != u64::MAX);

@@ -83,6 +83,8 @@ pub(crate) struct Thread {
     pub(crate) deadline: Option<u64>,
     /// The time at which the latest wait began, in virtual nanoseconds.
     pub(crate) blocked_since: u64,
+    /// See [`Stop::has_waited`](crate::stall::Stop::has_waited).
+    pub(crate) has_waited: bool,
     /// What this thread waits for: a lock, a receiver or the end of a thread.
     pub(crate) waits_for: Option<Awaited>,
     /// The remote call that this thread is in.
@@ -173,6 +175,7 @@ impl ThreadTable {
             waits_for: None,
             call: None,
             job: Some(job),
+            has_waited: false,
             stack_size: 0,
             unwinding: false,
             locals: Locals::new(),
@@ -213,6 +216,15 @@ impl ThreadTable {
     /// crashed processes, so that no report blames them for waiting.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Thread> {
         self.threads.iter().flatten().filter(|thread| !thread.has_crashed())
+    }
+
+    /// Returns the ticket of the thread with this number, if it is blocked in this operation.
+    pub(crate) fn ticket_of(&self, serial: u32, operation: ThreadOperation) -> Option<Ticket> {
+        self.threads.iter().enumerate().find_map(|(slot, thread)| {
+            let thread = thread.as_ref().filter(|thread| thread.serial == serial)?;
+            let waits = thread.state == ThreadState::Blocked && thread.operation == operation;
+            waits.then_some(Ticket { slot, wait: thread.wait })
+        })
     }
 
     /// Returns the thread that was spawned last, unless it has ended.

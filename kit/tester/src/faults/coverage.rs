@@ -35,6 +35,15 @@ impl Coverage {
     }
 }
 
+/// Adds what another run has covered.
+pub(crate) fn merge(covered: &mut Covered, other: &Covered) {
+    for (ours, theirs) in
+        [&mut covered.faults, &mut covered.situations].into_iter().zip(other.parts())
+    {
+        theirs.iter().for_each(|(name, &happened)| note(ours, name, happened));
+    }
+}
+
 /// Copies the name only once, because a run notes the same names very often.
 fn note(all: &mut BTreeMap<String, bool>, name: &str, happened: bool) {
     match all.get_mut(name) {

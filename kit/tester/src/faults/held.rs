@@ -9,6 +9,7 @@ use labrt::time::Duration;
 use super::Faults;
 use super::fault::{Fault, below, one_of};
 use super::kinds::Kind;
+use super::sweep::Injection;
 use crate::run::shared::Shared;
 
 /// The calls of one method on one link: the link's number, and the method.
@@ -23,6 +24,8 @@ pub(super) enum Trigger<'a> {
     Restart,
     /// See [`Faults::moved`].
     Move,
+    /// The scene of a sweep moves on.
+    Step,
     /// The caller calls the same method on the same link again: a candidate begins its next
     /// election, a proposer its next round, a client its next attempt.
     Call(u64, &'a str),
@@ -91,6 +94,21 @@ impl Held {
 }
 
 impl Faults {
+    /// Makes a message wait until its fault of a sweep ends. The result does the waiting, for at
+    /// most the time that it is given.
+    pub(super) fn hold_for(
+        &self,
+        fault: Injection,
+        stream: Stream,
+    ) -> impl FnOnce(Duration) + use<> {
+        let (release, released) = bounded(1);
+        // No number of steps ends a fault that lasts for a moment.
+        let left = if fault.steps == 0 { u64::MAX } else { fault.steps as u64 };
+        let held = Waiting { kind: fault.kind, stream, event: Some(Trigger::Step), left, release };
+        self.0.held.waiting.with(|waiting| waiting.push(held));
+        move |limit| _ = released.recv_timeout(limit.min(fault.limit()))
+    }
+
     /// Makes a message wait for a random trigger. The result does the waiting, for at most the
     /// time that it is given.
     pub(super) fn hold(&self, fault: &Fault, stream: Stream) -> impl FnOnce(Duration) + use<> {

@@ -9,7 +9,8 @@ use labrt::time::{self, Duration, Instant};
 use labrt::trace;
 
 use super::fault::{Fault, Hit, Withheld, below};
-use super::held::Trigger;
+use super::held::{Stream, Trigger};
+use super::sweep::{Injection, Point};
 use super::{Active, Faults, Kind, Machine};
 
 /// A call that reaches no server fails within this time, as on the course's network.
@@ -64,7 +65,9 @@ impl Transport for Link {
         let receiver = to.and_then(|id| self.faults.machine(id));
         let reply = end.call(method, argument.clone(), deadline)?;
         call.repeat(&argument);
-        if reply.is_some() && call.reply(receiver.as_deref()).is_none() {
+        if let Some(reply) = &reply
+            && call.reply(receiver.as_deref(), &argument, reply).is_none()
+        {
             trace::note(Withheld {}, String::new);
             return Ok(None);
         }
@@ -87,7 +90,7 @@ impl Call<'_> {
     /// Takes the request to its server. Returns the transport that delivers it.
     fn request(&self, argument: &Payload) -> Option<&dyn Transport> {
         self.pass_cuts(true)?;
-        let mut end = &*self.link.end;
+        let mut end = self.sweep_request(argument)?;
         for fault in self.faults() {
             match fault.kind {
                 Kind::LostRequests if fault.hits() => self.lose(fault.kind, fault.delay())?,
@@ -98,7 +101,7 @@ impl Call<'_> {
                 }
                 Kind::HeldRequests if self.may_hold(&fault) => {
                     self.hold(&fault)?;
-                    end = self.bypass.as_ref().map_or(end, |bypass| bypass);
+                    end = self.end_of_held();
                 }
                 Kind::Late | Kind::Doubled if fault.hits() => {
                     self.send_after(fault.any_delay(), fault.kind, argument);
@@ -122,7 +125,7 @@ impl Call<'_> {
                     self.send_after(fault.any_delay(), fault.kind, argument);
                 }
                 Kind::HeldCopies if self.may_hold(&fault) => {
-                    let wait = faults.hold(&fault, (self.link.number, self.method.to_string()));
+                    let wait = faults.hold(&fault, self.stream());
                     self.send_copies(fault.kind, argument, move |send| {
                         wait(fault.time);
                         send();
@@ -144,11 +147,12 @@ impl Call<'_> {
     }
 
     /// Takes the reply back to the caller.
-    fn reply(&self, receiver: Option<&Machine>) -> Option<()> {
+    fn reply(&self, receiver: Option<&Machine>, argument: &Payload, reply: &Payload) -> Option<()> {
         if receiver.is_some_and(Machine::has_failed) {
             return None;
         }
         self.pass_cuts(false)?;
+        self.sweep_reply(argument, reply)?;
         let crashes = |fault: Fault| fault.kind == Kind::CrashAfterReply && fault.hits();
         if let Some(receiver) = receiver.filter(|_| self.faults().any(crashes)) {
             self.link.faults.cover(Kind::CrashAfterReply);
@@ -163,6 +167,78 @@ impl Call<'_> {
             }
         }
         (!self.is_sender_down()).then_some(())
+    }
+
+    /// Lets a sweep hit the request. Returns the transport that delivers it.
+    fn sweep_request(&self, argument: &Payload) -> Option<&dyn Transport> {
+        let is_connected = self.link.wire.is_none() || self.bypass.is_some();
+        let fault = is_connected.then(|| self.pass(true, argument)).flatten();
+        let Some(fault @ Injection { kind, .. }) = fault else { return Some(&*self.link.end) };
+        match kind {
+            Kind::OneWay | Kind::Deaf => self.pass_cuts(true)?,
+            Kind::LostRequests => self.lose(kind, below(UNREACHABLE))?,
+            Kind::HeldRequests => return self.hold_for(fault).map(|()| self.end_of_held()),
+            Kind::Doubled => self.send_after(Duration::ZERO, kind, argument),
+            _ => {
+                match kind {
+                    Kind::Late => self.send_after_fault(fault, argument),
+                    _ => self.crash(kind, self.from),
+                }
+                self.wait(below(UNREACHABLE));
+                return None;
+            }
+        }
+        Some(&*self.link.end)
+    }
+
+    /// Lets a sweep hit the reply.
+    fn sweep_reply(&self, argument: &Payload, reply: &Payload) -> Option<()> {
+        let Some(fault @ Injection { kind, .. }) = self.pass(false, reply) else { return Some(()) };
+        match kind {
+            Kind::OneWay => self.pass_cuts(false)?,
+            Kind::LostReplies => self.lose(kind, below(UNREACHABLE))?,
+            Kind::HeldReplies => self.hold_for(fault)?,
+            Kind::HeldCopies => self.send_after_fault(fault, argument),
+            _ => self.crash(kind, self.to),
+        }
+        Some(())
+    }
+
+    /// Returns the fault that a sweep has for this request or reply.
+    fn pass(&self, is_request: bool, message: &Payload) -> Option<Injection> {
+        let (from, to) = if is_request { (self.from, self.to) } else { (self.to, self.from) };
+        let (method, bytes) = (self.method.as_str(), message.size());
+        self.link.faults.pass(Point::Message { is_request, method, bytes, from, to })
+    }
+
+    fn crash(&self, kind: Kind, server: Option<usize>) {
+        let faults = &self.link.faults;
+        let server = server.expect("a sweep crashes only servers");
+        faults.inject(kind.of(server), Duration::ZERO);
+        faults.machine(server).inspect(|machine| machine.fail());
+    }
+
+    fn hold_for(&self, fault: Injection) -> Option<()> {
+        self.note(fault.kind);
+        self.link.faults.hold_for(fault, self.stream())(self.left());
+        (!self.left().is_zero()).then_some(())
+    }
+
+    fn send_after_fault(&self, fault: Injection, argument: &Payload) {
+        let wait = self.link.faults.hold_for(fault, self.stream());
+        self.send_copies(fault.kind, argument, move |send| {
+            wait(Duration::MAX);
+            send();
+        });
+    }
+
+    /// Returns the transport of a request that has left its sender long ago.
+    fn end_of_held(&self) -> &dyn Transport {
+        self.bypass.as_ref().map_or(&*self.link.end, |bypass| bypass)
+    }
+
+    fn stream(&self) -> Stream {
+        (self.link.number, self.method.to_string())
     }
 
     /// Returns the active faults of this caller and this server.
@@ -226,7 +302,7 @@ impl Call<'_> {
 
     fn hold(&self, fault: &Fault) -> Option<()> {
         self.note(fault.kind);
-        let wait = self.link.faults.hold(fault, (self.link.number, self.method.to_string()));
+        let wait = self.link.faults.hold(fault, self.stream());
         wait(fault.time.min(self.left()));
         (!self.left().is_zero()).then_some(())
     }

@@ -13,6 +13,7 @@ use labrt::storage::{Change, Persister, SaveObserver};
 use labrt::time::Duration;
 
 use super::held::Trigger;
+use super::sweep::{Injection, Point};
 use super::{Faults, Kind};
 use crate::run::shared::Shared;
 
@@ -115,6 +116,11 @@ impl Machine {
                 None
             }
         });
+        if let Some(Injection { kind, .. }) = faults.pass(Point::Save(self.server)) {
+            // This only shows the fault in the trace: no later save must crash.
+            faults.inject(kind.of(self.server), Duration::ZERO);
+            crash = Some(kind == Kind::CrashAfterSave);
+        }
         for fault in faults.active().map(|active| active.fault) {
             match fault.kind {
                 _ if !fault.servers.has(Some(self.server)) => {}

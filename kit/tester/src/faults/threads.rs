@@ -7,6 +7,7 @@ use std::sync::Arc;
 use labrt::stall::{self, Stop};
 use labrt::time::{self, Duration};
 
+use super::sweep::Point;
 use super::{Active, Faults, Kind};
 use crate::processes;
 use crate::run::shared::Shared;
@@ -48,7 +49,8 @@ impl Threads {
 impl Faults {
     /// Lets the simulator ask about stalls, but only while a fault needs that.
     pub(super) fn watch_threads(&self) {
-        let is_needed = self.active().any(|active| active.fault.kind.is_of_threads());
+        let is_needed = self.active().any(|active| active.fault.kind.is_of_threads())
+            || self.0.scene.with(|scene| scene.is_some());
         let faults = self.clone();
         stall::set(is_needed.then(|| Arc::new(move |stop: &Stop| faults.stall(stop)) as _));
         let pauses = |active: Active, id| {
@@ -85,7 +87,8 @@ impl Faults {
             self.cover(fault.kind);
             Some(time)
         });
-        times.max().unwrap_or_default()
+        let of_sweep = self.pass(Point::Stop(stop)).map(|injection| injection.limit());
+        times.chain(of_sweep).max().unwrap_or_default()
     }
 
     /// Returns whether a pause includes this thread. Of the clients, it takes the first one

@@ -10,7 +10,7 @@ use labrt::time::{self, Duration};
 use super::fault::{below, one_of};
 use super::kinds::Scope;
 use super::situations::{Seen, View};
-use super::{Active, Class, Fault, Faults, Kind, Parties};
+use super::{Active, Class, Fault, Faults, Kind, Parties, sweep};
 use crate::cluster::Cluster;
 use crate::cluster::node::Node;
 use crate::faults::fault_log::{FAULTS, Incident, IncidentKind};
@@ -19,7 +19,7 @@ use crate::run::context::Context;
 use crate::run::options::RunOptions;
 
 /// The interval at which a walk looks at the servers.
-const LOOK: Duration = Duration::from_millis(10);
+pub(super) const LOOK: Duration = Duration::from_millis(10);
 
 /// A walk begins no round if less than this is left of the test's time. Slow servers need it
 /// for their last work.
@@ -248,6 +248,16 @@ impl<'a> Walk<'a> {
     /// Returns the id of a random server of a random cluster: a leader in half of the cases.
     pub fn victim(&self) -> usize {
         one_of(&Vec::from_iter(&self.groups)).victim()
+    }
+
+    /// Returns what a [`sweep`](Self::sweep) may do.
+    pub(super) fn scope_of_sweep(&self) -> sweep::Scope {
+        self.context.asks_more(RULE);
+        let groups = Vec::from_iter(self.groups.iter().map(|g| (g.ids.clone(), g.crashes)));
+        let servers: Parties = groups.iter().flat_map(|(ids, _)| ids.clone()).collect();
+        let parties = if groups.is_empty() { Parties::ALL } else { servers | Parties::CLIENTS };
+        let victims = parties & !self.spared;
+        sweep::Scope { context: self.context.clone(), kinds: self.allowed.clone(), victims, groups }
     }
 
     /// Cuts off one of these servers or their leader, and lets it return before the time is over.

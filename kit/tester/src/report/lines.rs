@@ -47,6 +47,7 @@ fn line_of(outcome: &Outcome) -> Line {
     line.peak_threads = stats.peak_threads;
     line.hash = format!("{:#018x}", stats.hash);
     line.coverage = outcome.covered.clone();
+    line.edits = outcome.trial.edits();
     line
 }
 

@@ -224,6 +224,18 @@ fn set_level(level: LevelFilter) {
     }
 }
 
+/// Runs `work` without the debug lines that would be written immediately. A test with such
+/// lines runs alone, so this affects no other test.
+pub(crate) fn muted<T>(options: &RunOptions, work: impl FnOnce() -> T) -> T {
+    if !streams(options) {
+        return work();
+    }
+    set_level(LevelFilter::Off);
+    let result = work();
+    set_level(usual_level(options));
+    result
+}
+
 /// Returns the lowest level of lines to show.
 fn level(options: &RunOptions) -> LevelFilter {
     match options.verbose {

@@ -8,6 +8,7 @@ use labrt::{Cause, Clock, Config, Failure, Observer, Run};
 use record::{FailureKind, Finding};
 
 use crate::faults::fault_log;
+use crate::faults::sweep::Trial;
 use crate::processes;
 use crate::report::output::TestLines;
 use crate::report::{logging, states};
@@ -27,6 +28,8 @@ pub(crate) struct Test {
     /// Whether the body starts processes or opens sockets itself.
     pub(crate) has_own_processes: bool,
     pub(crate) progress: Progress,
+    /// Which run of a sweep this is.
+    pub(crate) trial: Trial,
 }
 
 /// Reports a run that cannot end, for example because a thread is stuck. The
@@ -137,11 +140,12 @@ pub(crate) fn run_once(
 /// The code of a run inside the simulation: the test's body and the final
 /// actions.
 fn simulation(test: &Test, seed: u64, context: &Context) -> impl FnOnce() + Send + use<> {
-    let (context, Test { name, body, has_own_processes, progress }) =
+    let (context, Test { name, body, has_own_processes, progress, trial }) =
         (context.clone(), test.clone());
     move || {
         labrt::fork::set(&RunOptions::edits().forks);
         progress.follow(seed, &context);
+        context.trial().with(|of_run| *of_run = trial);
         context.begin();
         match processes::are_on() {
             true => processes::run(&name.path, has_own_processes, &context, &*body),
@@ -226,6 +230,7 @@ fn outcome(
         unknown,
         warnings: context.warnings(),
         covered: context.coverage().get(),
+        trial: context.trial().with(std::mem::take),
         replay_explains: failed && context.replay_explains(),
         taken: context.taken(),
         passed_line: context.passed_line(context.taken().unwrap_or(run.stats.lab_time)),

@@ -13,6 +13,7 @@ use record::{FailureKind, Finding, Rule};
 use crate::faults::Faults;
 use crate::faults::coverage::Coverage;
 use crate::faults::fault_log::{Incident, IncidentKind, nanos};
+use crate::faults::sweep::Trial;
 use crate::report::output::{Columns, TestLines, passed_line};
 use crate::rules::verdict::Checks;
 use crate::run::findings::raise;
@@ -90,6 +91,7 @@ struct RunState {
     on_leak: Shared<OnLeak>,
     faults: Shared<Option<Faults>>,
     coverage: Coverage,
+    trial: Shared<Trial>,
 }
 
 /// A handle on the running test. Clones refer to the same test.
@@ -287,6 +289,11 @@ impl Context {
     pub(crate) fn set_faults(&self, faults: Faults) {
         let earlier = self.0.faults.with(|slot| slot.replace(faults));
         assert!(earlier.is_none(), "a test creates its faults once");
+    }
+
+    /// What a sweep asks of this run, and what the run has found.
+    pub(crate) fn trial(&self) -> &Shared<Trial> {
+        &self.0.trial
     }
 
     /// Notes that the test has looked for a situation, and whether it has found it.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use labrt::{Clock, Failure};
 
+use crate::faults::sweep::{self, Trial};
 use crate::processes;
 use crate::report::lines::{self, Summary};
 use crate::report::output::{self, TestLines, When};
@@ -98,8 +99,13 @@ fn run<F: Fn(&Context) + Send + Sync + 'static>(
         printing::to_stderr("error: the test runs in real time, so it cannot be repeated\n");
         crate::run::early_exit::end_process(2);
     }
-    let test =
-        Test { name, body: Arc::new(body), has_own_processes, progress: Progress::default() };
+    let test = Test {
+        name,
+        body: Arc::new(body),
+        has_own_processes,
+        progress: Progress::default(),
+        trial: Trial::first(),
+    };
     logging::install(options);
     lines::open(options);
     bundle::prepare(options);
@@ -121,7 +127,7 @@ fn single(test: &Test, options: &RunOptions) -> Option<Failure> {
     let when = if immediately { When::Immediately } else { When::AtEnd };
     let lines = Arc::new(TestLines::new(when));
     lines.add(&format!("{} ...", test.name.title));
-    let outcome = attempt(test, options, &lines, when_stuck(test, &lines));
+    let outcome = run_seed(test, options, &lines);
     if outcome.failure().is_none() {
         lines.add(&outcome.passed_line);
         lines.flush();
@@ -139,7 +145,7 @@ fn batch(test: &Test, options: &RunOptions) -> Option<Failure> {
         let mut options = options.clone();
         options.config.seed = options.config.seed.wrapping_add(run);
         let lines = Arc::default();
-        let outcome = attempt(test, &options, &lines, when_stuck(test, &lines));
+        let outcome = run_seed(test, &options, &lines);
         summary.add(&outcome);
         report_outcome(test, &lines, &outcome);
         failure = outcome.run.result.err();
@@ -149,6 +155,32 @@ fn batch(test: &Test, options: &RunOptions) -> Option<Failure> {
     }
     between_lines::print(summary.line(&test.name));
     failure
+}
+
+/// Runs one seed. For a sweep these are many runs, and the outcome is that of the run that has
+/// failed, or else that of the first.
+fn run_seed(test: &Test, options: &RunOptions, lines: &Arc<TestLines>) -> Outcome {
+    let mut first = attempt(test, options, lines, when_stuck(test, lines));
+    if first.failure().is_some() {
+        return first;
+    }
+    let run = |trial| {
+        let faulty = Test { trial, ..test.clone() };
+        attempt(&faulty, options, &Arc::default(), when_stuck(test, lines))
+    };
+    match sweep::search(&mut first, |trial| logging::muted(options, || run(trial))) {
+        Ok(tried) => {
+            tried.inspect(|tried| lines.add(&format!("  {tried}")));
+            first
+        }
+        Err(failed) => {
+            if logging::streams(options) {
+                lines.add("  the run above passes; these are the lines of the run that fails:");
+                run(failed.trial.again());
+            }
+            *failed
+        }
+    }
 }
 
 /// Reports a run: adds a line to `LAB_REPORT`. If the run failed, also prints
@@ -172,7 +204,7 @@ fn report_outcome(test: &Test, lines: &TestLines, outcome: &Outcome) {
         crate::report::past_runs::add(outcome);
     }
     if outcome.failure().is_some() {
-        recording::keep(test, outcome);
+        recording::keep(&Test { trial: outcome.trial.again(), ..test.clone() }, outcome);
     }
 }
 

@@ -10,6 +10,7 @@ use labrt::thread::sleep;
 use labrt::time::{self, Duration};
 use labrt::{Cause, Variables};
 
+use crate::faults::sweep::Injection;
 use crate::run::amounts::Amount;
 use crate::run::context::Context;
 use crate::run::options::RunOptions;
@@ -32,6 +33,8 @@ pub(crate) struct Edits {
     pub(crate) forks: Vec<(Duration, u64)>,
     /// The numbers of the faults that a walk leaves out.
     pub(crate) skipped: Vec<u64>,
+    /// The faults in the scene of a sweep.
+    pub(crate) faults: Vec<Injection>,
     /// Whether an unreliable network only delays messages.
     pub(crate) is_lossless: bool,
     /// The largest numbers of servers, clients and operations.
@@ -73,6 +76,9 @@ impl Edits {
             match Vec::from_iter(edit.split(':'))[..] {
                 ["fork", at, seed] => edits.forks.push((time(at)?, seed.parse().ok()?)),
                 ["skip", fault] => edits.skipped.push(fault.parse().ok()?),
+                ["fault", point, kind, steps] => {
+                    edits.faults.push(Injection::parse(point, kind, steps)?);
+                }
                 ["lossless"] => edits.is_lossless = true,
                 ["servers", most] => _ = edits.limits.insert(Amount::Servers, most.parse().ok()?),
                 ["clients", most] => _ = edits.limits.insert(Amount::Clients, most.parse().ok()?),

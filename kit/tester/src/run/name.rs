@@ -58,11 +58,11 @@ impl TestName {
 
     /// Returns the command that runs only this test, with the variables of one
     /// run.
-    pub(crate) fn replay_line(&self, options: &RunOptions) -> String {
+    pub(crate) fn replay_line(&self, variables: &str) -> String {
         let program = std::env::current_exe().unwrap_or_default();
         let knows_package = std::env::var_os("CARGO_PKG_NAME").is_some();
         let command = self.command(&program, knows_package);
-        printing::Shell::HERE.line(options.replay_vars().split(' '), &command)
+        printing::Shell::HERE.line(variables.split(' '), &command)
     }
 
     /// Returns the command that explains a failure, if `lab explain` knows this test and run.
@@ -72,7 +72,8 @@ impl TestName {
             options.config.clock == Clock::Virtual && RunOptions::edits().text.is_empty();
         let (package, test, seed) = (&self.package, self.leaf(), options.config.seed);
         let command = format!("cargo lab explain {package}:{test} --seed {seed:#x}");
-        let variables = options.config.replay_vars();
+        let sweep = RunOptions::sweep_runs().map(|runs| format!(" LAB_SWEEP={runs}"));
+        let variables = options.config.replay_vars() + &sweep.unwrap_or_default();
         let others = variables.split(' ').filter(|variable| !variable.starts_with("LAB_SEED="));
         (is_of_lab && is_plain).then(|| printing::Shell::HERE.line(others, &command))
     }

@@ -14,7 +14,9 @@ lazy_static! {
         let has_processes = options.read_servers(variables, std::env::var_os("LAB_CLOCK"))?;
         let parse = |text: &str| ["0", "1"].iter().position(|value| *value == text);
         let has_views = variables.read("LAB_VIEWS", "0 or 1", parse)? != Some(0);
-        Ok(Options { public: options, edits, has_processes, has_views })
+        let sweep_runs =
+            variables.read("LAB_SWEEP", "a number of runs", |text| text.parse().ok())?;
+        Ok(Options { public: options, edits, has_processes, has_views, sweep_runs })
     });
 }
 
@@ -24,6 +26,7 @@ struct Options {
     edits: Edits,
     has_processes: bool,
     has_views: bool,
+    sweep_runs: Option<u64>,
 }
 
 /// How a test runs, and which reports it writes.
@@ -79,6 +82,11 @@ impl RunOptions {
         OPTIONS.has_views
     }
 
+    /// Returns the number of runs that replaces the budget of each sweep.
+    pub(crate) fn sweep_runs() -> Option<u64> {
+        OPTIONS.sweep_runs
+    }
+
     /// Reads `LAB_SERVERS`, and returns whether it asks for processes. These select the real
     /// clock. `clock` is the value of `LAB_CLOCK`.
     fn read_servers(
@@ -130,9 +138,15 @@ impl RunOptions {
     /// Returns the variables that replay one run: the variables of labrt, and
     /// those of the tester that change the run or its output.
     pub fn replay_vars(&self) -> String {
+        self.replay_vars_with(None)
+    }
+
+    /// Returns the variables that replay a run to which a sweep may have given faults.
+    pub(crate) fn replay_vars_with(&self, faults: Option<String>) -> String {
         let mut vars = self.config.replay_vars();
-        if !Self::edits().text.is_empty() {
-            vars.push_str(&format!(" LAB_EDITS={}", Self::edits().text));
+        let given = Some(Self::edits().text.clone()).filter(|text| !text.is_empty());
+        if let Some(edits) = given.or(faults) {
+            vars.push_str(&format!(" LAB_EDITS={edits}"));
         }
         if Self::has_processes() {
             vars.push_str(" LAB_SERVERS=processes");

@@ -4,6 +4,7 @@ use labrt::{Failure, Run};
 use record::Finding;
 
 use crate::faults::coverage::Covered;
+use crate::faults::sweep::Trial;
 use crate::run::name::TestName;
 use crate::run::options::RunOptions;
 
@@ -47,6 +48,8 @@ pub(crate) struct Outcome {
     pub(crate) warnings: u64,
     /// The faults and situations of the run.
     pub(crate) covered: Covered,
+    /// The faults and points of the run, if the test has a sweep.
+    pub(crate) trial: Trial,
     /// Whether a repeated run can explain the failure better.
     pub(crate) replay_explains: bool,
     /// The line that is printed if the run passed.
@@ -69,7 +72,7 @@ impl Outcome {
 
     /// The command that repeats this run.
     pub(crate) fn replay_line(&self) -> String {
-        self.test.replay_line(&self.options)
+        self.test.replay_line(&self.options.replay_vars_with(self.trial.edits()))
     }
 }
 
@@ -104,6 +107,7 @@ impl Outcome {
             unknown: 0,
             warnings: 0,
             covered: Covered::default(),
+            trial: Trial::default(),
             replay_explains: false,
             taken: None,
             passed_line: "  ... Passed".to_owned(),

@@ -17,3 +17,4 @@ mod outside;
 mod processes;
 mod releases;
 mod rules;
+mod sweeps;

@@ -46,10 +46,18 @@ impl Sim {
         self.wake_all_at(STALLED);
     }
 
+    /// See [`crate::stall::release_thread`].
+    pub(crate) fn release_stall_of(&self, serial: u32) {
+        let mut scheduler = self.scheduler.borrow_mut();
+        if let Some(ticket) = scheduler.threads.ticket_of(serial, ThreadOperation::Stall) {
+            scheduler.wake(ticket);
+        }
+    }
+
     /// Stalls the current thread at `site`, if the test wants that.
     #[cold]
-    pub(in crate::sim) fn stall(&self, site: CallSite) {
-        let Some((decide, stop)) = self.stop_at(site) else { return };
+    pub(in crate::sim) fn stall(&self, operation: ThreadOperation, site: CallSite) {
+        let Some((decide, stop)) = self.stop_at(operation, site) else { return };
         let nanos = nanos(decide(&stop));
         if nanos > 0 {
             self.record(Stalled::KIND, &Stalled { nanos }.numbers(), site);
@@ -65,12 +73,14 @@ impl Sim {
             return job;
         }
         Box::new(move || {
-            sim::current().expect("a simulated thread runs the job").stall(site);
+            sim::current()
+                .expect("a simulated thread runs the job")
+                .stall(ThreadOperation::Start, site);
             job();
         })
     }
 
-    fn stop_at(&self, site: CallSite) -> Option<(Decide, Stop)> {
+    fn stop_at(&self, operation: ThreadOperation, site: CallSite) -> Option<(Decide, Stop)> {
         let Scheduler { stalls, threads, current, phase, .. } = &mut *self.scheduler.borrow_mut();
         let thread = threads.find(*current)?;
         if *phase != Phase::Running || thread.serial == 0 {
@@ -80,6 +90,15 @@ impl Sim {
         let key = (site.line(), site.column(), site.file());
         let place = thread.call.is_none().then(|| *stalls.places.entry(key).or_insert(next));
         let process = thread.process.as_ref().map_or(0, |life| Arc::as_ptr(life).addr());
-        Some((decide, Stop { place, site, server: thread.server, process }))
+        let stop = Stop {
+            place,
+            site,
+            server: thread.server,
+            process,
+            thread: thread.serial,
+            is_lock: operation.takes_lock(),
+            has_waited: std::mem::take(&mut thread.has_waited),
+        };
+        Some((decide, stop))
     }
 }

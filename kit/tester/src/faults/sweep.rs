@@ -1,0 +1,132 @@
+//! Sweeps: one short scene, run again and again, each time with one other fault.
+//!
+//! A [`Walk`] finds a mistake if the right fault happens to meet the right moment. A sweep needs
+//! less luck. The tester runs the test once, and lists the *points* of its scene: each lock, send,
+//! start of a thread, request, reply and save. Then it runs the whole test again with the same
+//! seed for each point and each fault that fits there. So the points come from the code under
+//! test, and each run is equal to the first one up to its fault.
+//!
+//! ```
+//! use tester::faults::{Crashes, Faults, Walk};
+//! use tester::{Cluster, Net, ms};
+//! # struct Server;
+//! # impl Server { fn services(&self) -> Vec<labrpc::Service> { Vec::new() } }
+//! # tester::node! { struct MyNode(Server) without kill, is_leader; }
+//! # let start = |_| MyNode(std::sync::Arc::new(Server));
+//!
+//! tester::test("Test: each fault while a server is away", move |ctx| {
+//!     Faults::new(ctx);
+//!     let cluster = Cluster::new(ctx, 3, Net::Reliable, start);
+//!     Walk::new(ctx).over(&cluster, Crashes::Restart).sweep(200, |scene| {
+//!         cluster.disconnect(0);
+//!         // Start clients here, on threads of their own.
+//!         scene.run_until(ms(1000), || cluster.leader().is_some());
+//!         scene.reached("the others have a leader");
+//!         cluster.connect(0);
+//!         scene.run(ms(200));
+//!     });
+//!     // No fault is left, so the test may demand progress here.
+//! });
+//! ```
+//!
+//! # The faults
+//!
+//! | point | faults |
+//! |---|---|
+//! | a lock, a send, a start | the thread stalls |
+//! | a request | it is lost, held or doubled; the call fails but it arrives later; its link fails in one direction; its sender crashes |
+//! | a reply | it is lost or held; its request arrives again; its link fails in one direction; its sender crashes |
+//! | a save | the server crashes before it, or after it |
+//!
+//! The walk decides what is allowed, with [`over`](Walk::over), [`without`](Walk::without) and
+//! [`sparing`](Walk::sparing). A server that has crashed starts again at once, or stays dead if
+//! its cluster has [`Crashes::Minority`](super::Crashes::Minority). A fault that takes time has
+//! several runs: it ends after 20 ms, at each later [`Scene::reached`], and at the end of the
+//! scene. None lasts longer than five seconds.
+//!
+//! # Write a scene
+//!
+//! * A fault may keep any step from happening. So demand no progress inside the scene, and make
+//!   no call there that waits for the servers: give each client a thread.
+//! * Each run repeats the whole test, and costs about 1 ms for each virtual second of three
+//!   servers. Prefer [`Scene::run_until`] to a long wait, also before and after the scene.
+//! * Points inside a test's own code come last. Its first thread never stalls.
+//!
+//! # The budget
+//!
+//! If there are more faults than runs, the seed chooses among them. Each kind of fault, each place
+//! in the source and each method gets its turn, however rare it is. Stalls between two locks of a
+//! thread come most often, because no other fault has their effect. At least a fifth of the runs
+//! have two faults. The test prints what it has tried. `LAB_SWEEP` replaces the number of runs.
+//!
+//! The first run that fails is the failure of the test, and its replay command has its faults in
+//! `LAB_EDITS`. With this variable, and in real time, the test makes only one run.
+
+mod injection;
+mod order;
+mod points;
+mod search;
+
+use labrt::time::{self, Duration};
+
+pub(crate) use self::injection::Injection;
+pub(super) use self::points::{Playing, Point, Scope};
+pub(crate) use self::search::{Trial, search};
+use super::Walk;
+use super::walk::LOOK;
+
+/// How long the shortest faults last. Other messages overtake them, but no timer expires.
+const MOMENT: Duration = Duration::from_millis(20);
+
+/// The longest time of a fault. A stalled thread may hold a lock that the scene needs to go on.
+const LONGEST: Duration = Duration::from_secs(5);
+
+/// The scene of a [`sweep`](Walk::sweep), while it runs.
+pub struct Scene<'a> {
+    walk: &'a Walk<'a>,
+}
+
+impl Walk<'_> {
+    /// Plays a scene, [heals](Self::heal), and returns the result of `scene`. If the test passes,
+    /// the tester repeats it up to `runs` times, each time with one or two faults in the scene.
+    /// [The module](self) has an example.
+    ///
+    /// # Panics
+    ///
+    /// If the test has had a sweep before.
+    pub fn sweep<T>(&self, runs: u64, scene: impl FnOnce(&Scene<'_>) -> T) -> T {
+        self.faults().begin_scene(self.scope_of_sweep(), runs);
+        let result = scene(&Scene { walk: self });
+        self.faults().end_scene();
+        self.heal();
+        result
+    }
+}
+
+impl Scene<'_> {
+    /// Lets time pass. Servers that crash meanwhile start again.
+    pub fn run(&self, time: Duration) {
+        self.walk.run(time);
+    }
+
+    /// Lets time pass until a condition holds, but not longer than `limit`. Returns whether it
+    /// holds.
+    pub fn run_until(&self, limit: Duration, mut holds: impl FnMut() -> bool) -> bool {
+        let end = time::peek() + limit;
+        while !holds() {
+            if time::peek() >= end {
+                return false;
+            }
+            self.run(LOOK);
+        }
+        true
+    }
+
+    /// Says that the scene has moved on, as in `reached("another server leads")`. A fault may
+    /// end here, and has 10 ms to take effect. Call this whenever a late thread or message would
+    /// meet a new state. A report prints the text after "when".
+    pub fn reached(&self, state: &str) {
+        self.walk.faults().reach(state);
+        self.run(LOOK);
+    }
+}

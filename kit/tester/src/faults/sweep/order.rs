@@ -1,0 +1,160 @@
+//! The order in which a sweep tries its faults.
+//!
+//! Most points of a run are alike: the same timer takes the same lock a hundred times. In a random
+//! order, these would use up the budget. So the families of faults take turns, in each family its
+//! places, and at each place its circumstances.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use labrt::Generator;
+use labrt::stall::Stop;
+use labrt::time::{self, Duration};
+
+use super::{Injection, LONGEST, Point};
+use crate::faults::{Class, Kind};
+
+/// The families of faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Family {
+    /// A thread stalls between two locks, where it would not wait by itself.
+    Gap,
+    /// Any other stall is much like a late message or timer.
+    Stall,
+    Message,
+    Crash,
+    Cut,
+    /// A thread stalls in the code of the test.
+    OfTest,
+}
+
+impl Family {
+    /// Returns how long the family waits between two of its turns.
+    fn interval(self) -> usize {
+        match self {
+            Family::Gap => 2,
+            Family::Message => 4,
+            Family::Crash | Family::Stall => 8,
+            Family::Cut => 16,
+            Family::OfTest => 1 << 16,
+        }
+    }
+}
+
+/// A kind of fault at a point.
+#[derive(Clone, Copy, Debug)]
+struct Entry {
+    point: u64,
+    kind: Kind,
+    time: Duration,
+    /// How often the scene has moved on before.
+    step: usize,
+    family: Family,
+    /// A hash of the kind, and of the line or method.
+    place: u64,
+    /// A hash of the parties, and of the size of the message.
+    circumstances: u64,
+}
+
+/// The faults that a run could have.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Listing {
+    entries: Vec<Entry>,
+    /// The times at which the scene has moved on.
+    steps: Vec<Duration>,
+    /// The threads that have locked in the code under test, and have not sent or waited since.
+    have_locked: BTreeSet<u32>,
+}
+
+impl Listing {
+    /// Notes that the scene has moved on.
+    pub(super) fn step(&mut self, time: Duration) {
+        self.steps.push(time);
+    }
+
+    /// Adds the faults of a point.
+    pub(super) fn add(&mut self, number: u64, point: &Point, kinds: impl Iterator<Item = Kind>) {
+        let of_stall = if let Point::Stop(stop) = point { Some(self.follow(stop)) } else { None };
+        let (place, circumstances) = match *point {
+            Point::Stop(stop) => (hash(stop.place), hash(stop.server)),
+            Point::Message { method, bytes, from, to, .. } => {
+                (hash(method), hash((from, to, bytes)))
+            }
+            Point::Save(server) => (0, hash(server)),
+        };
+        for kind in kinds {
+            let family = of_stall.unwrap_or(match (kind, kind.class()) {
+                (_, Class::Restarts | Class::Deaths) => Family::Crash,
+                (Kind::OneWay | Kind::Deaf, _) => Family::Cut,
+                _ => Family::Message,
+            });
+            self.entries.push(Entry {
+                point: number,
+                kind,
+                time: time::peek(),
+                step: self.steps.len(),
+                family,
+                place: hash((place, kind as usize)),
+                circumstances,
+            });
+        }
+    }
+
+    /// Follows a thread to its next stop, and returns the family of a stall there.
+    fn follow(&mut self, stop: &Stop) -> Family {
+        if stop.has_waited {
+            self.have_locked.remove(&stop.thread);
+        }
+        let file = printing::with_slashes(stop.site.file());
+        if labrt::is_framework(&file) {
+            return Family::OfTest;
+        }
+        let is_of_test = file.split('/').any(|folder| folder == "tests");
+        let has_locked = self.have_locked.remove(&stop.thread);
+        if stop.is_lock && !is_of_test {
+            self.have_locked.insert(stop.thread);
+        }
+        match (is_of_test, has_locked && stop.is_lock) {
+            (true, _) => Family::OfTest,
+            (false, true) => Family::Gap,
+            (false, false) => Family::Stall,
+        }
+    }
+
+    /// Returns all faults, in the order in which they should be tried.
+    pub(super) fn ordered(&self, rng: &mut Generator) -> Vec<Injection> {
+        let mut all = Vec::new();
+        for entry in &self.entries {
+            let later = self.steps[entry.step..].iter();
+            let reachable = later.take_while(|&&time| time < entry.time + LONGEST).count();
+            // If the next step is too far away, the fault ends at its limit.
+            let most = if entry.kind.lasts() { reachable.max(1) } else { 0 };
+            all.extend((0..=most).map(|steps| (entry, steps)));
+        }
+        rng.shuffle(&mut all);
+        take_turns(&mut all, |&(e, steps)| ((e.place, e.circumstances, e.step, steps), 1));
+        take_turns(&mut all, |(entry, _)| ((entry.family, entry.place), 1));
+        take_turns(&mut all, |(entry, _)| (entry.family, entry.family.interval()));
+        let injection = |(e, steps): (&Entry, _)| Injection { point: e.point, kind: e.kind, steps };
+        all.into_iter().map(injection).collect()
+    }
+}
+
+/// Lets groups of items take turns, and keeps the order inside each group. `group` returns the
+/// group of an item, and the interval between the turns of this group.
+fn take_turns<T, G: Ord>(items: &mut Vec<T>, group: impl Fn(&T) -> (G, usize)) {
+    let mut turns = BTreeMap::new();
+    let mut with_turns = Vec::from_iter(items.drain(..).map(|item| {
+        let (group, interval) = group(&item);
+        let turn = turns.entry(group).and_modify(|turn| *turn += interval).or_insert(0);
+        (*turn, item)
+    }));
+    with_turns.sort_by_key(|(turn, _)| *turn);
+    items.extend(with_turns.into_iter().map(|(_, item)| item));
+}
+
+fn hash(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}

@@ -1,0 +1,144 @@
+//! The runs of a sweep: single faults first, then pairs.
+
+use labrt::{Clock, Generator};
+
+use super::Injection;
+use super::order::Listing;
+use crate::run::options::RunOptions;
+use crate::run::outcome::Outcome;
+
+/// One in this many runs is kept for pairs.
+const PAIRS: u64 = 5;
+
+/// A first fault gets at least this many second ones, because it costs a run to list them.
+const SECONDS: u64 = 8;
+
+/// What a sweep asks of one run, and what this run has found.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Trial {
+    /// The faults of the run, in the order of their points.
+    pub(super) faults: Vec<Injection>,
+    /// Whether the run lists the points after its last fault.
+    pub(super) lists: bool,
+    /// How many of the faults have found their point.
+    pub(super) injected: usize,
+    /// The budget that the test has asked for; `None` if it has no sweep.
+    pub(super) runs: Option<u64>,
+    pub(super) listing: Listing,
+}
+
+impl Trial {
+    /// Returns the first run of a seed. It has no faults, unless `LAB_EDITS` names some.
+    pub(crate) fn first() -> Self {
+        let edits = RunOptions::edits();
+        Trial { faults: edits.faults.clone(), lists: edits.text.is_empty(), ..Trial::default() }
+    }
+
+    /// Returns a run with the same faults.
+    pub(crate) fn again(&self) -> Self {
+        Trial { faults: self.faults.clone(), ..Trial::default() }
+    }
+
+    /// Returns the value of `LAB_EDITS` that gives a run these faults, if it has any.
+    pub(crate) fn edits(&self) -> Option<String> {
+        let edits = Vec::from_iter(self.faults.iter().map(Injection::to_string));
+        (!edits.is_empty()).then(|| edits.join(","))
+    }
+
+    fn has_all_faults(&self) -> bool {
+        self.injected == self.faults.len()
+    }
+}
+
+/// Goes on after the first run of a seed has passed. `run` makes one more run.
+///
+/// Adds the costs and the coverage of all runs to `first`. Returns the line that says what has
+/// been tried, if the test has a sweep.
+///
+/// # Errors
+///
+/// The outcome of the first run that fails.
+pub(crate) fn search(
+    first: &mut Outcome,
+    run: impl FnMut(Trial) -> Outcome,
+) -> Result<Option<String>, Box<Outcome>> {
+    if !first.trial.has_all_faults() {
+        return Ok(Some("this run has no point for a fault of LAB_EDITS".to_owned()));
+    }
+    let Some(runs) = first.trial.runs else { return Ok(None) };
+    if first.options.config.clock == Clock::Real {
+        return Ok(Some("one run without faults: a sweep needs the virtual clock".to_owned()));
+    }
+    if !first.trial.lists {
+        return Ok(Some("only the run of LAB_EDITS, and not the whole sweep".to_owned()));
+    }
+    let rng = Generator::from_seed(first.options.config.seed);
+    let left = RunOptions::sweep_runs().unwrap_or(runs);
+    Search { first, run, rng, left }.all().map(Some)
+}
+
+struct Search<'a, R> {
+    first: &'a mut Outcome,
+    run: R,
+    rng: Generator,
+    /// The rest of the budget.
+    left: u64,
+}
+
+impl<R: FnMut(Trial) -> Outcome> Search<'_, R> {
+    fn all(mut self) -> Result<String, Box<Outcome>> {
+        let singles = self.first.trial.listing.ordered(&mut self.rng);
+        let passed = self.try_each(&[], &singles, self.left - self.left / PAIRS)?;
+        let mut pairs = 0;
+        for (done, &single) in singles.iter().enumerate() {
+            if self.left < 2 {
+                break;
+            }
+            let seconds = self.try_one(vec![single], true)?.listing.ordered(&mut self.rng);
+            let share = self.left.div_ceil((singles.len() - done) as u64);
+            pairs += self.try_each(&[single], &seconds, share.max(SECONDS))?;
+        }
+        let all = singles.len() as u64;
+        let singles = match passed == all {
+            true => format!("all {}", grouped(all)),
+            false => format!("{} of {}", grouped(passed), grouped(all)),
+        };
+        Ok(format!("{singles} runs with one fault pass, and {} with two", grouped(pairs)))
+    }
+
+    /// Adds each of these faults to `before` in turn, for at most `most` runs. Returns how many
+    /// runs have had their faults: code that depends on more than its seed may miss a point.
+    fn try_each(
+        &mut self,
+        before: &[Injection],
+        faults: &[Injection],
+        most: u64,
+    ) -> Result<u64, Box<Outcome>> {
+        let mut passed = 0;
+        for (&fault, _) in faults.iter().zip(0..most.min(self.left)) {
+            let trial = self.try_one([before, &[fault]].concat(), false)?;
+            passed += u64::from(trial.has_all_faults());
+        }
+        Ok(passed)
+    }
+
+    fn try_one(&mut self, faults: Vec<Injection>, lists: bool) -> Result<Trial, Box<Outcome>> {
+        self.left -= 1;
+        let outcome = (self.run)(Trial { faults, lists, ..Trial::default() });
+        if outcome.failure().is_some() {
+            return Err(Box::new(outcome));
+        }
+        self.first.run.stats.cpu += outcome.run.stats.cpu;
+        self.first.unknown += outcome.unknown;
+        crate::faults::coverage::merge(&mut self.first.covered, &outcome.covered);
+        Ok(outcome.trial)
+    }
+}
+
+/// Writes a number as `1,842`.
+fn grouped(number: u64) -> String {
+    match number / 1000 {
+        0 => number.to_string(),
+        thousands => format!("{},{:03}", grouped(thousands), number % 1000),
+    }
+}

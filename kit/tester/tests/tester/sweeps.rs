@@ -1,0 +1,214 @@
+//! Sweeps find a mistake that needs one fault of any kind, or a pair, and report that one run.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+
+use labrpc::{ClientEnd, Service};
+use labrt::storage::Persister;
+use labrt::sync::Mutex;
+use labrt::thread::{go, on_behalf_of};
+use tester::faults::{Class, Crashes, Faults, Walk};
+use tester::{ChildOutput, ChildTest, Cluster, Context, Net, Node, Setup, ms};
+
+/// What has happened in the scene, in which S0 sends S1 a note, and later another one.
+#[derive(Default)]
+struct Seen {
+    /// Whether the scene has moved on, and S0 sends the second note.
+    has_moved: AtomicBool,
+    /// How often each note has arrived.
+    arrivals: [AtomicU64; 2],
+    /// How many notes S1 has begun to save.
+    saves: AtomicU64,
+    /// Which calls have got their replies.
+    replies: [AtomicBool; 2],
+    has_old_request: AtomicBool,
+    has_old_reply: AtomicBool,
+    /// Whether the scene has moved on between two locks of a handler.
+    has_old_check: AtomicBool,
+    /// How many notes S1 has found on its disk after a restart, plus one.
+    restored: AtomicU64,
+}
+
+struct Peer {
+    ends: Vec<ClientEnd>,
+    disk: Arc<Persister>,
+    seen: Arc<Seen>,
+}
+
+impl Peer {
+    fn new(setup: Setup, seen: Arc<Seen>) -> Self {
+        if setup.me == 1 && setup.incarnation > 1 {
+            seen.restored.store(setup.persister.raft_state_size() as u64 + 1, Relaxed);
+        }
+        Peer { ends: setup.ends, disk: setup.persister, seen }
+    }
+
+    fn send(&self, note: usize) {
+        let (end, seen) = (self.ends[1].clone(), Arc::clone(&self.seen));
+        go("sender", move || {
+            let has_moved = seen.has_moved.load(Relaxed);
+            if end.call::<_, ()>("Notes.Put", &note).is_some() {
+                seen.replies[note].store(true, Relaxed);
+                seen.has_old_reply.fetch_or(has_moved != seen.has_moved.load(Relaxed), Relaxed);
+            }
+        });
+    }
+}
+
+impl Node for Peer {
+    fn services(&self) -> Vec<Service> {
+        let (disk, seen, lock) = (Arc::clone(&self.disk), Arc::clone(&self.seen), Mutex::new(()));
+        vec![Service::new("Notes").method("Put", move |note: usize| {
+            seen.arrivals[note].fetch_add(1, Relaxed);
+            seen.has_old_request.fetch_or(note == 0 && seen.has_moved.load(Relaxed), Relaxed);
+            let has_moved = || (lock.lock(), seen.has_moved.load(Relaxed)).1;
+            seen.has_old_check.fetch_or(has_moved() != has_moved(), Relaxed);
+            let saves = seen.saves.fetch_add(1, Relaxed) + 1;
+            disk.save(vec![0; saves as usize], Vec::new());
+        })]
+    }
+
+    fn kill(&self) {}
+
+    fn is_leader(&self) -> bool {
+        false
+    }
+}
+
+/// Sweeps the scene. The variable `MISTAKE` says what the servers cannot bear.
+fn notes(ctx: &Context) {
+    let mistake = std::env::var("MISTAKE").unwrap_or_default();
+    Faults::new(ctx);
+    let seen = Arc::<Seen>::default();
+    let shared = Arc::clone(&seen);
+    let cluster = Cluster::new(ctx, 3, Net::Reliable, move |s| Peer::new(s, Arc::clone(&shared)));
+    let walk = match &*mistake {
+        "death" | "majority" => Walk::new(ctx).over(&cluster, Crashes::Minority),
+        "not allowed" => Walk::new(ctx).over(&cluster, Crashes::Never).without(Class::Losses),
+        _ => Walk::new(ctx).over(&cluster, Crashes::Restart),
+    };
+    let send = |note| cluster.node(0).map(|node| on_behalf_of(Some(0), || node.send(note)));
+    walk.sweep(2000, |scene| {
+        send(0);
+        scene.run(ms(50));
+        seen.has_moved.store(true, Relaxed);
+        scene.reached("the first note is old");
+        send(1);
+        scene.run(ms(50));
+    });
+    let arrivals = seen.arrivals.each_ref().map(|count| count.load(Relaxed));
+    let replies = seen.replies.each_ref().map(|reply| reply.load(Relaxed));
+    let restored = seen.restored.load(Relaxed);
+    let has_restart = cluster.status().incarnations != [1; 3];
+    let living = cluster.status().living_servers().len();
+    let is_wrong = match &*mistake {
+        "stall" => seen.has_old_check.load(Relaxed),
+        "lost request" => arrivals == [1, 0] && !has_restart,
+        "lost reply" => arrivals == [1, 1] && replies == [true, false] && !has_restart,
+        "held request" => {
+            seen.has_old_request.load(Relaxed)
+                && seen.has_old_reply.load(Relaxed)
+                && arrivals[0] == 1
+        }
+        "late request" => seen.has_old_request.load(Relaxed) && !replies[0],
+        "held copy" => seen.has_old_request.load(Relaxed) && arrivals[0] == 2,
+        "crash before a save" => restored == 1,
+        "crash after a save" => restored == 2 && !replies[0],
+        "crash after a reply" => restored == 3 && replies[1],
+        "crash of the sender" => has_restart && restored == 0,
+        "cut" => arrivals == [0, 0],
+        "death" => living < 3,
+        "pair" => arrivals == [2, 0],
+        "majority" => living < 2,
+        "not allowed" => has_restart || arrivals.contains(&0),
+        _ => false,
+    };
+    assert!(!is_wrong, "the servers are wrong");
+}
+
+/// Runs the sweep in a child process. Returns `None` in that process.
+macro_rules! run {
+    ($child:expr) => {
+        $child.run(|| tester::test("Test: notes", notes))
+    };
+}
+
+fn with(mistake: &str) -> ChildTest {
+    ChildTest::new().env("MISTAKE", mistake)
+}
+
+/// Returns the value of `LAB_EDITS` in the replay command.
+fn edits(failed: &ChildOutput) -> &str {
+    let (_, rest) = failed.stderr.split_once("LAB_EDITS=").expect("the command has edits");
+    rest.split([' ', '"', '\'']).find(|word| !word.is_empty()).unwrap()
+}
+
+#[test]
+fn one_fault_of_each_kind_is_found_and_named() {
+    for (mistake, words) in [
+        ("stall", &["a thread of S1 stalls before kit/tester/tests/tester/sweeps.rs:"][..]),
+        ("lost request", &["Notes.Put of S0 to S1 is lost", "from S0 to S1", "S0 cannot call S1"]),
+        ("lost reply", &["the reply of S1 to Notes.Put of S0 is lost", "from S1 to S0"]),
+        ("held request", &["the request Notes.Put of S0 to S1 is held\n"]),
+        ("late request", &["is held, and its call fails"]),
+        ("held copy", &["a copy of the request Notes.Put of S0 to S1 is held"]),
+        ("crash before a save", &["S1 crashes right before a save"]),
+        ("crash after a save", &["S1 crashes right after a save"]),
+        ("crash after a reply", &["S1 crashes right after the reply of S1 to Notes.Put of S0"]),
+        ("crash of the sender", &["S0 crashes right before the request Notes.Put"]),
+        ("cut", &["no message gets from S0 to S1", "S0 cannot call S1"]),
+        ("death", &["stops forever"]),
+    ] {
+        let Some(failed) = run!(with(mistake)) else { return };
+        failed.assert_caught(&[&["the servers are wrong"], &["the fault of the sweep"], words]);
+    }
+}
+
+#[test]
+fn a_pair_is_found_recorded_and_replayed() {
+    let folder = tempfile::tempdir().unwrap();
+    let report = folder.path().join("report");
+    let child = with("pair").env("LAB_REPORT", &report).env("LAB_BUNDLE", folder.path());
+    let Some(failed) = run!(child.env("LAB_CHECK", "1")) else { return };
+    failed.assert_contains(&["fault 1 of the sweep", "fault 2 of the sweep", "\nbundle "]);
+    assert!(!failed.stderr.contains("warning"), "{}", failed.stderr);
+
+    let replayed = run!(with("pair").env("LAB_REPORT", &report).env("LAB_EDITS", edits(&failed)));
+    replayed.unwrap().assert_caught(&[&["fault 2 of the sweep"]]);
+    let lines = Vec::from_iter(record::line::read(&report, None).into_iter().flatten());
+    let [found, again] = &lines[..] else { panic!("each process has one line: {lines:?}") };
+    assert_eq!(found.edits.as_deref(), Some(edits(&failed)));
+    assert_eq!(found.hash, again.hash);
+
+    let fixed = run!(with("").env("LAB_EDITS", edits(&failed))).unwrap();
+    fixed.assert_contains(&["only the run of LAB_EDITS", "Passed"]);
+    let changed = run!(with("").env("LAB_EDITS", "fault:999:stalls:0")).unwrap();
+    changed.assert_contains(&["no point for a fault of LAB_EDITS"]);
+}
+
+#[test]
+fn a_stall_ends_when_the_scene_moves_on() {
+    let Some(failed) = run!(with("stall")) else { return };
+    let step = ["when the first note is old", "when the scene is over"];
+    failed.assert_caught(&[&["the fault ends at "], &step]);
+}
+
+#[test]
+fn no_fault_breaks_the_rules_of_the_walk() {
+    for mistake in ["majority", "not allowed"] {
+        let Some(output) = run!(with(mistake)) else { return };
+        assert!(output.passed(), "{}", output.stderr);
+    }
+}
+
+#[test]
+fn the_output_says_what_has_been_tried() {
+    // A note has 10 faults that last: 3 stalls, 4 held messages and 3 cuts. These have three
+    // runs in the first note, and two in the second. Each note also has 7 faults that do not last.
+    let Some(whole) = run!(with("").env("LAB_SWEEP", "100")) else { return };
+    whole.assert_contains(&["  all 64 runs with one fault pass, and ", "with two\n  ... Passed"]);
+    let sample = run!(with("").env("LAB_SWEEP", "20")).unwrap();
+    sample.assert_contains(&["  16 of 64 runs with one fault pass, and "]);
+    let real = run!(with("cut").env("LAB_CLOCK", "real")).unwrap();
+    real.assert_contains(&["one run without faults: a sweep needs the virtual clock", "Passed"]);
+}
