@@ -203,12 +203,13 @@ fn no_fault_breaks_the_rules_of_the_walk() {
 
 #[test]
 fn the_output_says_what_has_been_tried() {
-    // A note has 10 faults that last: 3 stalls, 4 held messages and 3 cuts. These have three
-    // runs in the first note, and two in the second. Each note also has 7 faults that do not last.
+    // A note has 11 faults that last: stalls at a start, two locks and a save, 4 held messages and
+    // 3 cuts. These have three runs in the first note, and two in the second. Each note also has
+    // 7 faults that do not last.
     let Some(whole) = run!(with("").env("LAB_SWEEP", "100")) else { return };
-    whole.assert_contains(&["  all 64 runs with one fault pass, and ", "with two\n  ... Passed"]);
+    whole.assert_contains(&["  all 69 runs with one fault pass, and ", "with two\n  ... Passed"]);
     let sample = run!(with("").env("LAB_SWEEP", "20")).unwrap();
-    sample.assert_contains(&["  16 of 64 runs with one fault pass, and "]);
+    sample.assert_contains(&["  16 of 69 runs with one fault pass, and "]);
     let real = run!(with("cut").env("LAB_CLOCK", "real")).unwrap();
     real.assert_contains(&["one run without faults: a sweep needs the virtual clock", "Passed"]);
 }
