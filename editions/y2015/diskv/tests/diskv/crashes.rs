@@ -1,12 +1,14 @@
-//! A server crashes during any change of its disk, while clients append to a key.
+//! A server crashes during any change of its disk, or after any reply, while clients append to a
+//! key.
 
 use labrt::thread::sleep;
 use tester::Context;
+use tester::faults::{Crashes, Kind, Parties};
 use tester::kv::check_concurrent_appends;
 use tester::sharded::y2015::{SERVERS, ms};
 
 use crate::harness::{Harness, Loss, MakeServer, Servers, Storage, reference};
-use crate::lost_disks::element;
+use crate::lost_disks::{Appenders, element};
 
 /// The number of clients.
 const CLIENTS: usize = 4;
@@ -62,10 +64,42 @@ fn crash_point(ctx: &Context, make: MakeServer, storage: Storage) {
     }
 }
 
+/// Two proposers cannot reach each other, so the third server decides between them. It often
+/// crashes right after a reply, and its requests overtake each other. If it forgets a promise, it
+/// accepts the proposals of both.
+fn promises(ctx: &Context, make: MakeServer) {
+    let h = Harness::one_group(ctx, make, SERVERS, Storage::Memory);
+    let (client, cluster) = (h.client(), h.group(0));
+    let [left, right, voter] = [0, 1, 2].map(|i| cluster.cluster().server_id(i));
+    client.put("k", "");
+    let walk = h.service.walk(Crashes::Restart);
+    let from_clients = |servers: Parties| Kind::LostRequests.of(servers).against(Parties::CLIENTS);
+    walk.faults().set([
+        Kind::Bridge.of(left).against(right),
+        Kind::CrashAfterReply.of(voter).per_mille(500),
+        Kind::SlowRequests.of(voter).up_to(ms(100)),
+        // The clerks may all prefer the same server. These losses spread them over the proposers.
+        from_clients(voter.into()).up_to(ms(10)),
+        from_clients(Parties::from_iter([left, right])).per_mille(500).up_to(ms(10)),
+    ]);
+    let appenders = Appenders::start(&h, "k");
+    walk.run(ms(20_000));
+    walk.heal();
+    let counts = appenders.stop();
+    check_concurrent_appends(&client.get("k"), &counts);
+}
+
 tester::lab_test!(
     crash_point_X,
     rules = "diskv:1,2,3,11",
     "Test: a crash at any change of a disk",
     |ctx, make| crash_point(ctx, make, Storage::Memory),
+    reference()
+);
+tester::lab_test!(
+    promises_X,
+    rules = "diskv:1,12",
+    "Test: a voter restarts between two proposers",
+    promises,
     reference()
 );

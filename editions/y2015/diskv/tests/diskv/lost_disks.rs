@@ -57,13 +57,13 @@ pub(crate) fn one_lost_one_down(ctx: &Context, make: MakeServer, storage: Storag
 }
 
 /// Clients that append to one key until `stop` is called.
-struct Appenders {
+pub(crate) struct Appenders {
     stop: Arc<AtomicBool>,
     clients: Vec<Helper<usize>>,
 }
 
 impl Appenders {
-    fn start(h: &Harness, key: &str) -> Self {
+    pub(crate) fn start(h: &Harness, key: &str) -> Self {
         let (stop, key) = (Arc::new(AtomicBool::new(false)), key.to_owned());
         let stopped = Arc::clone(&stop);
         let clients = h.service.clerks().spawn_clients(5, move |number, client| {
@@ -80,7 +80,7 @@ impl Appenders {
     }
 
     /// Stops the clients, and returns how often each one has appended.
-    fn stop(self) -> Vec<usize> {
+    pub(crate) fn stop(self) -> Vec<usize> {
         self.stop.store(true, Ordering::Relaxed);
         self.clients.into_iter().map(Helper::join).collect()
     }

@@ -100,4 +100,4 @@ test5!(
     lost_disks::rejoin_mix_3
 );
 
-tester::parts![("5", 15), ("X", 12)];
+tester::parts![("5", 15), ("X", 13)];

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use mapreduce_library::{KeyValue, Master};
+use mapreduce_library::{KeyValue, Master, Parallelism};
 use tester::faults::{Class, Faults, Walk, one_of};
-use tester::wait_for;
+use tester::{wait_for, wait_for_ok};
 
 use crate::harness::{Harness, map};
 
@@ -74,6 +74,30 @@ fn slow_and_missing_workers_X() {
         }
         sleep(LONG + LONG);
         finish(&h, &master, 121);
+    });
+}
+
+/// Workers register one after the other, while the earlier ones are healthy and busy.
+#[test]
+fn new_workers_X() {
+    tester::test("Test: new workers join busy ones", |ctx| {
+        ctx.checks_rules("mapreduce-library:6,9");
+        let mut h = Harness::of(ctx, 100, 50, 3);
+        h.map = |file, contents| {
+            sleep(Duration::from_secs(1));
+            map(file, contents)
+        };
+        let master = h.distributed();
+        let parallelism = Arc::<Parallelism>::default();
+        for worker in 0..4 {
+            h.worker_with(worker, None, Some(Arc::clone(&parallelism)));
+            let what = format!("a task for the new worker {worker}");
+            wait_for_ok(&what, Duration::from_secs(5), || match parallelism.max() {
+                most if most > worker as u64 => Ok(()),
+                most => Err(format!("at most {most} of the workers were busy at the same time")),
+            });
+        }
+        finish(&h, &master, 4);
     });
 }
 

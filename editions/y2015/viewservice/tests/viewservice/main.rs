@@ -12,4 +12,4 @@ mod course;
 mod harness;
 mod random;
 
-tester::parts![("2A", 9), ("X", 2)];
+tester::parts![("2A", 9), ("X", 4)];

@@ -1,4 +1,4 @@
-//! Torture tests: servers restart and stop their pings at random.
+//! Torture tests: servers restart and stop their pings, at random and at chosen moments.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
@@ -117,10 +117,7 @@ fn check_changes(h: &Harness) {
     let (mut pair, others): (Vec<_>, Vec<_>) =
         h.servers.iter().partition(|server| server.name == h.primary());
     pair.push(others[0]);
-    rounds(LONG, || {
-        pair.iter().for_each(|server| drop(confirm(server)));
-        false
-    });
+    keep_alive(h, &pair);
     pair.sort_by_key(|server| server.name != h.primary());
     let (primary, backup) = (pair[0], pair[1]);
     h.check(primary, Some(backup), h.view().viewnum);
@@ -155,6 +152,55 @@ fn flapping(ctx: &Context, make: MakeServer) {
     }
 }
 
+/// Lets these servers ping for a long time, each with the number of the current view.
+fn keep_alive(h: &Harness, servers: &[&Pinger]) {
+    rounds(LONG, || {
+        servers.iter().for_each(|server| drop(server.ping(h.view().viewnum)));
+        false
+    });
+}
+
+/// An idle server dies, and then the backup or the primary does. The next view has no backup.
+fn dead_idle_server(ctx: &Context, make: MakeServer) {
+    let h = Harness::new(ctx, make);
+    let [a, b, idle] = &h.servers;
+    keep_alive(&h, &[a]);
+    for survivor in [a, b] {
+        keep_alive(&h, &[a, b]);
+        keep_alive(&h, &[a, b, idle]);
+        keep_alive(&h, &[a, b]);
+        let before = h.view().viewnum;
+        h.check(a, Some(b), before);
+        keep_alive(&h, &[survivor]);
+        // With a dead backup in between, the number would be higher.
+        h.check(survivor, None, before + 1);
+    }
+}
+
+/// The backup restarts so fast that it misses no ping. Only a new view tells the primary that it
+/// must send the data again.
+fn restarted_backup(ctx: &Context, make: MakeServer) {
+    let h = Harness::new(ctx, make);
+    let [primary, backup, _] = &h.servers;
+    keep_alive(&h, &[primary]);
+    keep_alive(&h, &[primary, backup]);
+    let before = h.view().viewnum;
+    h.check(primary, Some(backup), before);
+    let mut known = 0;
+    rounds(LONG, || {
+        known = backup.ping(known).viewnum;
+        primary.ping(h.view().viewnum);
+        false
+    });
+    let view = h.view();
+    ensure!(
+        view.viewnum > before,
+        Violation { index: before, found: view },
+        "view {before} stays, although its backup has restarted and has lost its data"
+    );
+    h.check(primary, Some(backup), view.viewnum);
+}
+
 tester::lab_test!(
     flapping_X,
     rules = "viewservice:5,8",
@@ -167,5 +213,19 @@ tester::lab_test!(
     rules = "viewservice:2,3,4,8,9",
     "Test: servers fail at random",
     random_servers,
+    reference()
+);
+tester::lab_test!(
+    dead_idle_server_X,
+    rules = "viewservice:5,8,9",
+    "Test: an idle server dies",
+    dead_idle_server,
+    reference()
+);
+tester::lab_test!(
+    restarted_backup_X,
+    rules = "viewservice:4,8",
+    "Test: the backup restarts",
+    restarted_backup,
     reference()
 );
