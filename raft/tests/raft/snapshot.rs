@@ -60,13 +60,7 @@ pub(crate) fn snap_common(ctx: &Context, make: MakeRaft, fault: Fault, net: Net,
         let present = if fault == Fault::None { servers } else { servers - 1 };
         h.one(random(), present, true);
 
-        if h.cluster().log_size() >= MAX_LOG_SIZE {
-            fail!(
-                TooCostly { found: h.cluster().log_size() },
-                "Log size too large: {} bytes",
-                h.cluster().log_size()
-            );
-        }
+        check_log_size(&h);
         match fault {
             Fault::None => continue,
             Fault::Disconnect => h.cluster().connect(victim),
@@ -75,6 +69,15 @@ pub(crate) fn snap_common(ctx: &Context, make: MakeRaft, fault: Fault, net: Net,
         // The leader may have to send a snapshot to the server that was away.
         h.one(random(), servers, true);
         leader = h.check_one_leader();
+    }
+}
+
+/// Fails if a server has not trimmed its log.
+#[track_caller]
+pub(crate) fn check_log_size(h: &Harness) {
+    let size = h.cluster().log_size();
+    if size >= MAX_LOG_SIZE {
+        fail!(TooCostly { found: size }, "Log size too large: {size} bytes");
     }
 }
 

@@ -52,6 +52,20 @@ tester::lab_test!(
     reference()
 );
 tester::lab_test!(
+    short_logs_X,
+    rules = "raft-2d:8",
+    "Test: logs stay short while a server is away",
+    sizes::short_logs,
+    reference()
+);
+tester::lab_test!(
+    deaf_leader_X,
+    rules = "raft-2a:4,14",
+    "Test: a replaced leader can call, but cannot be called",
+    scenes::deaf_leader,
+    reference()
+);
+tester::lab_test!(
     stable_leader_X,
     rules = "raft-2a:13,7",
     "Test: a leader stays if nothing fails",

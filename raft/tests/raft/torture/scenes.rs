@@ -50,6 +50,26 @@ pub(crate) fn stable_leader(ctx: &Context, make: MakeRaft) {
     }
 }
 
+/// A replaced leader can call its peers again, but they cannot call it. So only their replies tell
+/// it of the later term. If it went on leading, the clients of its service would wait forever.
+pub(crate) fn deaf_leader(ctx: &Context, make: MakeRaft) {
+    let stage = Stage::new(ctx, make, 3, Snapshots::Off);
+    let old = stage.h.check_one_leader();
+    stage.h.cluster().disconnect(old);
+    stage.h.one(random(), 2, true);
+    stage.faults.set([Kind::Deaf.of(old)]);
+    stage.h.cluster().connect(old);
+    stage.run(ms(5000));
+    // It lacks a committed entry, so it cannot have won another election.
+    if let Some((term, true)) = stage.h.state(old) {
+        fail!(
+            Violation { servers: [old], term },
+            "S{old} still leads term {term}, although the replies of its peers have a later term"
+        );
+    }
+    stage.heal();
+}
+
 /// A server without peers is a majority alone. It gets no reply that could make it the
 /// leader or commit an entry, so it must do both without a reply.
 pub(crate) fn one_server(ctx: &Context, make: MakeRaft) {

@@ -1,4 +1,4 @@
-//! Empty and large commands, large snapshots, and long backlogs.
+//! Empty and large commands, large snapshots, long backlogs, and the size of the logs.
 
 use labrt::time::Duration;
 use tester::faults::{Kind, one_of};
@@ -6,6 +6,7 @@ use tester::{Amount, Context, randstring, wait_for};
 
 use super::stage::Stage;
 use crate::harness::{MakeRaft, Proposal, Snapshots, ms, random};
+use crate::snapshot::check_log_size;
 
 /// How long a server may take to catch up. A leader may send few entries per heartbeat.
 const CATCH_UP: Duration = Duration::from_secs(60);
@@ -35,6 +36,18 @@ pub(crate) fn sizes(ctx: &Context, make: MakeRaft) {
         (0..6).for_each(|_| _ = stage.h.one(random(), 2, true));
         ctx.cover("a server needs a snapshot of a megabyte", snapshots == Snapshots::On);
     });
+}
+
+/// A server misses many snapshots. The others must not keep the entries for it.
+pub(crate) fn short_logs(ctx: &Context, make: MakeRaft) {
+    let stage = Stage::new(ctx, make, 3, Snapshots::On);
+    let away = stage.walk.victim();
+    stage.h.cluster().disconnect(away);
+    for _ in 0..Amount::Operations.up_to(150) {
+        stage.h.one(random(), 2, true);
+        check_log_size(&stage.h);
+    }
+    stage.heal();
 }
 
 /// One of three servers is away while `fill` submits commands. Then it returns, on a network that
