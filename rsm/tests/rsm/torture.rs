@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
+use tester::clients::ShortLogs;
 use tester::faults::Faults;
 use tester::kv::{Harness, random_walk};
-use tester::{Cluster, Context, Net};
+use tester::{Cluster, Context, Net, Node};
 
 use crate::referee::{Caller, Referee, WitnessNode};
+use crate::snapshots::MAX_RAFT_STATE;
 
 /// The number of rounds of faults. The walks are short, like the course's tests of this
 /// lab, so run them with many seeds. The key/value labs have longer walks.
@@ -18,6 +20,16 @@ fn walk(ctx: &Context, limits: &[Option<usize>]) {
     let referee = Arc::<Referee>::default();
     let make = move |setup, machine| WitnessNode::make(setup, limit, machine, Arc::clone(&referee));
     random_walk(ctx, ROUNDS, make, Caller::new);
+}
+
+/// Starts the servers of a scene.
+fn three_servers(ctx: &Context, limit: Option<usize>) -> Harness<Box<dyn Node>, Caller> {
+    let (faults, referee) = (Faults::new(ctx), Arc::<Referee>::default());
+    let cluster = Cluster::new(ctx, 3, Net::Reliable, move |setup| {
+        let machine = faults.booting().expect("the server has a machine");
+        WitnessNode::make(setup, limit, machine, Arc::clone(&referee))
+    });
+    Harness::new(cluster, Caller::new)
 }
 
 #[test]
@@ -40,11 +52,16 @@ fn walk_with_snapshots_X() {
 fn twins_X() {
     tester::test("Test: new clients of two leaders", |ctx| {
         ctx.checks_rules("rsm:3");
-        let (faults, referee) = (Faults::new(ctx), Arc::<Referee>::default());
-        let cluster = Cluster::new(ctx, 3, Net::Reliable, move |setup| {
-            let machine = faults.booting().expect("the server has a machine");
-            WitnessNode::make(setup, None, machine, Arc::clone(&referee))
-        });
-        Harness::new(cluster, Caller::new).check_twins();
+        three_servers(ctx, None).check_twins();
+    });
+}
+
+#[test]
+fn short_logs_X() {
+    tester::test("Test: logs stay short while faults last", |ctx| {
+        ctx.checks_rules("rsm:13");
+        let h = three_servers(ctx, Some(MAX_RAFT_STATE));
+        let logs = ShortLogs::new(h.cluster(), MAX_RAFT_STATE, || h.make_clerk(h.all()));
+        logs.check_with_a_server_down();
     });
 }

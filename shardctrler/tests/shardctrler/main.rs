@@ -30,4 +30,4 @@ mod refusals;
 mod stale;
 mod walk;
 
-tester::parts![("4A", 3), ("X", 4)];
+tester::parts![("4A", 3), ("X", 5)];

@@ -2,9 +2,11 @@
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
+use tester::clients::{Store, check_reads_at_old_leaders};
+use tester::faults::Faults;
 use tester::{Context, Net};
 
-use crate::harness::{Clerk, MakeServer, controller, groups, reference};
+use crate::harness::{Clerk, Gid, MakeServer, controller, groups, make_clerk, reference};
 use crate::history::{Client, check_history};
 use crate::model::Call;
 
@@ -42,10 +44,38 @@ fn deposed_leader(ctx: &Context, make: MakeServer) {
     check_history(ctx, &cluster, history);
 }
 
+/// A key is a gid, and its value is the name of the group's only server.
+impl Store for Clerk {
+    fn create(&self, key: &str, value: &str) {
+        self.join(&groups([(gid(key), &[value])]));
+    }
+
+    fn fetch(&self, key: &str) -> Option<String> {
+        self.query(None).groups.remove(&gid(key))?.pop()
+    }
+}
+
+fn gid(key: &str) -> Gid {
+    key.parse().expect("the scene's keys are numbers")
+}
+
+fn stale_reads(ctx: &Context, make: MakeServer) {
+    Faults::new(ctx);
+    let cluster = controller(ctx, make, Net::Reliable);
+    check_reads_at_old_leaders(&cluster, || make_clerk(&cluster));
+}
+
 tester::lab_test!(
     deposed_leader_X,
     rules = "shardctrler:9",
     "Test: a deposed leader talks to a client",
     deposed_leader,
+    reference()
+);
+tester::lab_test!(
+    stale_reads_X,
+    rules = "shardctrler:9",
+    "Test: queries at leaders that have been replaced",
+    stale_reads,
     reference()
 );

@@ -29,6 +29,7 @@ mod exact;
 mod groups;
 mod handover;
 mod harness;
+mod logs;
 mod moves;
 #[cfg(feature = "fixtures")]
 mod progress;
@@ -38,4 +39,4 @@ mod throughput;
 mod unreliable;
 mod walk;
 
-tester::parts![("4B", 14), ("X", 14)];
+tester::parts![("4B", 14), ("X", 16)];

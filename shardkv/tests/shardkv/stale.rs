@@ -3,7 +3,8 @@
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardkv::Clerk;
-use tester::faults::twins;
+use tester::clients::check_reads_at_old_leaders;
+use tester::faults::{Faults, twins};
 use tester::{Amount, Context, Net, SaveAlarm, wait_for};
 
 use crate::harness::{Harness, KEYS, MakeServer, ms, reference, servers, shard_of};
@@ -104,6 +105,13 @@ fn two_leaders(ctx: &Context, make: MakeServer) {
     }
 }
 
+fn stale_reads(ctx: &Context, make: MakeServer) {
+    Faults::new(ctx);
+    let h = Harness::with(ctx, make, Net::Reliable, None, 1);
+    h.ctrler().join(&[0]);
+    check_reads_at_old_leaders(h.group(0), || h.ctrler().make_clerk());
+}
+
 tester::lab_test!(
     twins_X,
     rules = "shardkv:6 kvraft:4",
@@ -123,5 +131,12 @@ tester::lab_test!(
     rules = "shardkv:1 kvraft:7",
     "Test: a deposed leader talks to clients",
     deposed_leader,
+    reference()
+);
+tester::lab_test!(
+    stale_reads_X,
+    rules = "shardkv:22",
+    "Test: reads at leaders that have been replaced",
+    stale_reads,
     reference()
 );

@@ -26,6 +26,7 @@ mod disorder;
 mod harness;
 mod refusals;
 mod repeated;
+mod replicas;
 mod search;
 #[cfg(feature = "fixtures")]
 mod state;
@@ -33,4 +34,4 @@ mod state;
 mod throughput;
 mod walk;
 
-tester::parts![("T", 12), ("X", 14)];
+tester::parts![("T", 12), ("X", 16)];

@@ -1,6 +1,7 @@
 //! Torture tests: hard tests beyond the course's, for any implementation.
 
-use tester::faults::Crashes;
+use tester::clients::{ShortLogs, check_reads_at_old_leaders};
+use tester::faults::{Crashes, Faults};
 use tester::versioned::{check_unusual_arguments, random_walk};
 use tester::{Amount, Context, Net};
 
@@ -13,6 +14,20 @@ const ROUNDS: usize = 16;
 fn walk(ctx: &Context, make: MakeServer, limits: &[Option<usize>]) {
     let limit = limits[labrt::rng().below(limits.len() as u64) as usize];
     random_walk(ctx, ROUNDS, move |setup, _| make.make(setup, limit), clerk);
+}
+
+fn short_logs(ctx: &Context, make: MakeServer) {
+    const MAX_RAFT_STATE: usize = 1000;
+    Faults::new(ctx);
+    let h = harness(ctx, make, 3, Net::Reliable, Some(MAX_RAFT_STATE));
+    ShortLogs::new(h.cluster(), MAX_RAFT_STATE, || h.make_clerk(h.all()))
+        .check_with_a_server_down();
+}
+
+fn stale_reads(ctx: &Context, make: MakeServer) {
+    Faults::new(ctx);
+    let h = harness(ctx, make, 3, Net::Reliable, None);
+    check_reads_at_old_leaders(h.cluster(), || h.make_clerk(h.all()));
 }
 
 tester::lab_test!(
@@ -54,5 +69,19 @@ tester::lab_test!(
     rules = "kvraft1:1 rsm:3",
     "Test: new clients of two leaders",
     |ctx, make| harness(ctx, make, 3, Net::Reliable, None).check_twins(),
+    reference()
+);
+tester::lab_test!(
+    short_logs_X,
+    rules = "kvraft1:13",
+    "Test: logs stay short while faults last",
+    short_logs,
+    reference()
+);
+tester::lab_test!(
+    stale_reads_X,
+    rules = "kvraft1:14",
+    "Test: reads at leaders that have been replaced",
+    stale_reads,
     reference()
 );

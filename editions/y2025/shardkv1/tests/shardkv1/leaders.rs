@@ -2,6 +2,8 @@
 
 use labrt::thread::sleep;
 use shardkv1::shardcfg::GID_1;
+use tester::clients::check_reads_at_old_leaders;
+use tester::faults::Faults;
 use tester::{Context, Net, SaveAlarm};
 
 use crate::harness::{Harness, Load, MakeServer, ms, reference};
@@ -28,10 +30,23 @@ fn deposed_leaders(ctx: &Context, make: MakeServer) {
     load.stop();
 }
 
+fn stale_reads(ctx: &Context, make: MakeServer) {
+    Faults::new(ctx);
+    let h = Harness::with_group_1(ctx, make, Net::Reliable, None);
+    check_reads_at_old_leaders(&h.group(GID_1), || h.clerks().make_clerk([0]));
+}
+
 tester::lab_test!(
     deposed_leaders_X,
     rules = "shardkv1:9 kvraft1:4",
     "Test: leaders are cut off from their group",
     deposed_leaders,
+    reference()
+);
+tester::lab_test!(
+    stale_reads_X,
+    rules = "shardkv1:17",
+    "Test: reads at leaders that have been replaced",
+    stale_reads,
     reference()
 );

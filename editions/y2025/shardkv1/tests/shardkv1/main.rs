@@ -25,10 +25,11 @@ mod configs;
 mod controllers;
 mod harness;
 mod leaders;
+mod logs;
 mod progress;
 #[cfg(feature = "fixtures")]
 mod refusals;
 mod stops;
 mod walk;
 
-tester::parts![("5A", 15), ("5B", 2), ("5C", 7), ("X", 8)];
+tester::parts![("5A", 15), ("5B", 2), ("5C", 7), ("X", 10)];

@@ -1,0 +1,135 @@
+//! The size of the logs while a fault lasts.
+//!
+//! A random walk cannot limit this size: a leader without a majority, or a server whose applier
+//! stalls, must keep all its entries. So these scenes have only faults that let a group commit.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+use labrt::thread::sleep;
+use labrt::time::{Duration, Instant};
+
+use super::bulk::Store;
+use crate::faults::{Kind, Parties};
+use crate::{Amount, Cluster, Helper, Node, ensure, ms, randstring};
+
+/// How many times longer than `max_raft_state` a log may be, as in the course.
+const FACTOR: usize = 8;
+
+/// How long a server may take to notice that its log is too long.
+const TRIM: Duration = Duration::from_secs(2);
+
+/// The number of clients.
+const CLIENTS: usize = 10;
+
+/// How many calls a client makes in a row.
+const CALLS: usize = 30;
+
+/// The length of keys and values.
+const TEXT: usize = 20;
+
+/// How long clients repeat their requests.
+const RETRIES: Duration = Duration::from_secs(5);
+
+/// Checks that all servers of a group keep their logs short. The calls are enough to show this
+/// for a `max_raft_state` of up to 1000 bytes.
+pub struct ShortLogs<'a, N: Node, S> {
+    group: &'a Cluster<N>,
+    max_raft_state: usize,
+    clients: Vec<Arc<S>>,
+}
+
+impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
+    /// Prepares the checks of a group. `client` makes a client of the service.
+    pub fn new(group: &'a Cluster<N>, max_raft_state: usize, client: impl Fn() -> S) -> Self {
+        let clients = (0..Amount::Clients.up_to(CLIENTS)).map(|_| Arc::new(client())).collect();
+        ShortLogs { group, max_raft_state, clients }
+    }
+
+    /// While one server is down, fills the logs with one kind of command after the other: writes,
+    /// reads, and repeated writes. The group must serve all keys.
+    ///
+    /// # Panics
+    ///
+    /// If a log stays too long, or if the test has created no [`Faults`](crate::faults::Faults).
+    #[track_caller]
+    pub fn check_with_a_server_down(&self) {
+        Amount::Servers.need(3);
+        let group = self.group;
+        let faults = group.context().faults().expect("the test has called Faults::new");
+        write(&*self.clients[0]);
+        let down = labrt::rng().below(group.n() as u64) as usize;
+        group.crash(down);
+
+        self.start(write).into_iter().for_each(Helper::join);
+        self.check("after writes, while a server is down");
+        self.start(read).into_iter().for_each(Helper::join);
+        self.check("after reads, while a server is down");
+
+        let servers = Parties::from_iter((0..group.n()).map(|i| group.server_id(i)));
+        faults.set([Kind::LostReplies.of(servers).against(Parties::CLIENTS).up_to(ms(10))]);
+        self.check_while_clients_retry("while all replies to clients get lost", || faults.calm());
+        group.restart(down);
+    }
+
+    /// Lets clients write while a fault makes them repeat their requests. `when` describes this
+    /// fault, and `repair` ends it.
+    ///
+    /// # Panics
+    ///
+    /// If a log stays too long.
+    #[track_caller]
+    pub fn check_while_clients_retry(&self, when: &str, repair: impl FnOnce()) {
+        let is_over = Arc::new(AtomicBool::new(false));
+        let has_ended = Arc::clone(&is_over);
+        // The fault may concern only some keys, so a client writes until it meets one of them.
+        let clients = self.start(move |client| {
+            if !has_ended.load(Relaxed) {
+                write(client);
+            }
+        });
+        sleep(RETRIES);
+        self.check(when);
+        is_over.store(true, Relaxed);
+        repair();
+        clients.into_iter().for_each(Helper::join);
+    }
+
+    /// Starts a thread for each client, which makes this call again and again.
+    #[track_caller]
+    fn start(&self, call: impl Fn(&S) + Clone + Send + 'static) -> Vec<Helper<()>> {
+        let start = |(number, client): (usize, &Arc<S>)| {
+            let (client, call) = (Arc::clone(client), call.clone());
+            let calls = move || (0..Amount::Operations.up_to(CALLS)).for_each(|_| call(&client));
+            self.group.context().spawn(format!("client {number}"), calls)
+        };
+        self.clients.iter().enumerate().map(start).collect()
+    }
+
+    #[track_caller]
+    fn check(&self, when: &str) {
+        let limit = FACTOR * self.max_raft_state;
+        let deadline = Instant::now() + TRIM;
+        loop {
+            let size = self.group.log_size();
+            if size <= limit {
+                return;
+            }
+            ensure!(
+                Instant::now() < deadline,
+                TooCostly { expected: limit, found: size },
+                "logs were not trimmed ({size} > {FACTOR}*{}) {when}",
+                self.max_raft_state
+            );
+            sleep(ms(10));
+        }
+    }
+}
+
+fn write(client: &impl Store) {
+    client.create(&randstring(TEXT), &randstring(TEXT));
+}
+
+fn read(client: &impl Store) {
+    client.fetch(&randstring(TEXT));
+}
