@@ -6,12 +6,13 @@
 //! again. The tests use the public API of a Raft, its client ends and its
 //! storage, but not its messages. The faults are those of `tester::faults`.
 //! `walk.rs` contains the tests with random faults, `scenes.rs` those with fixed
-//! sequences of faults, and `sizes.rs` those with much data. The bugs in
-//! `course/bugs` show what the tests catch.
+//! sequences of faults, `sweeps.rs` those that try one fault after the other, and
+//! `sizes.rs` those with much data. The bugs in `course/bugs` show what the tests catch.
 
 mod scenes;
 mod sizes;
 mod stage;
+mod sweeps;
 mod walk;
 
 use crate::harness::{Snapshots, reference};
@@ -103,8 +104,36 @@ tester::lab_test!(
 tester::lab_test!(
     every_crash_point_X,
     rules = "raft-2c:1,3 raft-2d:2",
-    "Test: a crash at each save in turn",
-    scenes::every_crash_point,
+    "Test: a sweep of crashes in a change of leader",
+    sweeps::crash_points,
+    reference()
+);
+tester::lab_test!(
+    sweep_new_leader_X,
+    rules = "raft-2a:6,10 raft-2b:3,4,11 raft-2c:1",
+    "Test: a sweep of a change of leader",
+    sweeps::new_leader,
+    reference()
+);
+tester::lab_test!(
+    sweep_rivals_X,
+    rules = "raft-2a:2,6,10 raft-2c:1,2",
+    "Test: a sweep of two candidates",
+    sweeps::rivals,
+    reference()
+);
+tester::lab_test!(
+    sweep_second_term_X,
+    rules = "raft-2a:6,10 raft-2b:4,5",
+    "Test: a sweep of a leader that leads again",
+    sweeps::second_term,
+    reference()
+);
+tester::lab_test!(
+    sweep_snapshots_X,
+    rules = "raft-2d:2,4,5,7 raft-2b:11",
+    "Test: a sweep of catching up by a snapshot",
+    sweeps::snapshots,
     reference()
 );
 tester::lab_test!(

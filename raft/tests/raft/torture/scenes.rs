@@ -315,34 +315,6 @@ fn disturb(stage: &Stage, server: usize) {
     stage.faults.set(slow.into_iter().chain(old_requests(rng.below(200), rng.below(500))));
 }
 
-/// Repeats a short story: a leader is cut off with an entry that it will lose,
-/// returns, and catches up. One server crashes right before its first save in
-/// the story, next time right after it, and so on for all its saves.
-pub(crate) fn every_crash_point(ctx: &Context, make: MakeRaft) {
-    let stage = Stage::new(ctx, make, 3, Snapshots::Eager);
-    let distance = labrt::rng().below(3) as usize;
-    for round in stage.walk.rounds(u64::MAX) {
-        let leader = stage.h.check_one_leader();
-        let victim = (leader + distance) % 3;
-        let machine = stage.machine(victim);
-        machine.crash_at(Some(CrashPoint { after: round / 2, saved: round % 2 == 1 }));
-        stage.h.cluster().disconnect(leader);
-        stage.h.submit(leader, &random());
-        stage.run(ms(1000));
-        for _ in 0..3 {
-            stage.h.submit_to_all(random);
-            stage.run(ms(50));
-        }
-        stage.h.cluster().connect(leader);
-        stage.run(ms(300));
-        let was_last = machine.will_crash();
-        stage.heal();
-        if was_last {
-            break;
-        }
-    }
-}
-
 /// The leader fails. Of the other two servers, only one can win an election,
 /// because the log of the other one is out of date. The requests of the outdated
 /// server arrive again and again. A server that restarts its election timer for

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use labrt::thread;
 use labrt::time::Duration;
 use tester::faults::{Crashes, Faults, Kind, Machine, Walk};
-use tester::{Context, Net};
+use tester::{Context, Net, Node};
 
-use crate::harness::{Edition, Harness, MakeRaft, Snapshots, ms, random};
+use crate::harness::{Edition, Harness, MakeRaft, Proposal, Snapshots, ms, random};
 
 /// A cluster and its faults.
 pub(crate) struct Stage {
@@ -46,6 +47,18 @@ impl Stage {
     /// Returns whether server `i` believes that it leads.
     pub(crate) fn leads(&self, i: usize) -> bool {
         self.h.state(i).is_some_and(|(_, leads)| leads)
+    }
+
+    /// Offers a command to server `i`, if it runs. The client has a thread, which can stall
+    /// inside the Raft.
+    pub(crate) fn offer(&self, i: usize, command: fn() -> Proposal) {
+        let Some(node) = self.h.cluster().node(i) else { return };
+        thread::on_behalf_of(Some(node.life().server), || {
+            thread::go("client", move || {
+                node.is_leader();
+                node.start(command().to_bytes());
+            });
+        });
     }
 
     /// Cuts off one leader after another until server `i` leads. Returns false

@@ -1,9 +1,8 @@
 //! Random walks: faults of all kinds, while clients offer commands to every server that
 //! believes it leads.
 
-use labrt::thread;
 use tester::faults::{Kind, one_of};
-use tester::{Amount, Context, Node};
+use tester::{Amount, Context};
 
 use super::stage::Stage;
 use crate::harness::{MakeRaft, Proposal, Snapshots, ms, random};
@@ -37,16 +36,8 @@ fn rounds(stage: &Stage, rounds: u64, pause: u64, command: fn() -> Proposal) {
     for _ in stage.walk.rounds(rounds) {
         stage.walk.round_with(ms(6000), ms(pause), || {
             let any = stage.walk.victim();
-            let nodes = (0..cluster.n()).filter_map(|i| Some((i, cluster.node(i)?)));
-            for (_, node) in nodes.filter(|(i, node)| *i == any || node.is_leader()) {
-                // Each client has a thread, which can stall inside the Raft.
-                let server = Some(node.life().server);
-                thread::on_behalf_of(server, || {
-                    thread::go("client", move || {
-                        node.is_leader();
-                        node.start(command().to_bytes());
-                    });
-                });
+            for i in (0..cluster.n()).filter(|&i| i == any || stage.leads(i)) {
+                stage.offer(i, command);
             }
         });
         stage.heal();

@@ -80,8 +80,14 @@ impl Listing {
             Point::Message { method, bytes, from, to, .. } => {
                 (hash(method), hash((from, to, bytes)))
             }
-            Point::Save(server) => (0, hash(server)),
+            Point::Save(server) => (hash(server), 0),
         };
+        // The lock of the storage counts as the caller's, but a stall there is just a slow disk.
+        if let (Point::Save(_), Some(last)) = (point, self.entries.last_mut())
+            && (last.family, last.point + 1) == (Family::Gap, number)
+        {
+            last.family = Family::Stall;
+        }
         for kind in kinds {
             let family = of_stall.unwrap_or(match (kind, kind.class()) {
                 (_, Class::Restarts | Class::Deaths) => Family::Crash,

@@ -1,0 +1,159 @@
+//! Short scenes, which [`tester::faults::sweep`] repeats with one fault after the other.
+
+use labrt::time::Duration;
+use tester::Context;
+use tester::faults::sweep::Scene;
+use tester::faults::{Class, Kind, Parties};
+
+use super::stage::Stage;
+use crate::harness::{MakeRaft, Snapshots, ms, random};
+
+/// How long a scene waits for an election. Then it goes on without a leader.
+const ELECTION: Duration = ms(2000);
+
+/// How long a scene waits for the next heartbeat.
+const HEARTBEAT: Duration = ms(150);
+
+/// How long a scene waits until a leader has sent its new entries.
+const SENDING: Duration = ms(30);
+
+/// Starts `N` servers. Returns them, with the leader first.
+fn start<const N: usize>(
+    ctx: &Context,
+    make: MakeRaft,
+    snapshots: Snapshots,
+) -> (Stage, [usize; N]) {
+    let stage = Stage::new(ctx, make, N, snapshots);
+    let leader = stage.h.cluster().leader().unwrap_or_else(|| stage.h.check_one_leader());
+    (stage, std::array::from_fn(|k| (leader + k) % N))
+}
+
+/// Offers a command to each server.
+fn offer(stage: &Stage, scene: &Scene<'_>) {
+    (0..stage.h.cluster().n()).for_each(|i| stage.offer(i, random));
+    scene.run(SENDING);
+}
+
+/// Waits until one of these servers leads, and returns it.
+fn elect(stage: &Stage, scene: &Scene<'_>, servers: &[usize]) -> Option<usize> {
+    let leader = || servers.iter().copied().find(|&i| stage.leads(i));
+    scene.run_until(ELECTION, || leader().is_some());
+    leader()
+}
+
+/// Waits as [`elect`] does, but looks so often that the leader may have sent no heartbeat yet.
+fn elect_promptly(stage: &Stage, scene: &Scene<'_>, servers: &[usize]) -> Option<usize> {
+    const LOOK: Duration = ms(4);
+    (0..ELECTION.as_millis() / LOOK.as_millis()).find_map(|_| {
+        scene.run(LOOK);
+        servers.iter().copied().find(|&i| stage.leads(i))
+    })
+}
+
+/// A leader is cut off with one entry that a follower has too, and gets two that it will lose.
+pub(crate) fn new_leader(ctx: &Context, make: MakeRaft) {
+    let (stage, servers) = start(ctx, make, Snapshots::Off);
+    stage.walk.sweep(120, |scene| change_leader(&stage, scene, servers));
+    stage.heal();
+}
+
+/// The scene of [`new_leader`], with snapshots. Its only faults are crashes.
+pub(crate) fn crash_points(ctx: &Context, make: MakeRaft) {
+    let (mut stage, servers) = start(ctx, make, Snapshots::Eager);
+    for class in [Class::Losses, Class::Delays, Class::Repeats, Class::Doubles] {
+        stage.walk = stage.walk.without(class);
+    }
+    stage.walk.sweep(50, |scene| change_leader(&stage, scene, servers));
+    stage.heal();
+}
+
+fn change_leader(stage: &Stage, scene: &Scene<'_>, [old, near, far]: [usize; 3]) {
+    let cluster = stage.h.cluster();
+    cluster.partition(&[&[old, near], &[far]]);
+    offer(stage, scene);
+    cluster.partition(&[&[old], &[near, far]]);
+    elect(stage, scene, &[near, far]);
+    offer(stage, scene);
+    offer(stage, scene);
+    scene.reached("the others have a new leader");
+    // The old leader hears the new term, but nobody learns that its log is wrong.
+    stage.faults.inject(Kind::OneWay.of(Parties::ALL).against(old), HEARTBEAT);
+    cluster.connect_living();
+    scene.run(HEARTBEAT);
+    scene.reached("the old leader has heard of the new one");
+    offer(stage, scene);
+    scene.run(HEARTBEAT);
+}
+
+/// Two servers that cannot reach each other ask the old leader for its vote. The loser has voted
+/// for nobody, and stands first in the next election. The winner of that is cut off at once.
+pub(crate) fn rivals(ctx: &Context, make: MakeRaft) {
+    let (stage, [voter, one, other]) = start(ctx, make, Snapshots::Off);
+    let cluster = stage.h.cluster();
+    stage.walk.sweep(80, |scene| {
+        stage.faults.set([
+            Kind::Partition.of(one).against(other),
+            Kind::Deaf.of(Parties::ALL).against(voter),
+        ]);
+        let winner = elect_promptly(&stage, scene, &[one, other]).unwrap_or(one);
+        let loser = one + other - winner;
+        stage.faults.set([]);
+        scene.reached("one of two candidates leads");
+        scene.run(HEARTBEAT);
+        stage.faults.set([Kind::Partition.of(winner).against(loser)]);
+        scene.run(2 * HEARTBEAT);
+        cluster.disconnect(winner);
+        let next = elect_promptly(&stage, scene, &[voter, loser]).unwrap_or(loser);
+        stage.faults.set([]);
+        cluster.partition(&[&[next], &[winner, voter + loser - next]]);
+        scene.reached("the next leader is cut off");
+        cluster.connect_living();
+        offer(&stage, scene);
+        scene.run(HEARTBEAT);
+    });
+    stage.heal();
+}
+
+/// A leader and one follower lose three entries. Then this leader leads again, and is cut off
+/// with another follower.
+pub(crate) fn second_term(ctx: &Context, make: MakeRaft) {
+    let (stage, [leader, first, second, c, d]) = start(ctx, make, Snapshots::Off);
+    let cluster = stage.h.cluster();
+    stage.walk.sweep(50, |scene| {
+        cluster.partition(&[&[leader, first], &[second, c, d]]);
+        (0..3).for_each(|_| stage.offer(leader, random));
+        if let Some(other) = elect(&stage, scene, &[second, c, d]) {
+            stage.offer(other, random);
+        }
+        cluster.connect_living();
+        scene.run(HEARTBEAT);
+        // Only the old leader can ask for votes.
+        stage.faults.set([Kind::Deaf.of(Parties::ALL).against(!Parties::from(leader))]);
+        elect(&stage, scene, &[leader]);
+        stage.faults.set([]);
+        cluster.partition(&[&[leader, second], &[first, c, d]]);
+        offer(&stage, scene);
+    });
+    stage.heal();
+}
+
+/// A follower takes a snapshot, misses the next one, gets it from the leader, and takes a third.
+pub(crate) fn snapshots(ctx: &Context, make: MakeRaft) {
+    let (stage, [_, behind, _]) = start(ctx, make, Snapshots::On);
+    let cluster = stage.h.cluster();
+    stage.walk.sweep(100, |scene| {
+        let fill_logs = || {
+            (0..10).for_each(|_| _ = stage.h.submit_to_all(random));
+            scene.run(HEARTBEAT);
+        };
+        fill_logs();
+        cluster.disconnect(behind);
+        fill_logs();
+        cluster.connect(behind);
+        offer(&stage, scene);
+        scene.run(HEARTBEAT);
+        scene.reached("a follower has caught up by a snapshot");
+        fill_logs();
+    });
+    stage.heal();
+}
