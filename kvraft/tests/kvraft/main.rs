@@ -20,6 +20,7 @@ mod service;
 mod snapshots;
 #[cfg(feature = "fixtures")]
 mod spellings;
+mod sweeps;
 mod torture;
 
 tester::parts![("3A", 14), ("3B", 9), ("2018", 8)];

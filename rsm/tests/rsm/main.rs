@@ -29,6 +29,7 @@ mod referee;
 mod restart;
 mod snapshots;
 mod submit;
+mod sweeps;
 mod torture;
 
 tester::parts![("4A", 7), ("4C", 1)];

@@ -23,7 +23,7 @@ fn walk(ctx: &Context, limits: &[Option<usize>]) {
 }
 
 /// Starts the servers of a scene.
-fn three_servers(ctx: &Context, limit: Option<usize>) -> Harness<Box<dyn Node>, Caller> {
+pub(crate) fn three_servers(ctx: &Context, limit: Option<usize>) -> Harness<Box<dyn Node>, Caller> {
     let (faults, referee) = (Faults::new(ctx), Arc::<Referee>::default());
     let cluster = Cluster::new(ctx, 3, Net::Reliable, move |setup| {
         let machine = faults.booting().expect("the server has a machine");

@@ -34,9 +34,10 @@ mod moves;
 #[cfg(feature = "fixtures")]
 mod progress;
 mod stale;
+mod sweeps;
 #[cfg(feature = "fixtures")]
 mod throughput;
 mod unreliable;
 mod walk;
 
-tester::parts![("4B", 14), ("X", 16)];
+tester::parts![("4B", 14), ("X", 17)];

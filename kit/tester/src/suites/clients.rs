@@ -17,6 +17,7 @@ mod page;
 mod partitioner;
 mod shown;
 mod stale;
+mod sweeps;
 mod throughput;
 mod twins;
 pub(crate) mod values;

@@ -13,6 +13,7 @@ mod partition;
 mod service;
 mod snapshots;
 mod speed;
+mod sweeps;
 mod torture;
 
 tester::parts![("4B", 13), ("4C", 9)];

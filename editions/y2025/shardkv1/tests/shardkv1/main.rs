@@ -30,6 +30,7 @@ mod progress;
 #[cfg(feature = "fixtures")]
 mod refusals;
 mod stops;
+mod sweeps;
 mod walk;
 
-tester::parts![("5A", 15), ("5B", 2), ("5C", 7), ("X", 10)];
+tester::parts![("5A", 15), ("5B", 2), ("5C", 7), ("X", 11)];

@@ -32,7 +32,7 @@ const REST: u64 = 7;
 const TEXTS: [&str; 4] = ["a", "b", "\u{e9}", ""];
 
 /// How long a call may take on healthy servers and a reliable network.
-const TIMEOUT: Duration = Duration::from_secs(60);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The random calls of a client. Each kind of service has calls of its own.
 pub trait RandomCalls: Send + Sync + 'static {

@@ -1,0 +1,20 @@
+//! Short scenes, which [`tester::faults::sweep`] repeats with one fault after the other. The
+//! key/value labs give the same scenes more runs.
+
+use crate::torture::three_servers;
+
+#[test]
+fn sweep_new_leader_X() {
+    tester::test("Test: a sweep of a change of leader", |ctx| {
+        ctx.checks_rules("rsm:1,2,3,12");
+        three_servers(ctx, None).sweep_new_leader(35);
+    });
+}
+
+#[test]
+fn sweep_snapshots_X() {
+    tester::test("Test: a sweep of catching up by a snapshot", |ctx| {
+        ctx.checks_rules("rsm:7,1,3,12");
+        three_servers(ctx, Some(1)).sweep_snapshots(20);
+    });
+}

@@ -1,0 +1,43 @@
+//! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
+
+use tester::faults::{Crashes, Faults, Walk, one_of};
+use tester::{Context, Net};
+
+use crate::harness::{Harness, MakeServer, Mix, ms, reference};
+use crate::walk::repetitive_call;
+
+/// How many clients there are, and how many keys.
+const CLIENTS: usize = 3;
+
+/// All shards go to another group and come back, while clients read and write. The controller
+/// has no faults.
+fn handover(ctx: &Context, make: MakeServer) {
+    Faults::new(ctx);
+    let h = Harness::with(ctx, make, Net::Reliable, one_of(&[None, Some(1), Some(300)]), 2);
+    h.ctrler().join(&[0]);
+    let mut checker = h.ctrler().make_clerk();
+    checker.record_as(CLIENTS);
+    let keys = (0..CLIENTS).map(|key| key.to_string());
+    keys.clone().for_each(|key| checker.put(&key, "first"));
+    let mix = Mix::start(&h, CLIENTS, ms(200), repetitive_call);
+    let walk = Walk::new(ctx).over(h.group(0), Crashes::Restart).over(h.group(1), Crashes::Restart);
+    // The test's own thread calls the controller, which no fault of this walk can delay.
+    walk.sweep(50, |scene| {
+        for (old, new, state) in [(0, 1, "the shards have left"), (1, 0, "the shards are back")] {
+            h.ctrler().join(&[new]);
+            h.ctrler().leave(&[old]);
+            scene.run(ms(500));
+            scene.reached(state);
+        }
+    });
+    mix.join();
+    keys.for_each(|key| drop(checker.get(&key)));
+}
+
+tester::lab_test!(
+    sweep_handover_X,
+    rules = "shardkv:1,6,8,14,18",
+    "Test: a sweep of a handover",
+    handover,
+    reference()
+);
