@@ -19,7 +19,8 @@ pub(crate) struct Options {
     pub(crate) bugs: Vec<String>,
 
     /// Maximum number of seeds per test [default: 300 for the course's tests, 50 for the
-    /// torture tests; 3 for a variation, 50 for a split, 30 for a static].
+    /// torture tests; 3 for a variation or a harmless split, 1 for any other split, 30 for a
+    /// static].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) seeds: Option<u64>,
 

@@ -29,8 +29,8 @@ const SEEDS_TO_PASS: u64 = 3;
 /// The default number of runs with processes, of which one must fail.
 const RUNS_WITH_PROCESSES: u64 = 30;
 
-/// The default number of seeds for a split.
-const SEEDS_FOR_SPLIT: u64 = 50;
+/// The default number of seeds with which a split that breaks a promise must fail.
+const SEEDS_FOR_SPLIT: u64 = 1;
 
 /// The number of bytes at the end of a test's output that contain its failure report.
 const REPORT_BYTES: u64 = 8 << 20;
@@ -145,7 +145,8 @@ impl Verifier<'_> {
         stdout::print("| split | label | result |\n|---|---|---|\n")?;
         for split in splits.iter().filter(|it| chosen.is_empty() || chosen.contains(&it.name)) {
             fs::write(&active, &split.name).with_context(|| cannot("write", &active))?;
-            let failed = self.first(&self.simulation, tests, self.seeds(SEEDS_FOR_SPLIT))?;
+            let seeds = self.seeds(if split.is_harmless { SEEDS_TO_PASS } else { SEEDS_FOR_SPLIT });
+            let failed = self.first(&self.simulation, tests, seeds)?;
             is_expected &= match failed {
                 Some(_) => !split.is_harmless,
                 None => split.is_harmless || split.is_missed,
