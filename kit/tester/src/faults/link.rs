@@ -179,14 +179,12 @@ impl Call<'_> {
             Kind::LostRequests => self.lose(kind, below(UNREACHABLE))?,
             Kind::HeldRequests => return self.hold_for(fault).map(|()| self.end_of_held()),
             Kind::Doubled => self.send_after(Duration::ZERO, kind, argument),
-            _ => {
-                match kind {
-                    Kind::Late => self.send_after_fault(fault, argument),
-                    _ => self.crash(kind, self.from),
-                }
-                self.wait(below(UNREACHABLE));
-                return None;
-            }
+            Kind::Late => self.send_after_fault(fault, argument),
+            _ => self.crash(kind, self.from),
+        }
+        if kind == Kind::Late || self.is_sender_down() {
+            self.wait(below(UNREACHABLE));
+            return None;
         }
         Some(&*self.link.end)
     }

@@ -75,6 +75,7 @@ impl Listing {
     /// Adds the faults of a point.
     pub(super) fn add(&mut self, number: u64, point: &Point, kinds: impl Iterator<Item = Kind>) {
         let of_stall = if let Point::Stop(stop) = point { Some(self.follow(stop)) } else { None };
+        // A server is the place of a save, because saves are few and each of them is different.
         let (place, circumstances) = match *point {
             Point::Stop(stop) => (hash(stop.place), hash(stop.server)),
             Point::Message { method, bytes, from, to, .. } => {
