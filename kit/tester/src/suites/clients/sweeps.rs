@@ -21,8 +21,8 @@ const PATIENCE: Duration = ms(2000);
 /// How long a scene waits until a call has reached a server and its peers.
 const SENDING: Duration = ms(30);
 
-/// How long a scene waits until a leader has reached a server that is back.
-const RETURN: Duration = ms(200);
+/// How long a scene waits for the next heartbeat.
+const HEARTBEAT: Duration = ms(150);
 
 /// The key that the clients read and write at random.
 const BUSY: &str = "busy";
@@ -101,7 +101,7 @@ where
         let all @ [old, others @ ..] = self.leader_first();
         self.allowed_faults().sweep(runs, |scene| {
             cast.start(&all, keep_busy);
-            scene.run(SENDING);
+            scene.run(HEARTBEAT);
             cluster.disconnect(old);
             cast.start(&[old], keep_busy);
             scene.run_until(PATIENCE, || cluster.leader().is_some());
@@ -112,7 +112,7 @@ where
                 "a client has asked the old leader for a key that the new one has written",
             );
             cluster.connect(old);
-            scene.run(RETURN);
+            scene.run(HEARTBEAT);
         });
         cast.finish(self);
     }
