@@ -56,8 +56,9 @@
 //!
 //! If there are more faults than runs, the seed chooses among them. Each kind of fault, each place
 //! in the source and each method gets its turn, however rare it is. Stalls between two locks of a
-//! thread come most often, because no other fault has their effect. At least a fifth of the runs
-//! have two faults. The test prints what it has tried. `LAB_SWEEP` replaces the number of runs.
+//! thread come most often, because no other fault has their effect. So do the messages of clients
+//! and of other clusters. A fifth of the runs is kept for pairs of faults. The test prints what it
+//! has tried. `LAB_SWEEP` replaces the number of runs.
 //!
 //! The first run that fails is the failure of the test, and its replay command has its faults in
 //! `LAB_EDITS`. With this variable, and in real time, the test makes only one run.

@@ -28,6 +28,7 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
         _ => symptom(outcome, failure),
     };
     let lines = (slips.of_machine.iter().flat_map(|slip| slip.lines()))
+        .chain(outcome.trial.lines.iter().map(String::as_str))
         .chain(outcome.breach.iter().chain(&symptom).map(String::as_str))
         .chain(rules.iter().filter(|_| outcome.breach.is_empty()).map(String::as_str))
         .chain(slips.of_habit.iter().flat_map(|slip| slip.lines()))

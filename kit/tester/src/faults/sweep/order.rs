@@ -11,7 +11,7 @@ use labrt::Generator;
 use labrt::stall::Stop;
 use labrt::time::{self, Duration};
 
-use super::{Injection, LONGEST, Point};
+use super::{Injection, LONGEST, Point, Scope};
 use crate::faults::{Class, Kind};
 
 /// The families of faults.
@@ -21,7 +21,11 @@ enum Family {
     Gap,
     /// Any other stall is much like a late message or timer.
     Stall,
+    /// A message between the servers of one cluster.
     Message,
+    /// A message of a client or of another cluster. It must not drown among the others, which
+    /// often belong to an earlier lab.
+    Outside,
     Crash,
     Cut,
     /// A thread stalls in the code of the test.
@@ -32,7 +36,7 @@ impl Family {
     /// Returns how long the family waits between two of its turns.
     fn interval(self) -> usize {
         match self {
-            Family::Gap => 2,
+            Family::Gap | Family::Outside => 2,
             Family::Message => 4,
             Family::Crash | Family::Stall => 8,
             Family::Cut => 16,
@@ -73,7 +77,13 @@ impl Listing {
     }
 
     /// Adds the faults of a point.
-    pub(super) fn add(&mut self, number: u64, point: &Point, kinds: impl Iterator<Item = Kind>) {
+    pub(super) fn add(
+        &mut self,
+        number: u64,
+        point: &Point,
+        kinds: impl Iterator<Item = Kind>,
+        scope: &Scope,
+    ) {
         let of_stall = if let Point::Stop(stop) = point { Some(self.follow(stop)) } else { None };
         // A server is the place of a save, because saves are few and each of them is different.
         let (place, circumstances) = match *point {
@@ -93,7 +103,8 @@ impl Listing {
             let family = of_stall.unwrap_or(match (kind, kind.class()) {
                 (_, Class::Restarts | Class::Deaths) => Family::Crash,
                 (Kind::OneWay | Kind::Deaf, _) => Family::Cut,
-                _ => Family::Message,
+                _ if scope.is_inside(point) => Family::Message,
+                _ => Family::Outside,
             });
             self.entries.push(Entry {
                 point: number,

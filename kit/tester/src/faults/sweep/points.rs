@@ -94,6 +94,12 @@ pub(in crate::faults) struct Scope {
 }
 
 impl Scope {
+    /// Returns whether a point is a message between two servers of one cluster.
+    pub(super) fn is_inside(&self, point: &Point<'_>) -> bool {
+        let Point::Message { from: Some(from), to: Some(to), .. } = point else { return false };
+        self.groups.iter().any(|(ids, _)| ids.contains(from) && ids.contains(to))
+    }
+
     /// Returns whether the rules of the lab allow this fault at this point.
     fn allows(&self, kind: Kind, point: &Point<'_>, faults: &Faults) -> bool {
         let party = point.party();
@@ -195,7 +201,8 @@ impl Faults {
         });
         let Some((context, ended)) = ended else { return };
         for Lasting { name, holds, .. } in ended.into_iter().filter(|fault| now < fault.until) {
-            context.explain(format!("{name} ends at {now:.3?}, when {state}"));
+            let line = format!("{name} ends at {now:.3?}, when {state}");
+            context.trial().with(|trial| trial.lines.push(line));
             context.note(Incident::now(IncidentKind::End(FAULTS.into())));
             match holds {
                 Holds::Thread(thread) => stall::release_thread(thread),
@@ -230,7 +237,7 @@ impl Playing {
         self.scope.context.trial().with(|trial| {
             let Some(&next) = trial.faults.get(trial.injected) else {
                 if trial.lists {
-                    trial.listing.add(number, point, kinds.filter(is_allowed));
+                    trial.listing.add(number, point, kinds.filter(is_allowed), &self.scope);
                 }
                 return None;
             };
@@ -255,7 +262,8 @@ impl Playing {
         if kind.lasts() && steps == 0 {
             text.push_str(&format!(", for {MOMENT:?}"));
         }
-        self.scope.context.explain(format!("{name} of the sweep, at {now:.3?}: {text}"));
+        let line = format!("{name} of the sweep, at {now:.3?}: {text}");
+        self.scope.context.trial().with(|trial| trial.lines.push(line));
         self.scope.context.note(Incident::now(IncidentKind::Begin(FAULTS.into(), text)));
         let holds = match (kind, *point) {
             (_, Point::Stop(stop)) => Holds::Thread(stop.thread),

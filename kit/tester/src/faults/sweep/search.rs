@@ -22,6 +22,8 @@ pub(crate) struct Trial {
     pub(super) lists: bool,
     /// How many of the faults have found their point.
     pub(super) injected: usize,
+    /// What the faults have done, and when they have ended, for the failure report.
+    pub(crate) lines: Vec<String>,
     /// The budget that the test has asked for; `None` if it has no sweep.
     pub(super) runs: Option<u64>,
     pub(super) listing: Listing,
