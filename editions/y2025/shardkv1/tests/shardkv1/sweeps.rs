@@ -1,48 +1,74 @@
 //! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
 
-use shardkv1::shardcfg::GID_1;
+use std::sync::Arc;
+
+use labrt::time::Duration;
+use shardkv1::shardcfg::{GID_1, key2shard};
 use tester::clients::{RandomCalls, Store};
+use tester::faults::sweep::Scene;
 use tester::faults::{Class, Crashes, Faults, Walk, one_of};
+use tester::versioned::Client;
 use tester::{Context, Helper, Net, randstring};
 
-use crate::harness::{Harness, MakeServer, join_or_leave, ms, reference};
+use crate::harness::{Gid, Harness, KvClerk, MakeServer, World, ms, names, reference};
 
-/// The keys that the clients use.
-const KEYS: [&str; 4] = ["a", "b", "c", "d"];
+/// The key that the clients use. Only its shard moves, so each message of a change matters.
+const KEY: &str = "a";
 
-/// A group joins and leaves again, while a client reads and writes. Each change has a controller
-/// of its own, so a controller that a fault delays is superseded.
+/// How long the scene waits for a change or a client. Then it goes on without them.
+const PATIENCE: Duration = ms(1000);
+
+/// Gives the shard to a group. The change has a controller of its own, which supersedes one that
+/// a fault delays.
+fn give_shard(world: &Arc<World>, gid: Gid) {
+    let controller = world.controller();
+    controller.init();
+    let mut next = controller.query();
+    next.num += 1;
+    next.groups.insert(gid, names(gid));
+    next.shards[key2shard(KEY)] = gid;
+    controller.change_to(&next);
+}
+
+/// Moves the shard while one client makes calls. Then another client makes calls, which a late
+/// message of the change must not undo. Returns all threads.
+fn move_shard(
+    h: &Harness,
+    scene: &Scene<'_>,
+    gid: Gid,
+    [first, second]: [Client<KvClerk>; 2],
+) -> [Helper<()>; 3] {
+    let start_client = |client: Client<KvClerk>| {
+        let calls = move || (0..3).for_each(|_| client.read_or_write(KEY, &randstring(4)));
+        h.context().spawn("client", calls)
+    };
+    let during = start_client(first);
+    let world = h.world();
+    let change = h.context().spawn("controller", move || give_shard(&world, gid));
+    scene.run_until(PATIENCE, || change.is_finished());
+    let after = start_client(second);
+    scene.run_until(PATIENCE, || after.is_finished());
+    [during, change, after]
+}
+
+/// A shard goes to another group, and comes back.
 fn handover(ctx: &Context, make: MakeServer) {
     Faults::new(ctx);
     let h = Harness::with_group_1(ctx, make, Net::Reliable, one_of(&[None, Some(1), Some(300)]));
     let gid = h.new_gid();
     h.start_group(gid);
     let checker = h.client(0);
-    KEYS.iter().for_each(|key| checker.create(key, "first"));
+    checker.create(KEY, "first");
+    let [early, late] = [[1, 2], [3, 4]].map(|numbers| numbers.map(|number| h.client(number)));
     let walk = Walk::new(ctx).without(Class::Doubles).over(h.clerks().cluster(), Crashes::Never);
     let walk = walk.over(h.group(GID_1), Crashes::Restart).over(h.group(gid), Crashes::Restart);
-    let mut threads = Vec::new();
-    walk.sweep(70, |scene| {
-        for (number, state) in [(1, "the group has joined"), (2, "the group has left")] {
-            let client = h.client(number);
-            threads.push(ctx.spawn(format!("client {number}"), move || {
-                KEYS.iter().for_each(|key| client.read_or_write(key, &randstring(4)));
-            }));
-            let world = h.world();
-            let change = ctx.spawn(format!("controller {number}"), move || {
-                let controller = world.controller();
-                controller.init();
-                let mut next = controller.query();
-                join_or_leave(&mut next, gid);
-                controller.change_to(&next);
-            });
-            scene.run_until(ms(1000), || change.is_finished());
-            scene.reached(state);
-            threads.push(change);
-        }
+    let threads = walk.sweep(90, |scene| {
+        let away = move_shard(&h, scene, gid, early);
+        scene.reached("the shard has moved");
+        [away, move_shard(&h, scene, GID_1, late)]
     });
-    threads.into_iter().for_each(Helper::join);
-    KEYS.iter().for_each(|key| checker.read(key));
+    threads.into_iter().flatten().for_each(Helper::join);
+    checker.read(KEY);
 }
 
 tester::lab_test!(
