@@ -33,7 +33,8 @@ const NEW: &str = "new";
 /// The clients of a scene. Each of them gets one job, so that none must wait for another.
 struct Cast<C, R: Calls> {
     idle: Vec<Arc<Client<C, R>>>,
-    working: Vec<(Arc<Client<C, R>>, Helper<()>)>,
+    working: Vec<Arc<Client<C, R>>>,
+    jobs: Vec<Helper<()>>,
 }
 
 impl<C: Send + Sync + 'static, R: Calls> Cast<C, R>
@@ -49,7 +50,7 @@ where
             client.disconnect(harness.all());
             Arc::new(client)
         };
-        Cast { idle: (0..clients).map(client).collect(), working: Vec::new() }
+        Cast { idle: (0..clients).map(client).collect(), working: Vec::new(), jobs: Vec::new() }
     }
 
     /// Starts the job of a client that reaches these servers.
@@ -57,24 +58,23 @@ where
         let client = self.idle.pop().expect("the scene has a client for each job");
         client.connect(servers.iter().copied());
         let (worker, name) = (Arc::clone(&client), format!("client {}", self.idle.len()));
-        let thread = client.context().spawn(name, move || job(&worker));
-        self.working.push((client, thread));
+        self.jobs.push(client.context().spawn(name, move || job(&worker)));
+        self.working.push(client);
     }
 
     /// Starts a job, and waits for some time until it is done.
     fn run(&mut self, scene: &Scene<'_>, servers: &[usize], job: fn(&Client<C, R>)) {
         self.start(servers, job);
-        scene.run_until(PATIENCE, || self.working.last().is_some_and(|(_, job)| job.is_finished()));
+        scene.run_until(PATIENCE, || self.jobs.last().is_some_and(Helper::is_finished));
     }
 
     /// Lets the clients reach all servers, waits for all jobs, and reads the keys.
     #[track_caller]
     fn finish<N: Node>(self, harness: &Harness<N, C, R>) {
-        self.working.iter().for_each(|(client, _)| client.connect(harness.all()));
-        let are_done = || self.working.iter().all(|(_, job)| job.is_finished()).then_some(());
+        self.working.iter().for_each(|client| client.connect(harness.all()));
+        let are_done = || self.jobs.iter().all(Helper::is_finished).then_some(());
         wait_for("the reply to a client, after the last fault", TIMEOUT, are_done);
-        let (checker, _) = &self.working[0];
-        [BUSY, NEW].into_iter().for_each(|key| checker.read(key));
+        [BUSY, NEW].into_iter().for_each(|key| self.working[0].read(key));
     }
 }
 
