@@ -8,6 +8,7 @@ use labrt::{Clock, channel, thread};
 use record::FailureKind::*;
 use record::Finding;
 
+use crate::faults::sweep::Trial;
 use crate::run::attempt::{Test, run_once};
 use crate::run::outcome::Outcome;
 use crate::{CheckResult, Context, RunOptions};
@@ -18,6 +19,7 @@ fn outcome(clock: Clock, body: fn(&Context)) -> Outcome {
         body: Arc::new(body),
         has_own_processes: false,
         progress: Default::default(),
+        trial: Trial::default(),
     };
     let mut options = RunOptions::default();
     options.config.clock = clock;
