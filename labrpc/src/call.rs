@@ -62,8 +62,9 @@ impl Transport for SimulatedEnd {
         let number = accepted.number;
         let to = accepted.route.as_ref().map(|route| route.id);
         trace::event(events::Send { end: self.id, call: number, bytes, to });
-        if let Some(content) = argument.content() {
-            trace::note(events::Request { call: number }, || format!("{method} {content}"));
+        if let Some((message, content)) = argument.message().zip(argument.content()) {
+            let request = events::Request { call: number, message };
+            trace::note(request, || format!("{method} {content}"));
         }
 
         let mut rng = labrt::network_rng();

@@ -2,12 +2,16 @@
 
 use std::io::{self, Write};
 
+use printing::without_middle;
 use serde::Serialize;
 use serde_json::Serializer;
 use serde_json::ser::Formatter;
 
 /// The length of the longest text, in bytes. A snapshot can have megabytes.
-const LONGEST: usize = 400;
+const LONGEST: usize = 8000;
+
+/// The number of characters that a long string keeps at each end. Appends change only the end.
+const KEPT: usize = 2000;
 
 /// Describes a value in the syntax of JSON. A long text ends with `...`.
 pub(crate) fn describe<T: Serialize + ?Sized>(value: &T) -> String {
@@ -34,27 +38,21 @@ impl Write for Start {
     }
 }
 
-/// Writes byte strings so that people can read them.
+/// Writes strings and byte strings so that people can read them.
 struct Readable;
 
 impl Formatter for Readable {
     fn write_byte_array<W: ?Sized + Write>(&mut self, out: &mut W, bytes: &[u8]) -> io::Result<()> {
-        write!(out, "\"{}\"", readable(&bytes[..bytes.len().min(LONGEST)]))
+        write!(out, "\"{}\"", without_middle(&printing::readable(bytes), KEPT))
     }
-}
 
-/// Returns the number in 8 bytes, which may follow the tag of an enum's first
-/// variant, as in the commands of Raft's tests. Otherwise returns the printable
-/// parts, with a dot for all bytes between two parts.
-fn readable(bytes: &[u8]) -> String {
-    let untagged = bytes.strip_prefix(&[0; 4]).filter(|rest| rest.len() == 8);
-    if let Ok(number) = untagged.unwrap_or(bytes).try_into() {
-        return u64::from_le_bytes(number).to_string();
+    fn write_string_fragment<W: ?Sized + Write>(
+        &mut self,
+        out: &mut W,
+        fragment: &str,
+    ) -> io::Result<()> {
+        out.write_all(without_middle(fragment, KEPT).as_bytes())
     }
-    let is_text = |byte: &u8| byte.is_ascii_graphic() && !br#""\"#.contains(byte) || *byte == b' ';
-    let parts = bytes.split(|byte| !is_text(byte)).filter(|part| !part.is_empty());
-    let parts: Vec<_> = parts.map(String::from_utf8_lossy).collect();
-    parts.join("·")
 }
 
 #[cfg(test)]
@@ -71,16 +69,18 @@ mod tests {
 
     #[test]
     fn bytes_are_readable() {
-        assert_eq!(readable(&[0, 0, 0, 0, 1, 1, 0, 0, 0, 0, 0, 0]), "257");
         let text = |command: &'static [u8]| {
             describe(&Message { term: 3, command: Bytes::from_static(command) })
         };
+        assert_eq!(text(&[0, 0, 0, 0, 1, 1, 0, 0, 0, 0, 0, 0]), r#"{"term":3,"command":"257"}"#);
         assert_eq!(text(&[7, 1, 0, 0, 0, 0, 0, 0]), r#"{"term":3,"command":"263"}"#);
         assert_eq!(text(b"\0\0Put\x01\0x \"1\"\0"), r#"{"term":3,"command":"Put·x ·1"}"#);
     }
 
     #[test]
     fn long_content_is_shortened() {
-        assert_eq!(describe(&"é".repeat(1000)).chars().count(), 1 + 199 + 1 + 3);
+        let ends = describe(&format!("a{}z", "-".repeat(9000)));
+        assert!(ends.starts_with("\"a-") && ends.ends_with("-z\"") && ends.len() < 4100, "{ends}");
+        assert_eq!(describe(&["é"; 9000][..]).len(), 8000 + "...".len());
     }
 }

@@ -4,10 +4,12 @@ use std::fmt;
 use std::sync::Arc;
 
 use labrt::time::{Duration, Instant};
+use labrt::trace;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::error::CallError;
+use crate::events;
 use crate::method_name::MethodName;
 use crate::payload::Payload;
 
@@ -100,7 +102,16 @@ impl ClientEnd {
         // request.
         let method = MethodName::parse(method)?;
         let deadline = self.timeout.map(|timeout| Instant::now() + timeout);
-        let reply = self.transport.call(method, Payload::encode(args), deadline)?;
+        let argument = Payload::encode(args);
+        let message = argument.message();
+        if let Some((message, content)) = message.zip(argument.content()) {
+            trace::note(events::Call { message }, || format!("{method} {content}"));
+        }
+        let reply = self.transport.call(method, argument, deadline)?;
+        if let Some(message) = message {
+            let content = || reply.as_ref().and_then(Payload::content).unwrap_or_default().into();
+            trace::note(events::Return { message, has_reply: reply.is_some() }, content);
+        }
         reply.map(|payload| payload.decode()).transpose()
     }
 }

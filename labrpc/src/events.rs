@@ -9,8 +9,14 @@ labrt::trace_events! {
     /// server.
     Send = "send" { end: EndId, call: u64, bytes: u64, to: Option<ServerId> }
 
-    /// The method and the arguments of the call, as `text`.
-    Request = "request" { call: u64 }
+    /// The code under test begins the call `message`. `text` has the method and the arguments.
+    Call = "call" { message: u64 }
+
+    /// The call `message` returns to the code under test, with the reply in `text` or without one.
+    Return = "return" { message: u64, has_reply: bool }
+
+    /// The method and the arguments of the call, as `text`. Copies have the same `message`.
+    Request = "request" { call: u64, message: u64 }
 
     /// The request reaches its server, and the handler starts.
     Deliver = "deliver" { to: ServerId, call: u64, bytes: u64 }

@@ -22,14 +22,15 @@ use crate::error::CallError;
 pub struct Payload {
     bytes: Bytes,
     type_tag: Option<&'static str>,
-    /// The value as text, if the run is recorded.
-    content: Option<Arc<str>>,
+    /// If the run is recorded: the time of the encoding in nanoseconds, and the value as text.
+    content: Option<Arc<(u64, String)>>,
 }
 
 impl Payload {
     /// Encodes a value. Its bytes count as work of the run.
     pub(crate) fn encode<T: Serialize + ?Sized>(value: &T) -> Self {
-        let content = labrt::trace::is_recorded().then(|| content::describe(value).into());
+        let describe = || (labrt::time::peek().as_nanos() as u64, content::describe(value)).into();
+        let content = labrt::trace::is_recorded().then(describe);
         let bytes = codec::encode(value);
         labrt::work::charge(bytes.len());
         Self { bytes: bytes.into(), type_tag: Some(type_tag::<T>()), content }
@@ -37,7 +38,13 @@ impl Payload {
 
     /// Returns the value as text, if the run is recorded.
     pub(crate) fn content(&self) -> Option<&str> {
-        self.content.as_deref()
+        Some(&self.content.as_ref()?.1)
+    }
+
+    /// Returns what the trace calls this payload and its clones, if the run is recorded. Each
+    /// call takes time, so the time of the encoding is unique.
+    pub(crate) fn message(&self) -> Option<u64> {
+        Some(self.content.as_ref()?.0)
     }
 
     /// Decodes the value. `T` must be the type that was encoded.

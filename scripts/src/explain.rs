@@ -14,23 +14,18 @@
 //! | `recipe` | a seed with edits, and random changes of it |
 //! | `tries` | runs recipes on all cores |
 //! | `search` | finds a failure, a shorter one, and the deciding moment |
-//! | `steps` | turns a trace into steps |
-//! | `changes` | compares two descriptions of a server |
-//! | `words` | makes messages readable |
-//! | `story` | the printed text, and its files in the bundle |
+//! | `story` | the printed text, and what the search adds to the bundle |
 
-mod changes;
 mod recipe;
 mod search;
-mod steps;
 mod story;
 mod tries;
-mod words;
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::fs;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 
 use crate::files;
@@ -40,16 +35,16 @@ use crate::runner::{Clock, packages, replay};
 use crate::shared_options::Explain;
 use crate::stdout;
 use search::Decision;
+use story::Told;
 use tries::{Found, Tries};
 
-/// The shares of the time after which the search for a shorter run ends, and that for the deciding
-/// moment. The rest is for the risk of the failure.
-const SHRINKING: f64 = 0.7;
+/// The shares of the search's time after which its phases end. Each of the first looks for a
+/// shorter run, and the next one for the deciding moment. The rest is for the risk of the failure.
+const SHRINKING: [f64; 3] = [0.15, 0.35, 0.7];
 const DECIDING: f64 = 0.92;
 
-/// In a run with more calls, the states begin only shortly before the deciding moment, because
-/// long logs make their descriptions slow.
-const MANY_CALLS: u64 = 300;
+/// While the search goes on, a run is told if it has this many times fewer calls than the last.
+const BETTER: u64 = 4;
 
 /// Runs the command.
 pub(crate) fn run(options: &Explain) -> Result<()> {
@@ -64,6 +59,7 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
     let names = std::slice::from_ref(&options.test);
     let all = packages::build(names, years, &mut workspace, &metadata, |_| options.release)?;
     let named = names::select(names, years, &all)?;
+    refuse_ambiguous(&options.test, &named)?;
     files::check(options.json.as_deref())?;
     let manifest = (!root.is_here).then_some(&workspace.manifest);
     let replay =
@@ -72,6 +68,17 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
     let Explanation { text, figures } = explain(options, &named, &all, years, &replay)?;
     files::write(options.json.as_deref(), || format!("{figures:#}\n"))?;
     stdout::print(printing::escaped_lines(&text).as_bytes())
+}
+
+/// A word such as `X` or `2A` means many tests. But the name of one test must not mean several labs.
+fn refuse_ambiguous(name: &str, named: &[Test]) -> Result<()> {
+    let packages = BTreeSet::from_iter(named.iter().map(|test| test.package.as_str()));
+    if packages.len() > 1 && named.iter().all(|test| test.name() == named[0].name()) {
+        let choice = |package| format!("\n    {package}:{}", named[0].name());
+        let choices: String = packages.into_iter().map(choice).collect();
+        bail!("several labs have a test {name}: choose one of these names{choices}");
+    }
+    Ok(())
 }
 
 /// The result of a search.
@@ -91,30 +98,75 @@ pub(crate) fn explain(
     years: Years,
     replay: &replay::Command,
 ) -> Result<Explanation> {
-    let (mut tries, time) = (Tries::new()?, Duration::from_secs(options.seconds));
-    let original = search::failure(&tries, named, options.seed, time)?;
-    tries.check_repeats(&original)?;
+    let end = Instant::now() + Duration::from_secs(options.seconds);
+    let mut tries = Tries::new()?;
+    let original = search::failure(&tries, named, options.seed, end)?;
     tries.expect(&original);
-    let begin = Instant::now();
     let package = &original.recipe.test.package;
-    let others = names::select(&[format!("{package}:everything")], years, all);
-    let others = others.unwrap_or_default();
-    let best = search::shrink(&tries, &original, &others, begin + time.mul_f64(SHRINKING));
+    let others = names::select(&[format!("{package}:everything")], years, all).unwrap_or_default();
+    let mut told = tell(&original, options)?;
+    // The last try and the last bundle must end in time too.
+    let begin = Instant::now();
+    let time = end.saturating_duration_since(begin + told.run.wall + original.wall);
+    if original.recipe.swept.is_some() {
+        // The run of a sweep has only the faults that it needs.
+        let decision = Decision { open: Duration::ZERO, certain: original.time };
+        return Ok(explanation(&original, &told, &decision, tries.finish(), replay));
+    }
+    let mut best = original.clone();
+    let show = |told: &Told| {
+        let text = format!("so far: {}\n{}\n", Told::size(&told.run), told.text());
+        tries.progress.suspend(|| printing::to_stderr(text));
+    };
+    show(&told);
+    for share in SHRINKING {
+        if BETTER * best.rpcs < told.run.rpcs && !tries.progress.is_hidden() {
+            told = tell_instead(told, &best, options)?;
+            show(&told);
+        }
+        best = search::shrink(&tries, &best, &others, begin + time.mul_f64(share));
+    }
     let decision = search::decision(&tries, &best, begin + time.mul_f64(DECIDING));
     let risks = search::risks(&tries, &best, &decision, begin + time);
-    let count = tries.finish();
+    told = tell_instead(told, &best, options)?;
+    told.add(&decision, risks)?;
+    Ok(explanation(&original, &told, &decision, tries.finish(), replay))
+}
 
-    // Ctrl-C has ended only the search.
-    let tries = Tries::new()?;
-    let shortest = record(&tries, &best, &decision, &options.output)?;
-    let line = |found: &Found, edits: &[String]| {
-        replay.line_with(found.recipe.test, found.recipe.seed, edits)
+/// Writes the bundle of a run, and reads its story.
+fn tell<'a>(run: &Found<'a>, options: &Explain) -> Result<Told<'a>> {
+    // Ctrl-C has ended only the search, so this needs tries of its own.
+    let again = Tries::new()?.record(run, &options.output)?;
+    Told::read(again, &options.output)
+}
+
+/// Tells another run, and removes the bundle of the one before.
+fn tell_instead<'a>(before: Told<'a>, run: &Found<'a>, options: &Explain) -> Result<Told<'a>> {
+    if before.run.hash == run.hash {
+        return Ok(before);
+    }
+    let told = tell(run, options)?;
+    if told.bundle != before.bundle {
+        fs::remove_dir_all(&before.bundle)
+            .with_context(|| files::cannot("remove", &before.bundle))?;
+    }
+    Ok(told)
+}
+
+fn explanation(
+    original: &Found<'_>,
+    told: &Told<'_>,
+    decision: &Decision,
+    count: u64,
+    replay: &replay::Command,
+) -> Explanation {
+    let shortest = &told.run;
+    let line = |found: &Found, edits: Option<String>| {
+        replay.line_with(found.recipe.test, found.recipe.seed, edits.as_slice())
     };
-    let edits = [shortest.recipe.variable(&shortest.hash)];
-    let replays = [line(&original, &[]), line(&shortest, &edits)];
-    let bundle = best.recipe.bundle_in(&options.output);
-    let story = story::Story::read(&bundle, &decision)?;
-    story.add_to_bundle(&risks)?;
+    let swept = original.recipe.swept.as_ref().map(|edits| format!("LAB_EDITS={edits}"));
+    let edits = shortest.recipe.variable(&shortest.hash);
+    let replays = [line(original, swept), line(shortest, Some(edits))];
     let figures = |found: &Found, replay: &str| {
         let Found { rpcs, faults, time, .. } = found;
         let (test, virtual_s) = (&found.recipe.test.path, time.as_secs_f64());
@@ -122,37 +174,20 @@ pub(crate) fn explain(
     };
     let figures = json!({
         "format": 1,
-        "original": figures(&original, &replays[0]),
-        "shortest": figures(&shortest, &replays[1]),
+        "original": figures(original, &replays[0]),
+        "shortest": figures(shortest, &replays[1]),
         "tries": count,
         "deciding_s": [decision.open.as_secs_f64(), decision.certain.as_secs_f64()],
-        "bundle": bundle.to_string_lossy(),
+        "bundle": told.bundle.to_string_lossy(),
     });
-    Ok(Explanation { text: story.text([&original, &shortest], &replays, count), figures })
-}
-
-/// Runs the best recipe to its end, and leaves its bundle in a folder.
-fn record<'a>(
-    tries: &Tries,
-    best: &Found<'a>,
-    decision: &Decision,
-    folder: &Path,
-) -> Result<Found<'a>> {
-    let recipe = &best.recipe;
-    let folder = std::path::absolute(folder)?;
-    let early = decision.open.saturating_sub(Duration::from_secs(2));
-    let from = if best.rpcs > MANY_CALLS { early } else { Duration::ZERO };
-    let states = format!("states:{}", from.as_micros());
-    let bundle = recipe.bundle_in(&folder);
-    // An older bundle of this name must not be taken for the new one, which replaces it anyway.
-    let _ = std::fs::remove_dir_all(&bundle);
-    let found = tries.record(recipe, &[states], &folder)?;
-    if story::facts(&bundle).is_ok_and(|facts| facts.warning.is_none()) {
-        return Ok(found);
-    }
-    printing::error_line!(
-        "warning: the story has no states, because `describe` disturbs the run: it must only \
-         read, with `peek` and not with `lock`"
+    let [of_original, of_shortest] = replays;
+    let text = format!(
+        "original: {}\nshortest: {}\n\n{}\nthe shortest of {count} runs:\n    {of_shortest}\n\
+         the original:\n    {of_original}\n{}",
+        Told::size(original),
+        Told::size(shortest),
+        told.text(),
+        told.page()
     );
-    tries.record(recipe, &[], &folder)
+    Explanation { text, figures }
 }

@@ -136,6 +136,8 @@ pub(crate) struct Measured {
     pub(crate) unknown: u64,
     /// The hash of the trace.
     pub(crate) hash: String,
+    /// The faults that a sweep has given to this run, as a value of `LAB_EDITS`.
+    pub(crate) edits: Option<String>,
     /// Which faults and situations have happened.
     pub(crate) coverage: Coverage<bool>,
 }

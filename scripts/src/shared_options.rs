@@ -12,7 +12,7 @@ pub(crate) struct Explain {
     #[arg(long, value_parser = parse_seed)]
     pub(crate) seed: Option<u64>,
 
-    /// How long to search. Without --seed, the search for a failure may take as long again.
+    /// How long the command may take after the build.
     /// Ctrl-C gives the best result so far.
     #[arg(long, value_name = "N", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..1_000_000))]
     pub(crate) seconds: u64,

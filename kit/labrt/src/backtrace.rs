@@ -75,10 +75,11 @@ pub fn skip_callers() {
     SKIPS_CALLERS.store(true, Relaxed);
 }
 
-/// If the code under test has panicked at this location, returns the lines of the
+/// If the code under test or a library has panicked at this location, returns the lines of the
 /// code under test that led to the panic, innermost first.
 pub(crate) fn callers(location: &str) -> Vec<String> {
-    if !is_under_test(location) || SKIPS_CALLERS.load(Relaxed) {
+    let is_in_library = LIBRARY_PATHS.iter().any(|folder| location.contains(folder));
+    if !(is_under_test(location) || is_in_library) || SKIPS_CALLERS.load(Relaxed) {
         return Vec::new(); // Do not spend time on a backtrace.
     }
     let mut lines = lines_under_test(&capture());

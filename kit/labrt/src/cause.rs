@@ -33,6 +33,8 @@ pub enum Cause {
 pub struct Waiter {
     /// The server that the thread works for.
     pub server: Option<usize>,
+    /// The number of the thread, as in the trace.
+    pub thread: u32,
     /// The thread, what it waits for, and where.
     pub text: String,
 }

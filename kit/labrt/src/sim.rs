@@ -44,7 +44,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::backtrace::{self, Backtrace};
-use crate::cause::Cause;
+use crate::cause::{Cause, Waiter};
 use crate::failure::Failure;
 use crate::overflow::facts::{LineBuffer, Overflow};
 use crate::rng::generator::Streams;
@@ -295,7 +295,7 @@ impl Sim {
     }
 
     /// Describes the threads that work for a server.
-    pub(crate) fn describe_threads_of(&self, server: usize) -> Vec<String> {
+    pub(crate) fn threads_of(&self, server: usize) -> Vec<Waiter> {
         report::threads_of(&self.scheduler.borrow(), server)
     }
 
@@ -367,6 +367,20 @@ impl Sim {
         text: &str,
     ) {
         self.scheduler.borrow_mut().note(kind, *numbers, site, text);
+    }
+
+    /// Shows an event to the recorder only, unless the run is over or the simulator's own code
+    /// is running.
+    #[inline]
+    pub(crate) fn note_if_running(
+        &self,
+        kind: &'static Kind,
+        numbers: [u64; FIELDS],
+        site: CallSite,
+    ) {
+        if let Ok(mut scheduler) = self.scheduler.try_borrow_mut() {
+            scheduler.note_if_running(kind, numbers, site);
+        }
     }
 
     /// Returns the server that the current thread works for.

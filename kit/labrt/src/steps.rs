@@ -25,6 +25,12 @@ use std::panic::Location;
 use std::sync::Arc;
 
 use crate::sim;
+use crate::trace::Declared;
+
+crate::trace_events! {
+    /// The thread releases the lock that it took at `site`, and may have written through it.
+    Wrote = "wrote" {}
+}
 
 /// What a thread of a server has just done.
 #[derive(Clone, Copy, Debug)]
@@ -70,6 +76,9 @@ pub fn reply() {
 #[inline]
 pub(crate) fn tell(what: What) {
     let Some(sim) = sim::current() else { return };
+    if let What::Unlock(site) = what {
+        sim.note_if_running(Wrote::KIND, Wrote {}.numbers(), site);
+    }
     if let Some((watcher, server)) = sim.watcher() {
         watcher(&Action { server, thread: sim.current_serial(), what });
     }

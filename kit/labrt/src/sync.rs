@@ -263,7 +263,7 @@ impl LockState {
             && holder == sim.current_serial()
         {
             let text = format!("{} waits for a lock at {}", sim.label(), Location::caller());
-            Cause::Deadlock(vec![Waiter { server: sim.server(), text }]).raise(format!(
+            Cause::Deadlock(vec![Waiter { server: sim.server(), thread: holder, text }]).raise(format!(
                 "deadlock: this thread locks a mutex that it already holds (taken at {taken_at})"
             ));
         }

@@ -16,6 +16,7 @@
 //! escape the control characters in such text (see [`escaped`]), so that the
 //! text cannot control the terminal. Data is written unchanged.
 
+mod brief;
 mod data;
 mod diagnostic;
 mod escape;
@@ -23,6 +24,7 @@ mod panics;
 mod quote;
 mod systems;
 
+pub use brief::{GAP, readable, without_middle};
 pub use data::{data_written, to_stdout};
 #[doc(hidden)]
 pub use diagnostic::print_error_line;

@@ -25,8 +25,10 @@ pub const OPERATIONS: &str = "operations.json";
 pub const PAGE: &str = "timeline.html";
 /// The file with the last state of each server.
 pub const SERVERS: &str = "servers.txt";
-/// The file with what `lab explain` has found.
+/// The file with the [`Story`](crate::story::Story).
 pub const STORY: &str = "story.json";
+/// The file with all steps, of which the story has a few.
+pub const STEPS: &str = "story.txt";
 /// The file with the events.
 pub const TRACE: &str = "trace.jsonl";
 /// The link to the newest bundle in a folder of bundles.

@@ -3,6 +3,8 @@
 //! A server's description is any text, but mostly the `Debug` text of a struct, or a list of
 //! `name=value`. So every text has a tree, and the tree has all of the text.
 
+pub use printing::without_middle;
+
 /// Deeper brackets are plain text, so that no text overflows the stack.
 const MAX_DEPTH: usize = 64;
 
@@ -123,17 +125,6 @@ pub fn string_at(text: &str) -> Option<&str> {
         }
     }
     None
-}
-
-/// Keeps this many characters at each end of a long text.
-pub fn without_middle(text: &str, kept: usize) -> String {
-    let count = text.chars().count();
-    if count <= 2 * kept {
-        return text.to_owned();
-    }
-    let begin: String = text.chars().take(kept).collect();
-    let end: String = text.chars().skip(count - kept).collect();
-    format!("{begin} [...] {end}")
 }
 
 #[cfg(test)]

@@ -69,6 +69,12 @@ impl FailureKind {
     pub fn is_about_result(self) -> bool {
         matches!(self, FailureKind::WrongResult | FailureKind::WrongHistory)
     }
+
+    /// Returns whether a thread that waits or spins could be the cause. It never makes a value wrong.
+    pub fn may_be_due_to_waits(self) -> bool {
+        use FailureKind::{BrokenRule, Disagreement, Panic, Violation};
+        !self.is_about_result() && !matches!(self, Disagreement | Violation | BrokenRule | Panic)
+    }
 }
 
 /// A failure as data: its kind, and its witnesses. These are the facts that the check knew.
@@ -117,6 +123,9 @@ pub struct Finding {
     /// What waits, or what the test waits for: threads, calls, or the task of a `todo!`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub waiting: Vec<String>,
+    /// The numbers of the threads in `waiting`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub threads: Vec<u64>,
     /// The operations of the history that fit no order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub operations: Vec<Operation>,
@@ -142,6 +151,8 @@ pub struct Breach {
     pub server: u64,
     /// The time of the step, in nanoseconds.
     pub nanos: u64,
+    /// When the breach has shown, in nanoseconds. A missing save shows only at the next start.
+    pub noticed: u64,
     /// Where the step has taken its lock, as `file:line`. The start of a server has no place.
     pub place: Option<String>,
 }

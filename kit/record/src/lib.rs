@@ -9,6 +9,7 @@
 //! | [`batch`] | the runs that one command has made of one test, for `lab status` |
 //! | [`bundle`] | the files of a failure bundle |
 //! | [`trace`] | the events of a run, and the calls that they describe |
+//! | [`story`] | the steps that have led to a failure |
 //! | [`debug`] | the tree of a `Debug` text, such as the description of a server |
 //! | [`name`] | the parts of a test's name |
 //! | [`earlier`] | the findings of earlier releases, which have kept only messages |
@@ -20,6 +21,7 @@ pub mod earlier;
 mod finding;
 pub mod line;
 pub mod name;
+pub mod story;
 pub mod trace;
 
 pub use finding::{Breach, FailureKind, Finding, Rule};

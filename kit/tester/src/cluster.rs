@@ -134,10 +134,12 @@ impl<N: Node> Cluster<N> {
         let (status, nodes, saved) =
             (Arc::clone(&self.status), Arc::clone(&self.nodes), Arc::clone(&self.saved));
         let (wiring, first_id) = (Arc::clone(&self.wiring), self.server_id(0));
-        context.describe(move || describe_servers(&wiring, &status.get(), &nodes, &saved.get()));
+        context.describe_detail(move || {
+            describe_servers(&wiring, &status.get(), &nodes, &saved.get())
+        });
         let nodes = Arc::clone(&self.nodes);
         context.read_states_by(Box::new(move |id| {
-            nodes.with(|nodes| nodes.get(id.checked_sub(first_id)?)?.as_ref()?.describe())
+            nodes.with(|nodes| state_of(&**nodes.get(id.checked_sub(first_id)?)?.as_ref()?))
         }));
         let peers = self.n();
         context.count_by(move || Totals { peers, servers: peers, ..Totals::default() });
@@ -215,6 +217,9 @@ impl<N: Node> Cluster<N> {
         });
         trace::event(events::Boot { peer: self.server_id(i), incarnation });
         self.note(i, IncidentKind::Start);
+        if let Some(name) = alias(&self.names()[i]).filter(|_| incarnation == 1) {
+            trace::note(events::Named { peer: self.server_id(i) }, || name.to_owned());
+        }
         let name = alias(&self.names()[i]).map(|name| format!(" as {name}")).unwrap_or_default();
         log::info!(
             target: "TEST", "S{} boots{name}, incarnation {incarnation}", self.server_id(i)
@@ -237,6 +242,7 @@ impl<N: Node> Cluster<N> {
         let (machine, storage) = faults.boot(self.server_id(i), disk);
         let (network, wiring) = (self.network().clone(), self.wiring());
         machine.at_failure(move || {
+            trace::note(events::MachineFails { peer: wiring.server_id(i) }, String::new);
             network.delete_server(wiring.servers()[i].clone());
             (0..wiring.servers().len()).for_each(|peer| wiring.enable(i, peer, false));
         });
@@ -265,6 +271,7 @@ impl<N: Node> Cluster<N> {
         }
         self.nodes.with(|nodes| nodes[i] = Some(node));
         self.status.with(|status| status.alive[i] = true);
+        trace::note(events::Started { peer: self.server_id(i) }, String::new);
         self.tell_rules(i, Event::Boot);
         // Add the server to the network last, so that the harness knows the server before
         // the first request arrives.
@@ -331,6 +338,7 @@ impl<N: Node> Cluster<N> {
     /// Stops a server. The server's threads may still write for a moment. They
     /// write only to the old storage, because the next incarnation gets a copy.
     fn stop(&self, i: usize, node: &N) {
+        trace::note(events::Kill { peer: self.server_id(i) }, String::new);
         self.machine(i).inspect(|machine| machine.retire());
         let storage = self.saved.with(|saved| Arc::clone(&saved[i]));
         let survived = Arc::new(storage.copy());
@@ -438,6 +446,17 @@ impl<N: Node> Drop for Cluster<N> {
     }
 }
 
+/// Returns the description of a server, or else what it shows as a replica.
+fn state_of(node: &impl Node) -> Option<String> {
+    let mut state = node.describe();
+    if state.is_none() {
+        node.show_replica(&mut |index, data| {
+            state = Some(format!("applied={index} state={data:?}"));
+        });
+    }
+    state
+}
+
 /// Returns the name of a server, or `None` if the name is only a number.
 fn alias(name: &Name) -> Option<&str> {
     Some(name.as_str()).filter(|name| name.parse::<usize>().is_err())
@@ -456,6 +475,7 @@ fn describe_servers<N: Node>(
     if names.iter().all(|name| alias(name).is_none()) {
         lines.push(status.to_string());
     }
+    let has_saved = saved.iter().any(|persister| persister.peek_sizes() != Some((0, 0)));
     for (i, persister) in saved.iter().enumerate() {
         let mut text = format!("S{}", wiring.server_id(i));
         if let Some(name) = alias(&names[i]) {
@@ -470,6 +490,7 @@ fn describe_servers<N: Node>(
             text.push_str(&format!(" partitioned_from={}", cut.join(",")));
         }
         match persister.peek_sizes() {
+            _ if !has_saved => {}
             Some((state, snapshot)) => {
                 text.push_str(&format!(" raft_state={state} snapshot={snapshot}"));
             }

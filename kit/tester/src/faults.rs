@@ -139,7 +139,7 @@ impl Faults {
         let faults = Faults(Arc::new(State { coverage, saves, ..State::default() }));
         context.set_faults(faults.clone());
         let (latest, stalls) = (Arc::clone(&faults.0.latest), faults.0.threads.latest());
-        context.describe(move || {
+        context.describe_detail(move || {
             let line = |(at, fault): &(Duration, Fault)| format!("fault at {at:.3?}: {fault}");
             let lines = latest.get().iter().map(line).chain(stalls()).collect::<Vec<_>>();
             lines.join("\n")

@@ -106,6 +106,7 @@ pub use faults::{CrashPoint, LateRequests, Machine, SaveAlarm};
 pub use record::{FailureKind, Finding};
 pub use report::logging::lab_logs;
 pub use report::output::Columns;
+pub use report::story::{note_action, note_result, note_wait};
 pub use run::allocator::CountingAllocator;
 pub use run::amounts::Amount;
 pub use run::child_test::{ChildOutput, ChildTest};

@@ -12,6 +12,7 @@
 //! | `lines` | the JSON lines and the summary for tools |
 //! | `description` | shortens the description of a server |
 //! | `past_runs` | keeps the results for `lab status` |
+//! | `story` | repeats a failed run for its story |
 //! | `states` | adds the states of the servers to a recorded run |
 
 pub(crate) mod between_lines;
@@ -25,3 +26,4 @@ pub(crate) mod past_runs;
 pub(crate) mod recording;
 pub(crate) mod slips;
 pub(crate) mod states;
+pub(crate) mod story;

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use labrpc::{CallError, MethodName, Payload, Server, Transport};
+use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
 use labrt::channel::{self, Sender};
 use labrt::sync::Mutex;
 use labrt::thread::{self, Process};
@@ -16,7 +16,7 @@ use crate::env::{Ending, Faults, LONGEST, crash};
 #[derive(Clone)]
 pub(crate) struct Call {
     method: String,
-    argument: Vec<u8>,
+    argument: Payload,
 }
 
 /// The calls that workers made right after they had worked on a task. Most of these
@@ -26,14 +26,15 @@ pub(crate) type Reports = Arc<Mutex<Vec<Call>>>;
 /// The coordinator of a job, as connections see it.
 #[derive(Clone)]
 pub(crate) struct Host {
-    server: Arc<Server>,
+    /// A reliable way to the coordinator. This file adds the faults.
+    end: ClientEnd,
     /// Whether the coordinator's process has ended.
     is_gone: Arc<AtomicBool>,
 }
 
 impl Host {
-    pub(crate) fn new(server: Server, is_gone: Arc<AtomicBool>) -> Self {
-        Host { server: Arc::new(server), is_gone }
+    pub(crate) fn new(end: ClientEnd, is_gone: Arc<AtomicBool>) -> Self {
+        Host { end, is_gone }
     }
 
     /// Delivers a call. Returns `None` if the coordinator's process ends before it
@@ -50,18 +51,19 @@ impl Host {
         breaks: impl Fn() -> bool,
     ) -> Result<Option<Payload>, CallError> {
         let (sender, reply) = channel::bounded(1);
-        let (server, is_gone) = (Arc::clone(&self.server), Arc::clone(&self.is_gone));
+        let (end, is_gone) = (self.end.transport(), Arc::clone(&self.is_gone));
         let Call { method, argument } = call;
         go_in_network("call", move || {
             thread::sleep(Duration::from_micros(labrt::rng().below(2000)));
             if !is_gone.load(Relaxed) {
                 // Ignore an error: the worker may have stopped waiting for the reply.
-                let _ = sender.send(server.answer(&method, Payload::from_wire(argument)));
+                let _ = sender
+                    .send(MethodName::parse(&method).and_then(|m| end.call(m, argument, None)));
             }
         });
         while !self.is_gone.load(Relaxed) {
             match reply.recv_timeout(Duration::from_millis(100)) {
-                Ok(reply) => return reply.map(Some),
+                Ok(reply) => return reply,
                 Err(channel::RecvTimeoutError::Timeout) if !breaks() => {}
                 Err(_) => break,
             }
@@ -102,7 +104,7 @@ impl Transport for Connection {
         argument: Payload,
         _: Option<Instant>,
     ) -> Result<Option<Payload>, CallError> {
-        let call = Call { method: method.to_string(), argument: argument.into_bytes() };
+        let call = Call { method: method.to_string(), argument };
         let is_report = self.worked.swap(false, Relaxed);
         if is_report {
             self.reports.lock().push(call.clone());

@@ -44,6 +44,7 @@ pub(crate) enum Ending {
 
 /// Crashes the worker of the calling thread, with all its threads.
 pub(crate) fn crash(ended: &Sender<Ending>) -> ! {
+    tester::note_action(|| "crashes".to_owned());
     // Ignore an error: another thread of the worker may have crashed first.
     let _ = ended.send(Ending::Crashed);
     thread::crash()
@@ -157,6 +158,8 @@ impl Env for SimulatedEnv {
         if labrt::rng().chance(1, 2) {
             self.exit(1);
         }
-        thread::sleep(Duration::from_millis(labrt::rng().below(LONGEST)));
+        let stall = Duration::from_millis(labrt::rng().below(LONGEST));
+        tester::note_action(|| format!("stalls in its task for {stall:?}"));
+        thread::sleep(stall);
     }
 }

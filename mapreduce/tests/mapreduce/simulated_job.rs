@@ -20,11 +20,11 @@ use labrt::thread::{self, Process};
 use labrt::time::Duration;
 use mapreduce::{Coordinator, coordinator_service, work};
 use mrapps::App;
-use tester::{ensure, ensure_eq};
+use tester::{Context, TestNetwork, ensure, ensure_eq, fail};
 
 use crate::connection::{Call, Connection, Host, Reports};
 use crate::env::{Ending, Faults, SimulatedEnv, names};
-use crate::outputs::{read_outputs, sorted_lines};
+use crate::outputs::read_outputs;
 use crate::reference::reference;
 
 /// Provides the method `session` if the coordinator under test has no sessions.
@@ -50,6 +50,25 @@ trait Close {
 
 impl<T> Close for T {}
 
+/// Provides the method `describe` if the coordinator under test has none.
+#[allow(dead_code, reason = "the coordinator under test may have it")]
+trait Describe {
+    fn describe(&self) -> String {
+        String::new()
+    }
+}
+
+impl Describe for Coordinator {}
+
+/// Where a job runs. The jobs of a test share a network, and each has a number: its coordinator
+/// is the server with this number.
+#[derive(Clone)]
+pub(crate) struct Site {
+    pub(crate) test: Context,
+    pub(crate) network: TestNetwork,
+    pub(crate) number: usize,
+}
+
 /// The application, the inputs and the size of a job.
 pub(crate) struct Plan {
     pub(crate) app: Arc<dyn App>,
@@ -66,6 +85,7 @@ pub(crate) struct Plan {
 
 /// A running job.
 struct Job {
+    site: Site,
     plan: Plan,
     folder: Arc<Path>,
     coordinator: Arc<Coordinator>,
@@ -81,12 +101,18 @@ struct Job {
 /// Runs a job in a folder, and checks its output. While the job runs, the
 /// coordinator also gets the calls in `earlier`, which workers of earlier jobs
 /// made. Returns the reports of the job's workers.
-pub(crate) fn run(folder: &Path, plan: Plan, earlier: Vec<Call>) -> Vec<Call> {
+pub(crate) fn run(site: &Site, folder: &Path, plan: Plan, earlier: Vec<Call>) -> Vec<Call> {
     let expected = reference(&*plan.app, folder, &plan.inputs);
     let is_first = !names(folder).iter().any(|name| name.starts_with("mr-out-"));
+    let make = || Coordinator::make(plan.inputs.clone(), plan.reduces);
+    let coordinator = thread::on_behalf_of(Some(site.number), make);
+    let seen = Arc::downgrade(&coordinator);
+    let describe = move || Some(Coordinator::describe(&*seen.upgrade()?));
+    site.test.describe_server(site.number, move || describe().filter(|text| !text.is_empty()));
     let job = Arc::new(Job {
+        site: site.clone(),
         folder: folder.into(),
-        coordinator: Coordinator::make(plan.inputs.clone(), plan.reduces),
+        coordinator,
         faults: Faults::new(plan.faults),
         is_gone: Arc::default(),
         alive: Arc::default(),
@@ -109,39 +135,58 @@ pub(crate) fn run(folder: &Path, plan: Plan, earlier: Vec<Call>) -> Vec<Call> {
         }
     });
     job.wait_until_done(is_first);
-    let output = || read_outputs(folder, job.plan.reduces);
-    ensure_eq!(output().as_ref(), Ok(&expected), WrongResult, "when the job is done");
+    job.check_output(&expected, "when the job is done");
     // The coordinator's process ends a little later. Some workers may still work.
     for step in 0..40 {
         thread::sleep(Duration::from_millis(500));
         job.is_gone.store(step > 1, Relaxed);
-        ensure_eq!(output().as_ref(), Ok(&expected), WrongResult, "after the job is done");
+        job.check_output(&expected, "after the job is done");
     }
     slots.into_iter().for_each(|slot| slot.join().expect("the slot has ended"));
-    ensure_eq!(
-        sorted_lines(folder, job.plan.reduces),
-        expected,
-        WrongResult,
-        "when all workers have ended"
-    );
+    job.check_output(&expected, "when all workers have ended");
     job.reports.lock().clone()
 }
 
 impl Job {
+    /// Checks the output, and names the first line that is wrong.
+    fn check_output(&self, expected: &[String], when: &str) {
+        let servers = [self.site.number];
+        let lines = read_outputs(&self.folder, self.plan.reduces).unwrap_or_else(|error| {
+            fail!(WrongResult { servers, found: error }, "{when}: {error}")
+        });
+        let same = lines.iter().zip(expected).take_while(|(one, other)| one == other).count();
+        ensure_eq!(
+            lines.get(same),
+            expected.get(same),
+            WrongResult { servers },
+            "{when}, the output has {} lines for {}; in sorted order, line {}",
+            lines.len(),
+            expected.len(),
+            same + 1
+        );
+    }
+
     /// Waits for the end of the job. If the job `is_first` in its folder, also checks
     /// that the first output is complete as soon as it exists.
     fn wait_until_done(&self, is_first: bool) {
         let size = || Some(fs::metadata(self.folder.join("mr-out-0")).ok()?.len());
         let mut first = None;
+        tester::note_wait(self.site.number, || "waits for done()".to_owned());
         for step in (0_u64..).take_while(|_| !self.coordinator.done()) {
             if is_first && step % 10 == 0 {
                 first = first.or_else(size);
             }
             thread::sleep(Duration::from_millis(10));
         }
+        tester::note_result(|| "true".to_owned());
         ensure!(
             first.is_none() || first == size(),
-            Violation { key: "mr-out-0", expected: first, found: size() },
+            Violation {
+                key: "mr-out-0",
+                servers: [self.site.number],
+                expected: first,
+                found: size()
+            },
             "the size of mr-out-0 changed after the file had appeared\npossible causes:\n\
              - a worker writes into mr-out-0, instead of a temporary file that it then renames\n\
              - two attempts of the reduce task read different pairs"
@@ -150,7 +195,12 @@ impl Job {
 
     /// Returns the coordinator, as a connection sees it.
     fn host(&self, service: Service) -> Host {
-        Host::new(Server::new().with_service(service), Arc::clone(&self.is_gone))
+        let Site { network, number, .. } = &self.site;
+        let name = format!("{number}-{}", labrt::rng().below(u64::MAX));
+        thread::on_behalf_of(Some(*number), || {
+            network.network().add_server(name.clone(), Server::new().with_service(service));
+        });
+        Host::new(network.dial(name), Arc::clone(&self.is_gone))
     }
 
     /// Runs workers, one after the other, until the coordinator has ended.
@@ -160,7 +210,7 @@ impl Job {
             let session = self.coordinator.session();
             let host = self.host(coordinator_service(Arc::clone(&session)));
             let job = Arc::clone(self);
-            let worker = thread::Builder::new().name(format!("worker {id}"));
+            let worker = thread::Builder::new().name(format!("worker {}.{id}", self.site.number));
             self.alive.lock().insert(id);
             let (process, (ended, on_end)) = (Process::new(), unbounded());
             process.run(|| worker.spawn(move || job.live(id, host, ended))).expect("a thread");
@@ -171,7 +221,7 @@ impl Job {
             let may_end = is_planned_crash || has_faults || self.coordinator.done();
             ensure!(
                 may_end,
-                Violation,
+                Violation { servers: [self.site.number] },
                 "a worker ended before the job was done, but the test injects no faults"
             );
             self.alive.lock().remove(&id);
@@ -196,6 +246,7 @@ impl Job {
         let end = self.plan.walk.as_ref().map_or(end.clone(), |faults| faults.wrap(&end));
         // A worker may end with an error when it gets no reply.
         let _ = work(end, &*self.plan.app, &env, &self.folder);
+        tester::note_action(|| "ends".to_owned());
         // Ignore an error: another thread of the worker may have crashed.
         let _ = ended.send(Ending::Returned);
     }

@@ -12,9 +12,9 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use labrt::time::Duration;
 use mrapps::{App, Combiner, Env, Sink, Values};
 use tester::faults::{Faults, Walk};
-use tester::{Context, ensure_eq};
+use tester::{Amount, Context, Net, TestNetwork, ensure_eq};
 
-use crate::simulated_job::{Plan, run, write_inputs};
+use crate::simulated_job::{Plan, Site, run, write_inputs};
 
 /// The number of jobs in each run of a test.
 const JOBS: usize = 10;
@@ -58,25 +58,35 @@ impl App for Slow {
 /// Runs jobs with faults, all at the same time. A walk adds faults of messages and threads.
 fn jobs(ctx: &Context, app: &Arc<dyn App>) {
     ctx.set_limit(Duration::from_secs(180));
-    let (with, test) = ((Arc::clone(app), Faults::new(ctx)), ctx.clone());
-    let jobs = ctx.spawn("jobs", move || in_parallel(&test, &with, job));
+    // The faults reach only the networks that come after them, and only some jobs get them.
+    let sites = sites(ctx);
+    let with = (Arc::clone(app), Faults::new(ctx));
+    let jobs = ctx.spawn("jobs", move || in_parallel(sites, &with, job));
     Walk::new(ctx).round(Duration::from_secs(8));
     jobs.join();
 }
 
+/// Returns the places for the jobs of a test.
+fn sites(ctx: &Context) -> Vec<Site> {
+    let network = TestNetwork::new(ctx, Net::Reliable);
+    let site = |number| Site { test: ctx.clone(), network: network.clone(), number };
+    (0..Amount::Clients.up_to(JOBS)).map(site).collect()
+}
+
 /// Calls `run` for each of several jobs, all at the same time.
-fn in_parallel<T: Clone + Send + 'static>(ctx: &Context, with: &T, run: fn(T)) {
-    let jobs: Vec<_> = (0..JOBS)
-        .map(|number| {
+fn in_parallel<T: Clone + Send + 'static>(sites: Vec<Site>, with: &T, run: fn(&Site, T)) {
+    let jobs: Vec<_> = sites
+        .into_iter()
+        .map(|site| {
             let with = with.clone();
-            ctx.spawn(format!("job {number}"), move || run(with))
+            site.test.clone().spawn(format!("job {}", site.number), move || run(&site, with))
         })
         .collect();
     jobs.into_iter().for_each(tester::Helper::join);
 }
 
 /// Runs a job with faults.
-fn job((app, faults): (Arc<dyn App>, Faults)) {
+fn job(site: &Site, (app, faults): (Arc<dyn App>, Faults)) {
     let folder = tempfile::tempdir().expect("a folder");
     let mut rng = labrt::rng();
     let plan = Plan {
@@ -88,7 +98,7 @@ fn job((app, faults): (Arc<dyn App>, Faults)) {
         app_crashes: false,
         walk: rng.chance(1, 2).then_some(faults),
     };
-    run(folder.path(), plan, Vec::new());
+    run(site, folder.path(), plan, Vec::new());
 }
 
 #[test]
@@ -181,7 +191,7 @@ impl App for Counted {
 fn simulated_tasks_run_once_without_faults_X() {
     tester::test("Test (X): tasks run once without faults", |ctx| {
         ctx.checks_rules("mapreduce:4,3");
-        in_parallel(ctx, &false, counted_job);
+        in_parallel(sites(ctx), &false, counted_job);
     });
 }
 
@@ -190,12 +200,12 @@ fn simulated_tasks_run_once_without_faults_X() {
 fn simulated_crash_repeats_only_one_task_X() {
     tester::test("Test (X): a crash repeats only one task", |ctx| {
         ctx.checks_rules("mapreduce:4,3");
-        in_parallel(ctx, &true, counted_job);
+        in_parallel(sites(ctx), &true, counted_job);
     });
 }
 
 /// Runs a job, and checks how often its tasks have run.
-fn counted_job(app_crashes: bool) {
+fn counted_job(site: &Site, app_crashes: bool) {
     let folder = tempfile::tempdir().expect("a folder");
     let inputs = write_inputs(folder.path(), "in");
     let maps = inputs.len() as u64;
@@ -204,12 +214,12 @@ fn counted_job(app_crashes: bool) {
     let counted = Arc::new(Counted { crash: app_crashes.then_some(maps), ..Counted::default() });
     let app = Arc::clone(&counted) as _;
     let plan = Plan { app, inputs, reduces: 3, workers: 3, faults: 0, app_crashes, walk: None };
-    run(folder.path(), plan, Vec::new());
+    run(site, folder.path(), plan, Vec::new());
     let calls = (counted.maps.load(Relaxed), counted.reduces.load(Relaxed));
     ensure_eq!(
         calls,
         (2 * maps + u64::from(app_crashes), 2),
-        WrongResult,
+        WrongResult { servers: [site.number] },
         "calls of Map and Reduce"
     );
 }
@@ -221,7 +231,7 @@ fn counted_job(app_crashes: bool) {
 fn simulated_reports_of_the_last_job_do_not_count_X() {
     tester::test("Test (X): reports of the last job do not count", |ctx| {
         ctx.checks_rules("mapreduce:9");
-        in_parallel(ctx, &(), |()| {
+        in_parallel(sites(ctx), &(), |site, ()| {
             let folder = tempfile::tempdir().expect("a folder");
             let mut reports = Vec::new();
             for job in ["old", "new"] {
@@ -235,7 +245,7 @@ fn simulated_reports_of_the_last_job_do_not_count_X() {
                     app_crashes: false,
                     walk: None,
                 };
-                reports = run(folder.path(), plan, reports);
+                reports = run(site, folder.path(), plan, reports);
             }
         });
     });

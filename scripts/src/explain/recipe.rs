@@ -26,6 +26,8 @@ pub(super) struct Recipe<'a> {
     forks: Vec<(Duration, u64)>,
     /// The numbers of the faults that a walk leaves out.
     skipped: Vec<u64>,
+    /// The faults that a sweep has injected, as edits.
+    pub(super) swept: Option<String>,
     /// Whether the network loses no messages.
     is_lossless: bool,
     /// The time at which the clients stop, so that the history is checked early.
@@ -55,7 +57,22 @@ pub(super) fn any_seed() -> u64 {
 impl<'a> Recipe<'a> {
     pub(super) fn new(test: &'a Test, seed: u64) -> Self {
         let (forks, skipped, muted, limits) = Default::default();
-        Recipe { test, seed, forks, skipped, is_lossless: false, end: None, muted, limits }
+        Recipe {
+            test,
+            seed,
+            forks,
+            skipped,
+            swept: None,
+            is_lossless: false,
+            end: None,
+            muted,
+            limits,
+        }
+    }
+
+    /// Returns the recipe of the one run of a sweep that has these faults.
+    pub(super) fn with_swept(&self, swept: Option<String>) -> Self {
+        Recipe { swept, ..self.clone() }
     }
 
     /// Returns a recipe whose run is the same until this time.
@@ -139,6 +156,7 @@ impl<'a> Recipe<'a> {
         let limits = self.limits.iter().map(|(name, most)| format!("{name}:{most}"));
         let lossless = self.is_lossless.then(|| "lossless".to_owned());
         let all = forks
+            .chain(self.swept.clone())
             .chain(skipped)
             .chain(limits)
             .chain(lossless)

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use serde::Serialize;
+use record::story::Risk;
 
 use super::recipe::{Recipe, any_seed, below};
 use super::tries::{Found, NEVER, Tried, Tries};
@@ -43,13 +43,14 @@ pub(super) struct Decision {
     pub(super) certain: Duration,
 }
 
-/// How many forks at a time have failed in the same way.
-#[derive(Clone, Copy, Debug, Serialize)]
-pub(super) struct Risk {
-    /// The time in nanoseconds.
-    t: u64,
-    failed: u64,
-    tries: u64,
+impl Decision {
+    /// Returns the beginning and the end of the moment in nanoseconds, if it is less than a tenth
+    /// of a run of this length.
+    pub(super) fn narrow(&self, length: Duration) -> Option<(u64, u64)> {
+        let Decision { open, certain } = *self;
+        let is_narrow = !open.is_zero() && certain - open <= (length / 10).max(RESOLUTION);
+        is_narrow.then_some((open.as_nanos() as u64, certain.as_nanos() as u64))
+    }
 }
 
 /// Returns the failure of a seed, or the first failure that random seeds give in this time.
@@ -57,17 +58,17 @@ pub(super) fn failure<'a>(
     tries: &Tries,
     tests: &'a [Test],
     seed: Option<u64>,
-    time: Duration,
+    deadline: Instant,
 ) -> Result<Found<'a>> {
     tries.progress.set_message("looking for a failure");
     let (next, found, useless) = (AtomicU64::new(0), Mutex::new(None), Mutex::new(Vec::new()));
-    tries.repeat(Instant::now() + time, || {
+    tries.repeat(deadline, || {
         let next = next.fetch_add(1, Relaxed) as usize;
         if seed.is_some() && next >= tests.len() {
             return false;
         }
         let recipe = Recipe::new(&tests[next % tests.len()], seed.unwrap_or_else(any_seed));
-        match tries.run(&recipe, NEVER) {
+        match tries.run_test(&recipe) {
             Tried::Failed(failed) => _ = found.lock().expect(UNPOISONED).get_or_insert(*failed),
             Tried::Useless(why) => useless.lock().expect(UNPOISONED).push(why),
             Tried::Passed => {}
@@ -136,7 +137,7 @@ pub(super) fn shrink<'a>(
     let [resizing, changing] = [(); 2].map(|()| AtomicU64::new(0));
     tries.repeat(deadline, || {
         let (best, begin) = (shared.lock().expect(UNPOISONED).clone(), Instant::now());
-        tries.progress.set_message(format!("{} RPCs instead of {}", best.rpcs, original.rpcs));
+        tries.progress.set_message(format!("the shortest run has {} RPCs", best.rpcs));
         let (found, spent) = match RESIZING * resizing.load(Relaxed) < changing.load(Relaxed) {
             true => (try_limits(tries, &best, deadline), &resizing),
             false => (try_change(tries, &best, &others), &changing),

@@ -126,33 +126,26 @@ impl Tries {
         }
     }
 
-    /// Checks that a failure depends only on its seed.
-    pub(super) fn check_repeats(&self, found: &Found<'_>) -> Result<()> {
-        match self.run(&found.recipe, NEVER) {
-            Tried::Failed(again) if again.hash == found.hash => Ok(()),
+    /// Runs a whole test. For a sweep, these are many runs.
+    pub(super) fn run_test<'a>(&self, recipe: &Recipe<'a>) -> Tried<'a> {
+        self.progress.set_position(self.count.fetch_add(1, Relaxed) + 1);
+        self.start(recipe, &[format!("sweep,stop:{}", NEVER.as_micros())], None)
+    }
+
+    /// Repeats a failed run, and writes its bundle into a folder.
+    pub(super) fn record<'a>(&self, found: &Found<'a>, folder: &Path) -> Result<Found<'a>> {
+        let folder = std::path::absolute(folder)?;
+        // An older bundle of this name must not be taken for the new one, which replaces it anyway.
+        let _ = std::fs::remove_dir_all(found.recipe.bundle_in(&folder));
+        // Without any edit, a sweep would begin again.
+        match self.start(&found.recipe, &["states:0".to_owned()], Some(&folder)) {
+            Tried::Failed(again) if again.hash == found.hash => Ok(*again),
             Tried::Useless(why) => bail!(why),
             _ => bail!(
                 "seed {:#x} gives another run each time, so no search is possible: run the test \
                  with LAB_CHECK=1 to find out why",
                 found.recipe.seed
             ),
-        }
-    }
-
-    /// Runs a recipe that has failed before, and writes its bundle into a folder.
-    pub(super) fn record<'a>(
-        &self,
-        recipe: &Recipe<'a>,
-        more: &[String],
-        folder: &Path,
-    ) -> Result<Found<'a>> {
-        match self.start(recipe, more, Some(folder)) {
-            Tried::Failed(found) => Ok(*found),
-            Tried::Passed => bail!(
-                "a run has failed once and passed once: run the test with \
-                                  LAB_CHECK=1 to find out why"
-            ),
-            Tried::Useless(why) => bail!(why),
         }
     }
 
@@ -180,7 +173,7 @@ impl Tries {
         match (measured.filter(|measured| measured.is_simulation()), failure) {
             (Some(_), None) => Tried::Passed,
             (Some(measured), Some(failure)) => Tried::Failed(Box::new(Found {
-                recipe: recipe.clone(),
+                recipe: recipe.with_swept(measured.edits),
                 failure,
                 rpcs: measured.rpcs,
                 faults: measured.faults,

@@ -81,6 +81,7 @@ impl Evidence<'_> {
         measured.unknown = measured.unknown.saturating_add(line.unknown);
         measured.clock = line.clock;
         measured.hash = line.hash;
+        measured.edits = line.edits;
         measured.coverage = line.coverage;
         failure
     }

@@ -89,6 +89,12 @@ impl Coordinator {
         Arc::new(Coordinator { job: rand::random(), files, state })
     }
 
+    /// Describes the state for the story of a failure. It must not wait for the lock.
+    pub fn describe(&self) -> String {
+        let state = self.state.try_lock().map(|state| format!("{state:?}"));
+        state.unwrap_or_else(|| "its state is locked".to_owned())
+    }
+
     /// Returns whether the whole job is done.
     pub fn done(&self) -> bool {
         all_done(&self.state.lock().reduces)

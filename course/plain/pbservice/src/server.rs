@@ -26,7 +26,7 @@ pub struct PbServer {
     state: Mutex<State>,
 }
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct State {
     view: View,
     /// Whether this server has the data that its role in the view needs.
@@ -202,6 +202,12 @@ impl PbServer {
     /// Returns the handlers for the network.
     pub fn services(self: &Arc<Self>) -> Vec<Service> {
         vec![pb_service(Arc::clone(self))]
+    }
+
+    /// Describes the state for the story of a failure. It must not wait for the lock.
+    pub fn describe(&self) -> String {
+        let state = self.state.try_lock().map(|state| format!("{state:?}"));
+        state.unwrap_or_else(|| "its state is locked".to_owned())
     }
 
     /// Stops this server. Its threads end soon after.

@@ -39,13 +39,13 @@ pub enum ApplyMsg {
     },
 }
 
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct LogEntry {
     term: u64,
     command: Bytes,
 }
 
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 enum Role {
     Follower,
     Candidate,
@@ -64,6 +64,7 @@ pub struct Raft {
 
 /// The state of Figure 2 of the Raft paper. As in section 7, the log begins
 /// after the last snapshot.
+#[derive(Debug)]
 struct State {
     // On disk. (2C)
     current_term: u64,
@@ -416,6 +417,12 @@ impl Raft {
         self.persist(&state);
         self.count_copy(&mut state, self.me, index);
         Some((index, term))
+    }
+
+    /// Describes the state for the story of a failure. It must not wait for the lock.
+    pub fn describe(&self) -> String {
+        let state = self.state.try_lock().map(|state| format!("{state:?}"));
+        state.unwrap_or_else(|| "its state is locked".to_owned())
     }
 
     /// Stops this server. Its threads end soon after.

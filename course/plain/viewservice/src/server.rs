@@ -17,7 +17,7 @@ pub struct ViewServer {
     state: Mutex<State>,
 }
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct State {
     view: View,
     /// Whether the primary has pinged with the number of the view.
@@ -26,6 +26,7 @@ struct State {
 }
 
 /// A server that has ever pinged.
+#[derive(Debug)]
 struct Server {
     /// The number of ticks until the server is dead, or 0 if it is dead.
     ticks: u64,
@@ -111,6 +112,12 @@ impl ViewServer {
     /// Returns the handlers for the network.
     pub fn services(self: &Arc<Self>) -> Vec<Service> {
         vec![view_service(Arc::clone(self))]
+    }
+
+    /// Describes the state for the story of a failure. It must not wait for the lock.
+    pub fn describe(&self) -> String {
+        let state = self.state.try_lock().map(|state| format!("{state:?}"));
+        state.unwrap_or_else(|| "its state is locked".to_owned())
     }
 
     /// Stops the view server.

@@ -32,6 +32,12 @@ impl Coordinator {
         Arc::new(Coordinator {})
     }
 
+    /// Describes the state for the story of a failure. This is optional.
+    pub fn describe(&self) -> String {
+        // Your code here: read the state with `try_lock`, and write it with `{:?}`.
+        String::new()
+    }
+
     /// Returns whether the whole job is done. `mrcoordinator` calls this function once a
     /// second. When the result is `true`, `mrcoordinator` exits a second later. In Go: `Done`.
     pub fn done(&self) -> bool {

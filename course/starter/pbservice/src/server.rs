@@ -21,6 +21,7 @@ pub struct PbServer {
     state: Mutex<State>,
 }
 
+#[derive(Debug)]
 struct State {
     // Your data here.
 }
@@ -70,6 +71,12 @@ impl PbServer {
     /// Returns the handlers for the network.
     pub fn services(self: &Arc<Self>) -> Vec<Service> {
         vec![pb_service(Arc::clone(self))]
+    }
+
+    /// Describes the state for the story of a failure. It must not wait for the lock.
+    pub fn describe(&self) -> String {
+        let state = self.state.try_lock().map(|state| format!("{state:?}"));
+        state.unwrap_or_else(|| "its state is locked".to_owned())
     }
 
     /// Stops this server. Each thread with a loop must call `killed` in the loop, and end

@@ -17,6 +17,7 @@ pub struct ViewServer {
     state: Mutex<State>,
 }
 
+#[derive(Debug)]
 struct State {
     // Your data here.
 }
@@ -59,6 +60,12 @@ impl ViewServer {
     /// Returns the handlers for the network.
     pub fn services(self: &Arc<Self>) -> Vec<Service> {
         vec![view_service(Arc::clone(self))]
+    }
+
+    /// Describes the state for the story of a failure. It must not wait for the lock.
+    pub fn describe(&self) -> String {
+        let state = self.state.try_lock().map(|state| format!("{state:?}"));
+        state.unwrap_or_else(|| "its state is locked".to_owned())
     }
 
     /// Stops the view server.

@@ -15,6 +15,7 @@ mod work;
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::panic::Location;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
@@ -52,6 +53,12 @@ const DESTRUCTOR_QUANTUM: u32 = 100_000;
 crate::trace_events! {
     /// The timer of a waiting thread fires; `site` is where the thread waits.
     TimerFires = "timer" {}
+
+    /// The thread starts the thread `child`.
+    Spawn = "spawn" { child: u64 }
+
+    /// The thread panics.
+    Panic = "panic" {}
 }
 
 /// The next thread to run.
@@ -245,6 +252,9 @@ impl Scheduler {
         let slot = self.threads.insert(name, site, server, job);
         self.threads.get(slot).process = process;
         let serial = self.threads.get(slot).serial;
+        if serial > 0 {
+            self.note_if_running(Spawn::KIND, Spawn { child: serial.into() }.numbers(), site);
+        }
         if let Some(call) =
             self.threads.find(self.current).and_then(|spawner| spawner.call.as_mut())
         {
@@ -284,6 +294,7 @@ impl Scheduler {
     /// led to the panic.
     pub(crate) fn fail_by_panic(&mut self, failure: Failure, cause: Cause, callers: Vec<String>) {
         if self.failure.is_none() {
+            self.note_if_running(Panic::KIND, Panic {}.numbers(), Location::caller());
             self.callers = callers;
             self.notes = report::held_locks(self);
             self.fail(failure, cause);

@@ -152,6 +152,8 @@ impl Calls {
             }
             "deliver" => {
                 call.delivered = Some(event.t);
+                // One server may have several names in the network.
+                call.to = event.server.or(call.to);
                 Stage::Delivered
             }
             // Older bundles have the content only after the reply has arrived.

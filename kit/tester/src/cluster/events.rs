@@ -8,6 +8,18 @@ labrt::trace_events! {
     /// The test crashes a server.
     Crash = "crash" { peer: usize }
 
+    /// The constructor of a server has returned.
+    Started = "started" { peer: usize }
+
+    /// The server has the name in `text`.
+    Named = "name" { peer: usize }
+
+    /// The machine of a server fails: nothing leaves it any more.
+    MachineFails = "machine_fails" { peer: usize }
+
+    /// The test calls a server's `kill`.
+    Kill = "kill" { peer: usize }
+
     /// The test connects a server to the other connected servers.
     Connect = "connect" { peer: usize }
 

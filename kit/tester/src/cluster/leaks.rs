@@ -49,7 +49,8 @@ pub(super) fn wait_until_freed(
             thread::sleep(SHUTDOWN_POLL);
             continue;
         }
-        let mut holders = thread::describe_threads_of(first_id + server);
+        let threads = thread::threads_of(first_id + server);
+        let mut holders = Vec::from_iter(threads.iter().map(|thread| thread.text.clone()));
         if holders.is_empty() {
             holders.push(NO_THREAD.to_owned());
         }
@@ -60,7 +61,8 @@ pub(super) fn wait_until_freed(
         );
         if context.on_leak().get() == OnLeak::Fail {
             context.asks_more(RULE);
-            let finding = crate::finding!(OutlivesKill { servers: [first_id + server] });
+            let mut finding = crate::finding!(OutlivesKill { servers: [first_id + server] });
+            finding.threads = threads.iter().map(|thread| thread.thread.into()).collect();
             crate::raise(holders.iter().fold(finding, Finding::waiting), message);
         }
         let warning = format!("{message}\nthe course allows this, but the _X tests fail");

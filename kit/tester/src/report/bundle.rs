@@ -5,7 +5,7 @@
 //! appear at the same time.
 
 mod tail;
-mod trace;
+pub(crate) mod trace;
 
 pub(crate) use tail::Tail;
 

@@ -3,17 +3,13 @@
 //! Most descriptions are the `Debug` text of a state, with a log or a map of any size between
 //! the fields that explain a failure. So lists, maps and strings get shorter, and all fields stay.
 
-use record::debug::{self, Group, Item, Part, Shape, without_middle};
+use printing::without_middle;
 
 /// A description of up to this many bytes stays as it is.
 const SHORT: usize = 600;
 
-/// A list keeps its first items up to this many bytes, and a string as many characters at
-/// each end.
-const BEGIN: usize = 40;
-
 /// A list keeps its last items up to this many bytes. In a log, these are the newest entries.
-const END: usize = 160;
+const ROOM: usize = 160;
 
 /// The characters that remain at each end of a text that has no lists to shorten.
 const LAST_RESORT: usize = 2000;
@@ -23,36 +19,7 @@ pub(crate) fn shorten(description: &str) -> String {
     if description.len() <= SHORT {
         return description.to_owned();
     }
-    let items = Vec::from_iter(debug::parse(description).iter().map(short_item));
-    without_middle(&items.join(","), LAST_RESORT)
-}
-
-fn short_item(item: &Item) -> String {
-    let short = |part: &Part| match part {
-        Part::Plain(text) => (*text).to_owned(),
-        Part::Quoted(text) => without_middle(text, BEGIN),
-        Part::Group(group) => short_group(group),
-    };
-    item.parts.iter().map(short).collect()
-}
-
-/// Returns the text of a group. A long list has a count in place of its middle.
-fn short_group(group: &Group) -> String {
-    let mut items = Vec::from_iter(group.items.iter().map(short_item));
-    let first = fitting(items.iter(), BEGIN);
-    let last = fitting(items.iter().rev(), END);
-    let left_out = items.len().saturating_sub(first + last);
-    if group.shape == Shape::List && left_out > 1 {
-        items.splice(first..first + left_out, [format!(" ... {left_out} more ...")]);
-    }
-    let [open, close] = group.brackets;
-    format!("{open}{}{close}", items.join(","))
-}
-
-/// Returns how many items fit into this many bytes, but at least 1.
-fn fitting<'a>(items: impl Iterator<Item = &'a String>, mut room: usize) -> usize {
-    let fits = |item: &&String| room.checked_sub(item.len() + 1).map(|rest| room = rest).is_some();
-    items.take_while(fits).count().max(1)
+    without_middle(&story::shorten(description, ROOM, &[]), LAST_RESORT)
 }
 
 #[cfg(test)]

@@ -4,10 +4,17 @@ use std::fmt::Write;
 
 use labrt::{Backtrace, Clock, Failure};
 use record::FailureKind;
+use story::Length;
 
 use crate::report::slips::{self, Slips};
 use crate::rules::chapter;
 use crate::run::outcome::Outcome;
+
+/// Beside a story, a report has this many lines about threads.
+const THREADS: usize = 5;
+
+/// Beside a story, a long value keeps this many characters at each end.
+const KEPT: usize = 150;
 
 /// Returns the failure report: the failure and what explains it, the state of the
 /// servers, the debug lines, and the command that repeats the run. The first lines
@@ -27,12 +34,17 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
         FailureKind::BrokenRule => Vec::new(),
         _ => symptom(outcome, failure),
     };
+    let story = outcome.story.iter().flat_map(|told| story::lines(&told.story, Length::Core));
+    let story = Vec::from_iter(story);
+    let details = if story.is_empty() { &outcome.details } else { &story };
     let lines = (slips.of_machine.iter().flat_map(|slip| slip.lines()))
         .chain(outcome.trial.lines.iter().map(String::as_str))
         .chain(outcome.breach.iter().chain(&symptom).map(String::as_str))
         .chain(rules.iter().filter(|_| outcome.breach.is_empty()).map(String::as_str))
         .chain(slips.of_habit.iter().flat_map(|slip| slip.lines()))
-        .chain(outcome.descriptions.iter().flat_map(|description| description.lines()))
+        .chain(
+            details.iter().chain(&outcome.descriptions).flat_map(|description| description.lines()),
+        )
         .chain(outcome.offer.as_deref());
     for line in lines {
         let _ = writeln!(text, "    {line}");
@@ -57,13 +69,29 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
 
 /// Returns the message of a failure, its explanations and its place.
 fn symptom(outcome: &Outcome, failure: &Failure) -> Vec<String> {
-    let (first, details) = failure.message.split_once('\n').unwrap_or((&failure.message, ""));
+    // Nothing may come between a value and its label.
+    let split =
+        failure.message.split_once('\n').filter(|_| !outcome.finding.kind.is_about_result());
+    let (first, details) = split.unwrap_or((&failure.message, ""));
+    let notes = outcome.run.notes.iter().flat_map(|note| note.lines());
+    let mut details = Vec::from_iter(details.lines().map(str::to_owned));
+    let is_brief = outcome.story.is_some() && !outcome.options.config.backtrace;
+    // These messages end with a list of threads.
+    if is_brief && !outcome.finding.threads.is_empty() && details.len() > THREADS + 1 {
+        let more = details.len() - THREADS;
+        details.truncate(THREADS);
+        details.push(format!("  ... LAB_BACKTRACE=1 shows {more} more lines"));
+    }
+    let kept = if is_brief { KEPT } else { usize::MAX / 2 };
+    let first = first.lines().map(|line| printing::without_middle(line, kept));
+    first.chain(notes.map(str::to_owned)).chain(details).chain(place(outcome, failure)).collect()
+}
+
+/// Returns the place of a failure, with the lines of the code under test that have led there.
+pub(super) fn place(outcome: &Outcome, failure: &Failure) -> Option<String> {
     let callers: String =
         outcome.run.callers.iter().map(|at| format!(", called at {at}")).collect();
-    let location = failure.location.as_ref().map(|location| format!("at {location}{callers}"));
-    let notes = outcome.run.notes.iter().flat_map(|note| note.lines());
-    let lines = [first].into_iter().chain(notes).chain(details.lines());
-    lines.map(str::to_owned).chain(location).collect()
+    Some(format!("at {}{callers}", failure.location.as_ref()?))
 }
 
 /// Returns the line that replaces the report if a run ended at a `todo!`. The line

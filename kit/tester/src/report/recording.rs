@@ -11,11 +11,11 @@ use std::sync::Arc;
 
 use labrt::Clock;
 use record::FailureKind;
-use record::bundle::{FAILURE, FINDING, LOG, SERVERS};
+use record::bundle::{FAILURE, FINDING, LOG, SERVERS, STEPS, STORY};
 
 use crate::report::bundle::{self, Draft, TraceLog};
-use crate::report::{between_lines, failure_report, logging};
-use crate::run::attempt::{StuckReporter, Test, run_once};
+use crate::report::{between_lines, failure_report, logging, story};
+use crate::run::attempt::{Replay, StuckReporter, Test, run_once};
 use crate::run::outcome::Outcome;
 use crate::run::shared::Turn;
 
@@ -23,7 +23,7 @@ use crate::run::shared::Turn;
 type Written = (PathBuf, io::Result<()>);
 
 /// Runs are recorded one at a time, because they share one log.
-static RECORDING: Turn = Turn::new();
+pub(super) static RECORDING: Turn = Turn::new();
 
 /// If `LAB_BUNDLE` is set, writes the bundle of a failed run. Prints the path of
 /// the bundle, or the reason why there is no bundle.
@@ -68,7 +68,8 @@ fn record(draft: Draft, test: &Test, failed: &Outcome) -> io::Result<Written> {
     let folder = options.bundle.clone().expect("`keep` checked that LAB_BUNDLE is set");
     let trace = TraceLog::new(&draft)?;
     let log = logging::record(draft.log()?);
-    let recorder = trace.recorder();
+    let states = failed.has_states.then(|| story::window(failed));
+    let replay = Replay { recorder: trace.recorder(), states };
     let failed = failed.clone();
     let finish = Arc::new(move |again: &Outcome| {
         trace.finish()?;
@@ -83,7 +84,7 @@ fn record(draft: Draft, test: &Test, failed: &Outcome) -> io::Result<Written> {
         let finish = Arc::clone(&finish);
         Box::new(move |again| print(&folder, finish(&again)))
     };
-    finish(&run_once(test, &options, Arc::default(), Some(recorder), Some(on_stuck)))
+    finish(&run_once(test, &options, Arc::default(), Some(replay), Some(on_stuck)))
 }
 
 /// Describes how the recorded run differs from the run that failed.
@@ -135,8 +136,12 @@ fn write(
     if failed.options.config.clock == Clock::Virtual {
         draft.write("threads.txt", threads)?;
     }
-    let servers: String = again.descriptions.iter().map(|text| format!("{text}\n")).collect();
-    draft.write(SERVERS, servers)?;
+    let descriptions = again.details.iter().chain(&again.descriptions);
+    draft.write(SERVERS, String::from_iter(descriptions.map(|text| format!("{text}\n"))))?;
+    if let Some(told) = &failed.story {
+        draft.write(STORY, told.story.file())?;
+        draft.write(STEPS, told.all_steps())?;
+    }
     for (name, contents) in &again.attachments {
         draft.write(name, contents)?;
     }

@@ -1,5 +1,5 @@
-//! Adds to a recorded run how the state of each server changes, and which lines of its code run.
-//! The states come from [`Node::describe`](crate::Node::describe), so this works with any code.
+//! Adds to a recorded run how the state of each server changes. The states come from
+//! [`Node::describe`](crate::Node::describe), so this works with any code.
 
 use std::collections::BTreeMap;
 
@@ -10,42 +10,97 @@ use labrt::trace::{Declared, Event, Moment, Origin, Recorder};
 use crate::run::context::Context;
 
 labrt::trace_events! {
-    /// Only from `lab explain`: the thread has changed the state of its server, which is now `text`.
-    State = "state" { peer: usize }
-
-    /// Only from `lab explain`: a thread of a server continues at `site`.
-    Resume = "resume" {}
+    /// Under the lock at `site`, the thread has changed the state of a server, which is now `text`.
+    /// If `is_mixed`, other threads may have made some of the changes.
+    State = "state" { peer: usize, is_mixed: bool }
 }
 
-/// Returns a recorder that gives these events to `record`, from the time `from` on.
-pub(crate) fn recorder(context: Context, from: Duration, mut record: Recorder) -> Recorder {
-    let mut states = BTreeMap::new();
-    let mut running: Option<(u32, String, usize)> = None;
+/// A long log makes each description slow. So the descriptions of a run have about this many
+/// bytes: they cover all steps at its beginning and before its end, and only some in between.
+const BUDGET: usize = 16 << 20;
+
+/// Outside of the budget, a step costs this many bytes on average.
+const SAMPLE: usize = 100;
+
+/// When a recorded run has states.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Window {
+    pub(crate) from: Duration,
+    pub(crate) until: Duration,
+}
+
+/// What is known about a server.
+#[derive(Default)]
+struct Seen {
+    text: String,
+    /// The threads that have written since `text`, without a new description: the first one, and
+    /// whether there are others.
+    unseen: Option<(u32, bool)>,
+    skipped: usize,
+}
+
+struct States {
+    context: Context,
+    window: Window,
+    servers: BTreeMap<usize, Seen>,
+    steps: usize,
+    bytes: usize,
+}
+
+/// Returns a recorder that also gives the states to `record`.
+pub(crate) fn recorder(context: Context, window: Window, mut record: Recorder) -> Recorder {
+    let mut states = States { context, window, servers: BTreeMap::new(), steps: 0, bytes: 0 };
     Box::new(move |moment| {
-        let Moment { event, origin, name, server, .. } = *moment;
-        let now = Duration::from_nanos(event.nanos);
-        if now < from {
-            return record(moment);
-        }
-        // Only the thread that has run until now can have changed a state.
-        if let Some((thread, name, peer)) = &running
-            && let Ok(Some(Some(text))) = peek_at(now, || if_unlocked(|| context.state_of(*peer)))
-            && states.get(peer) != Some(&text)
-        {
-            let (thread, numbers) = (*thread, State { peer: *peer }.numbers());
-            let event = Event { thread, kind: State::KIND, numbers, site: None, ..*event };
-            let (origin, server) = (Origin::Event, Some(*peer));
-            record(&Moment { event: &event, origin, name, server, text: Some(&text) });
-            states.insert(*peer, text);
-        }
-        if origin != Origin::Timer {
-            running = server.map(|server| (event.thread, name.to_owned(), server));
-        }
-        let is_own = event.site.is_some_and(|site| !labrt::is_framework(site.file()));
-        if origin == Origin::Schedule && server.is_some() && is_own {
-            let event = Event { kind: Resume::KIND, numbers: Resume {}.numbers(), ..*event };
-            record(&Moment { event: &event, origin: Origin::Event, ..*moment });
-        }
         record(moment);
+        for peer in states.changed_by(moment) {
+            if let Some((text, is_mixed)) = states.look(peer, moment.event) {
+                let numbers = State { peer, is_mixed }.numbers();
+                let event = Event { kind: State::KIND, numbers, ..*moment.event };
+                record(&Moment {
+                    event: &event,
+                    origin: Origin::Event,
+                    text: Some(text),
+                    ..*moment
+                });
+            }
+        }
     })
+}
+
+impl States {
+    /// Returns the servers that may have a new state after this moment.
+    fn changed_by(&self, moment: &Moment<'_>) -> Vec<usize> {
+        let is_own = || moment.event.site.is_some_and(|site| !labrt::is_framework(site.file()));
+        match (moment.event.kind.name(), moment.server) {
+            ("started" | "fault_add_server", Some(server)) => vec![server],
+            ("wrote", Some(server)) if is_own() => vec![server],
+            // The test may call any server directly.
+            ("wrote", None) if is_own() => self.servers.keys().copied().collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the state of a server if it has changed, and whether other threads have a part in it.
+    fn look(&mut self, peer: usize, event: &Event) -> Option<(&str, bool)> {
+        let now = Duration::from_nanos(event.nanos);
+        let seen = self.servers.entry(peer).or_default();
+        let (first, has_others) = seen.unseen.get_or_insert((event.thread, false));
+        *has_others |= *first != event.thread;
+        self.steps += 1;
+        seen.skipped += 1;
+        let rest = self.window.until.saturating_sub(now).div_duration_f64(now);
+        let to_come = (self.steps * seen.text.len()) as f64 * rest;
+        let is_affordable = self.bytes < BUDGET || to_come < BUDGET as f64;
+        let is_due = is_affordable || seen.skipped * SAMPLE > seen.text.len();
+        if !is_due || !(self.window.from..=self.window.until).contains(&now) {
+            return None;
+        }
+        let text = peek_at(now, || if_unlocked(|| self.context.state_of(peer))).ok()???;
+        self.bytes += text.len();
+        seen.skipped = 0;
+        let (_, is_mixed) = seen.unseen.take()?;
+        let has_changed = seen.text != text;
+        seen.text = text;
+        has_changed.then_some((&seen.text, is_mixed))
+    }
 }

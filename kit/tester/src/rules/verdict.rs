@@ -132,6 +132,7 @@ fn judge(context: &Context, rule: &'static str, broken: &Broken) {
     breach.rule = rule.to_owned();
     breach.server = origin.id as u64;
     breach.nanos = origin.time.as_nanos() as u64;
+    breach.noticed = labrt::time::peek().as_nanos() as u64;
     breach.place = origin.lock.map(place);
     let lines = lines(rule, broken);
     // Only a recorded run has the thread and the contents of the message.

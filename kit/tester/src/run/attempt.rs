@@ -11,9 +11,10 @@ use crate::faults::fault_log;
 use crate::faults::sweep::Trial;
 use crate::processes;
 use crate::report::output::TestLines;
-use crate::report::{logging, states};
+use crate::report::states::{self, Window};
+use crate::report::{logging, story};
 use crate::run::context::{Context, OnLeak};
-use crate::run::edits::{EarlyEnd, Edits};
+use crate::run::edits::EarlyEnd;
 use crate::run::name::TestName;
 use crate::run::options::RunOptions;
 use crate::run::outcome::Outcome;
@@ -37,8 +38,8 @@ pub(crate) struct Test {
 pub(crate) type StuckReporter = Box<dyn FnOnce(Outcome) + Send>;
 
 /// Runs a test once. If `LAB_CHECK` is set, runs the test a second time,
-/// without output, and compares the two runs. If the run failed, a further run may
-/// explain the failure.
+/// without output, and compares the two runs. If the run failed, a further run
+/// tells its story.
 pub(crate) fn attempt(
     test: &Test,
     options: &RunOptions,
@@ -58,34 +59,26 @@ pub(crate) fn attempt(
             outcome.finding = Finding::new(FailureKind::NotDeterministic);
         }
     }
-    if RunOptions::edits().stop.is_none() {
-        explain(test, &mut outcome);
+    let has_failed = outcome.failure().is_some() && options.config.clock == Clock::Virtual;
+    if has_failed && RunOptions::edits().stop.is_none() {
+        story::add(test, &mut outcome);
     }
     outcome
 }
 
-/// If a repeated run can explain a failure better, repeats the run and takes over the
-/// explanations.
-fn explain(test: &Test, outcome: &mut Outcome) {
-    if outcome.replay_explains && outcome.options.config.clock == Clock::Virtual {
-        let recorder: Recorder = Box::new(|_| ());
-        let again = run_once(test, &outcome.options, Arc::default(), Some(recorder), None);
-        if again.failure() == outcome.failure() {
-            outcome.run.notes = again.run.notes;
-            outcome.finding = again.finding;
-            outcome.breach = again.breach;
-        }
-    }
+/// What watches a run that repeats an earlier one.
+pub(crate) struct Replay {
+    pub(crate) recorder: Recorder,
+    /// When the recorder also gets the states of the servers.
+    pub(crate) states: Option<Window>,
 }
 
-/// Runs a test once. If there is a recorder, this run repeats an earlier run.
-/// The tester has already reported the earlier run, so panics print nothing
-/// now.
+/// Runs a test once. In a replay, panics print nothing, because the tester reports the earlier run.
 pub(crate) fn run_once(
     test: &Test,
     options: &RunOptions,
     lines: Arc<TestLines>,
-    recorder: Option<Recorder>,
+    replay: Option<Replay>,
     on_stuck: Option<StuckReporter>,
 ) -> Outcome {
     let context = Context::new(lines);
@@ -95,13 +88,12 @@ pub(crate) fn run_once(
     }
     let body = simulation(test, options.config.seed, &context);
     logging::start(options);
-    let replay = recorder.is_some();
+    let is_replay = replay.is_some();
     let is_real = options.config.clock == Clock::Real;
     let limits = context.clone();
     let finish = {
         let (context, name, options) = (context, test.name.clone(), options.clone());
-        let keeps_files = replay || (is_real && options.bundle.is_some());
-        move |run, cause: Cause| outcome(&context, name, options, run, &cause, keeps_files)
+        move |run, cause: Cause| outcome(&context, name, options, run, &cause, is_replay)
     };
     let (run, cause) = if is_real {
         // The bundle needs backtraces. This run must record them now, because a
@@ -117,17 +109,17 @@ pub(crate) fn run_once(
             let stuck = Cause::Own(Arc::new(Finding::new(FailureKind::Stuck)));
             Box::new(move |run| report(finish(run, stuck)))
         });
-        let Edits { stop, states, .. } = *RunOptions::edits();
+        let stop = RunOptions::edits().stop;
         if stop.is_some() {
             labrt::fork::skip_callers();
         }
-        let recorder = recorder.map(|recorder| match states {
-            Some(from) => states::recorder(limits, from, recorder),
+        let recorder = replay.map(|Replay { recorder, states }| match states {
+            Some(window) => states::recorder(limits, window, recorder),
             None => recorder,
         });
         let limit = options.config.limit.min(stop.unwrap_or(Duration::MAX));
         let config = Config { limit, ..options.config.clone() };
-        labrt::run_with_cause(&config, Observer { recorder, on_stuck, replay }, body)
+        labrt::run_with_cause(&config, Observer { recorder, on_stuck, replay: is_replay }, body)
     };
     let outcome = finish(run, cause);
     if is_real {
@@ -172,8 +164,10 @@ fn outcome(
     options: RunOptions,
     mut run: Run<()>,
     cause: &Cause,
-    keeps_files: bool,
+    is_replay: bool,
 ) -> Outcome {
+    let is_real = options.config.clock == Clock::Real;
+    let keeps_files = options.bundle.is_some() && (is_replay || is_real);
     if findings::own::<EarlyEnd>(cause).is_some() {
         (run.result, run.notes, run.backtraces) = (Ok(()), Vec::new(), Vec::new());
     }
@@ -187,7 +181,8 @@ fn outcome(
         run.result = Ok(());
     }
     let mut unknown = 0;
-    if run.result.is_ok() {
+    // A story needs only the steps, and the check of a history may take long.
+    if run.result.is_ok() && (keeps_files || !is_replay) {
         (unknown, finding) =
             post_run::run_all(context.take_checks(), &mut run, |line| context.print(line));
     }
@@ -205,12 +200,18 @@ fn outcome(
     }
     let failed = run.result.is_err();
     if failed {
+        // The simulator's notes are about threads that wait or spin.
+        run.notes.retain(|_| finding.kind.may_be_due_to_waits());
         run.notes.splice(..0, context.take_explanations());
     } else {
         run.notes.iter().for_each(|note| context.warn(note));
     }
     let end = (options.config.clock == Clock::Virtual).then_some(run.stats.lab_time);
     let descriptions = if failed { context.descriptions(end) } else { Vec::new() };
+    let (details, descriptions): (Vec<_>, _) =
+        descriptions.into_iter().partition(|it| it.is_detail);
+    let [details, descriptions] =
+        [details, descriptions].map(|all| all.into_iter().map(|it| it.text).collect());
     let attachments = context.take_attachments();
     let attachments = if failed && keeps_files {
         let files = attachments.into_iter().map(|(name, contents)| (name, contents()));
@@ -235,6 +236,9 @@ fn outcome(
         taken: context.taken(),
         passed_line: context.passed_line(context.taken().unwrap_or(run.stats.lab_time)),
         descriptions,
+        details,
+        story: None,
+        has_states: false,
         attachments,
         log: logging::take(),
         run,

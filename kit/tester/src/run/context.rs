@@ -15,6 +15,7 @@ use crate::faults::coverage::Coverage;
 use crate::faults::fault_log::{Incident, IncidentKind, nanos};
 use crate::faults::sweep::Trial;
 use crate::report::output::{Columns, TestLines, passed_line};
+use crate::report::story;
 use crate::rules::verdict::Checks;
 use crate::run::findings::raise;
 use crate::run::options::RunOptions;
@@ -24,7 +25,11 @@ use crate::run::shared::Shared;
 use crate::run::watchdog::TEST_LIMIT;
 
 /// Describes a part of the test for the failure report.
-type Description = Box<dyn Fn() -> String + Send + Sync>;
+pub(crate) struct Description<T = Box<dyn Fn() -> String + Send + Sync>> {
+    pub(crate) text: T,
+    /// Whether the report leaves it out if it has a story.
+    pub(crate) is_detail: bool,
+}
 
 /// Describes a server, if it belongs to a certain cluster and is alive.
 type StateOf = Box<dyn Fn(usize) -> Option<String> + Send + Sync>;
@@ -175,6 +180,7 @@ impl Context {
             thread: labrt::thread::label(),
             time: self.elapsed(),
         };
+        labrt::trace::note(story::Failure {}, String::new);
         self.0.failure.with(|first| _ = first.get_or_insert((failure, finding)));
     }
 
@@ -269,7 +275,9 @@ impl Context {
     /// Runs a step of the test, and returns its result. The page of the history shows
     /// the step on a lane of this name. A lane has one step at a time.
     pub fn step<T>(&self, lane: &str, text: impl Into<String>, run: impl FnOnce() -> T) -> T {
-        self.note(Incident::now(IncidentKind::Begin(lane.to_owned(), text.into())));
+        let text = text.into();
+        story::note_action(|| text.clone());
+        self.note(Incident::now(IncidentKind::Begin(lane.to_owned(), text)));
         let result = run();
         self.note(Incident::now(IncidentKind::End(lane.to_owned())));
         result
@@ -381,7 +389,14 @@ impl Context {
     /// Adds a text to the failure report. The tester calls `description` after
     /// the run, so `description` must not wait: read a locked value with `try_lock`.
     pub fn describe(&self, description: impl Fn() -> String + Send + Sync + 'static) {
-        self.0.descriptions.with(|descriptions| descriptions.push(Box::new(description)));
+        let text = Box::new(description);
+        self.0.descriptions.with(|all| all.push(Description { text, is_detail: false }));
+    }
+
+    /// Adds a text as [`describe`](Self::describe) does, but a story replaces it in the report.
+    pub(crate) fn describe_detail(&self, description: impl Fn() -> String + Send + Sync + 'static) {
+        let text = Box::new(description);
+        self.0.descriptions.with(|all| all.push(Description { text, is_detail: true }));
     }
 
     /// Names the numbered rules that this test checks, as in `raft-2a:1,4 raft-2b:3`. Before each
@@ -534,17 +549,18 @@ impl Context {
 
     /// The texts added by [`describe`](Self::describe). `end` is the time at which a simulated
     /// run has stopped.
-    pub(crate) fn descriptions(&self, end: Option<Duration>) -> Vec<String> {
+    pub(crate) fn descriptions(&self, end: Option<Duration>) -> Vec<Description<String>> {
         let descriptions = self.0.descriptions.with(std::mem::take);
-        let text = |description: &Description| {
+        let describe = |Description { text, is_detail }: &Description| {
             // Catch panics, because a description that panics must not prevent the report.
             let text = match end {
-                Some(end) => labrt::sync::peek_at(end, description),
-                None => labrt::catch_panic(description),
+                Some(end) => labrt::sync::peek_at(end, text),
+                None => labrt::catch_panic(text),
             };
-            text.unwrap_or_else(|why| format!("a description of the test's state panicked: {why}"))
+            let panicked = |why| format!("a description of the test's state panicked: {why}");
+            Description { text: text.unwrap_or_else(panicked), is_detail: *is_detail }
         };
-        descriptions.iter().map(text).collect()
+        descriptions.iter().map(describe).collect()
     }
 }
 

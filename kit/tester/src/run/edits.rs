@@ -33,6 +33,8 @@ pub(crate) struct Edits {
     pub(crate) forks: Vec<(Duration, u64)>,
     /// The numbers of the faults that a walk leaves out.
     pub(crate) skipped: Vec<u64>,
+    /// Whether a sweep makes all its runs in spite of the edits.
+    pub(crate) sweeps: bool,
     /// The faults in the scene of a sweep.
     pub(crate) faults: Vec<Injection>,
     /// Whether an unreliable network only delays messages.
@@ -79,6 +81,7 @@ impl Edits {
                 ["fault", point, kind, steps] => {
                     edits.faults.push(Injection::parse(point, kind, steps)?);
                 }
+                ["sweep"] => edits.sweeps = true,
                 ["lossless"] => edits.is_lossless = true,
                 ["servers", most] => _ = edits.limits.insert(Amount::Servers, most.parse().ok()?),
                 ["clients", most] => _ = edits.limits.insert(Amount::Clients, most.parse().ok()?),

@@ -111,7 +111,8 @@ fn with_waiters(kind: FailureKind, threads: &[Waiter]) -> Finding {
     let mut servers = Vec::from_iter(threads.iter().filter_map(|thread| thread.server));
     servers.sort_unstable();
     servers.dedup();
-    let finding = Finding::new(kind).servers(servers);
+    let mut finding = Finding::new(kind).servers(servers);
+    finding.threads = threads.iter().map(|thread| thread.thread.into()).collect();
     threads.iter().fold(finding, |finding, thread| finding.waiting(&thread.text))
 }
 

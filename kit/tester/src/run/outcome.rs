@@ -1,5 +1,7 @@
 //! The outcome of a run. Every report is made from an outcome.
 
+use std::sync::Arc;
+
 use labrt::{Failure, Run};
 use record::Finding;
 
@@ -56,8 +58,14 @@ pub(crate) struct Outcome {
     pub(crate) passed_line: String,
     /// How long the test took without the wait for killed servers, if it got that far.
     pub(crate) taken: Option<std::time::Duration>,
-    /// The state of the servers and of other parts, if the run failed.
+    /// What the test adds to the report, if the run failed.
     pub(crate) descriptions: Vec<String>,
+    /// The last states of the servers and the latest faults, if the run failed.
+    pub(crate) details: Vec<String>,
+    /// The steps that have led to the failure.
+    pub(crate) story: Option<Arc<story::Told>>,
+    /// Whether a replay can read the states of the servers without changing the run.
+    pub(crate) has_states: bool,
     /// Files for the bundle: names and contents.
     pub(crate) attachments: Vec<(String, Vec<u8>)>,
     /// Debug lines that are not written yet.
@@ -112,6 +120,9 @@ impl Outcome {
             taken: None,
             passed_line: "  ... Passed".to_owned(),
             descriptions: Vec::new(),
+            details: Vec::new(),
+            story: None,
+            has_states: false,
             attachments: Vec::new(),
             log: String::new(),
         }

@@ -183,8 +183,15 @@ impl RaftNode {
     /// term.
     #[track_caller]
     pub(crate) fn start(&self, command: Bytes) -> Option<(u64, u64)> {
-        let (index, term) =
-            thread::on_behalf_of(Some(self.life.server), || self.raft.start(command.clone()))?;
+        let (index, term) = thread::on_behalf_of(Some(self.life.server), || {
+            tester::note_action(|| format!("start({command:?})"));
+            self.raft.start(command.clone())
+        })
+        .inspect(|(index, term)| tester::note_result(|| format!("index={index}, term={term}")))
+        .or_else(|| {
+            tester::note_result(|| "not the leader".to_owned());
+            None
+        })?;
         if !tester::lab_logs("LOG1") {
             log::debug!(target: "LOG1", "S{} starts #{index} in T{term}", self.life.server);
         }
@@ -247,7 +254,7 @@ impl Node for RaftNode {
     }
 
     fn describe(&self) -> Option<String> {
-        self.raft.describe()
+        self.raft.describe().or_else(|| Some(format!("{:?}", self.view()?)))
     }
 
     fn watch(&self) -> Vec<Watch> {
@@ -304,6 +311,7 @@ impl Applier {
                     term.map(|term| format!(" of T{term}")).unwrap_or_default()
                 );
                 trace::event(Apply { index, term });
+                tester::note_action(|| format!("the service gets #{index}: {command:?}"));
                 if let Some(snapshot) = self.ledger.apply(self.life, index, command)? {
                     self.ledger.finish_snapshot();
                     if let Some(raft) = self.raft.upgrade() {
@@ -316,6 +324,7 @@ impl Applier {
                 let server = self.life.server;
                 log::debug!(target: "SNAP", "S{server} restores the snapshot up to #{index}");
                 trace::event(Restore { index });
+                tester::note_action(|| format!("the service gets a snapshot up to #{index}"));
                 self.ledger.ingest(self.life, index, bytes)
             }
             Message::Other => Ok(()),

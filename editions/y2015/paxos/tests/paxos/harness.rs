@@ -108,7 +108,10 @@ impl Node for PaxosPeer {
 
 impl Peer for PaxosPeer {
     fn start(&self, seq: u64, value: Bytes) {
-        on_behalf_of(self.id, || self.paxos.start(seq, value));
+        on_behalf_of(self.id, || {
+            tester::note_action(|| format!("start(seq={seq}, {value:?})"));
+            self.paxos.start(seq, value);
+        });
     }
 
     fn status(&self, seq: u64) -> Fate {
@@ -116,7 +119,10 @@ impl Peer for PaxosPeer {
     }
 
     fn done(&self, seq: u64) {
-        on_behalf_of(self.id, || self.paxos.done(seq));
+        on_behalf_of(self.id, || {
+            tester::note_action(|| format!("done(seq={seq})"));
+            self.paxos.done(seq);
+        });
     }
 
     fn max(&self) -> Option<u64> {

@@ -1,6 +1,6 @@
 //! The steps of a simulation, for the trace and for the recorder.
 
-use super::Scheduler;
+use super::{Phase, Scheduler};
 use crate::sim::operation::CallSite;
 use crate::sim::thread_table::Slot;
 use crate::trace::kind::{FIELDS, Kind};
@@ -39,6 +39,21 @@ impl Scheduler {
     ) {
         let event = self.event(self.current, kind, numbers, site);
         self.call_recorder(self.current, Origin::Event, &event, Some(text));
+    }
+
+    /// Shows an event without a text to the recorder only, unless the run is over.
+    #[inline]
+    pub(crate) fn note_if_running(
+        &mut self,
+        kind: &'static Kind,
+        numbers: [u64; FIELDS],
+        site: CallSite,
+    ) {
+        let is_shown = self.is_recorded() && self.phase == Phase::Running;
+        if is_shown && self.threads.find(self.current).is_some() {
+            let event = self.event(self.current, kind, numbers, site);
+            self.call_recorder(self.current, Origin::Event, &event, None);
+        }
     }
 
     pub(super) fn event(

@@ -115,8 +115,11 @@ pub(super) fn lasting_cycle(scheduler: &Scheduler, threads: &[&Thread]) -> Repor
 fn waiters<'a>(threads: impl Iterator<Item = &'a Thread>) -> Vec<Waiter> {
     let mut threads = Vec::from_iter(threads);
     threads.sort_by_key(|thread| thread.serial);
-    let waiter = |thread: &Thread| Waiter { server: thread.server, text: describe(thread) };
-    threads.into_iter().take(WAITERS).map(waiter).collect()
+    threads.into_iter().take(WAITERS).map(|thread| waiter(thread, describe(thread))).collect()
+}
+
+fn waiter(thread: &Thread, text: String) -> Waiter {
+    Waiter { server: thread.server, thread: thread.serial, text }
 }
 
 /// Says of each thread in a cycle how it waits for the next thread.
@@ -140,7 +143,7 @@ fn links(cycle: &[&Thread]) -> Vec<String> {
 }
 
 /// Describes the threads that work for a server, except threads of tests.
-pub(crate) fn threads_of(scheduler: &Scheduler, server: usize) -> Vec<String> {
+pub(crate) fn threads_of(scheduler: &Scheduler, server: usize) -> Vec<Waiter> {
     let threads = scheduler.threads.iter().filter(|thread| thread.server == Some(server));
     let mut threads: Vec<&Thread> =
         threads.filter(|thread| !line_of(thread.spawned_at).contains("/tests/")).collect();
@@ -149,7 +152,7 @@ pub(crate) fn threads_of(scheduler: &Scheduler, server: usize) -> Vec<String> {
         let spawned_at = line_of(thread.spawned_at);
         format!("{}, started at {spawned_at}, {}", thread.label(), describe_activity(thread))
     };
-    threads.iter().map(describe).collect()
+    threads.iter().map(|thread| waiter(thread, describe(thread))).collect()
 }
 
 /// Reports that a thread was spawned when the maximum number of threads was

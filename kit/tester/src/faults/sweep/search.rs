@@ -33,7 +33,11 @@ impl Trial {
     /// Returns the first run of a seed. It has no faults, unless `LAB_EDITS` names some.
     pub(crate) fn first() -> Self {
         let edits = RunOptions::edits();
-        Trial { faults: edits.faults.clone(), lists: edits.text.is_empty(), ..Trial::default() }
+        Trial {
+            faults: edits.faults.clone(),
+            lists: edits.text.is_empty() || edits.sweeps,
+            ..Trial::default()
+        }
     }
 
     /// Returns a run with the same faults.

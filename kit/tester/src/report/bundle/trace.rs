@@ -13,6 +13,9 @@ use crate::run::shared::Shared;
 /// The line that marks removed events.
 const CUT: &str = "{\"t\":0,\"thread\":0,\"server\":null,\"kind\":\"cut\"}\n";
 
+/// The number of characters that the trace keeps of a message.
+const LONGEST: usize = 400;
+
 /// The file with the events of a simulation.
 pub(super) struct TraceFile(Tail);
 
@@ -38,7 +41,8 @@ impl TraceFile {
 /// thread could ever lock the file again.
 pub(super) fn recorder(file: Arc<Shared<TraceFile>>) -> Recorder {
     Box::new(move |moment| {
-        if moment.origin != Origin::Schedule {
+        let is_of_story = story::Steps::OWN_EVENTS.contains(&moment.event.kind.name());
+        if moment.origin != Origin::Schedule && !is_of_story {
             let line = line_of(moment);
             file.with(|file| file.0.add(line.as_bytes()));
         }
@@ -46,36 +50,53 @@ pub(super) fn recorder(file: Arc<Shared<TraceFile>>) -> Recorder {
 }
 
 fn line_of(moment: &Moment<'_>) -> String {
+    let limit = if moment.event.kind.name() == "state" { usize::MAX } else { LONGEST };
+    let cut = moment.text.and_then(|text| Some(&text[..text.char_indices().nth(limit)?.0]));
+    let cut = cut.map(|begin| format!("{begin}..."));
+    with_fields(moment, Fields(moment.event, cut.as_deref().or(moment.text))).line()
+}
+
+/// Returns an event as a reader of the trace would get it, but with its whole text.
+pub(crate) fn event_of(moment: &Moment<'_>) -> record::trace::Event {
+    let fields = moment.event.fields().map(|(name, value)| (name, json(value)));
+    let text = moment.text.map(|text| ("text", text.into()));
+    with_fields(moment, fields.chain(text).map(|(name, value)| (name.to_owned(), value)).collect())
+}
+
+fn with_fields<F>(moment: &Moment<'_>, fields: F) -> record::trace::Event<F> {
     let event = moment.event;
-    let event = record::trace::Event {
+    record::trace::Event {
         t: event.nanos,
         thread: event.thread.into(),
         name: moment.name.to_owned(),
         server: moment.server.map(|server| server as u64),
         kind: event.kind.name().to_owned(),
-        fields: Fields(moment),
+        fields,
         site: event.site.map_or(String::new(), |site| {
             format!("{}:{}", printing::with_slashes(site.file()), site.line())
         }),
-    };
-    event.line()
+    }
+}
+
+fn json(value: Value) -> serde_json::Value {
+    match value {
+        Value::Number(number) => number.into(),
+        Value::None => serde_json::Value::Null,
+        Value::Flag(flag) => flag.into(),
+        Value::Word(word) => word.into(),
+    }
 }
 
 /// The fields of an event in the order of their declaration, and then its text.
-struct Fields<'a>(&'a Moment<'a>);
+struct Fields<'a>(&'a labrt::trace::Event, Option<&'a str>);
 
 impl Serialize for Fields<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(None)?;
-        for (name, value) in self.0.event.fields() {
-            match value {
-                Value::Number(number) => map.serialize_entry(name, &number),
-                Value::None => map.serialize_entry(name, &()),
-                Value::Flag(flag) => map.serialize_entry(name, &flag),
-                Value::Word(word) => map.serialize_entry(name, word),
-            }?;
+        for (name, value) in self.0.fields() {
+            map.serialize_entry(name, &json(value))?;
         }
-        if let Some(text) = self.0.text {
+        if let Some(text) = self.1 {
             map.serialize_entry("text", text)?;
         }
         map.end()

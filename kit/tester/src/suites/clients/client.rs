@@ -8,6 +8,7 @@ use labrt::thread;
 use super::history::{Calls, History, RecordedCall};
 use super::verdict;
 use crate::cluster::clerk::ClerkEnds;
+use crate::report::story;
 use crate::run::context::Context;
 
 /// A clerk and its connections.
@@ -45,12 +46,16 @@ impl<C, R: Calls> Client<C, R> {
     /// Logs the start of a call, and begins to record the call.
     pub fn begin(&self, what: fmt::Arguments<'_>) -> RecordedCall<'_, R> {
         log::debug!(target: "CLNT", "{} calls {what}", thread::label());
-        RecordedCall::begin(&self.context, self.number.map(|number| (&*self.history, number)))
+        let target = self.number.map(|number| (&*self.history, number));
+        let call = RecordedCall::begin(&self.context, target);
+        labrt::trace::note(story::Operation { peer: None }, || what.to_string());
+        call
     }
 
     /// Logs and counts a call that has returned with `reply`.
     pub fn done(&self, reply: &dyn fmt::Display) {
         log::debug!(target: "CLNT", "{} receives {reply}", thread::label());
+        story::note_result(|| reply.to_string());
         self.context.add_op();
     }
 

@@ -1,0 +1,75 @@
+//! Chooses the steps of the story.
+
+use std::collections::BTreeMap;
+
+use crate::causes;
+use crate::run::Run;
+use crate::steps::{Kind, Step, WALK};
+use crate::witnesses::Witnesses;
+
+/// A step, and how likely it matters: from 0 to 1, or more for one that must be told.
+pub(crate) type Lead = (usize, f64);
+
+/// The largest number of steps in a story.
+const MOST: usize = 25;
+
+/// A step that is worth less is not told, however short the story is.
+const WORTHLESS: f64 = 0.04;
+
+/// Returns the steps of the story, the most important one first.
+pub(crate) fn choose(run: &Run, witnesses: &Witnesses) -> Vec<usize> {
+    let mut leads = BTreeMap::new();
+    let mut chosen = Vec::new();
+    let mut new = witnesses.leads.clone();
+    while chosen.len() < MOST {
+        for (place, likelihood) in new {
+            let known: &mut f64 = leads.entry(place).or_default();
+            *known = known.max(likelihood);
+        }
+        let open = leads.iter().filter(|(place, _)| !chosen.contains(*place));
+        let worths =
+            open.map(|(&place, &likelihood)| (place, worth(run, place, likelihood, &chosen)));
+        let best = worths.max_by(|one, other| one.1.total_cmp(&other.1));
+        let Some((place, _)) = best.filter(|&(_, worth)| worth > WORTHLESS) else { break };
+        chosen.push(place);
+        new = if witnesses.are_all { Vec::new() } else { causes::of(run, place) };
+        new.iter_mut().for_each(|lead| lead.1 *= leads[&place].min(1.0));
+    }
+    chosen
+}
+
+/// Returns what a step adds to the `chosen` ones. A mistake mostly changes something, and is
+/// rare. A step says less if the story has others like it.
+fn worth(run: &Run, place: usize, likelihood: f64, chosen: &[usize]) -> f64 {
+    if likelihood > 1.0 {
+        return likelihood;
+    }
+    let step = &run[place];
+    let has_effect = !step.changes.is_empty();
+    let interest = match step.kind {
+        _ if step.is_of_killed => 0.2,
+        Kind::Summary => 0.35,
+        Kind::Restart => 1.0,
+        _ if has_effect && step.is_stale() => 1.0,
+        Kind::Arrival if has_effect => 0.95,
+        _ if step.changes.iter().any(|(_, change, _)| change.is_loss()) => 0.9,
+        Kind::Arrival | Kind::Action | Kind::Local => 0.85,
+        Kind::Loss => 0.65,
+        Kind::Fault if step.sort == WALK => 0.35,
+        Kind::Fault => 0.65,
+        Kind::Operation => 0.1,
+    };
+    let pattern = |place| run.facts[run.told_as(place)].pattern;
+    let has_same_changes = |other: &Step| {
+        let changes = step.changes.iter().map(|(_, change, _)| change);
+        has_effect && changes.eq(other.changes.iter().map(|(_, change, _)| change))
+    };
+    let sameness = chosen.iter().map(|&other| match &run[other] {
+        // Another replica does the same.
+        other if other.text != step.text && has_same_changes(other) => 0.5,
+        _ if pattern(other) == pattern(place) => 0.72,
+        other if other.sort == step.sort => 0.9,
+        _ => 1.0,
+    });
+    likelihood * interest * (0.7 + 0.3 * run.rarity(place)) * sameness.product::<f64>()
+}

@@ -1,0 +1,273 @@
+//! The fields of a server's description, and their changes.
+//!
+//! A description is any text, but mostly the `Debug` text of a struct, or a list of `name=value`.
+//! A run has thousands of descriptions that are nearly equal, so this file looks only into the
+//! parts that differ, instead of parsing each one with [`record::debug`].
+
+use std::collections::BTreeMap;
+
+use record::debug::string_at;
+
+/// A list up to this length is shown whole. Of a longer one, only the changed items are shown.
+const SHORT: usize = 30;
+
+/// Deeper values are plain text, so that no description overflows the stack.
+const DEPTH: usize = 16;
+
+/// A change of one field.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Change {
+    /// The whole name, such as `config.shards` or `data["k"]`.
+    pub(crate) path: String,
+    /// The value, or the items that are gone. Empty if the field only gains something.
+    pub(crate) old: String,
+    /// The value, or the new items. Empty if the field only loses something.
+    pub(crate) new: String,
+    /// Whether `old` and `new` are only items of the field.
+    pub(crate) is_of_items: bool,
+}
+
+impl Change {
+    /// Returns whether something is forgotten or goes backwards. Many mistakes look like this.
+    pub(crate) fn is_loss(&self) -> bool {
+        match (self.old.parse::<u64>(), self.new.parse::<u64>()) {
+            _ if self.is_of_items => !self.old.is_empty(),
+            (Ok(old), Ok(new)) => new < old,
+            _ => self.new == "None",
+        }
+    }
+}
+
+/// The outermost level of a value.
+enum Value<'a> {
+    /// A name, and fields.
+    Struct(&'a str, Vec<(&'a str, &'a str)>),
+    Map(Vec<(&'a str, &'a str)>),
+    /// A list, a set or a tuple, with the name before it.
+    List(&'a str, Vec<&'a str>),
+    Plain,
+}
+
+/// Returns the places of the bytes that are outside of all strings and brackets.
+fn outside(text: &str) -> impl Iterator<Item = (usize, u8)> {
+    let mut next = 0;
+    let mut depth = 0_usize;
+    std::iter::from_fn(move || {
+        loop {
+            let at = next;
+            let byte = *text.as_bytes().get(at)?;
+            let is_outside = depth == 0;
+            next += 1;
+            match byte {
+                b'"' => next = at + string_at(&text[at..]).map_or(1, str::len),
+                b'[' | b'{' | b'(' => depth += 1,
+                b']' | b'}' | b')' => depth = depth.saturating_sub(1),
+                _ => {}
+            }
+            if is_outside {
+                return Some((at, byte));
+            }
+        }
+    })
+}
+
+fn items(text: &str) -> Vec<&str> {
+    let commas = outside(text).filter(|&(_, byte)| byte == b',').map(|(at, _)| at);
+    let mut begin = 0;
+    let items = commas.chain([text.len()]).map(|end| {
+        let item = text[begin..end].trim();
+        begin = end + 1;
+        item
+    });
+    items.filter(|item| !item.is_empty() && *item != "..").collect()
+}
+
+/// Splits `key: value`.
+fn entry(item: &str) -> Option<(&str, &str)> {
+    let (at, _) = outside(item).find(|&(at, _)| item.as_bytes()[at..].starts_with(b": "))?;
+    Some((&item[..at], &item[at + 2..]))
+}
+
+/// Splits `a=1 b=[2, 3]`.
+fn pairs(text: &str) -> Vec<(&str, &str)> {
+    let is_in_name = |c: char| c.is_alphanumeric() || c == '_';
+    let signs = outside(text).filter(|&(_, byte)| byte == b'=');
+    let names = signs.map(|(at, _)| (text[..at].trim_end_matches(is_in_name).len(), at));
+    let names = Vec::from_iter(names.filter(|(begin, sign)| begin < sign));
+    let ends = names.iter().skip(1).map(|&(begin, _)| begin).chain([text.len()]);
+    let pair = |(&(begin, sign), end): (&(usize, usize), usize)| {
+        (&text[begin..sign], text[sign + 1..end].trim_matches([' ', ',']))
+    };
+    names.iter().zip(ends).map(pair).collect()
+}
+
+impl<'a> Value<'a> {
+    fn of(text: &'a str) -> Self {
+        let mut groups = outside(text).filter(|(_, byte)| b"[{(".contains(byte));
+        let (Some((open, bracket)), None) = (groups.next(), groups.next()) else {
+            return Value::Plain;
+        };
+        let Some(inner) = text[open + 1..].strip_suffix([']', '}', ')']) else {
+            return Value::Plain;
+        };
+        let name = text[..open].trim();
+        let items = items(inner);
+        let entries = || items.iter().map(|item| entry(item)).collect::<Option<Vec<_>>>();
+        match (bracket == b'{').then(entries).flatten() {
+            Some(entries) if name.ends_with(char::is_alphanumeric) => Value::Struct(name, entries),
+            Some(entries) => Value::Map(entries),
+            None => Value::List(name, items),
+        }
+    }
+
+    /// A whole description may also be a list of pairs.
+    fn of_description(text: &'a str) -> Self {
+        let pairs = pairs(text);
+        if pairs.is_empty() { Value::of(text) } else { Value::Struct("", pairs) }
+    }
+}
+
+fn child(path: &str, name: &str) -> String {
+    if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
+}
+
+/// A description without fields is one field of this name.
+fn named(path: &str) -> &str {
+    if path.is_empty() { "state" } else { path }
+}
+
+/// Every heartbeat changes a time, so times do not count.
+fn is_time(value: &str) -> bool {
+    let number = value.strip_suffix('s').map(|rest| rest.trim_end_matches(['m', 'µ', 'n']));
+    value.starts_with("Instant") || number.is_some_and(|number| number.parse::<f64>().is_ok())
+}
+
+/// Returns the names and values of the fields of a description, also of those in nested structs.
+/// Leaves out times.
+///
+/// ```
+/// let fields = story::fields("State { config: Config { shards: [1, 2] }, shards: {} }");
+/// assert_eq!(fields, [("config.shards".to_owned(), "[1, 2]"), ("shards".to_owned(), "{}")]);
+/// ```
+pub fn fields(description: &str) -> Vec<(String, &str)> {
+    let mut all = Vec::new();
+    let mut left = vec![(String::new(), description)];
+    while let Some((path, text)) = left.pop() {
+        let value = if path.is_empty() { Value::of_description(text) } else { Value::of(text) };
+        match value {
+            _ if is_time(text) => {}
+            Value::Struct(_, fields) if path.matches('.').count() < DEPTH => {
+                let inner = fields.into_iter().rev();
+                left.extend(inner.map(|(name, text)| (child(&path, name), text)));
+            }
+            _ => all.push((named(&path).to_owned(), text)),
+        }
+    }
+    all
+}
+
+/// Returns the changes between two descriptions.
+pub(crate) fn changes(old: &str, new: &str) -> Vec<Change> {
+    let mut changes = Changes::default();
+    changes.compare("", [old, new], Value::of_description, 0);
+    changes.0
+}
+
+#[derive(Default)]
+struct Changes(Vec<Change>);
+
+impl Changes {
+    fn compare<'a>(
+        &mut self,
+        path: &str,
+        [old, new]: [&'a str; 2],
+        parse: fn(&'a str) -> Value<'a>,
+        depth: usize,
+    ) {
+        if old == new || is_time(old) && is_time(new) {
+            return;
+        }
+        let mut inner = |path: &str, texts| self.compare(path, texts, Value::of, depth + 1);
+        match (parse(old), parse(new)) {
+            _ if depth > DEPTH => self.whole(path, old, new),
+            (Value::Struct(a, olds), Value::Struct(b, news)) if a == b => {
+                let olds = BTreeMap::from_iter(olds);
+                for (name, new) in news {
+                    inner(&child(path, name), [olds.get(name).unwrap_or(&"none"), new]);
+                }
+            }
+            (Value::Map(olds), Value::Map(news)) => self.maps(named(path), olds, news, depth),
+            // Such as `Some(Config { .. })`.
+            (Value::List(a, olds), Value::List(b, news))
+                if a == b && !a.is_empty() && olds.len() == 1 && news.len() == 1 =>
+            {
+                inner(path, [olds[0], news[0]]);
+            }
+            _ if old.len().max(new.len()) <= SHORT => self.whole(path, old, new),
+            (Value::List(a, olds), Value::List(b, news)) if a == b => {
+                self.lists(named(path), &olds, &news, new.ends_with('}'), depth);
+            }
+            _ => self.whole(path, old, new),
+        }
+    }
+
+    fn whole(&mut self, path: &str, old: &str, new: &str) {
+        let path = named(path).to_owned();
+        self.0.push(Change { path, old: old.to_owned(), new: new.to_owned(), is_of_items: false });
+    }
+
+    fn items(&mut self, path: String, old: &[&str], new: &[&str]) {
+        if !(old.is_empty() && new.is_empty()) {
+            self.0.push(Change {
+                path,
+                old: old.join(", "),
+                new: new.join(", "),
+                is_of_items: true,
+            });
+        }
+    }
+
+    fn maps(&mut self, path: &str, old: Vec<(&str, &str)>, new: Vec<(&str, &str)>, depth: usize) {
+        let mut old = BTreeMap::from_iter(old);
+        for (key, new) in new {
+            match old.remove(key) {
+                Some(old) if old == new => {}
+                Some(old) => {
+                    self.compare(&format!("{path}[{key}]"), [old, new], Value::of, depth + 1);
+                }
+                None => self.whole(&format!("{path}[{key}]"), "", new),
+            }
+        }
+        let lost = Vec::from_iter(old.iter().map(|(key, value)| format!("{key}: {value}")));
+        self.items(path.to_owned(), &Vec::from_iter(lost.iter().map(String::as_str)), &[]);
+    }
+
+    fn lists(&mut self, path: &str, old: &[&str], new: &[&str], is_set: bool, depth: usize) {
+        if is_set {
+            let only = |one: &[&'_ str], other: &[&str]| {
+                Vec::from_iter(
+                    one.iter().filter(|item| !other.contains(item)).map(|item| item.to_string()),
+                )
+            };
+            let [lost, gained] = [only(old, new), only(new, old)].map(|items| items.join(", "));
+            if !(lost.is_empty() && gained.is_empty()) {
+                self.items(path.to_owned(), &[&lost], &[&gained]);
+            }
+            return;
+        }
+        let first = old.iter().zip(new).take_while(|(one, other)| one == other).count();
+        let (old, new) = (&old[first..], &new[first..]);
+        // A log may lose its beginning, and a queue moves on.
+        let last = old.iter().rev().zip(new.iter().rev()).take_while(|(a, b)| a == b).count();
+        let (old, new) = (&old[..old.len() - last], &new[..new.len() - last]);
+        if old.len() != new.len() {
+            return self.items(format!("{path}[{first}..]"), old, new);
+        }
+        for (at, (old, new)) in (first..).zip(old.iter().zip(new)) {
+            self.compare(&format!("{path}[{at}]"), [old, new], Value::of, depth + 1);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,68 @@
+//! Tells the steps of a simulated run that have led to its failure. `docs/explain.md` says how to
+//! read a story.
+//!
+//! The story is built backwards. It begins with the steps that the witnesses of the
+//! [`Finding`] point to. Each step in the story then proposes the steps that may have caused it,
+//! and the most likely one comes next. Nothing here knows a lab: a step is a message, a change of
+//! a server's description, a fault, or an action of the test.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `steps` | turns events into steps |
+//! | `run` | what is known when all steps are there: repetitions, rare steps and rare words |
+//! | `witnesses` | the steps with which a story begins |
+//! | `values` | follows a wrong value from its writes to its read |
+//! | `causes` | the steps that may have caused a step |
+//! | `choice` | chooses the steps of the story |
+//! | `text` | prints steps and stories |
+//! | `description` | the fields of a server's description, and their changes |
+//! | `words` | makes messages and states short and readable |
+
+mod causes;
+mod choice;
+mod description;
+mod run;
+mod steps;
+mod text;
+mod values;
+mod witnesses;
+mod words;
+
+use record::Finding;
+use record::story::Story;
+
+pub use description::fields;
+pub use steps::Steps;
+pub use text::{Length, lines};
+pub use words::shorten;
+
+/// A story, and the run that it is about.
+#[derive(Debug)]
+pub struct Told {
+    /// The story.
+    pub story: Story,
+    run: run::Run,
+}
+
+impl Told {
+    /// Tells how these steps have led to a failure.
+    pub fn new(steps: Steps, finding: &Finding) -> Self {
+        let run = run::Run::new(steps);
+        let witnesses = witnesses::find(&run, finding);
+        let chosen = choice::choose(&run, &witnesses);
+        Told { story: text::story(&run, &chosen, &witnesses), run }
+    }
+
+    /// Returns a line or two for each step of the run, except for repetitions.
+    pub fn all_steps(&self) -> String {
+        text::all_steps(&self.run)
+    }
+}
+
+/// Returns the time at which the story of a failure ends, in nanoseconds. A test may notice a wrong
+/// step or a wrong result only much later, at the time `noticed`.
+pub fn end(finding: &Finding, noticed: u64) -> u64 {
+    let breach = finding.breach.as_ref().map(|breach| breach.noticed);
+    let misfit = finding.operations.first().map(|first| first.ret as u64);
+    breach.into_iter().chain(misfit).fold(noticed, u64::min)
+}

@@ -1,0 +1,301 @@
+//! Turns events into steps. This uses only events that the framework records, so it works with
+//! any code.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `calls` | requests, replies and their copies |
+//! | `faults` | crashes, restarts, cuts and stalls |
+//! | `states` | gives each change of a server's state to its step |
+
+mod calls;
+mod faults;
+mod states;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use record::trace::Event;
+
+use crate::description::Change;
+use crate::words;
+
+/// A handler may go on for this long after the end of the story, so that its step has a reply.
+const GRACE: u64 = 50_000;
+
+/// The sort of the faults that a walk begins and ends. Their effects show in other steps.
+pub(crate) const WALK: &str = "walk";
+
+/// Who takes part in a step.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Party {
+    Server(u64),
+    /// The name of a thread that works for no server.
+    Client(Arc<str>),
+    /// The destination of a call that has no route, or the place of a fault.
+    #[default]
+    Network,
+}
+
+impl Party {
+    pub(crate) fn server(&self) -> Option<u64> {
+        if let Party::Server(server) = self { Some(*server) } else { None }
+    }
+}
+
+impl fmt::Display for Party {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Party::Server(server) => write!(f, "S{server}"),
+            Party::Client(name) => f.write_str(name),
+            Party::Network => f.write_str("nobody"),
+        }
+    }
+}
+
+/// The kind of a step.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) enum Kind {
+    /// A request arrives.
+    Arrival,
+    /// A request is sent, and never arrives.
+    Loss,
+    /// A server changes its state apart from an arrival, or one of its threads continues.
+    #[default]
+    Local,
+    /// The changes of several steps, which the tester could not tell apart.
+    Summary,
+    /// The test does or sees something.
+    Action,
+    /// A client begins an operation, which may need many calls.
+    Operation,
+    Fault,
+    Restart,
+}
+
+/// Something that has happened. Times are in nanoseconds.
+#[derive(Debug, Default)]
+pub(crate) struct Step {
+    pub(crate) t: u64,
+    pub(crate) kind: Kind,
+    /// Where it happens. For a call: its receiver.
+    pub(crate) party: Party,
+    pub(crate) thread: u64,
+    /// What steps of one sort have in common: a method, or a line of code.
+    pub(crate) sort: String,
+    /// The arguments of a call, or else what happens.
+    pub(crate) text: String,
+    /// The reply of a call, or the result of an action.
+    pub(crate) reply: Option<String>,
+    /// When the reply or the result was there.
+    pub(crate) answered: u64,
+    pub(crate) call: Option<calls::Sending>,
+    /// Each change has its server, and the step that has changed this field before.
+    pub(crate) changes: Vec<(u64, Change, Option<usize>)>,
+    /// The steps that have certainly led to this one.
+    pub(crate) causes: Vec<usize>,
+    /// For an operation: its server, if it has only one.
+    pub(crate) awaited: Option<u64>,
+    /// For a fault: a bit for each server that it hits.
+    pub(crate) victims: u64,
+    /// Whether the step belongs to a server that is already killed.
+    pub(crate) is_of_killed: bool,
+    /// Whether it has turned out not to be a step: its request has arrived after all.
+    pub(crate) is_void: bool,
+}
+
+/// What is known about a thread.
+#[derive(Clone, Debug, Default)]
+struct Thread {
+    /// Its server, and how often that server had been killed when the thread started.
+    life: Option<(u64, usize)>,
+    /// The operation for which it works.
+    operation: Option<usize>,
+    /// Its latest step, or else that of the thread that has started it.
+    latest: Option<usize>,
+    /// Whether `latest` goes on: the thread has not slept since.
+    is_in_step: bool,
+    /// The arrival that it handles.
+    handles: Option<usize>,
+    /// The arrival whose reply it has just got.
+    has_reply_of: Option<usize>,
+    /// The stall from which it has just come.
+    stall: Option<usize>,
+}
+
+/// What is known about a server.
+#[derive(Debug, Default)]
+pub(crate) struct Server {
+    pub(crate) name: Option<String>,
+    pub(crate) state: Option<String>,
+    pub(crate) is_down: bool,
+    pub(crate) is_cut_off: bool,
+    /// Its crashes and kills.
+    pub(crate) kills: Vec<usize>,
+    /// A restart after which no state is known yet.
+    restart: Option<usize>,
+    /// The latest step with changes, and the latest one with a save.
+    pub(crate) changed_by: Option<usize>,
+    saved_by: Option<usize>,
+    /// The thread that has saved in a step that is not over yet.
+    saver: Option<u64>,
+    /// The step that has changed each field last.
+    writers: BTreeMap<String, usize>,
+}
+
+/// Collects the steps of a run.
+#[derive(Debug, Default)]
+pub struct Steps {
+    pub(crate) all: Vec<Step>,
+    pub(crate) servers: BTreeMap<u64, Server>,
+    pub(crate) end: u64,
+    /// The thread that has panicked, or in which a check has failed.
+    pub(crate) failed: Option<u64>,
+    threads: BTreeMap<u64, Thread>,
+    calls: calls::Calls,
+}
+
+impl Steps {
+    /// The kinds of events that only stories need. A bundle's trace leaves them out.
+    pub const OWN_EVENTS: [&str; 6] = ["call", "return", "spawn", "wrote", "panic", "failure"];
+
+    /// Returns false for frequent kinds of events that [`add`](Self::add) ignores.
+    pub fn needs(kind: &str) -> bool {
+        !matches!(kind, "wrote" | "reply" | "fault_enable" | "make_end")
+    }
+
+    /// Collects the steps until the time [`end`](crate::end).
+    pub fn until(end: u64) -> Self {
+        Steps { end, ..Steps::default() }
+    }
+
+    /// Returns whether [`add`](Self::add) could use an event of this time.
+    pub fn is_open(&self, t: u64) -> bool {
+        self.failed.is_none() && t <= self.end + GRACE
+    }
+
+    /// Adds the next event.
+    pub fn add(&mut self, event: &Event) {
+        if !self.is_open(event.t) {
+            return;
+        }
+        let text = event.text("text").unwrap_or_default();
+        match event.kind.as_str() {
+            "call" | "send" | "request" | "deliver" | "response" | "return" | "fault_hit"
+            | "fault_connect" => _ = self.follow_call(event),
+            "state" => self.change(event, text),
+            "persist" => self.save(event),
+            "spawn" => self.spawn(event),
+            "timer" => {
+                let thread = self.thread(event);
+                thread.is_in_step = false;
+                thread.has_reply_of = None;
+            }
+            "resume" => {
+                let text = format!("continues after {text} at {}", event.site);
+                self.push(event, Kind::Local, &event.site, format!("{} {text}", self.actor(event)));
+            }
+            "action" => self.act(event, text),
+            "operation" => {
+                let text = format!("{}: {}", self.party(event), words::plain(text));
+                let step = self.push(event, Kind::Operation, "operation", text);
+                self.all[step].awaited = event.number("peer");
+                self.thread(event).operation = Some(step);
+            }
+            "result" => self.finish_action(event, text),
+            "panic" | "failure" => self.failed = Some(event.thread),
+            "name" => self.server(event.number("peer")).name = Some(text.to_owned()),
+            _ => self.add_fault(event),
+        }
+    }
+
+    /// Returns the step that a thread is in, or has made last.
+    pub(crate) fn latest_of(&self, thread: u64) -> Option<usize> {
+        let thread = self.threads.get(&thread)?;
+        thread.has_reply_of.or(thread.latest)
+    }
+
+    /// Returns the kill that a thread should not have survived.
+    pub(crate) fn kill_of(&self, thread: u64) -> Option<usize> {
+        let (server, kills) = self.threads.get(&thread)?.life?;
+        self.servers[&server].kills.get(kills).copied()
+    }
+
+    /// Adds a step of the event's thread, and returns its place.
+    fn push(&mut self, event: &Event, kind: Kind, sort: &str, text: String) -> usize {
+        let place = self.all.len();
+        let party = self.party(event);
+        let is_of_killed = self.is_of_killed(event);
+        let thread = self.thread(event);
+        let call = thread.has_reply_of.take().or(thread.handles);
+        let causes = call.into_iter().chain(thread.stall.take()).collect();
+        thread.latest = Some(place);
+        thread.is_in_step = true;
+        let (t, thread, sort) = (event.t, event.thread, sort.to_owned());
+        let step = Step { t, kind, party, thread, sort, text, causes, ..Step::default() };
+        self.all.push(Step { is_of_killed, ..step });
+        place
+    }
+
+    /// An action has its words before its first number or bracket in common with its sort.
+    fn act(&mut self, event: &Event, text: &str) {
+        let sort = text.split(|c: char| !c.is_alphabetic() && c != ' ').next().unwrap_or_default();
+        let text = format!("{}: {}", self.party(event), words::plain(text));
+        self.push(event, Kind::Action, sort, text);
+    }
+
+    fn finish_action(&mut self, event: &Event, result: &str) {
+        let thread = self.thread(event);
+        thread.is_in_step = false;
+        if let Some(step) = thread.operation.take().or(thread.latest) {
+            self.all[step].reply = Some(words::plain(result));
+            self.all[step].answered = event.t;
+        }
+    }
+
+    fn spawn(&mut self, event: &Event) {
+        let kills = event.server.map(|server| (server, self.server(event.server).kills.len()));
+        let parent = self.thread(event).clone();
+        let life = parent.life.filter(|life| Some(life.0) == event.server).or(kills);
+        let operation = parent.operation.filter(|_| event.server.is_none());
+        let latest = parent.has_reply_of.or(parent.latest);
+        let child = Thread { life, operation, latest, ..Thread::default() };
+        self.threads.insert(event.number("child").unwrap_or_default(), child);
+    }
+
+    fn thread(&mut self, event: &Event) -> &mut Thread {
+        self.threads.entry(event.thread).or_default()
+    }
+
+    fn server(&mut self, number: Option<u64>) -> &mut Server {
+        self.servers.entry(number.unwrap_or_default()).or_default()
+    }
+
+    fn is_of_killed(&self, event: &Event) -> bool {
+        let life = self.threads.get(&event.thread).and_then(|thread| thread.life);
+        let life = life.filter(|life| Some(life.0) == event.server);
+        life.is_some_and(|(server, kills)| self.servers[&server].kills.len() > kills)
+    }
+
+    /// Returns who runs the thread of an event. A clerk may start threads for its client.
+    fn party(&self, event: &Event) -> Party {
+        let operation = self.threads.get(&event.thread).and_then(|thread| thread.operation);
+        match (event.server, operation) {
+            (Some(server), _) => Party::Server(server),
+            (None, Some(operation)) => self.all[operation].party.clone(),
+            (None, None) if event.thread == 0 => Party::Client("test".into()),
+            (None, None) => Party::Client(event.name.as_str().into()),
+        }
+    }
+
+    /// Names the thread of an event, as the subject of a sentence.
+    fn actor(&self, event: &Event) -> String {
+        let party = self.party(event);
+        let name = event.name.strip_prefix(&format!("{party} ")).unwrap_or(&event.name);
+        if event.server.is_some() {
+            format!("{party}'s thread '{name}'")
+        } else {
+            party.to_string()
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! Repeats a failed run for its story, and lets a test add its own steps to it.
+
+use std::sync::Arc;
+
+use labrt::time::Duration;
+use labrt::trace::{self, Moment, Origin, Recorder};
+use record::FailureKind;
+use story::{Steps, Told};
+
+use crate::report::bundle::trace::event_of;
+use crate::report::recording::RECORDING;
+use crate::report::states::Window;
+use crate::report::{between_lines, failure_report, lines};
+use crate::run::attempt::{Replay, StuckReporter, Test, run_once};
+use crate::run::context::Context;
+use crate::run::options::RunOptions;
+use crate::run::outcome::Outcome;
+use crate::run::shared::Shared;
+
+labrt::trace_events! {
+    /// The test does or sees what `text` says.
+    Action = "action" {}
+
+    /// A client begins the operation in `text`. If it is about only one server, this is `peer`.
+    Operation = "operation" { peer: Option<usize> }
+
+    /// The thread's operation or action ends with the result in `text`.
+    Ending = "result" {}
+
+    /// A check fails, but its thread goes on.
+    Failure = "failure" {}
+}
+
+/// The story of a longer run would need too much memory.
+const MOST_RPCS: u64 = 300_000;
+
+/// What a report says if the repeated run is another one.
+const NOT_REPEATABLE: &str = "no story, because the same seed gives another run: try LAB_CHECK=1";
+const DISTURBED: &str =
+    "the story has no states, because `describe` changes the run: it must only read";
+
+/// Makes a step of the story from something that the test does or sees, such as `start(7)`. If
+/// the thread then changes its server's state, the step shows that. Has no effect on the run, and
+/// calls `text` only when a failed run is repeated.
+pub fn note_action(text: impl FnOnce() -> String) {
+    trace::note(Action {}, text);
+}
+
+/// Makes a step of the story from a wait for a server. If the run ends without its
+/// [result](note_result), the story begins there.
+pub fn note_wait(server: usize, text: impl FnOnce() -> String) {
+    trace::note(Operation { peer: Some(server) }, text);
+}
+
+/// Adds a result to the thread's latest [action](note_action) or [wait](note_wait).
+pub fn note_result(text: impl FnOnce() -> String) {
+    trace::note(Ending {}, text);
+}
+
+impl Context {
+    /// Lets stories show the state of a server that is not in a [`Cluster`](crate::Cluster). Its
+    /// threads [work for](labrt::thread::on_behalf_of) the number `server`. `describe` is like
+    /// [`Node::describe`](crate::Node::describe).
+    pub fn describe_server(
+        &self,
+        server: usize,
+        describe: impl Fn() -> Option<String> + Send + Sync + 'static,
+    ) {
+        self.read_states_by(Box::new(move |id| (id == server).then(&describe)?));
+    }
+}
+
+/// Returns the part of a failed run whose states matter.
+pub(crate) fn window(failed: &Outcome) -> Window {
+    let from = RunOptions::edits().states.unwrap_or_default();
+    Window { from, until: Duration::from_nanos(end(failed)) + Duration::from_millis(1) }
+}
+
+fn end(failed: &Outcome) -> u64 {
+    let noticed = failed.failure().map_or(Duration::MAX, |failure| failure.time);
+    story::end(&failed.finding, noticed.as_nanos() as u64)
+}
+
+/// Repeats a run that has failed in virtual time, and adds its story and its better explanations.
+pub(crate) fn add(test: &Test, failed: &mut Outcome) {
+    use FailureKind::{NotDeterministic, NotRun, Todo};
+    let has_steps = failed.totals.is_some_and(|totals| totals.rpcs <= MOST_RPCS);
+    let is_told = has_steps && !matches!(failed.finding.kind, Todo | NotRun | NotDeterministic);
+    if !is_told && !failed.replay_explains {
+        return;
+    }
+    let _turn = RECORDING.wait();
+    for states in [Some(window(failed)), None] {
+        let (again, steps) = repeat(test, failed, states);
+        if again.run.stats.hash != failed.run.stats.hash {
+            continue;
+        }
+        if again.failure() == failed.failure() && failed.replay_explains {
+            failed.run.notes = again.run.notes;
+            failed.finding = again.finding;
+            failed.breach = again.breach;
+        }
+        if is_told {
+            let mut told = Told::new(steps, &failed.finding);
+            told.story.place = place(failed);
+            failed.story = Some(Arc::new(told));
+        }
+        failed.has_states = states.is_some();
+        failed.descriptions.extend(states.is_none().then(|| DISTURBED.to_owned()));
+        return;
+    }
+    failed.descriptions.push(NOT_REPEATABLE.to_owned());
+}
+
+fn place(failed: &Outcome) -> Option<String> {
+    let is_own = matches!(failed.finding.kind, FailureKind::Panic | FailureKind::BrokenRule);
+    let failure = failed.failure().filter(|_| is_own)?;
+    Some(format!("in thread {} {}", failure.thread, failure_report::place(failed, failure)?))
+}
+
+fn repeat(test: &Test, failed: &Outcome, states: Option<Window>) -> (Outcome, Steps) {
+    let options = RunOptions { verbose: 0, bundle: None, ..failed.options.clone() };
+    let steps = Arc::new(Shared::new(Steps::until(end(failed))));
+    // At a time limit, the threads are those of the test, which only wait for the servers.
+    let threads = failed.finding.threads.iter().copied();
+    let threads = threads.filter(|_| failed.finding.kind != FailureKind::TimeLimit);
+    let recorder = recorder(Arc::clone(&steps), threads.collect());
+    // A `describe` that never returns ends the process, but must not hide the failure.
+    let first = failed.clone();
+    let on_stuck: StuckReporter = Box::new(move |_| {
+        first
+            .failure()
+            .into_iter()
+            .for_each(|it| between_lines::print(failure_report::text(&first, it)));
+        lines::append(&first);
+    });
+    let again =
+        run_once(test, &options, Arc::default(), Some(Replay { recorder, states }), Some(on_stuck));
+    (again, steps.with(std::mem::take))
+}
+
+/// Of the scheduler's choices, the story gets only those of the threads that the finding names.
+fn recorder(steps: Arc<Shared<Steps>>, threads: Vec<u64>) -> Recorder {
+    Box::new(move |moment: &Moment<'_>| {
+        let is_choice = moment.origin == Origin::Schedule;
+        let is_own = || moment.event.site.is_some_and(|site| !labrt::is_framework(site.file()));
+        let is_wanted = match is_choice {
+            true => threads.contains(&moment.event.thread.into()) && is_own(),
+            false => Steps::needs(moment.event.kind.name()),
+        };
+        if is_wanted && steps.with(|steps| steps.is_open(moment.event.nanos)) {
+            let mut event = event_of(moment);
+            if is_choice {
+                let operation = std::mem::replace(&mut event.kind, "resume".to_owned());
+                event.fields.insert("text".to_owned(), operation.into());
+            }
+            steps.with(|steps| steps.add(&event));
+        }
+    })
+}
