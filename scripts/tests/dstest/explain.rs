@@ -15,7 +15,9 @@ fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
     };
     let refused = explain("differs");
     assert!(refused.stderr.contains("error: seed 0x1 gives another run each time"), "{refused:?}");
-    explain("shrinks --json out.json").assert(0, &["1.5000 S1 crashes", "LAB_SEED=0x1 cargo"]);
+    let shrunk = explain("shrinks --json out.json");
+    shrunk.assert(0, &["8 others are left out", "4   1.500 S1 crashes", "LAB_SEED=0x1 cargo"]);
+    assert!(shrunk.stderr.contains("so far: 500 RPCs"), "a first story comes at once: {shrunk:?}");
     assert!(sandbox.path("aborted").exists() && sandbox.path("hung").exists());
     let figures = sandbox.json("out.json");
     assert_eq!([&figures["original"]["rpcs"], &figures["shortest"]["rpcs"]], [500, 7]);
@@ -24,8 +26,25 @@ fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
     assert_has_fields(&figures, &stored, "explain");
     assert_eq!(figures["format"], 1);
     let page = format!("{}/timeline.html", figures["bundle"].as_str().unwrap());
-    assert!(sandbox.read(&page).contains("1.5000 S1 crashes"));
+    assert!(sandbox.read(&page).contains("S1 crashes"));
 
     explain("wrong_get --json out.json").assert(0, &["shortest: 9 RPCs", "clients:"]);
     explain("goes_on").assert(0, &["shortest: 500 RPCs"]);
+}
+
+#[test]
+fn the_name_of_a_test_in_two_packages_is_refused() {
+    let sandbox = Sandbox::new();
+    std::fs::write(sandbox.path("Cargo.toml"), "workspace.members = ['one', 'two']\n").unwrap();
+    for package in ["one", "two"] {
+        let write = |file, text| std::fs::write(sandbox.path(&format!("{package}/{file}")), text);
+        std::fs::create_dir_all(sandbox.path(&format!("{package}/tests"))).unwrap();
+        write("Cargo.toml", format!("package.name = '{package}'\n")).unwrap();
+        write("tests/walk.rs", "#[test]\nfn walk_X() {}\n".to_owned()).unwrap();
+    }
+    let mut command = sandbox.plain("explain walk_X");
+    let refused = ChildOutput::new(command.env_remove("CARGO_TARGET_DIR").output().unwrap());
+    for part in ["several labs have a test walk_X", "one:walk_X", "two:walk_X"] {
+        assert!(refused.stderr.contains(part), "{refused:?}");
+    }
 }

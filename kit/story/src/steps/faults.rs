@@ -110,7 +110,7 @@ impl Steps {
         let is_of_kit = ["kit/", "labrpc/"].iter().any(|kit| event.site.starts_with(kit));
         if nanos >= LONG_STALL && !is_of_kit && event.site.contains("src/") {
             let time = Duration::from_nanos(nanos);
-            let text = format!("{} stalls for {time:.0?} before {}", self.actor(event), event.site);
+            let text = format!("{} stalls for up to {time:.0?} before {}", self.actor(event), event.site);
             let before = self.thread(event).clone();
             let stall = self.push(event, Kind::Fault, "stall", text);
             // The thread goes on with what it was doing, but in a new step.

@@ -17,4 +17,5 @@ mod outside;
 mod processes;
 mod releases;
 mod rules;
+mod stories;
 mod sweeps;

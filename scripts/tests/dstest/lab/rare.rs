@@ -18,10 +18,10 @@ fn fail_with(kind: &str, test: &str, rpcs: u64, hash: u32) {
     if let Ok(folder) = var("LAB_BUNDLE") {
         let folder = std::path::Path::new(&folder).join(format!("{test}-{seed}"));
         let facts = r#"{"format":1,"test":"","clock":"virtual","message":"two lead","time_s":2}"#;
-        let crash = r#"{"t":1500000000,"thread":0,"kind":"crash","peer":1}"#;
+        let story = r#"{"steps":[{"t":1500000000,"number":4,"text":"S1 crashes"}],"left_out":8}"#;
         std::fs::create_dir_all(&folder).unwrap();
         std::fs::write(folder.join("bundle.json"), facts).unwrap();
-        std::fs::write(folder.join("trace.jsonl"), crash).unwrap();
+        std::fs::write(folder.join("story.json"), story).unwrap();
     }
     panic!();
 }
@@ -59,7 +59,7 @@ fn wrong_get() {
 #[test]
 fn goes_on() {
     let edits = var("LAB_EDITS").unwrap();
-    let is_original = var("LAB_SEED").unwrap() == "0x1" && edits.starts_with("st");
+    let is_original = var("LAB_SEED").unwrap() == "0x1" && ["st", "sw"].iter().any(|it| edits.starts_with(it));
     let limit = edits.split_once("calls:").map_or(u64::MAX, |(_, most)| most.parse().unwrap());
     fail_with("violation", "goes_on", limit.min(if is_original { 500 } else { 900 }), 1);
 }

@@ -1,0 +1,187 @@
+//! The story in a failure report, for a small store with a primary and a backup.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use labrpc::{ClientEnd, Service};
+use labrt::sync::{Condvar, Mutex};
+use labrt::thread::{self, sleep};
+use tester::{ChildTest, Cluster, Context, Net, ensure_eq, ms};
+
+/// S0 is the primary. Its mistakes: it ignores a failed forward, it cannot cut a short value, and
+/// its helper never ends.
+struct Store {
+    backup: ClientEnd,
+    /// A hash map, so that its order could disturb the comparison of descriptions.
+    data: Mutex<labrt::collections::HashMap<String, String>>,
+    never: Condvar,
+}
+
+type Pair = (String, String);
+
+impl Store {
+    fn append(&self, (key, value): &Pair) {
+        self.data.lock().entry(key.clone()).or_default().push_str(value);
+    }
+
+    fn services(self: &Arc<Self>) -> Vec<Service> {
+        let [primary, backup, reader, cutter] = [(); 4].map(|()| Arc::clone(self));
+        let service = Service::new("Store")
+            .method("Append", move |pair: Pair| {
+                primary.append(&pair);
+                primary.backup.call::<_, ()>("Store.Forward", &pair);
+            })
+            .method("Forward", move |pair: Pair| backup.append(&pair))
+            .method("Get", move |key: String| reader.data.lock().get(&key).cloned())
+            .method("Cut", move |key: String| {
+                cutter.data.lock().entry(key).or_default().drain(..9);
+            });
+        vec![service]
+    }
+
+    fn describe(&self) -> String {
+        let data = self.data.try_lock().map(|data| format!("data={:?}", *data));
+        data.unwrap_or_default()
+    }
+}
+
+tester::node! {
+    struct StoreNode(Store) without kill, is_leader;
+}
+
+/// Starts two servers. Returns them, and the ends of a client.
+fn start(ctx: &Context, has_helper: bool) -> (Cluster<StoreNode>, Vec<ClientEnd>) {
+    let cluster = Cluster::new(ctx, 2, Net::Reliable, move |setup| {
+        let backup = setup.ends[1].clone();
+        let store = Arc::new(Store { backup, data: Mutex::default(), never: Condvar::new() });
+        let held = Arc::clone(&store);
+        if has_helper {
+            thread::go("helper", move || held.never.wait(&mut held.data.lock()));
+        }
+        StoreNode(store)
+    });
+    let clerk = cluster.clerk_ends();
+    clerk.connect(0..2);
+    (cluster, clerk.ends())
+}
+
+fn append(end: &ClientEnd, key: &str, value: &str) {
+    assert_eq!(end.call("Store.Append", &(key.to_owned(), value.to_owned())), Some(()));
+}
+
+/// Appends to other keys, so that the story must leave much out.
+fn be_busy(end: &ClientEnd) {
+    (0..60).for_each(|n| append(end, &format!("other {}", n % 7), &format!("<{n}>")));
+}
+
+/// Runs a failing test in a child process, and returns its report. This is a macro, because the
+/// tester takes the name of the test from the place of the closure.
+macro_rules! report {
+    ($body:ident) => {{
+        let child = ChildTest::new().run(|| tester::test("Test: a story", |ctx| $body(ctx)));
+        let Some(output) = child else { return };
+        output.stderr
+    }};
+}
+
+/// Checks that a report has lines with these texts, in this order.
+fn assert_tells(report: &str, texts: &[&str]) {
+    let mut lines = report.lines();
+    for text in texts {
+        assert!(lines.any(|line| line.contains(text)), "{text:?} is missing in:\n{report}");
+    }
+}
+
+fn misses_a_write(ctx: &Context) {
+    let (cluster, ends) = start(ctx, false);
+    append(&ends[0], "k", "first");
+    be_busy(&ends[0]);
+    cluster.disconnect(1);
+    append(&ends[0], "k", "second");
+    cluster.connect(1);
+    be_busy(&ends[0]);
+    append(&ends[0], "k", "third");
+    let value: Option<String> = ends[1].call("Store.Get", "k").expect("a reply");
+    ensure_eq!(value.as_deref(), Some("firstsecondthird"), WrongResult { key: "k" });
+}
+
+#[test]
+fn a_wrong_value_leads_to_its_write_and_to_the_message_that_should_have_carried_it() {
+    let report = report!(misses_a_write);
+    let steps = [
+        "others are left out",
+        r#"test → S0 Append ["k", "second"]"#,
+        r#"S0: data["k"] "first" → "firstsecond""#,
+        r#"S0 → S1 Forward ["k", "second"] (never arrives)"#,
+        r#"test → S1 Get "k" ⇒ "firstthird""#,
+    ];
+    assert_tells(&report, &steps);
+    assert!(!report.contains("raft_state") && !report.contains("describe"), "{report}");
+    let lines = report.lines().skip_while(|line| !line.starts_with("--- FAIL"));
+    assert!(lines.take_while(|line| !line.starts_with("LAB_BACKTRACE")).count() <= 25, "{report}");
+}
+
+fn panics_in_std(ctx: &Context) {
+    let (_cluster, ends) = start(ctx, false);
+    append(&ends[0], "k", "short");
+    be_busy(&ends[0]);
+    ends[1].call::<_, ()>("Store.Cut", "k");
+}
+
+#[test]
+fn a_panic_leads_to_its_call() {
+    let steps = [r#"Forward ["k", "short"]"#, r#"test → S1 Cut "k" (its handler panics)"#];
+    assert_tells(&report!(panics_in_std), &steps);
+}
+
+fn never_returns(ctx: &Context) {
+    ctx.set_limit(ms(5000));
+    let (_cluster, ends) = start(ctx, false);
+    be_busy(&ends[0]);
+    tester::note_wait(1, || "waits for a value".to_owned());
+    while ends[1].call::<_, Option<String>>("Store.Get", "k") == Some(None) {
+        sleep(ms(1000));
+    }
+}
+
+#[test]
+fn a_time_limit_leads_to_the_wait_and_its_replies() {
+    let steps = ["waits for a value (has not returned)", r#"S1 Get "k" ⇒ null (5 times until 4."#];
+    assert_tells(&report!(never_returns), &steps);
+}
+
+fn gets_a_copy(ctx: &Context) {
+    let (_cluster, ends) = start(ctx, false);
+    let late = tester::LateRequests::in_order();
+    late.set(1000);
+    append(&late.wrap(&ends[0]), "k", "once");
+    sleep(ms(4000));
+    let value: Option<String> = ends[0].call("Store.Get", "k").expect("a reply");
+    ensure_eq!(value.as_deref(), Some("once"), WrongResult { key: "k" });
+}
+
+#[test]
+fn a_copy_does_not_look_like_a_call() {
+    let steps = [
+        r#"test → S0 Append ["k", "once"] ⇒ null"#,
+        r#"S0: data["k"] = "once""#,
+        r#"test → S0 Append ["k", "once"] ⇒ null (the network's copy of a request of 0.000"#,
+        r#"S0: data["k"] "once" → "onceonce""#,
+    ];
+    assert_tells(&report!(gets_a_copy), &steps);
+}
+
+fn keeps_a_thread(ctx: &Context) {
+    let (cluster, ends) = start(ctx, true);
+    be_busy(&ends[0]);
+    cluster.crash(0);
+    cluster.restart(0);
+    be_busy(&ends[0]);
+}
+
+#[test]
+fn a_thread_that_outlives_its_server_leads_to_the_kill() {
+    let report = report!(keeps_a_thread);
+    assert_tells(&report, &["S0's thread 'helper' continues after start", "S0 crashes"]);
+    assert!(!report.contains("Append"), "{report}");
+}
