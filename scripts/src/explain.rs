@@ -22,10 +22,9 @@ mod story;
 mod tries;
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use serde_json::{Value, json};
 
 use crate::files;
@@ -36,7 +35,7 @@ use crate::shared_options::Explain;
 use crate::stdout;
 use search::Decision;
 use story::Told;
-use tries::{Found, Tries};
+use tries::{Extent, Found, Tries};
 
 /// The shares of the search's time after which its phases end. Each of the first looks for a
 /// shorter run, and the next one for the deciding moment. The rest is for the risk of the failure.
@@ -104,15 +103,16 @@ pub(crate) fn explain(
     tries.expect(&original);
     let package = &original.recipe.test.package;
     let others = names::select(&[format!("{package}:everything")], years, all).unwrap_or_default();
-    let mut told = tell(&original, options)?;
-    // The last try and the last bundle must end in time too.
-    let begin = Instant::now();
-    let time = end.saturating_duration_since(begin + told.run.wall + original.wall);
     if original.recipe.swept.is_some() {
         // The run of a sweep has only the faults that it needs.
+        let told = tell(&original, options, Extent::Whole)?;
         let decision = Decision { open: Duration::ZERO, certain: original.time };
         return Ok(explanation(&original, &told, &decision, tries.finish(), replay));
     }
+    let mut told = tell(&original, options, Extent::Story)?;
+    // The last try and the last bundle must end in time too.
+    let begin = Instant::now();
+    let time = end.saturating_duration_since(begin + 2 * told.run.wall + original.wall);
     let mut best = original.clone();
     let show = |told: &Told| {
         let text = format!("so far: {}\n{}\n", Told::size(&told.run), told.text());
@@ -121,36 +121,25 @@ pub(crate) fn explain(
     show(&told);
     for share in SHRINKING {
         if BETTER * best.rpcs < told.run.rpcs && !tries.progress.is_hidden() {
-            told = tell_instead(told, &best, options)?;
+            told.discard()?;
+            told = tell(&best, options, Extent::Story)?;
             show(&told);
         }
         best = search::shrink(&tries, &best, &others, begin + time.mul_f64(share));
     }
     let decision = search::decision(&tries, &best, begin + time.mul_f64(DECIDING));
     let risks = search::risks(&tries, &best, &decision, begin + time);
-    told = tell_instead(told, &best, options)?;
+    told.discard()?;
+    told = tell(&best, options, Extent::Whole)?;
     told.add(&decision, risks)?;
     Ok(explanation(&original, &told, &decision, tries.finish(), replay))
 }
 
 /// Writes the bundle of a run, and reads its story.
-fn tell<'a>(run: &Found<'a>, options: &Explain) -> Result<Told<'a>> {
+fn tell<'a>(run: &Found<'a>, options: &Explain, extent: Extent) -> Result<Told<'a>> {
     // Ctrl-C has ended only the search, so this needs tries of its own.
-    let again = Tries::new()?.record(run, &options.output)?;
+    let again = Tries::new()?.record(run, &options.output, extent)?;
     Told::read(again, &options.output)
-}
-
-/// Tells another run, and removes the bundle of the one before.
-fn tell_instead<'a>(before: Told<'a>, run: &Found<'a>, options: &Explain) -> Result<Told<'a>> {
-    if before.run.hash == run.hash {
-        return Ok(before);
-    }
-    let told = tell(run, options)?;
-    if told.bundle != before.bundle {
-        fs::remove_dir_all(&before.bundle)
-            .with_context(|| files::cannot("remove", &before.bundle))?;
-    }
-    Ok(told)
 }
 
 fn explanation(

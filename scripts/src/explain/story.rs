@@ -39,6 +39,11 @@ impl<'a> Told<'a> {
         Ok(Told { run, bundle, facts, story, needs_no_luck: false })
     }
 
+    /// Removes the bundle.
+    pub(super) fn discard(&self) -> Result<()> {
+        fs::remove_dir_all(&self.bundle).with_context(|| cannot("remove", &self.bundle))
+    }
+
     /// Adds what the search has found out to the bundle, and makes its page again. The deciding
     /// moment counts only if a step of the story lies in it.
     pub(super) fn add(&mut self, decision: &Decision, risks: Vec<Risk>) -> Result<()> {

@@ -61,6 +61,14 @@ impl Found<'_> {
     }
 }
 
+/// What a bundle must have.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extent {
+    /// Only the story, which takes half the time.
+    Story,
+    Whole,
+}
+
 /// How a try has ended.
 pub(super) enum Tried<'a> {
     Failed(Box<Found<'a>>),
@@ -133,12 +141,18 @@ impl Tries {
     }
 
     /// Repeats a failed run, and writes its bundle into a folder.
-    pub(super) fn record<'a>(&self, found: &Found<'a>, folder: &Path) -> Result<Found<'a>> {
+    pub(super) fn record<'a>(
+        &self,
+        found: &Found<'a>,
+        folder: &Path,
+        extent: Extent,
+    ) -> Result<Found<'a>> {
         let folder = std::path::absolute(folder)?;
         // An older bundle of this name must not be taken for the new one, which replaces it anyway.
         let _ = std::fs::remove_dir_all(found.recipe.bundle_in(&folder));
         // Without any edit, a sweep would begin again.
-        match self.start(&found.recipe, &["states:0".to_owned()], Some(&folder)) {
+        let edit = if extent == Extent::Story { "story" } else { "states:0" };
+        match self.start(&found.recipe, &[edit.to_owned()], Some(&folder)) {
             Tried::Failed(again) if again.hash == found.hash => Ok(*again),
             Tried::Useless(why) => bail!(why),
             _ => bail!(

@@ -67,10 +67,7 @@ impl Steps {
         server.restart = Some(place);
         let causes = Vec::from_iter(server.saved_by);
         let crashed = server.kills.last().copied().map_or(0, |crash| self.all[crash].t);
-        let text = match event.t - crashed {
-            0..MOMENT => format!("{party} crashes and restarts"),
-            _ => format!("{party} restarts after its crash at {}", crate::text::seconds(crashed)),
-        };
+        let text = format!("{party} restarts after its crash at {}", crate::text::seconds(crashed));
         let step = Step { t: event.t, kind: Kind::Restart, party, text, ..Step::default() };
         self.all.push(Step { sort: "restart".to_owned(), causes, ..step });
     }
@@ -110,7 +107,8 @@ impl Steps {
         let is_of_kit = ["kit/", "labrpc/"].iter().any(|kit| event.site.starts_with(kit));
         if nanos >= LONG_STALL && !is_of_kit && event.site.contains("src/") {
             let time = Duration::from_nanos(nanos);
-            let text = format!("{} stalls for up to {time:.0?} before {}", self.actor(event), event.site);
+            let text =
+                format!("{} stalls for up to {time:.0?} before {}", self.actor(event), event.site);
             let before = self.thread(event).clone();
             let stall = self.push(event, Kind::Fault, "stall", text);
             // The thread goes on with what it was doing, but in a new step.

@@ -16,11 +16,15 @@ use record::bundle::{FAILURE, FINDING, LOG, SERVERS, STEPS, STORY};
 use crate::report::bundle::{self, Draft, TraceLog};
 use crate::report::{between_lines, failure_report, logging, story};
 use crate::run::attempt::{Replay, StuckReporter, Test, run_once};
+use crate::run::options::RunOptions;
 use crate::run::outcome::Outcome;
 use crate::run::shared::Turn;
 
 /// The path of a bundle, and the result of pointing `latest` to it.
 type Written = (PathBuf, io::Result<()>);
+
+/// The budget for the states in a trace, in bytes.
+const STATES: usize = 2 << 20;
 
 /// Runs are recorded one at a time, because they share one log.
 pub(super) static RECORDING: Turn = Turn::new();
@@ -34,6 +38,7 @@ pub(crate) fn keep(test: &Test, failed: &Outcome) {
     let mut failed = failed.clone();
     failed.options.verbose = 0;
     let kept = Draft::new(folder, &failed).and_then(|draft| match failed.options.config.clock {
+        Clock::Virtual if RunOptions::edits().is_only_told => write(&draft, &failed, &failed, None),
         Clock::Virtual => record(draft, test, &failed),
         Clock::Real => {
             draft.write(LOG, logging::tail())?;
@@ -68,7 +73,7 @@ fn record(draft: Draft, test: &Test, failed: &Outcome) -> io::Result<Written> {
     let folder = options.bundle.clone().expect("`keep` checked that LAB_BUNDLE is set");
     let trace = TraceLog::new(&draft)?;
     let log = logging::record(draft.log()?);
-    let states = failed.has_states.then(|| story::window(failed));
+    let states = failed.has_states.then(|| story::window(failed, STATES));
     let replay = Replay { recorder: trace.recorder(), states };
     let failed = failed.clone();
     let finish = Arc::new(move |again: &Outcome| {

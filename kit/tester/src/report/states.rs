@@ -15,10 +15,6 @@ labrt::trace_events! {
     State = "state" { peer: usize, is_mixed: bool }
 }
 
-/// A long log makes each description slow. So the descriptions of a run have about this many
-/// bytes: they cover all steps at its beginning and before its end, and only some in between.
-const BUDGET: usize = 16 << 20;
-
 /// Outside of the budget, a step costs this many bytes on average.
 const SAMPLE: usize = 100;
 
@@ -27,6 +23,9 @@ const SAMPLE: usize = 100;
 pub(crate) struct Window {
     pub(crate) from: Duration,
     pub(crate) until: Duration,
+    /// A long log makes each description slow. So all steps get one only for this many bytes at
+    /// the beginning, and for about as many before the end.
+    pub(crate) budget: usize,
 }
 
 /// What is known about a server.
@@ -90,7 +89,7 @@ impl States {
         seen.skipped += 1;
         let rest = self.window.until.saturating_sub(now).div_duration_f64(now);
         let to_come = (self.steps * seen.text.len()) as f64 * rest;
-        let is_affordable = self.bytes < BUDGET || to_come < BUDGET as f64;
+        let is_affordable = self.bytes.min(to_come as usize) < self.window.budget;
         let is_due = is_affordable || seen.skipped * SAMPLE > seen.text.len();
         if !is_due || !(self.window.from..=self.window.until).contains(&now) {
             return None;

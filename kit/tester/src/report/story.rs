@@ -31,6 +31,9 @@ labrt::trace_events! {
     Failure = "failure" {}
 }
 
+/// The budget for the states of a story, in bytes.
+const STATES: usize = 16 << 20;
+
 /// The story of a longer run would need too much memory.
 const MOST_RPCS: u64 = 300_000;
 
@@ -71,9 +74,9 @@ impl Context {
 }
 
 /// Returns the part of a failed run whose states matter.
-pub(crate) fn window(failed: &Outcome) -> Window {
+pub(crate) fn window(failed: &Outcome, budget: usize) -> Window {
     let from = RunOptions::edits().states.unwrap_or_default();
-    Window { from, until: Duration::from_nanos(end(failed)) + Duration::from_millis(1) }
+    Window { from, until: Duration::from_nanos(end(failed)) + Duration::from_millis(1), budget }
 }
 
 fn end(failed: &Outcome) -> u64 {
@@ -90,7 +93,7 @@ pub(crate) fn add(test: &Test, failed: &mut Outcome) {
         return;
     }
     let _turn = RECORDING.wait();
-    for states in [Some(window(failed)), None] {
+    for states in [Some(window(failed, STATES)), None] {
         let (again, steps) = repeat(test, failed, states);
         if again.run.stats.hash != failed.run.stats.hash {
             continue;

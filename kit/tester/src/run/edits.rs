@@ -33,6 +33,8 @@ pub(crate) struct Edits {
     pub(crate) forks: Vec<(Duration, u64)>,
     /// The numbers of the faults that a walk leaves out.
     pub(crate) skipped: Vec<u64>,
+    /// Whether a bundle needs only the story, which saves a run.
+    pub(crate) is_only_told: bool,
     /// Whether a sweep makes all its runs in spite of the edits.
     pub(crate) sweeps: bool,
     /// The faults in the scene of a sweep.
@@ -81,6 +83,7 @@ impl Edits {
                 ["fault", point, kind, steps] => {
                     edits.faults.push(Injection::parse(point, kind, steps)?);
                 }
+                ["story"] => edits.is_only_told = true,
                 ["sweep"] => edits.sweeps = true,
                 ["lossless"] => edits.is_lossless = true,
                 ["servers", most] => _ = edits.limits.insert(Amount::Servers, most.parse().ok()?),
