@@ -10,6 +10,8 @@ use record::trace::{CLIENTS_BIT, Call, Calls, Event, Stage, kind_of};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use crate::states::{self, Fields, States};
+
 /// The maximum number of events on a page. Browsers open such a page in less than
 /// two seconds.
 const MAX_EVENTS: usize = 100_000;
@@ -29,6 +31,8 @@ pub(crate) struct Data {
     bundle: Value,
     /// The lines of `servers.txt`.
     servers: Vec<String>,
+    /// The servers in `servers.txt`, with their fields.
+    last_states: Vec<(u64, Fields)>,
     /// `operations.json`.
     operations: Value,
     /// The lines of `failure.txt`.
@@ -76,6 +80,7 @@ impl Data {
             data.report = data.lines(folder, FAILURE, MAX_LINES, |_| true, |_| true)?;
         }
         data.servers = data.lines(folder, SERVERS, usize::MAX, |_| true, |_| false)?;
+        data.last_states = data.servers.iter().filter_map(|line| states::of_line(line)).collect();
         let end = data.end_of_interest();
         // The page shows the messages themselves instead of the lines about them.
         let is_shown = |line: &str| !line.contains(" TRCE ");
@@ -91,13 +96,14 @@ impl Data {
     }
 
     /// Returns the time in nanoseconds after which the run no longer matters: a second
-    /// after the first operation that fits no order. Without such an operation, the end of
-    /// the run matters most.
+    /// after the end of the story, or after the first operation that fits no order. Without
+    /// either, the end of the run matters most.
     fn end_of_interest(&self) -> u64 {
         let operations = self.operations.as_array().into_iter().flatten();
         let misfits = operations.filter(|operation| operation["verdict"] == "misfit");
         let first = misfits.filter_map(|operation| operation["ret"].as_u64()).min();
-        first.map_or(u64::MAX, |end| end.saturating_add(1_000_000_000))
+        let end = self.story["end"].as_u64().or(first);
+        end.map_or(u64::MAX, |end| end.saturating_add(1_000_000_000))
     }
 
     /// Reads a file with one JSON value.
@@ -166,6 +172,7 @@ impl Data {
         let lines = self.lines(folder, TRACE, MAX_EVENTS, is_shown, is_late)?;
         let (mut kinds, mut sites) = (Numbers::default(), Numbers::default());
         let mut calls = Calls::default();
+        let mut states = States::default();
         let mut damaged = 0;
         for line in lines.iter().filter(|line| !line.is_empty()) {
             match serde_json::from_str::<Event>(line) {
@@ -178,6 +185,7 @@ impl Data {
                             event.fields["call"] = place.into();
                         }
                         _ if Calls::knows(&event.kind) => continue,
+                        _ if event.kind == "state" => states.keep_changes(&mut event),
                         _ => {}
                     }
                     let row = self.row(event, &mut kinds, &mut sites);

@@ -7,7 +7,8 @@
 //! [`Page::read`] reads the files of a bundle. The page shows what these files
 //! contain, and lists what is missing. The crate `record` defines the format of
 //! these files; [`bundle`], [`Event`] and [`events`] come from there. `data.rs` packs everything
-//! for the page. The page itself is in `page/`:
+//! for the page, and `states.rs` splits the states of the servers into fields. The page itself is
+//! in `page/`:
 //!
 //! | file | contents |
 //! |---|---|
@@ -15,16 +16,21 @@
 //! | `lanes.js` | lanes, and what they contain |
 //! | `messages.js` | calls between servers and clients |
 //! | `story.js` | turns events into the contents of the lanes |
+//! | `told.js` | what belongs to the story, and the order of the lanes |
 //! | `cause.js` | the story, the deciding moment and the risk of the failure |
 //! | `logs.js` | the log of each server at one moment |
+//! | `states.js` | the table of the servers' states |
 //! | `scale.js` | the part of the time axis in the window |
 //! | `search.js` | what a search finds, such as `#7`, `T3` or a text |
+//! | `labels.js` | draws the texts in the lanes |
 //! | `arrows.js` | draws the messages |
 //! | `draw.js` | draws the lanes and everything else |
 //! | `panels.js` | the panels below the lanes |
+//! | `legend.js` | the filters and the legend |
 //! | `interaction.js` | mouse, keyboard, and the link to a moment |
 
 mod data;
+mod states;
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -36,18 +42,22 @@ const TEMPLATE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/page.css");
 
 /// The script's files, in the order in which they run.
-const SCRIPTS: [&str; 12] = [
+const SCRIPTS: [&str; 16] = [
     include_str!("page/data.js"),
     include_str!("page/lanes.js"),
     include_str!("page/messages.js"),
     include_str!("page/story.js"),
+    include_str!("page/told.js"),
     include_str!("page/cause.js"),
     include_str!("page/logs.js"),
+    include_str!("page/states.js"),
     include_str!("page/scale.js"),
     include_str!("page/search.js"),
+    include_str!("page/labels.js"),
     include_str!("page/arrows.js"),
     include_str!("page/draw.js"),
     include_str!("page/panels.js"),
+    include_str!("page/legend.js"),
     include_str!("page/interaction.js"),
 ];
 
@@ -62,8 +72,8 @@ impl Page {
     /// Reads the bundle in `folder`.
     ///
     /// The page has at most 100,000 events. Of a longer trace it has the end, or the part up
-    /// to the first operation that fits no order. If a file of the bundle is missing or
-    /// damaged, the page says so.
+    /// to the witnesses of the failure. If a file of the bundle is missing or damaged,
+    /// the page says so.
     ///
     /// # Errors
     ///

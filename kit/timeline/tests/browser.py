@@ -262,13 +262,13 @@ def check_cuts(browser, dslogs, folder):
 
 
 def check_cause(browser, dslogs, folder):
-    """The page opens at the deciding moment, with the story, the report and the servers' states."""
+    """With a story without ranks, the page opens at the deciding moment, and dims nothing."""
     make_bundle(folder, 8000)
     steps = [
         (1, {"kind": "state", "peer": 1, "text": "vote=none"}),
         (2, {"kind": "partition", "side": 0, "sides": 2, "servers": 5}),
         (2, {"kind": "partition", "side": 1, "sides": 2, "servers": 2}),
-        (3, {"kind": "state", "peer": 1, "text": HOSTILE}),
+        (3, {"kind": "state", "peer": 1, "text": 'vote="<img src=x>"'}),
         (4, {"kind": "save", "first": 1, "last": 300, "term": 1}),
         (5, {"kind": "apply", "index": 16, "term": 1}),
         (1500, {"kind": "state", "peer": 1, "text": "vote=later"}),
@@ -289,13 +289,112 @@ def check_cause(browser, dslogs, folder):
     text = lambda selector: browser.run(f"return document.querySelector('{selector}').textContent")
     assert browser.run("return [state.cursor, lanes[0].kind, lanes[0].height]") == [5 * 10**6, "risk", 56]
     assert text("#cause .deciding.now") == HOSTILE and "a vote is lost" in text("#cause")
-    assert "on the side S1" in text("#logs") and HOSTILE in text("#logs"), text("#logs")
+    assert "on the side S1" in text("#logs"), text("#logs")
+    assert "<img src=x>" in text("#states") and "on the side S1" in text("#states"), text("#states")
     assert text("#logs .faulty") == "#16"
+    assert browser.run("return byId('dimming').hidden && !things.some(isDimmed)")
     browser.run("byId('cause').querySelector('div').click()")
-    assert "vote=none" in text("#logs") and "on the side" not in text("#logs")
+    assert text("#states tr:last-child") == "votenone" and "on the side" not in text("#states")
     assert browser.run("return messages.map(copiesOf)") == ["call 2", "", "call 0", "", ""]
     assert browser.run("return clients.get('client 1').operations[0].text") == "doubled: append"
     assert browser.run("return window.hacked") is None
+    assert browser.errors() == []
+
+
+def make_story(folder):
+    """Writes a run of seven servers without roles. Its story has the calls 100 to 119 of 400 and one action."""
+    make_bundle(folder, 8000)
+    (folder / "log.txt").write_text("")
+    (folder / "servers.txt").write_text("".join(f"S{server} alive=true\n" for server in range(7)))
+    trace, steps = [], []
+    for call in range(400):
+        t, caller, to = (call + 1) * 4 * 10**6, call % 7, (call + 1 + call % 3) % 7
+        method = "Prepare" if call % 2 else "Accept"
+        of_caller = {"thread": 1, "server": caller, "call": call, "to": to}
+        of_handler = {"thread": 2, "server": to, "call": call, "to": to}
+        trace += [{"t": t - 10**6, "thread": 0, "server": caller, "kind": "action", "text": f"start(seq={call})"},
+                  {"t": t, "kind": "send", **of_caller},
+                  {"t": t, "kind": "request", "text": f"Paxos.{method} {call}", **of_caller},
+                  {"t": t + 10**6, "kind": "deliver", **of_handler},
+                  {"t": t + 10**6 + 1000, "thread": 2, "server": to, "kind": "state", "peer": to,
+                   "text": f"State {{ me: {to}, ballot: Ballot {{ round: {call} }} }}"},
+                  {"t": t + 10**6 + 2000, "kind": "response", "text": "true", **of_handler},
+                  {"t": t + 2 * 10**6, "kind": "reply", **of_caller}]
+        if call == 100:
+            steps.append({"t": t - 10**6, "number": 9999, "text": "start", "rank": 20, "servers": [caller], "sent": None})
+        if 100 <= call < 120:
+            # The later a step is, the more it matters, except for the last ones.
+            rank = 116 - call if call <= 116 else call - 100
+            steps.append({"t": t + 10**6, "number": 10000 + call, "text": f"call {call}\n{HOSTILE}", "rank": rank,
+                          "servers": [to, caller], "sent": t})
+    (folder / "trace.jsonl").write_text("".join(json.dumps(event) + "\n" for event in trace))
+    (folder / "story.json").write_text(json.dumps({"steps": steps, "left_out": 779, "end": steps[-1]["t"]}))
+
+
+def overlaps(browser):
+    """Draws the lanes, and returns the number of texts and the pairs of them that overlap."""
+    return browser.run("""const boxes = [];
+        pen.fillText = (text, left, base) => {
+            if (text.length > 1) boxes.push({ text, left, base, right: left + pen.measureText(text).width });
+        };
+        draw();
+        delete pen.fillText;
+        return [boxes.length, boxes.flatMap((a, i) => boxes.slice(0, i)
+            .filter((b) => Math.abs(a.base - b.base) < 10 && a.left < b.right && b.left < a.right)
+            .map((b) => [a.text, b.text]))]""")
+
+
+def check_story(browser, dslogs, folder):
+    """The page opens at the witnesses, dims the rest, and shows only what the run has."""
+    make_story(folder)
+    browser.open(write_page(dslogs, folder))
+    texts = lambda selector: browser.run(f"return [...document.querySelectorAll('{selector}')].map((it) => it.textContent)")
+    assert browser.run("return state.selected.call") == 116
+    bright = browser.run("return state.shown.filter((one) => !isDimmed(one) && view.from < one.t && one.to < view.to)"
+                         ".map((one) => one.call)")
+    assert set(range(107, 117)) <= set(bright) and 100 not in bright, bright
+    assert browser.run("return messages.filter((one) => !isDimmed(one)).map((one) => one.call)") == list(range(100, 120))
+    assert browser.run("return marks.filter((one) => !isDimmed(one)).map((one) => one.text)") == ["start(seq=100)"]
+    assert texts("#cause h2") == ["Story: 21 of 800 steps, 779 left out"]
+    assert texts("#cause .witness.now") == [f"10116 call 116\n{HOSTILE}"]
+    assert texts("#topics button") == ["Accept", "Prepare", "actions"]
+    assert texts("#legend span") == ["request", "reply", "operation", "step of the story"]
+    assert browser.run("return servers.size === 7 && stage.scrollHeight <= stage.clientHeight")
+    # Call 116 has just changed S0.
+    assert texts("#states th") == [f"S{server}" for server in range(7)] + ["me", "ballot.round"]
+    assert texts("#states tr:last-child td.changed")[0] == "116"
+    assert texts("#states tr:nth-child(2) td:not(.changed)") == list("0123456")
+    for key in ["w", "0", "o", "w", "-", "f"]:
+        browser.press(key)
+        count, pairs = overlaps(browser)
+        assert count > 10 and pairs == [], (key, count, pairs)
+    assert browser.run("return !byId('dim').checked && !things.some(isDimmed)")
+    browser.run("byId('dim').click(); byId('topics').firstChild.click(); showWitnesses(); draw()")
+    assert browser.run("return things.some(isDimmed)")
+    assert browser.run("return [...new Set(state.shown.map((one) => one.method))]") == ["Paxos.Prepare"]
+    assert browser.run("return window.hacked") is None
+    assert browser.errors() == []
+
+
+def check_steps_of_tests(browser, dslogs, folder):
+    """The page shows operations, actions and kills, and without states in the trace those of the end."""
+    make_bundle(folder, 0)
+    (folder / "operations.json").unlink()
+    steps = [
+        {"kind": "operation", "thread": 3, "name": "client 3", "peer": None, "text": "get(k)"},
+        {"kind": "action", "server": 1, "text": "start(7)"},
+        {"kind": "result", "thread": 3, "text": "v"},
+        {"kind": "result", "server": 1, "text": "index=1"},
+        {"kind": "machine_fails", "peer": 1},
+        {"kind": "crash", "peer": 1},
+        {"kind": "kill", "peer": 1},
+    ]
+    events = [{"t": t, "thread": 0, "server": None, **step} for t, step in enumerate(steps, 1)]
+    (folder / "trace.jsonl").write_text("".join(json.dumps(event) + "\n" for event in events))
+    browser.open(write_page(dslogs, folder))
+    assert browser.run("return clients.get('client 3').operations.map((one) => [one.t, one.to, one.text])") == [[1, 3, "get(k) ⇒ v"]]
+    assert browser.run("return servers.get(1).marks.map((one) => [one.t, one.text])") == [[2, "start(7) ⇒ index=1"], [5, "crashes"]]
+    assert browser.run("return [...byId('states').querySelector('table').rows[1].cells].map((cell) => cell.textContent)") == ["x"] + ["1"] * 5
     assert browser.errors() == []
 
 
@@ -338,6 +437,8 @@ def main():
             check_replies(browser, dslogs, folder / "replies")
             check_cuts(browser, dslogs, folder / "cuts")
             check_cause(browser, dslogs, folder / "cause")
+            check_story(browser, dslogs, folder / "story")
+            check_steps_of_tests(browser, dslogs, folder / "steps")
             check_damaged(browser, dslogs, folder / "1000")
         for bundle in map(pathlib.Path, bundles):
             browser.open(write_page(dslogs, bundle.resolve()))

@@ -80,6 +80,55 @@ fn long_traces_keep_the_part_that_matters() {
     assert_eq!(data(&files)["events"][0][0], 1);
 }
 
+#[test]
+fn a_long_trace_keeps_the_witnesses_of_its_story() {
+    let line = |t: u64| format!("{{\"t\":{t},\"thread\":0,\"server\":null,\"kind\":\"kill\"}}\n");
+    let trace: String = (0..100_000).chain([2_000_000_000]).map(line).collect();
+    let data = data(&[BUNDLE, ("trace.jsonl", &trace), ("story.json", r#"{"end":5}"#)]);
+    assert_eq!(data["events"][0][0], 0);
+    assert_eq!(data["story"], json!({ "end": 5 }));
+}
+
+#[test]
+fn a_state_has_only_the_fields_that_change() {
+    let line = |(peer, text): (u64, &str)| {
+        let event =
+            json!({"t": 1, "thread": 0, "server": 0, "kind": "state", "peer": peer, "text": text});
+        format!("{event}\n")
+    };
+    let long = format!("log={:?}", Vec::from_iter(0..1000));
+    let states = [
+        (0, "State { term: 1, view: View { primary: 2 } }"),
+        (1, "term=1 vote=S2"),
+        (0, "State { term: 1, view: View { primary: 3 } }"),
+        (1, "term=2"),
+        (2, &long),
+    ];
+    let data = data(&[BUNDLE, ("trace.jsonl", &states.map(line).concat())]);
+    let names = data["kinds"][0].as_array().unwrap();
+    assert!(!names.contains(&json!("text")), "{names:?}");
+    let place = 4 + names.iter().position(|name| name == "changes").unwrap();
+    let changes = |event: usize| &data["events"][event][place];
+    assert_eq!(changes(0), &json!([["term", "1"], ["view.primary", "2"]]));
+    assert_eq!(changes(1), &json!([["term", "1"], ["vote", "S2"]]));
+    assert_eq!(changes(2), &json!([["view.primary", "3"]]));
+    assert_eq!(changes(3), &json!([["term", "2"], ["vote", null]]));
+    let log = changes(4)[0][1].as_str().unwrap();
+    assert!(log.len() < 120 && log.starts_with("[0, 1,") && log.ends_with("998, 999]"), "{log}");
+}
+
+#[test]
+fn the_last_states_are_split_into_fields() {
+    let servers = "servers=2 alive=[0]\n\
+                   S0 name=pb0 alive=true State { view: View { number: 5 }, data: {} }\n\
+                   S1 alive=false snapshot=0\n";
+    let expected = json!([
+        [0, [["view.number", "5"], ["data", "{}"], ["name", "pb0"], ["alive", "true"]]],
+        [1, [["alive", "false"], ["snapshot", "0"]]],
+    ]);
+    assert_eq!(data(&[BUNDLE, ("servers.txt", servers)])["last_states"], expected);
+}
+
 /// Stored bundles and the programs of users depend on the layout of these files.
 #[test]
 fn facts_and_events_keep_their_bytes() {

@@ -6,23 +6,21 @@ const MANY = 400;
 const FEW = 36;
 /** The least distance in pixels of two arrows between the same lanes. */
 const NEAR = 3;
+const NEAR_IF_DIMMED = 24;
 /** The height of the arrow of a message that no server can get. */
 const UNREACHABLE = 30;
-
-/** The topic of a message, which the buttons can hide. */
-const topicOf = (message) => message.heartbeat ? "heartbeats" : "messages";
 
 /** Returns the messages to draw. Of many near each other, returns only one. */
 function visibleMessages() {
   const last = new Map();
   const shown = [];
   for (const one of inView(messages, view.from, view.to)) {
-    if (hiddenTopics.has(topicOf(one))) continue;
+    if (hiddenTopics.has(one.topic)) continue;
     if (one.from.hidden || one.target?.hidden) continue;
-    if (!isFound(one)) {
+    if (!isFound(one) && !told.has(one)) {
       const pair = one.from.top * 65536 + (one.target?.top ?? 0) + (one.lost ? 0.5 : 0);
       const at = startOf(one);
-      if (at - (last.get(pair) ?? -NEAR) < NEAR) continue;
+      if (at - (last.get(pair) ?? -Infinity) < (dimming.isOn ? NEAR_IF_DIMMED : NEAR)) continue;
       last.set(pair, at);
     }
     shown.push(one);
@@ -81,6 +79,20 @@ const LOOKS = {
   foundReply: ["chosen", 1, 1.6, [4, 3]],
 };
 
+const isBright = (message) => !isDimmed(message) || isFound(message);
+
+/** Draws the requests that the story leaves out, as pale lines behind everything else. */
+function drawDimmed(dimmed) {
+  pen.beginPath();
+  for (const one of dimmed) {
+    const { request } = arrowsOf(one);
+    arrow(pen, [request[0], request[1], ...along(request, one.delivered === undefined ? 0.55 : 1)], false);
+  }
+  pen.strokeStyle = ink.rule;
+  pen.lineWidth = 1;
+  pen.stroke();
+}
+
 function drawMessages(shown) {
   const paths = Object.fromEntries(Object.keys(LOOKS).map((look) => [look, new Path2D()]));
   // Arrowheads and dashes take time, and nobody can see them among very many messages.
@@ -88,7 +100,8 @@ function drawMessages(shown) {
   for (const one of shown) {
     const { request, reply } = arrowsOf(one);
     const found = isFound(one);
-    const look = found ? "found" : one.heartbeat ? "heartbeat" : "request";
+    const isFaint = one.heartbeat && !told.has(one);
+    const look = found ? "found" : isFaint ? "heartbeat" : "request";
     if (one.lost && one.delivered === undefined) {
       const half = along(request, 0.55);
       arrow(found ? paths.found : paths.lost, [request[0], request[1], ...half], false);
@@ -97,7 +110,7 @@ function drawMessages(shown) {
     }
     arrow(paths[look], request, isClear);
     if (!reply || !isClear && reply[2] - request[0] < NEAR) continue;
-    const replyLook = found ? "foundReply" : one.heartbeat ? "heartbeat" : "reply";
+    const replyLook = found ? "foundReply" : isFaint ? "heartbeat" : "reply";
     if (one.lost) {
       const half = along(reply, 0.55);
       arrow(paths[replyLook], [reply[0], reply[1], ...half], false);
@@ -115,14 +128,15 @@ function drawMessages(shown) {
   }
   pen.setLineDash([]);
   pen.globalAlpha = 1;
-  const telling = shown.filter((one) => one.target && !one.heartbeat);
+  const telling = shown.filter((one) => one.target && (!one.heartbeat || told.has(one)));
   if (telling.length <= FEW) telling.forEach(labelMessage);
 }
 
 /** What a message says, in a few words. The operation of a client already has a text. */
-function inShort({ from, method, entries }) {
-  if (entries) return entries.last < entries.first ? "" : range(entries);
-  return from.operations.length ? "" : method.split(".").pop();
+function inShort({ from, topic, entries, heartbeat }) {
+  if (heartbeat) return "heartbeat";
+  if (entries) return range(entries);
+  return from.operations.length ? "" : topic;
 }
 
 function answerInShort({ reply }) {
@@ -130,29 +144,16 @@ function answerInShort({ reply }) {
   return verdict ? (verdict[1] === "true" ? "yes" : "no") : "";
 }
 
-/**
- * Writes what a message and its reply say. The two texts are on different sides of their lines.
- * Leaves out a text whose place is taken.
- */
+/** Writes what a message and its reply say. The two texts are on different sides of their lines. */
 function labelMessage(one) {
   const { request, reply } = arrowsOf(one);
-  for (const [line, text, side] of [[request, inShort(one), "right"], [reply, answerInShort(one), "left"]]) {
-    if (!line || !text || Math.abs(line[3] - line[1]) < 40) continue;
+  for (const [line, text] of [[request, inShort(one)], [reply, answerInShort(one)]]) {
+    if (!line || !text || Math.abs(line[3] - line[1]) < 20) continue;
     // Above the band of the lower server there are no marks.
-    const top = Math.max(line[1], line[3]) - 19;
-    const [left] = along(line, (top - line[1]) / (line[3] - line[1]));
-    pen.textAlign = side;
-    pen.font = "11px system-ui, sans-serif";
-    pen.lineWidth = 4;
-    pen.strokeStyle = ink.page;
-    const at = left + (side === "left" ? 5 : -5);
-    const width = pen.measureText(text).width;
-    const box = side === "left" ? { top, from: at, to: at + width } : { top, from: at - width, to: at };
-    if (labels.some((other) => Math.abs(other.top - top) < 12 && other.from < box.to + 4 && box.from < other.to + 4)) continue;
-    labels.push(box);
-    pen.strokeText(text, at, top + 4);
-    pen.fillStyle = ink.ink;
-    pen.fillText(text, at, top + 4);
+    const base = Math.max(line[1], line[3]) - MIDDLE + 11;
+    const [at] = along(line, (base - 4 - line[1]) / (line[3] - line[1]));
+    pen.font = FONT.small;
+    const left = line === reply ? at + 5 : at - 5 - pen.measureText(text).width;
+    if (left > GUTTER) addLabel({ text, left, base, colour: ink.ink, weight: 1 });
   }
-  pen.textAlign = "left";
 }

@@ -1,19 +1,10 @@
 // @ts-check
-// The cause of the failure: the report, and what `lab explain` has found. The story stands beside
-// the lanes, the risk of the failure above them, and the deciding moment lies across them.
+// The cause of the failure: the story, the report, and what `lab explain` has found. The story
+// stands beside the lanes, the risk of the failure above them, and the deciding moment lies across them.
 
-/* global addLane, byId, canvas, data, goTo, GUTTER, ink, lanes, make, pen, state, write, x */
-/* exported drawDeciding, drawRisks, markPassage, showCause */
-
-/**
- * The contents of `story.json`; `docs/bundle.md` describes them.
- * @type {{
- *   deciding?: [number, number] | null,
- *   risks?: { t: number, failed: number, tries: number }[],
- *   steps?: { t: number, text: string }[],
- * }}
- */
-const { deciding, risks = [], steps: passages = [] } = data.story ?? {};
+/* global addLabel, addLane, byId, canvas, data, deciding, FONT, goTo, GUTTER, ink, lanes, leftOut, make */
+/* global passages, pen, risks, state, tests, view, x */
+/* exported drawDeciding, drawPassages, drawRisks, markPassage, showCause */
 
 if (risks.length) {
   const lane = addLane("risk", "risk of failure");
@@ -21,25 +12,60 @@ if (risks.length) {
   lanes.unshift(lane);
 }
 
+/** @param {Passage} passage */
+function rowOfPassage(passage) {
+  const { t, text, number, rank } = passage;
+  const row = make("div", undefined, { onclick: () => goTo(passage) });
+  row.classList.toggle("deciding", Boolean(deciding && deciding[0] <= t && t <= deciding[1]));
+  row.classList.toggle("witness", rank === 0);
+  if (number === undefined) {
+    // The columns of the terminal would leave no room for the text.
+    row.append(text.replace(/ +/g, " ").trim());
+  } else {
+    const [what, changes] = text.split("\n");
+    row.append(make("b", `${number} `), what, make("span", changes ? `\n${changes}` : ""));
+  }
+  return row;
+}
+
 function showCause() {
   const panel = byId("cause");
-  if (passages.length) panel.append(make("h2", "Story"));
-  for (const { t, text } of passages) {
-    const isDeciding = deciding && deciding[0] <= t && t <= deciding[1];
-    // The columns of the terminal would leave no room for the text.
-    const compact = text.replace(/ +/g, " ").trim();
-    panel.append(make("div", compact, { className: isDeciding ? "deciding" : "", onclick: () => goTo(t) }));
-  }
+  const title = leftOut === undefined ? "Story" : `Story: ${passages.length} of ${passages.length + leftOut} steps, ${leftOut} left out`;
+  if (passages.length) panel.append(make("h2", title), ...passages.map(rowOfPassage));
   if (data.report.length) panel.append(make("h2", "Report"), make("pre", data.report.join("\n")));
   panel.hidden = !panel.children.length;
 }
 
+/**
+ * Returns the last step up to a moment.
+ * @param {number} moment
+ */
+function passageAt(moment) {
+  return passages.filter(({ t }) => t <= moment).at(-1);
+}
+
 /** Marks the last step before the cursor. */
 function markPassage() {
-  const now = passages.filter(({ t }) => t <= state.cursor).length - 1;
+  const passage = passageAt(state.cursor);
+  const now = passage ? passages.indexOf(passage) : -1;
   const rows = byId("cause").querySelectorAll("div");
   rows.forEach((row, i) => row.classList.toggle("now", i === now));
   rows[now]?.scrollIntoView({ block: "nearest" });
+}
+
+/** Draws each step of a server or a client as a dot with its number. */
+function drawPassages() {
+  for (const { t, number, rank = 0, lane, message } of passages) {
+    const at = message?.delivered ?? message?.t ?? t;
+    if (!lane?.height || lane === tests || lane.hidden || at < view.from || at > view.to) continue;
+    const colour = rank === 0 ? ink.alarm : ink.chosen;
+    pen.beginPath();
+    pen.arc(x(at), lane.middle, 2.5, 0, 2 * Math.PI);
+    pen.fillStyle = colour;
+    pen.fill();
+    const base = lane.top + (lane.kind === "server" ? 11 : -2);
+    addLabel({ text: String(number), left: x(at) + 4, base, colour, font: FONT.bold, weight: 2 + 1 / (1 + rank) });
+  }
 }
 
 /** @param {{ top: number, height: number }} lane */
@@ -51,13 +77,10 @@ function drawRisks({ top, height }) {
   pen.beginPath();
   for (const { left, level } of dots) pen.lineTo(left, level);
   pen.stroke();
-  let free = Infinity;
   for (const { left, level, text } of dots.reverse()) {
     pen.fillStyle = ink.alarm;
     pen.fillRect(left - 2.5, level - 2.5, 5, 5);
-    if (left + 60 > free) continue;
-    write(text, left + 6, level < top + height / 2 ? level + 14 : level - 6, ink.soft, "11px system-ui, sans-serif");
-    free = left;
+    addLabel({ text, left: left + 6, base: level < top + height / 2 ? level + 14 : level - 6, colour: ink.soft });
   }
 }
 

@@ -7,19 +7,21 @@ const canvas = /** @type {HTMLCanvasElement} */ (byId("lanes"));
 const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d"));
 const stage = byId("stage");
 
-const AXIS = 26;
+const AXIS = 22;
 const GUTTER = 132;
-const HEIGHT = { risk: 56, test: 30, server: 70, client: 4 };
+const HEIGHT = { risk: 56, test: 22, server: 46, client: 4 };
+/** The distance of the rows of marks. A lane has up to three, if it is tall enough. */
+const MARK_ROW = 15;
 /** The height of an operation, and the greatest number of rows for those that overlap. */
 const ROW = 21;
 const ROWS = 4;
 /** The greatest height of a server's lane, if there are few lanes. */
 const TALLEST = 150;
-const BAND = { leader: 20, candidate: 10, follower: 4 };
+const BAND = { leader: 16, candidate: 9, follower: 4 };
 /** Where the middle of the band is in a server's lane. */
-const MIDDLE = 25;
+const MIDDLE = 22;
 /** The least distance in pixels of two marks. */
-const MARK = 11;
+const MARK = 12;
 /** Colours that colour-blind people can tell apart, with the colour of text on them. */
 const TERMS = [
   ["#0072b2", "#fff"], ["#e69f00", "#000"], ["#009e73", "#fff"],
@@ -31,9 +33,6 @@ const state = { cursor: failedAt || end, selected: null, hovered: null, lane: nu
 /** @type {Record<string, string>} */
 let ink = {};
 
-/** The places of the texts above the bands, in the present picture. */
-const labels = [];
-
 /** Reads the colours of the style sheet; call this after a change of the theme. */
 function readColours() {
   const style = getComputedStyle(document.documentElement);
@@ -44,14 +43,21 @@ function readColours() {
 
 const shownLanes = () => lanes.filter((lane) => lane.kind !== "test" || lane.marks.length || lane.partitions.length);
 
+/** Returns the baseline of a row of marks. */
+const baseOfRow = (lane, row) => lane.top + (lane.kind === "server" ? MIDDLE + 20 : 15) + row * MARK_ROW;
+
+/** The operations of a lane are below its marks. */
+const topOfOperations = (lane) => lane.top + lane.height - 1 - rowsOf(lane) * ROW;
+const rowsOf = (lane) => Math.min(ROWS, lane.rows);
+
 /** Places the lanes from top to bottom, and fits the canvas to the window. */
 function layOut() {
-  const rows = (lane) => Math.min(ROWS, Math.max(lane.rows, lane.kind === "client" ? 1 : 0));
-  const height = (lane) => lane.hidden ? 22 : HEIGHT[lane.kind] + (lane.partitions.length ? 1 : rows(lane)) * ROW;
+  const least = (lane) => lane.kind === "client" && (lane.marks.length || !lane.rows) ? HEIGHT.test : HEIGHT[lane.kind];
+  const height = (lane) => lane.hidden ? 22 : least(lane) + (lane.partitions.length ? 1 : rowsOf(lane)) * ROW;
   const all = shownLanes();
   const open = all.filter((lane) => lane.kind === "server" && !lane.hidden).length;
   const room = stage.clientHeight - AXIS - all.reduce((sum, lane) => sum + height(lane), 0);
-  const extra = Math.max(0, Math.min(TALLEST - HEIGHT.server, Math.floor(room / open) - 2));
+  const extra = Math.max(0, Math.min(TALLEST - HEIGHT.server, Math.floor((room - 2) / open)));
   let top = AXIS;
   for (const lane of all) {
     lane.top = top;
@@ -85,33 +91,44 @@ function write(text, left, top, colour, font = "12px system-ui, sans-serif", wid
 /** Shortens a text to a width. */
 function fit(text, width) {
   if (pen.measureText(text).width <= width) return text;
-  const part = Math.floor(text.length * (width - 8) / pen.measureText(text).width);
-  return part > 1 ? text.slice(0, part) + "…" : "";
+  let part = Math.floor(text.length * width / pen.measureText(text).width);
+  while (part > 2 && pen.measureText(text.slice(0, part) + "…").width > width) part -= 1;
+  return part > 2 ? text.slice(0, part) + "…" : "";
 }
 
+/** Draws the axis, which stays at the top. */
 function drawAxis() {
   const top = stage.scrollTop;
   pen.fillStyle = ink.page;
   pen.fillRect(0, top, canvas.width, AXIS);
-  for (const [t, distance] of ticks()) write(seconds(t, distance), x(t) + 4, top + 17, ink.soft);
   pen.fillStyle = ink.rule;
   pen.fillRect(0, top + AXIS - 1, canvas.width, 1);
+  const base = top + 16;
+  for (const [t, distance] of ticks()) addLabel({ text: seconds(t, distance), left: x(t) + 4, base, colour: ink.soft });
+  if (bundle.time_s !== undefined && view.from <= failedAt && failedAt <= view.to) {
+    addLabel({ text: "failure", left: x(failedAt) - 46, base, colour: ink.alarm, font: FONT.bold, weight: 1 });
+  }
+  drawLabels();
 }
 
 function drawGrid() {
-  pen.fillStyle = ink.rule;
+  pen.fillStyle = ink.panel;
   for (const [t] of ticks()) pen.fillRect(Math.round(x(t)), 0, 1, canvas.height);
 }
 
 function drawLane(lane) {
-  const { top, height, middle } = lane;
+  const { top, height } = lane;
   pen.fillStyle = ink.rule;
   pen.fillRect(0, top + height - 1, canvas.width, 1);
   if (lane.hidden) return;
   if (lane.kind === "risk") drawRisks(lane);
+  if (lane.kind === "server" && !lane.spans.length) {
+    pen.fillStyle = ink.soft;
+    pen.fillRect(GUTTER, lane.middle, canvas.width, 0.5);
+  }
   for (const outage of lane.outages) drawOutage(outage, lane);
   for (const partition of lane.partitions) drawPartition(partition, lane);
-  for (const span of lane.spans) drawRole(span, middle);
+  for (const span of lane.spans) drawRole(span, lane);
   for (const one of inView(lane.operations, view.from, view.to)) drawOperation(one, lane);
 }
 
@@ -134,7 +151,7 @@ function drawOutage({ from, to, what }, { top, height }) {
   }
   pen.stroke();
   pen.restore();
-  if (right - left > 60) write(what, left + 6, top + height - 8, ink.soft);
+  if (right - left > 60) addLabel({ text: what, left: left + 6, base: top + 11, colour: ink.soft, weight: -1 });
 }
 
 /** Draws a partition below the marks of the test. */
@@ -143,14 +160,14 @@ function drawPartition({ from, to, text }, lane) {
   const [left, right] = [Math.max(x(from), GUTTER), Math.min(x(to), canvas.width)];
   if (right <= left) return;
   pen.fillStyle = ink.panel;
-  pen.fillRect(left, top + 3, right - left, height - 7);
+  pen.fillRect(left, top, right - left, height - 4);
   pen.strokeStyle = ink.soft;
   pen.lineWidth = 0.6;
-  pen.strokeRect(left, top + 3, right - left, height - 7);
-  write(text, left + 6, top + 19, ink.ink, "12px system-ui, sans-serif", right - left - 10);
+  pen.strokeRect(left, top, right - left, height - 4);
+  addLabel({ text, left: left + 6, base: top + 13, colour: ink.ink, ground: ink.panel, room: right - left - 10 });
 }
 
-function drawRole({ from, to, role, term }, middle) {
+function drawRole({ from, to, role, term }, { top, middle }) {
   const [left, right] = [Math.max(x(from), GUTTER), Math.min(x(to), canvas.width)];
   if (right < GUTTER || left > canvas.width) return;
   const [fill, text] = termColour(term);
@@ -161,12 +178,13 @@ function drawRole({ from, to, role, term }, middle) {
   pen.fillStyle = ink.page;
   if (right - left > 4) pen.fillRect(left, middle - band / 2, 1, band);
   if (right - left < 26) return;
+  const room = right - left - 8;
   if (role === "leader") {
-    write(`leader T${term}`, left + 6, middle + 4, text, "600 12px system-ui, sans-serif", right - left - 8);
+    const label = room > 72 ? `leader T${term}` : `T${term}`;
+    addLabel({ text: label, left: left + 6, base: middle + 4, colour: text, ground: fill, font: FONT.bold, room });
   } else {
-    const label = role === "candidate" ? `candidate T${term}` : `T${term}`;
-    write(label, left + 4, middle - band / 2 - 4, ink.soft, "11px system-ui, sans-serif", right - left - 6);
-    labels.push({ top: middle - band / 2 - 8, from: left + 4, to: left + 4 + pen.measureText(label).width });
+    const label = role === "candidate" && room > 80 ? `candidate T${term}` : `T${term}`;
+    addLabel({ text: label, left: left + 4, base: top + 11, colour: ink.soft, room });
   }
 }
 
@@ -174,58 +192,78 @@ function drawRole({ from, to, role, term }, middle) {
 const ALARMS = new Set(["misfit", "lost", "crashed", "failed"]);
 
 function drawOperation(one, lane) {
-  const top = lane.top + (lane.kind === "server" ? HEIGHT.server : 2) + Math.min(one.row, ROWS - 1) * ROW;
+  const top = topOfOperations(lane) + Math.min(one.row, ROWS - 1) * ROW;
   const isAlarm = ALARMS.has(one.verdict) || one.doubled;
   const [left, right] = [Math.max(x(one.t), GUTTER), Math.min(x(one.to), canvas.width)];
   // Operations on other keys say nothing about the one that fits no order.
-  const faded = search.test ? !search.marked.has(one) : misfits.length && one.partition !== misfits[0].partition;
-  pen.globalAlpha = faded ? 0.35 : 1;
+  const isAside = misfits.length ? one.partition !== misfits[0].partition : isDimmed(one);
+  const opacity = (search.test ? !search.marked.has(one) : isAside) ? 0.35 : 1;
+  pen.globalAlpha = opacity;
   const width = Math.max(right - left, 2);
   pen.fillStyle = isAlarm ? ink["alarm-soft"] : ink.panel;
   pen.fillRect(left, top, width, ROW - 4);
   pen.strokeStyle = one === state.selected ? ink.chosen : isAlarm ? ink.alarm : ink.soft;
   pen.lineWidth = isAlarm || one === state.selected ? 2 : 0.6;
   pen.strokeRect(left, top, width, ROW - 4);
-  if (width > 24) {
-    write(one.text, left + 5, top + 13, isAlarm ? ink.alarm : ink.ink, "11px ui-monospace, monospace", width - 8);
-  }
   pen.globalAlpha = 1;
+  if (width <= 24) return;
+  const [colour, ground] = isAlarm ? [ink.alarm, ink["alarm-soft"]] : [ink.ink, ink.panel];
+  addLabel({ text: one.text, left: left + 5, base: top + 13, colour, ground, opacity, font: FONT.code, room: width - 8 });
 }
 
-/** Topics whose marks are in the first of two rows, so that entries do not cover them. */
-const FIRST_ROW = new Set(["elections", "faults"]);
+/** Returns the row of a topic's marks. Elections and faults are apart from entries, which would cover them. */
+function rowOf(topic, rows) {
+  if (topic === "elections") return 0;
+  return topic === "faults" ? Math.max(0, rows - 2) : rows - 1;
+}
 
-/** Draws the marks of a lane. Of many marks near each other, draws one, a fault if there is one. */
+/** Of several marks at one place, the one with the greatest weight is drawn. */
+function weightOf(mark) {
+  if (mark === state.selected || search.test && search.marked.has(mark)) return 4;
+  return (isDimmed(mark) ? 0 : 2) + (mark.topic === "faults" ? 1 : 0);
+}
+
+/** Draws the marks of a lane. Of many marks near each other, draws one. */
 function drawMarks(lane) {
   lane.drawn = [];
   if (lane.hidden) return;
-  const rows = [[], []];
+  const fitting = [0, 1, 2].filter((row) => !row || lane.kind === "server" && baseOfRow(lane, row) + 2 < topOfOperations(lane));
+  const rows = fitting.map(() => []);
   for (const mark of inView(lane.marks, view.from, view.to)) {
     if (hiddenTopics.has(mark.topic)) continue;
-    const row = rows[lane.kind === "server" && !FIRST_ROW.has(mark.topic) ? 1 : 0];
+    const row = rows[rowOf(mark.topic, rows.length)];
     const at = startOf(mark);
-    const isFound = mark === state.selected || search.test && search.marked.has(mark);
+    const weight = weightOf(mark);
     if (at - (row.at(-1)?.[1] ?? -MARK) < MARK) {
-      if (!isFound && (mark.topic !== "faults" || row.at(-1)[0].topic === "faults")) continue;
+      if (weight <= row.at(-1)[2]) continue;
       row.pop();
     }
-    row.push([mark, at, isFound]);
+    row.push([mark, at, weight]);
   }
-  const top = lane.top + (lane.kind === "server" ? 49 : 19);
-  rows.forEach((row, i) => drawRow(row, top + i * 16));
-  lane.drawn = rows;
+  lane.drawn = rows.map((row, i) => drawRow(row, baseOfRow(lane, i)));
 }
 
-/** Draws marks, with texts where there is room. */
-function drawRow(shown, top) {
-  shown.forEach(([mark, at, isFound], i) => {
-    const room = (shown[i + 1]?.[1] ?? Infinity) - at;
-    pen.globalAlpha = search.test && !isFound ? 0.3 : 1;
+/** Draws marks, with texts where there is room. Dimmed marks give way to the texts of the others. */
+function drawRow(row, base) {
+  let free = 0;
+  pen.font = FONT.small;
+  const shown = row.filter(([mark, at, weight]) => {
+    if (weight < 2) return at > free;
+    free = dimming.isOn ? at + 2 * MARK + pen.measureText(mark.text).width : 0;
+    return true;
+  });
+  shown.forEach(([mark, at, weight], i) => {
+    const room = Math.min(shown[i + 1]?.[1] ?? Infinity, GUTTER + view.width + 14) - at - 16;
+    const isFound = weight === 4;
+    const opacity = weight < 2 || search.test && !isFound ? 0.3 : 1;
     const colour = isFound ? ink.chosen : mark.topic === "faults" && mark.lane.kind === "server" ? ink.alarm : ink.ink;
-    write(mark.symbol, at - 4, top, colour, "12px system-ui, sans-serif");
-    if (room > 34) write(mark.text, at + 9, top, isFound ? ink.chosen : ink.soft, "11px system-ui, sans-serif", room - 16);
+    pen.globalAlpha = opacity;
+    write(mark.symbol, at - 4, base, colour);
+    reserve(at - 4, at + 4, base);
+    if (room > 18) addLabel({ text: mark.text, left: at + 9, base, colour: isFound ? ink.chosen : ink.ink, opacity, room });
   });
   pen.globalAlpha = 1;
+  return shown;
 }
 
 function drawNames() {
@@ -235,10 +273,10 @@ function drawNames() {
   pen.fillRect(GUTTER - 1, 0, 1, canvas.height);
   for (const lane of shownLanes()) {
     const colour = lane.hidden ? ink.soft : ink.ink;
-    const middle = lane.kind === "server" ? lane.middle : lane.top + Math.min(lane.height, 30) / 2;
+    const middle = lane.kind === "server" ? lane.middle : lane.top + Math.min(lane.height, 22) / 2;
     const weight = lane.kind === "server" ? "600" : "400";
     write(lane.name, 14, middle + 4, colour, `${weight} 13px system-ui, sans-serif`, GUTTER - 20);
-    if (lane.title && !lane.hidden) write(lane.title, 14, lane.middle + 19, ink.soft, "11px system-ui, sans-serif", GUTTER - 20);
+    if (lane.title && !lane.hidden) write(lane.title, 14, lane.middle + 18, ink.soft, "11px system-ui, sans-serif", GUTTER - 20);
     if (lane === state.lane) {
       pen.fillStyle = ink.chosen;
       pen.fillRect(0, lane.top, 4, lane.height - 1);
@@ -248,15 +286,9 @@ function drawNames() {
   }
 }
 
-function drawMoment(t, colour, text) {
-  const at = Math.round(x(t));
-  if (at < GUTTER || at > canvas.width) return;
+function drawMoment(t, colour, width) {
   pen.fillStyle = colour;
-  pen.fillRect(at, stage.scrollTop + (text ? 0 : AXIS - 6), text ? 2 : 1, canvas.height);
-  if (!text) return;
-  pen.fillStyle = ink.page;
-  pen.fillRect(at + 2, stage.scrollTop, 110, AXIS - 1);
-  write(text, at + 6, stage.scrollTop + 17, colour, "600 12px system-ui, sans-serif");
+  pen.fillRect(Math.round(x(t)), 0, width, canvas.height);
 }
 
 /** Draws everything. Returns the time that this took, in milliseconds. */
@@ -264,16 +296,19 @@ function draw() {
   const begin = performance.now();
   pen.fillStyle = ink.page;
   pen.fillRect(0, 0, canvas.width, canvas.height);
-  labels.length = 0;
   drawDeciding();
   drawGrid();
   const all = shownLanes();
+  state.shown = visibleMessages();
+  drawDimmed(state.shown.filter((one) => !isBright(one)));
   all.forEach(drawLane);
-  drawMessages(state.shown = visibleMessages());
+  drawMessages(state.shown.filter(isBright));
   all.forEach(drawMarks);
+  if (bundle.time_s !== undefined) drawMoment(failedAt, ink.alarm, 2);
+  drawMoment(state.cursor, ink.chosen, 1);
+  drawPassages();
+  drawLabels();
   drawNames();
   drawAxis();
-  drawMoment(state.cursor, ink.chosen);
-  if (bundle.time_s !== undefined) drawMoment(failedAt, ink.alarm, "failure");
   return performance.now() - begin;
 }

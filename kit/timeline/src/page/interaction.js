@@ -1,9 +1,9 @@
 // Mouse, keyboard, buttons, and the link to a moment.
 
-const TOPICS = ["messages", "heartbeats", "elections", "entries", "storage", "faults", "other"];
 const KEYS = [
   ["← →", "previous or next event of the server (click its lane first)"], ["+ −", "zoom"],
-  ["Shift ← →", "move"], ["f", "show the failure"], ["d", "show the deciding moment, after lab explain"],
+  ["Shift ← →", "move"], ["w", "show the witnesses"], ["o", "dim what the story leaves out, or not"],
+  ["f", "show the failure"], ["d", "show the deciding moment, after lab explain"],
   ["s", "show or hide the story and the report"], ["0", "show the whole run"], ["a", "change the axis: even distances, or real time"], ["/", "search"],
   ["Enter, n", "next match"], ["Shift+Enter, N", "previous match"], ["Esc", "end the search"],
   ["click on a name", "choose a server; click again to fold its lane"],
@@ -19,6 +19,7 @@ function refresh() {
 
 function refreshPanels() {
   showDetails();
+  showStates();
   showLogs();
   showLines();
   markPassage();
@@ -36,20 +37,24 @@ function moveTo(t) {
   refreshPanels();
 }
 
-/** Moves the cursor to a moment, and selects the message that arrives then. */
-function goTo(t) {
-  state.selected = messages.find((one) => one.delivered === t) ?? null;
-  moveTo(t);
+/** Moves the cursor to a step of the story, and selects its call. */
+function goTo(passage) {
+  const { t, message, lane } = passage;
+  state.selected = message ?? messages.find((one) => one.delivered === t) ?? null;
+  if (lane?.height) scrollToLane(lane);
+  // When the handler has returned, the states show what it has changed.
+  moveTo(passageAt(message?.answered) === passage ? message.answered : t);
+}
+
+function scrollToLane({ top, height }) {
+  stage.scrollTop = Math.max(Math.min(stage.scrollTop, top - AXIS), top + height - stage.clientHeight);
 }
 
 /** Selects a message, a mark or an operation, and moves the cursor to its start or to `t`. */
 function select(one, t = one.t) {
   state.selected = one;
   state.lane = one.lane ?? one.from;
-  stage.scrollTop = Math.min(stage.scrollTop, state.lane.top - AXIS);
-  if (state.lane.top + state.lane.height > stage.scrollTop + stage.clientHeight) {
-    stage.scrollTop = state.lane.top + state.lane.height - stage.clientHeight;
-  }
+  scrollToLane(state.lane);
   moveTo(t);
 }
 
@@ -80,6 +85,26 @@ function showFailure() {
   else moveTo(at);
 }
 
+/** Shows the most important steps of the story, with their whole calls. */
+function showWitnesses() {
+  const steps = stepsInView();
+  const left = placeOf(Math.min(...steps.map(({ t, message }) => message?.t ?? t)));
+  const right = placeOf(Math.max(...steps.map(({ t, message }) => message?.to ?? t)));
+  const margin = Math.max((right - left) / 12, 2);
+  // The texts of marks are on their right.
+  showPlaces(left - margin, right + 3 * margin);
+  goTo(ranked[0]);
+}
+
+/** Dims what the story leaves out, or ends that. The window keeps its times. */
+function switchDimming() {
+  const { from, to } = view;
+  byId("dim").checked = dimming.isOn = hasRanks && !dimming.isOn;
+  layAxis();
+  show(Math.max(from, 0), Math.min(to, end));
+  refreshPanels();
+}
+
 /** Shows the moment in which the failure has become certain. */
 function showDeciding() {
   const [first, last] = deciding.map((at) => points.findLastIndex((t) => t <= at));
@@ -102,7 +127,7 @@ const laneAt = (top) => shownLanes().find((lane) => top >= lane.top && top < lan
 function thingAt(px, py) {
   const lane = laneAt(py);
   if (px < GUTTER || !lane) return null;
-  const row = lane.kind !== "server" ? 0 : Math.floor((py - lane.top - 40) / 16);
+  const row = Math.floor((py - baseOfRow(lane, 0) + 11) / MARK_ROW);
   const mark = lane.drawn[row]?.findLast(([, at]) => Math.abs(at - px) < 8);
   if (mark) return mark[0];
   for (const one of inView(lane.operations, toTime(px - GUTTER - 2), toTime(px - GUTTER + 2))) return one;
@@ -188,6 +213,7 @@ function stepInLane(direction) {
 const middle = () => (view.from + view.to) / 2;
 const ACTIONS_OF_KEYS = {
   "+": () => zoom(0.6, middle()), "=": () => zoom(0.6, middle()), "-": () => zoom(1.6, middle()),
+  "w": () => hasRanks && showWitnesses(), "o": switchDimming,
   "f": showFailure, "0": () => show(0, end), "n": () => goToMatch(1), "N": () => goToMatch(-1),
   "d": () => deciding && showDeciding(), "s": () => { byId("cause").hidden = !byId("cause").hidden; layOut(); },
   "/": () => byId("search").focus(), "?": () => byId("keys").showModal(),
@@ -216,17 +242,9 @@ function setTheme(isDark) {
 }
 
 function addButtons() {
-  for (const topic of TOPICS) {
-    const button = make("button", topic, { onclick: () => {
-      if (!hiddenTopics.delete(topic)) hiddenTopics.add(topic);
-      button.ariaPressed = String(!hiddenTopics.has(topic));
-      refreshPanels();
-    } });
-    button.ariaPressed = String(!hiddenTopics.has(topic));
-    byId("topics").append(button);
-  }
+  byId("to-witnesses").hidden = !hasRanks;
   const press = (key) => () => { ACTIONS_OF_KEYS[key]({}); refresh(); };
-  for (const [id, key] of [["to-failure", "f"], ["side", "s"], ["whole", "0"], ["closer", "+"], ["farther", "-"], ["axis", "a"], ["help", "?"], ["next", "n"], ["previous", "N"]]) {
+  for (const [id, key] of [["to-witnesses", "w"], ["to-failure", "f"], ["side", "s"], ["whole", "0"], ["closer", "+"], ["farther", "-"], ["axis", "a"], ["help", "?"], ["next", "n"], ["previous", "N"]]) {
     byId(id).onclick = press(key);
   }
   byId("theme").onclick = () => setTheme(!document.documentElement.classList.contains("dark"));
@@ -241,10 +259,11 @@ function addButtons() {
   byId("keys").onclick = () => byId("keys").close();
 }
 
-/** Opens the page at the moment of its link, at the deciding moment, or at the failure. */
+/** Opens the page at the moment of its link, at the witnesses, at the deciding moment, or at the failure. */
 function openPage() {
   const link = new URLSearchParams(location.hash.slice(1));
-  if (deciding) showDeciding();
+  if (hasRanks) showWitnesses();
+  else if (deciding) showDeciding();
   else showFailure();
   if (link.get("q")) follow(link.get("q"));
   const t = Number(link.get("t")) * 1e9;
@@ -253,6 +272,8 @@ function openPage() {
 
 describeRun();
 showCause();
+showFilters();
+showLegend();
 addButtons();
 setTheme(matchMedia("(prefers-color-scheme: dark)").matches);
 layOut();

@@ -6,6 +6,7 @@
 
 /** @type {ReturnType<typeof addLane>[]} */
 const lanes = [];
+/** @type {any[]} */
 const marks = [];
 
 const tests = addLane("test", "test");

@@ -54,10 +54,5 @@ function faultyIndex(ids) {
   }
 }
 
-const stateEvents = events.filter((event) => event.kind === "state");
-
-/** Returns the description of a server at a moment, if `lab explain` has recorded one. */
-const stateAt = (id, t) => stateEvents.findLast((event) => event.t <= t && event.fields.peer === id)?.fields.text;
-
 /** Returns the member of a list of spans that contains a moment. */
 const spanAt = (spans, t) => spans.findLast((span) => span.from <= t && t <= span.to);

@@ -1,5 +1,6 @@
 // The messages between the lanes. Each call is one message with its reply.
 
+/** @type {any[]} */
 const messages = [];
 
 const range = ({ first, last }) => first === last ? `#${first}` : `#${first}..#${last}`;
@@ -30,7 +31,7 @@ function addToMessage(event) {
     type: "message", t, to: lastMoment(call), call: call.number, event, delivered, answered, ended,
     from: event.server === null ? clientLane(threadName(event.thread)) : serverLane(event.server),
     target: call.to === null ? null : serverLane(call.to),
-    method: call.method, request: call.request, reply: call.reply,
+    method: call.method, topic: call.method.split(".").pop() || "calls", request: call.request, reply: call.reply,
     outcome: ENDS[call.end] ?? "no answer until the end",
     lost: call.end !== null && call.end !== "answered",
   };
@@ -39,6 +40,7 @@ function addToMessage(event) {
   if (/AppendEntries/.test(call.method)) {
     message.entries = appends.get(`${event.server} ${message.target?.name}`);
     message.heartbeat = isHeartbeat(message);
+    if (message.heartbeat) message.topic = "heartbeats";
   }
   calls.set(fields.call, message);
   messages.push(message);

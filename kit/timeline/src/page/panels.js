@@ -22,7 +22,7 @@ function describeRun() {
   byId("failure").classList.toggle("passed", bundle.verdict === "passed");
   const facts = [bundle.test, bundle.seed && `seed ${bundle.seed}`, bundle.place && `at ${bundle.place}`,
     bundle.time_s !== undefined && `after ${seconds(failedAt)}`, bundle.warning].filter(Boolean);
-  byId("facts").append(facts.join(" · "), make("br"), make("code", bundle.replay ?? ""));
+  byId("facts").append(facts.join(" · "), " ", make("code", bundle.replay ?? ""));
   if (bundle.files?.includes("history.html")) {
     byId("facts").append(" · ", make("a", "history of the clients", { href: "history.html" }));
   }
@@ -114,13 +114,11 @@ function listOf(one) {
 function showDetails() {
   const panel = byId("details");
   const one = state.selected;
-  panel.replaceChildren(make("h2", one ? "Selection" : "What the page shows"));
+  panel.replaceChildren(make("h2", "Selection"));
   if (one) {
     panel.append(listOf(one));
   } else {
-    panel.append(make("p", "A thick band is a leader, a thin line a follower; the colour is the term. "
-      + "Arrows are messages, dashed arrows replies, and a cross is a lost message. "
-      + "Click an arrow, a mark or an operation. Drag to move, use the wheel to zoom, and press ? for the keys."));
+    panel.append(make("p", "Click an arrow, a mark or an operation. Drag to move, use the wheel to zoom, and press ? for the keys."));
     if (misfits.length) {
       const first = make("a", "Show the first operation that fits no order.", { onclick: showFailure });
       panel.append(first);
@@ -138,23 +136,17 @@ function groupsOfServers() {
   return [...groups.values()];
 }
 
+/** Whether a server has ever had an entry. The test sees `apply` even without a view. */
+const hasLogs = logEvents.some((event) => event.kind !== "boot" && event.kind !== "apply");
+
 function showLogs() {
   const logs = logsAt(state.cursor);
   const panel = byId("logs");
-  const groups = groupsOfServers();
-  const hasLogs = [...logs.values()].some((log) => log.last);
-  panel.replaceChildren(make("h2", `Servers at ${seconds(state.cursor)}`));
-  if (hasLogs) {
-    panel.append(...groups.map((group) => tableOfGroup(group, logs)),
-      make("p", "Solid border: committed. Underlined: applied. The number is the term."));
-  }
-  for (const [id, lane] of groups.flat()) {
-    const described = stateAt(id, state.cursor);
-    if (described || !hasLogs) panel.append(make("code", [lane.name, statusOf(id, lane) || "running", described].filter(Boolean).join(" · ")));
-  }
-  if (!stateEvents.length && !hasLogs) {
-    panel.append(make("h2", "Servers at the end"), ...data.servers.map((line) => make("code", line)));
-  }
+  panel.hidden = !hasLogs;
+  if (!hasLogs) return;
+  const groups = groupsOfServers().filter((group) => group.some(([id]) => logs.get(id)?.last));
+  panel.replaceChildren(make("h2", `Logs at ${seconds(state.cursor)}`), ...groups.map((group) => tableOfGroup(group, logs)),
+    make("p", "Solid border: committed. Underlined: applied. The number is the term."));
 }
 
 /** Returns the role of a server at the cursor, and what keeps it from the others. */
@@ -167,7 +159,7 @@ function statusOf(id, lane) {
 /** Shows the entries around the one in the search field, or around the faulty one, or the last. */
 function tableOfGroup(group, logs) {
   const last = Math.max(0, ...group.map(([id]) => logs.get(id)?.last ?? 0));
-  const columns = Math.max(4, Math.floor((byId("logs").clientWidth - 210) / COLUMN));
+  const columns = Math.max(4, Math.floor((byId("logs").clientWidth - 150) / COLUMN));
   const faulty = faultyIndex(group.map(([id]) => id));
   const wanted = Number(/^#(\d+)$/.exec(search.text)?.[1] ?? faulty ?? last);
   const from = Math.max(1, Math.min(last - columns + 1, wanted - Math.floor(columns / 2)));
@@ -200,6 +192,7 @@ function rowOfServer(id, lane, log, indexes) {
 /** Shows the debug lines around the cursor. Lines after the cursor are grey. */
 function showLines() {
   const panel = byId("lines");
+  panel.hidden = !lines.length;
   panel.replaceChildren(make("h2", "Debug lines"));
   const wanted = lines.filter((line) => !hiddenTopics.has("heartbeats") || line.topic !== "TIMR");
   let at = wanted.findIndex((line) => line.t > state.cursor + 1e5);

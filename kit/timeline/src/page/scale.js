@@ -6,15 +6,23 @@
 //
 // A place is a position on the axis. Only this file knows places; the others use times.
 
-/** The times at which something happens, and their places. Heartbeats get no room of their own. */
-const times = [0, end];
-for (const one of [...messages, ...marks, ...lanes.flatMap((lane) => lane.operations)]) {
-  if (!one.heartbeat) times.push(one.t, one.delivered ?? one.t, one.answered ?? one.t, one.ended ?? one.to ?? one.t);
-}
-const points = Float64Array.from(times).sort().filter((t, i, all) => !i || t - all[i - 1] > 500);
-const places = new Float64Array(points.length);
-for (let i = 1; i < points.length; i++) {
-  places[i] = places[i - 1] + 1 + Math.log10(1 + (points[i] - points[i - 1]) / 1e5);
+/** The times at which something happens, and their places. */
+let points = new Float64Array();
+let places = new Float64Array();
+
+/** Makes the axis. Heartbeats and what is dimmed get no room of their own, so a story stays together. */
+function layAxis() {
+  const times = [0, end, failedAt, ...passages.map(({ t }) => t)];
+  for (const one of [...messages, ...marks, ...lanes.flatMap((lane) => lane.operations)]) {
+    if (isDimmed(one) || one.heartbeat && !told.has(one)) continue;
+    times.push(one.t, one.delivered ?? one.t, one.answered ?? one.t, one.ended ?? one.to ?? one.t);
+  }
+  points = Float64Array.from(times).sort().filter((t, i, all) => !i || t - all[i - 1] > 500);
+  places = new Float64Array(points.length);
+  for (let i = 1; i < points.length; i++) {
+    places[i] = places[i - 1] + 1 + Math.log10(1 + (points[i] - points[i - 1]) / 1e5);
+  }
+  placeAll();
 }
 
 /** The window: its places, and its width in pixels. */
@@ -43,7 +51,7 @@ function placeAll() {
   for (const one of messages) one.place = placeOf(one.t);
   for (const one of marks) one.place = placeOf(one.t);
 }
-placeAll();
+layAxis();
 
 const toX = (t) => (placeOf(t) - view.left) / (view.right - view.left) * view.width;
 const toTime = (x) => timeAt(view.left + x / view.width * (view.right - view.left));
@@ -51,7 +59,7 @@ const toTime = (x) => timeAt(view.left + x / view.width * (view.right - view.lef
 /** Shows the places from `left` to `right`, as far as the run has them. */
 function showPlaces(left, right) {
   const whole = placeOf(end);
-  const shortest = view.isEven ? 3 : 2e4;
+  const shortest = view.isEven ? 0.1 : 2e4;
   const length = Math.max(shortest, Math.min(right - left, whole * 1.1));
   const margin = length / 10;
   const middle = (left + right) / 2;

@@ -11,6 +11,7 @@ const MARKS = {
   snapshot: ["entries", "◆", (f) => `snapshot up to #${f.index}`],
   install: ["entries", "◇", (f) => `installs the snapshot up to #${f.index}`],
   phase: ["other", "▸", (f) => f.text],
+  fault_hit: ["faults", "▾", (f) => (f.to === null ? f.fault : `${f.fault}: to S${f.to}`)],
   persist: ["storage", "·", (f) => `saves ${f.state} + ${f.snapshot} bytes`],
 };
 
@@ -75,6 +76,36 @@ function showFault(event) {
   showCuts(event.t);
 }
 
+/** Shows that a server stops. The test crashes a server whose machine has failed, and then kills it. */
+function showStop(event, text) {
+  const lane = serverLane(event.fields.peer);
+  if (lane.isDown) return;
+  lane.isDown = true;
+  turn(lane.spans, event.t);
+  turn(lane.outages, event.t, { what: "crashed" });
+  finishAll(lane, event.t, "crashed");
+  addMark(lane, event, "faults", "✖", text);
+}
+
+/** Returns the lane of the server or the client that runs the thread of an event. */
+function laneOfThread({ server, thread }) {
+  if (server !== null) return serverLane(server);
+  return thread === 0 ? tests : clientLane(threadName(thread));
+}
+
+/** The latest action of each thread, until it has its result. */
+const openActions = new Map();
+
+/** Adds a result to the thread's operation, or else to its latest action. */
+function showResult(event) {
+  const key = `thread ${event.thread}`;
+  const lane = lanes.find((one) => one.open.has(key));
+  const one = lane?.open.get(key) ?? openActions.get(event.thread);
+  if (one && event.fields.text) one.text += ` ⇒ ${event.fields.text}`;
+  if (lane) finish(lane, event.t, key, "returned");
+  openActions.delete(event.thread);
+}
+
 /** What the test does to servers, and what servers do to themselves. */
 const ACTIONS = {
   __proto__: null,
@@ -91,16 +122,25 @@ const ACTIONS = {
   },
   boot: (event) => {
     const lane = serverLane(event.fields.peer);
+    lane.isDown = false;
     turn(lane.outages, event.t);
     if (event.fields.incarnation > 1) addMark(lane, event, "faults", "⟳", "restarts");
   },
-  crash: (event) => {
-    const lane = serverLane(event.fields.peer);
-    turn(lane.spans, event.t);
-    turn(lane.outages, event.t, { what: "crashed" });
-    finishAll(lane, event.t, "crashed");
-    addMark(lane, event, "faults", "✖", "crashes");
+  crash: (event) => showStop(event, "crashes"),
+  machine_fails: (event) => showStop(event, "crashes"),
+  kill: (event) => showStop(event, "is killed"),
+  name: (event) => { serverLane(event.fields.peer).title = event.fields.text; },
+  action: (event) => {
+    const lane = laneOfThread(event);
+    addMark(lane, event, "actions", "▹", event.fields.text);
+    openActions.set(event.thread, lane.marks.at(-1));
   },
+  operation: (event) => {
+    // A checked history has the same operations, with their verdicts.
+    if (data.operations && event.fields.peer === null) return;
+    begin(clientLane(threadName(event.thread)), event, `thread ${event.thread}`, event.fields.text);
+  },
+  result: showResult,
   partition: (event) => {
     const { side, sides, servers } = event.fields;
     if (side === 0) cuts.sides = [];
@@ -144,8 +184,9 @@ function tell(event) {
 /** Adds what the test says about the whole network. Older bundles have their partitions only here. */
 function addSteps() {
   const hasEvents = tests.partitions.length > 0;
+  const actions = new Set(marks.filter((mark) => mark.topic === "actions").map((mark) => mark.text));
   for (const line of lines) {
-    if (line.topic !== "TEST") continue;
+    if (line.topic !== "TEST" || actions.has(line.text)) continue;
     const sides = /^(?:partition|the partitions are) (.*)/.exec(line.text)?.[1];
     if (sides !== undefined || line.text.endsWith(" is connected")) {
       // One group of all servers is the end of a partition.
@@ -218,10 +259,4 @@ for (const lane of lanes) {
   for (const span of [...lane.spans, ...lane.outages, ...lane.partitions]) span.to ??= end;
 }
 
-const ORDER = { test: 0, server: 1, client: 2, thread: 3 };
-const number = (lane) => Number(/\d+$/.exec(lane.name)?.[0] ?? 0);
 const misfits = lanes.flatMap((lane) => lane.operations).filter((one) => one.verdict === "misfit");
-// Clients with an operation that fits no order come first, and so does that of a doubled append.
-const rank = (lane) => lane.operations.some((one) => one.verdict === "misfit" || one.doubled) ? 1.5
-  : ORDER[lane.kind === "client" && !lane.operations.length ? "thread" : lane.kind];
-lanes.sort((a, b) => rank(a) - rank(b) || number(a) - number(b));

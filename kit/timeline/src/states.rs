@@ -1,0 +1,65 @@
+//! The states of the servers, as fields for a table.
+
+use std::collections::BTreeMap;
+
+use record::trace::Event;
+use serde_json::json;
+
+/// The room for each list in a cell of the table: see [`story::shorten`].
+const ROOM: usize = 60;
+
+/// The pairs with which the tester begins a line of `servers.txt`, in their order.
+const TESTER_KEYS: [&str; 7] =
+    ["name", "alive", "connected", "incarnation", "partitioned_from", "raft_state", "snapshot"];
+
+/// The names and values of the fields of a server.
+pub(crate) type Fields = Vec<(String, String)>;
+
+/// The latest description of each server.
+#[derive(Default)]
+pub(crate) struct States(BTreeMap<u64, BTreeMap<String, String>>);
+
+impl States {
+    /// Replaces the `text` of an event `state` by `changes`: the names and values of the fields that
+    /// have changed. A field that is gone has the value null. Whole descriptions would make the
+    /// page many times larger.
+    pub(crate) fn keep_changes(&mut self, event: &mut Event) {
+        let (Some(peer), Some(text)) = (event.number("peer"), event.text("text")) else { return };
+        let known = self.0.entry(peer).or_default();
+        let mut old = std::mem::take(known);
+        let mut changes = Vec::new();
+        for (name, value) in story::fields(text) {
+            if old.remove(&name).is_none_or(|old| old != value) {
+                changes.push(json!([name, short(value)]));
+            }
+            known.insert(name, value.to_owned());
+        }
+        changes.extend(old.into_keys().map(|name| json!([name, null])));
+        event.fields.remove("text");
+        event.fields.insert("changes".to_owned(), changes.into());
+    }
+}
+
+/// Returns the server of a line of `servers.txt`, and its fields. Those of the tester come last.
+pub(crate) fn of_line(line: &str) -> Option<(u64, Fields)> {
+    let (server, mut rest) = first_word(line.strip_prefix('S')?);
+    let mut of_tester = Vec::new();
+    for key in TESTER_KEYS {
+        if let Some(after) = rest.strip_prefix(key).and_then(|after| after.strip_prefix('=')) {
+            let value;
+            (value, rest) = first_word(after);
+            of_tester.push((key.to_owned(), value.to_owned()));
+        }
+    }
+    let described = story::fields(rest).into_iter().filter(|(_, value)| !value.is_empty());
+    let described = described.map(|(name, value)| (name, short(value)));
+    Some((server.parse().ok()?, described.chain(of_tester).collect()))
+}
+
+fn first_word(text: &str) -> (&str, &str) {
+    text.split_once(' ').unwrap_or((text, ""))
+}
+
+fn short(value: &str) -> String {
+    story::shorten(value, ROOM, &[])
+}
