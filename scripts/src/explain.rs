@@ -45,6 +45,9 @@ const DECIDING: f64 = 0.92;
 /// While the search goes on, a run is told if it has this many times fewer calls than the last.
 const BETTER: u64 = 4;
 
+/// The command may end this much too late, so that its bundle gets a trace.
+const GRACE: Duration = Duration::from_secs(1);
+
 /// Runs the command.
 pub(crate) fn run(options: &Explain) -> Result<()> {
     if std::env::var("LAB_CLOCK").is_ok_and(|clock| clock == "real") {
@@ -129,8 +132,13 @@ pub(crate) fn explain(
     }
     let decision = search::decision(&tries, &best, begin + time.mul_f64(DECIDING));
     let risks = search::risks(&tries, &best, &decision, begin + time);
-    told.discard()?;
-    told = tell(&best, options, Extent::Whole)?;
+    // The whole bundle takes about twice as long as the story.
+    let share = best.rpcs as f64 / told.run.rpcs.max(1) as f64;
+    let has_time = Instant::now() + told.run.wall.mul_f64(2.0 * share) < end + GRACE;
+    if has_time || best.hash != told.run.hash {
+        told.discard()?;
+        told = tell(&best, options, if has_time { Extent::Whole } else { Extent::Story })?;
+    }
     told.add(&decision, risks)?;
     Ok(explanation(&original, &told, &decision, tries.finish(), replay))
 }

@@ -78,14 +78,18 @@ pub fn skip_callers() {
 /// If the code under test or a library has panicked at this location, returns the lines of the
 /// code under test that led to the panic, innermost first.
 pub(crate) fn callers(location: &str) -> Vec<String> {
-    let is_in_library = LIBRARY_PATHS.iter().any(|folder| location.contains(folder));
-    if !(is_under_test(location) || is_in_library) || SKIPS_CALLERS.load(Relaxed) {
+    if !may_have_callers(location) || SKIPS_CALLERS.load(Relaxed) {
         return Vec::new(); // Do not spend time on a backtrace.
     }
     let mut lines = lines_under_test(&capture());
     lines.retain(|line| line != line_without_column(location));
     lines.truncate(CALLERS);
     lines
+}
+
+/// A check of a test fails by itself, but a library panics because of its caller.
+fn may_have_callers(location: &str) -> bool {
+    is_under_test(location) || LIBRARY_PATHS.iter().any(|folder| location.contains(folder))
 }
 
 /// Returns the lines of the code under test in the `frames` of a backtrace.
@@ -240,6 +244,12 @@ mod tests {
                       \x20 call\n      at labrpc/src/end.rs:70:1\n  tick\n      at raft/src/tick.rs:3:5\n\
                       \x20 one\n      at raft/tests/raft/harness.rs:9:1\n";
         assert_eq!(lines_under_test(frames), ["raft/src/state.rs:7", "raft/src/tick.rs:3"]);
+    }
+
+    #[test]
+    fn a_panic_inside_std_has_callers() {
+        assert!(may_have_callers("/rustc/abc/library/core/src/slice/index.rs:1020:51"));
+        assert!(!may_have_callers("raft/tests/raft/harness.rs:9:1"));
     }
 
     #[test]

@@ -34,7 +34,7 @@ use record::story::Story;
 pub use description::fields;
 pub use steps::Steps;
 pub use text::{Length, lines};
-pub use words::shorten;
+pub use words::{plain, shorten};
 
 /// A story, and the run that it is about.
 #[derive(Debug)]

@@ -119,7 +119,7 @@ fn wrong_read(run: &Run, finding: &Finding) -> Option<usize> {
     calls.max().map(|(.., place)| place)
 }
 
-/// Returns the string of a read that other calls have with the most different strings.
+/// Returns the first string of a read.
 fn key_of(run: &Run, read: usize) -> Option<&str> {
     let of_operation = run.operation_of(read).and_then(|it| strings(&run[it].text).next());
     of_operation.or_else(|| strings(&run[read].text).next())

@@ -59,7 +59,12 @@ pub(crate) fn find(run: &Run, finding: &Finding) -> Witnesses {
     }
     if found.values.is_empty() {
         found.add_values(run, finding);
+        let known = found.leads.len();
         found.add_last_steps(run, finding);
+        // A test may compare its servers long after they have come to differ.
+        if finding.kind == FailureKind::Disagreement && finding.index.is_some() {
+            found.leads[known..].iter_mut().for_each(|lead| lead.1 /= 2.0);
+        }
     }
     found
 }
@@ -135,7 +140,7 @@ fn latest_change(run: &Run, server: u64) -> Option<usize> {
 fn after_kill(run: &Run, finding: &Finding) -> Vec<Lead> {
     let server = finding.servers.first().and_then(|id| run.steps.servers.get(id));
     let mut leads = Vec::new();
-    for thread in finding.threads.iter().take(1) {
+    if let Some(thread) = finding.threads.first() {
         let is_own = |place: &usize| {
             let step = &run[*place];
             step.call.as_ref().map_or(step.thread, |call| call.thread) == *thread

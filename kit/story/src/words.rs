@@ -13,7 +13,7 @@ const KNOWN_BY: usize = 5;
 const BYTES: usize = 12;
 
 /// Replaces raw bytes by their readable parts, and random numbers by their last digits.
-pub(crate) fn plain(mut text: &str) -> String {
+pub fn plain(mut text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     while let Some(at) = text.find(|c: char| c == '[' || c == '"' || c.is_ascii_digit()) {
         let (before, rest) = text.split_at(at);

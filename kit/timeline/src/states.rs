@@ -61,5 +61,5 @@ fn first_word(text: &str) -> (&str, &str) {
 }
 
 fn short(value: &str) -> String {
-    story::shorten(value, ROOM, &[])
+    story::shorten(&story::plain(value), ROOM, &[])
 }

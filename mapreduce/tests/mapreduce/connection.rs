@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
 use labrt::channel::{self, Sender};
 use labrt::sync::Mutex;
-use labrt::thread::{self, Process};
+use labrt::thread::{self, Process, ThreadName};
 use labrt::time::{Duration, Instant};
 
 use crate::env::{Ending, Faults, LONGEST, crash};
@@ -28,13 +28,15 @@ pub(crate) type Reports = Arc<Mutex<Vec<Call>>>;
 pub(crate) struct Host {
     /// A reliable way to the coordinator. This file adds the faults.
     end: ClientEnd,
+    /// Who calls, for the trace.
+    caller: ThreadName,
     /// Whether the coordinator's process has ended.
     is_gone: Arc<AtomicBool>,
 }
 
 impl Host {
-    pub(crate) fn new(end: ClientEnd, is_gone: Arc<AtomicBool>) -> Self {
-        Host { end, is_gone }
+    pub(crate) fn new(end: ClientEnd, caller: String, is_gone: Arc<AtomicBool>) -> Self {
+        Host { end, caller: caller.into(), is_gone }
     }
 
     /// Delivers a call. Returns `None` if the coordinator's process ends before it
@@ -53,7 +55,7 @@ impl Host {
         let (sender, reply) = channel::bounded(1);
         let (end, is_gone) = (self.end.transport(), Arc::clone(&self.is_gone));
         let Call { method, argument } = call;
-        go_in_network("call", move || {
+        go_in_network(self.caller.clone(), move || {
             thread::sleep(Duration::from_micros(labrt::rng().below(2000)));
             if !is_gone.load(Relaxed) {
                 // Ignore an error: the worker may have stopped waiting for the reply.
@@ -74,7 +76,7 @@ impl Host {
     /// Delivers a call after a delay of up to 15 seconds, and ignores the reply.
     fn deliver_late(&self, call: Call) {
         let (host, delay) = (self.clone(), labrt::rng().below(LONGEST));
-        go_in_network("late call", move || {
+        go_in_network(self.caller.clone(), move || {
             thread::sleep(Duration::from_millis(delay));
             let _ = host.deliver(call);
         });
@@ -82,7 +84,7 @@ impl Host {
 }
 
 /// Starts a job that goes on if the calling worker crashes.
-fn go_in_network(name: &'static str, job: impl FnOnce() + Send + 'static) {
+fn go_in_network(name: ThreadName, job: impl FnOnce() + Send + 'static) {
     Process::new().run(|| thread::go(name, job));
 }
 

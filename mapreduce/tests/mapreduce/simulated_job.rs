@@ -127,7 +127,7 @@ pub(crate) fn run(site: &Site, folder: &Path, plan: Plan, earlier: Vec<Call>) ->
             thread.spawn(move || job.keep_busy()).expect("a thread")
         })
         .collect();
-    let host = job.host(coordinator_service(job.coordinator.session()));
+    let host = job.host("earlier job", coordinator_service(job.coordinator.session()));
     thread::go("earlier job", move || {
         for call in earlier {
             thread::sleep(Duration::from_millis(labrt::rng().below(1000)));
@@ -194,13 +194,13 @@ impl Job {
     }
 
     /// Returns the coordinator, as a connection sees it.
-    fn host(&self, service: Service) -> Host {
+    fn host(&self, caller: &str, service: Service) -> Host {
         let Site { network, number, .. } = &self.site;
         let name = format!("{number}-{}", labrt::rng().below(u64::MAX));
         thread::on_behalf_of(Some(*number), || {
             network.network().add_server(name.clone(), Server::new().with_service(service));
         });
-        Host::new(network.dial(name), Arc::clone(&self.is_gone))
+        Host::new(network.dial(name), caller.to_owned(), Arc::clone(&self.is_gone))
     }
 
     /// Runs workers, one after the other, until the coordinator has ended.
@@ -208,9 +208,10 @@ impl Job {
         while !self.is_gone.load(Relaxed) {
             let id = self.workers.fetch_add(1, Relaxed);
             let session = self.coordinator.session();
-            let host = self.host(coordinator_service(Arc::clone(&session)));
+            let name = format!("worker {}.{id}", self.site.number);
+            let host = self.host(&name, coordinator_service(Arc::clone(&session)));
             let job = Arc::clone(self);
-            let worker = thread::Builder::new().name(format!("worker {}.{id}", self.site.number));
+            let worker = thread::Builder::new().name(name);
             self.alive.lock().insert(id);
             let (process, (ended, on_end)) = (Process::new(), unbounded());
             process.run(|| worker.spawn(move || job.live(id, host, ended))).expect("a thread");

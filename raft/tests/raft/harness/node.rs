@@ -183,15 +183,15 @@ impl RaftNode {
     /// term.
     #[track_caller]
     pub(crate) fn start(&self, command: Bytes) -> Option<(u64, u64)> {
-        let (index, term) = thread::on_behalf_of(Some(self.life.server), || {
+        let started = thread::on_behalf_of(Some(self.life.server), || {
             tester::note_action(|| format!("start({command:?})"));
             self.raft.start(command.clone())
-        })
-        .inspect(|(index, term)| tester::note_result(|| format!("index={index}, term={term}")))
-        .or_else(|| {
-            tester::note_result(|| "not the leader".to_owned());
-            None
-        })?;
+        });
+        tester::note_result(|| match started {
+            Some((index, term)) => format!("index={index}, term={term}"),
+            None => "not the leader".to_owned(),
+        });
+        let (index, term) = started?;
         if !tester::lab_logs("LOG1") {
             log::debug!(target: "LOG1", "S{} starts #{index} in T{term}", self.life.server);
         }
