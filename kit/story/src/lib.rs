@@ -28,8 +28,8 @@ mod values;
 mod witnesses;
 mod words;
 
-use record::Finding;
 use record::story::Story;
+use record::{FailureKind, Finding};
 
 pub use description::fields;
 pub use steps::Steps;
@@ -46,7 +46,10 @@ pub struct Told {
 
 impl Told {
     /// Tells how these steps have led to a failure.
-    pub fn new(steps: Steps, finding: &Finding) -> Self {
+    pub fn new(mut steps: Steps, finding: &Finding) -> Self {
+        if finding.kind == FailureKind::Panic {
+            steps.add_panic();
+        }
         let run = run::Run::new(steps);
         let witnesses = witnesses::find(&run, finding);
         let chosen = choice::choose(&run, &witnesses);

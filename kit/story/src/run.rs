@@ -132,7 +132,8 @@ impl Run {
         for (number, (place, step)) in (1..).zip(steps) {
             self.facts[place].number = number;
             let operation = self.operation_of(place);
-            let texts = hash((&step.text, &step.reply, step.is_stale(), operation));
+            let texts =
+                hash((&step.text, &step.reply, step.is_stale(), step.has_panicked, operation));
             let thread = (step.kind == Kind::Local).then_some(step.thread);
             let link = hash((step.kind, &step.sort, thread, Vec::from_iter(step.parties())));
             let can_repeat = matches!(step.kind, Kind::Arrival | Kind::Loss | Kind::Local);

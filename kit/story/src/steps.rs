@@ -100,6 +100,8 @@ pub(crate) struct Step {
     pub(crate) victims: u64,
     /// Whether the step belongs to a server that is already killed.
     pub(crate) is_of_killed: bool,
+    /// For an arrival: whether its handler has panicked.
+    pub(crate) has_panicked: bool,
     /// Whether it has turned out not to be a step: its request has arrived after all.
     pub(crate) is_void: bool,
 }
@@ -149,8 +151,8 @@ pub struct Steps {
     pub(crate) all: Vec<Step>,
     pub(crate) servers: BTreeMap<u64, Server>,
     pub(crate) end: u64,
-    /// The thread that has panicked, or in which a check has failed.
-    pub(crate) failed: Option<u64>,
+    /// The panic, or the failure of a check.
+    failure: Option<Event>,
     threads: BTreeMap<u64, Thread>,
     calls: calls::Calls,
 }
@@ -171,7 +173,7 @@ impl Steps {
 
     /// Returns whether [`add`](Self::add) could use an event of this time.
     pub fn is_open(&self, t: u64) -> bool {
-        self.failed.is_none() && t <= self.end + GRACE
+        self.failure.is_none() && t <= self.end + GRACE
     }
 
     /// Adds the next event.
@@ -203,9 +205,28 @@ impl Steps {
                 self.thread(event).operation = Some(step);
             }
             "result" => self.finish_action(event, text),
-            "panic" | "failure" => self.failed = Some(event.thread),
+            "panic" | "failure" => self.failure = Some(event.clone()),
             "name" => self.server(event.number("peer")).name = Some(text.to_owned()),
             _ => self.add_fault(event),
+        }
+    }
+
+    /// Returns the thread that has panicked, or in which a check has failed.
+    pub(crate) fn failed(&self) -> Option<u64> {
+        Some(self.failure.as_ref()?.thread)
+    }
+
+    /// Makes a step of the failure. A check panics too, so only the finding knows that it is a panic
+    /// of the code under test.
+    pub(crate) fn add_panic(&mut self) {
+        let Some(event) = self.failure.clone() else { return };
+        let thread = self.thread(&event).clone();
+        match thread.handles {
+            Some(call) => self.all[call].has_panicked = true,
+            None => {
+                let step = self.push(&event, Kind::Local, "panic", self.actor(&event) + " panics");
+                self.all[step].causes.extend(thread.latest);
+            }
         }
     }
 

@@ -108,7 +108,7 @@ fn remarks(run: &Run, place: usize) -> Vec<String> {
     let returned = step.call.as_ref().and_then(|call| call.returned);
     match (step.kind, &step.reply, returned) {
         (Kind::Operation, None, _) => all.push("has not returned".to_owned()),
-        (Kind::Arrival, None, _) if run.steps.failed == Some(step.thread) => {
+        (Kind::Arrival, None, _) if step.has_panicked => {
             all.push("its handler panics".to_owned());
         }
         (Kind::Arrival, None, _) => all.push("no reply".to_owned()),

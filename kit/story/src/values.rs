@@ -106,7 +106,7 @@ fn way(run: &Run, since: usize, key: &str, value: &str) -> Vec<usize> {
 
 /// Returns the call whose reply the check has rejected.
 fn wrong_read(run: &Run, finding: &Finding) -> Option<usize> {
-    let failed = run.steps.failed.filter(|_| finding.kind != FailureKind::WrongHistory);
+    let failed = run.steps.failed().filter(|_| finding.kind != FailureKind::WrongHistory);
     let calls = run.steps.all.iter().enumerate().filter_map(|(place, step)| {
         let call = step.call.as_ref().filter(|_| step.is_of_client())?;
         let (returned, _) =

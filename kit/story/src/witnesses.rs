@@ -95,15 +95,17 @@ impl Witnesses {
     /// Adds the step of the thread that has failed, and the latest steps of the servers.
     fn add_last_steps(&mut self, run: &Run, finding: &Finding) {
         let blocked = finding.threads.iter().filter(|_| finding.kind == FailureKind::Deadlock);
-        let threads = run.steps.failed.iter().chain(blocked).take(4);
-        for place in threads.filter_map(|&thread| run.steps.latest_of(thread)) {
+        let threads = run.steps.failed().into_iter().chain(blocked.copied()).take(4);
+        for place in threads.filter_map(|thread| run.steps.latest_of(thread)) {
             let place = run.told_as(place);
             let is_panic = finding.kind == FailureKind::Panic;
             self.leads.push((place, if is_panic { CERTAIN } else { 0.9 }));
         }
+        let panicked = run.distinct.iter().filter(|&&place| run[place].has_panicked);
+        self.leads.extend(panicked.map(|&place| (place, CERTAIN)));
         self.servers.clone_from(&finding.servers);
         if finding.kind == FailureKind::Panic {
-            let step = run.steps.failed.and_then(|thread| run.steps.latest_of(thread));
+            let step = run.steps.failed().and_then(|thread| run.steps.latest_of(thread));
             self.servers.extend(step.and_then(|step| run[step].party.server()));
         }
         if self.servers.is_empty() {

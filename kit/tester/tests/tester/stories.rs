@@ -1,6 +1,5 @@
 //! The story in a failure report, for a small store with a primary and a backup.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use labrpc::{ClientEnd, Service};
