@@ -128,17 +128,26 @@ impl Run {
     /// changes nothing. Calls of different operations are never the same.
     fn find_repetitions(&mut self) {
         let mut latest = BTreeMap::new();
+        let changing = self.steps.all.iter().filter(|step| !step.changes.is_empty());
+        let with_effect = BTreeSet::from_iter(changing.flat_map(|step| &step.causes));
         let steps = self.steps.all.iter().enumerate().filter(|(_, step)| !step.is_void);
         for (number, (place, step)) in (1..).zip(steps) {
             self.facts[place].number = number;
             let operation = self.operation_of(place);
-            let texts =
-                hash((&step.text, &step.reply, step.is_stale(), step.has_panicked, operation));
+            let texts = hash((
+                &step.text,
+                &step.reply,
+                step.is_stale(),
+                step.has_panicked,
+                step.is_of_killed,
+                operation,
+            ));
             let thread = (step.kind == Kind::Local).then_some(step.thread);
             let link = hash((step.kind, &step.sort, thread, Vec::from_iter(step.parties())));
             let can_repeat = matches!(step.kind, Kind::Arrival | Kind::Loss | Kind::Local);
+            let is_idle = step.changes.is_empty() && !with_effect.contains(&place);
             match latest.get(&link) {
-                Some(&(same, first)) if same == texts && can_repeat && step.changes.is_empty() => {
+                Some(&(same, first)) if same == texts && can_repeat && is_idle => {
                     self.facts[place].repeats = Some(first);
                     let repeated = &mut self.facts[first].repeated;
                     *repeated = Some((repeated.map_or(1, |(count, _)| count + 1), place));

@@ -36,10 +36,10 @@ caught!(skips_a_config, concurrent_2, broken(Mistake::SkipsAConfig), SEEDS, "vir
 caught!(never_deletes, challenge_1_delete, broken(Mistake::NeverDeletes), SEEDS, "keep too much");
 caught!(deletes_too_early, crash_points, accepts_too_early(), SEEDS, "--- FAIL: ");
 
-/// A failure report shows the state of the groups and of the controller.
+/// A full failure report shows the state of the groups and of the controller.
 #[test]
 fn a_failure_report_shows_the_shards() {
-    let Some(output) = ChildTest::new().run(|| {
+    let Some(output) = ChildTest::new().env("LAB_BACKTRACE", "1").run(|| {
         tester::test("Test: a failure", |ctx| {
             let h = Harness::new(ctx, reference(), Net::Reliable, None);
             h.ctrler().join(&[0]);

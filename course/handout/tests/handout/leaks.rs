@@ -48,7 +48,7 @@ const GIVEN_ITEMS: [(&str, &str); 21] = [
     ("paxos-shardkv/src/server.rs", "ShardKv make services kill killed"),
     ("paxos-shardmaster/src/client.rs", "new join leave move_shard query ask_all"),
     ("paxos-shardmaster/src/server.rs", "make services paxos kill killed"),
-    ("pbservice/src/server.rs", "make services"),
+    ("pbservice/src/server.rs", "make services describe"),
     ("rsm/src/rsm.rs", "StateMachine make"),
     ("shardctrler/src/client.rs", "ask_all"),
     ("shardkv/src/server.rs", "ShardKv make services is_leader kill killed"),
@@ -58,7 +58,7 @@ const GIVEN_ITEMS: [(&str, &str); 21] = [
     ("shardtxn/src/server.rs", "ShardTxn make services is_leader kill killed"),
     ("shardtxn/tests/shardtxn/harness/nodes.rs", "reference"),
     ("viewservice/src/client.rs", "new ping get primary"),
-    ("viewservice/src/server.rs", "make services"),
+    ("viewservice/src/server.rs", "make services describe"),
 ];
 
 /// The code that reads the command lines of MapReduce's programs. This code is no leak,

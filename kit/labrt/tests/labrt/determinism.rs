@@ -136,7 +136,9 @@ fn tracing_has_no_effect() {
     let seen = Arc::new(parking_lot::Mutex::new(Vec::new()));
     let keeper = Arc::clone(&seen);
     let recorder = Box::new(move |moment: &trace::Moment<'_>| {
-        if moment.origin != trace::Origin::Timer {
+        // Only recorders get these.
+        let is_note = ["spawn", "wrote"].contains(&moment.event.kind.name());
+        if moment.origin != trace::Origin::Timer && !is_note {
             keeper.lock().push(*moment.event);
         }
     });

@@ -192,8 +192,9 @@ mod tests {
     fn add(calls: &mut Calls, kinds: &[&str]) -> Vec<Option<Stage>> {
         let add = |(t, kind)| {
             let text = if kind == &"request" { "A.Ask [1, 2]" } else { "7" };
+            let server = if kind == &"deliver" { 2 } else { 3 };
             let line = serde_json::json!(
-                {"t": t, "thread": 0, "server": 3, "kind": kind, "call": 1, "to": 2, "text": text}
+                {"t": t, "thread": 0, "server": server, "kind": kind, "call": 1, "to": 2, "text": text}
             );
             calls.add(&serde_json::from_value(line).unwrap()).map(|(_, stage)| stage)
         };

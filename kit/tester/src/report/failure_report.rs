@@ -16,7 +16,7 @@ const THREADS: usize = 5;
 /// Beside a story, a long value keeps this many characters at each end.
 const KEPT: usize = 150;
 
-/// Returns the failure report: the failure and what explains it, the state of the
+/// Returns the failure report: the failure and what explains it, its story or the state of the
 /// servers, the debug lines, and the command that repeats the run. The first lines
 /// should be enough to know the cause.
 pub(crate) fn text(outcome: &Outcome, failure: &Failure) -> String {
@@ -36,14 +36,18 @@ fn with_slips(outcome: &Outcome, failure: &Failure, slips: Slips) -> String {
     };
     let story = outcome.story.iter().flat_map(|told| story::lines(&told.story, Length::Core));
     let story = Vec::from_iter(story);
-    let details = if story.is_empty() { &outcome.details } else { &story };
+    let details = outcome.details.iter().filter(|_| story.is_empty() || options.config.backtrace);
     let lines = (slips.of_machine.iter().flat_map(|slip| slip.lines()))
         .chain(outcome.trial.lines.iter().map(String::as_str))
         .chain(outcome.breach.iter().chain(&symptom).map(String::as_str))
         .chain(rules.iter().filter(|_| outcome.breach.is_empty()).map(String::as_str))
         .chain(slips.of_habit.iter().flat_map(|slip| slip.lines()))
         .chain(
-            details.iter().chain(&outcome.descriptions).flat_map(|description| description.lines()),
+            story
+                .iter()
+                .chain(details)
+                .chain(&outcome.descriptions)
+                .flat_map(|description| description.lines()),
         )
         .chain(outcome.offer.as_deref());
     for line in lines {

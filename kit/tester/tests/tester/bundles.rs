@@ -119,6 +119,8 @@ fn failed_run_leaves_a_complete_bundle() {
         "log.txt",
         "notes.txt",
         "servers.txt",
+        "story.json",
+        "story.txt",
         "threads.txt",
         "timeline.html",
         "trace.jsonl",

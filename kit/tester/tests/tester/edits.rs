@@ -111,7 +111,10 @@ fn the_trace_has_partitions_and_each_unlocked_state() {
     let states = of("state").filter(|event| event.server == Some(1));
     let states = Vec::from_iter(states.map(|event| event.fields["text"].clone()));
     assert_eq!(states, ["count=0", "count=2", "count=4"]);
-    output.assert_contains(&["S0 alive=true connected=true incarnation=1 partitioned_from=S1 "]);
+    let servers = std::fs::read_to_string(bundle.join("servers.txt")).unwrap();
+    assert!(servers.contains("S0 alive=true connected=true incarnation=1 partitioned_from=S1 "));
+    // The handler makes its change in a step of its own, so the call is not without an effect.
+    assert!(!output.stderr.contains("2 times"), "{}", output.stderr);
     let sides = Vec::from_iter(of("partition").map(|event| event.number("servers").unwrap()));
     assert_eq!(sides, [0b101, 0b010]);
 }

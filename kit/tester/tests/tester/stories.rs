@@ -3,17 +3,15 @@
 use std::sync::Arc;
 
 use labrpc::{ClientEnd, Service};
-use labrt::sync::{Condvar, Mutex};
-use labrt::thread::{self, sleep};
+use labrt::sync::Mutex;
+use labrt::thread::sleep;
 use tester::{ChildTest, Cluster, Context, Net, ensure_eq, ms};
 
-/// S0 is the primary. Its mistakes: it ignores a failed forward, it cannot cut a short value, and
-/// its helper never ends.
+/// S0 is the primary. Its mistakes: it ignores a failed forward, and it cannot cut a short value.
 struct Store {
     backup: ClientEnd,
     /// A hash map, so that its order could disturb the comparison of descriptions.
     data: Mutex<labrt::collections::HashMap<String, String>>,
-    never: Condvar,
 }
 
 type Pair = (String, String);
@@ -49,14 +47,10 @@ tester::node! {
 }
 
 /// Starts two servers. Returns them, and the ends of a client.
-fn start(ctx: &Context, has_helper: bool) -> (Cluster<StoreNode>, Vec<ClientEnd>) {
+fn start(ctx: &Context) -> (Cluster<StoreNode>, Vec<ClientEnd>) {
     let cluster = Cluster::new(ctx, 2, Net::Reliable, move |setup| {
         let backup = setup.ends[1].clone();
-        let store = Arc::new(Store { backup, data: Mutex::default(), never: Condvar::new() });
-        let held = Arc::clone(&store);
-        if has_helper {
-            thread::go("helper", move || held.never.wait(&mut held.data.lock()));
-        }
+        let store = Arc::new(Store { backup, data: Mutex::default() });
         StoreNode(store)
     });
     let clerk = cluster.clerk_ends();
@@ -92,7 +86,7 @@ fn assert_tells(report: &str, texts: &[&str]) {
 }
 
 fn misses_a_write(ctx: &Context) {
-    let (cluster, ends) = start(ctx, false);
+    let (cluster, ends) = start(ctx);
     append(&ends[0], "k", "first");
     be_busy(&ends[0]);
     cluster.disconnect(1);
@@ -116,12 +110,12 @@ fn a_wrong_value_leads_to_its_write_and_to_the_message_that_should_have_carried_
     ];
     assert_tells(&report, &steps);
     assert!(!report.contains("raft_state") && !report.contains("describe"), "{report}");
-    let lines = report.lines().skip_while(|line| !line.starts_with("--- FAIL"));
-    assert!(lines.take_while(|line| !line.starts_with("LAB_BACKTRACE")).count() <= 25, "{report}");
+    let lines = report.lines().skip_while(|line| !line.contains("others are left out"));
+    assert!(lines.take_while(|line| !line.starts_with("seed ")).count() <= 15, "{report}");
 }
 
 fn panics_in_std(ctx: &Context) {
-    let (_cluster, ends) = start(ctx, false);
+    let (_cluster, ends) = start(ctx);
     append(&ends[0], "k", "short");
     be_busy(&ends[0]);
     ends[1].call::<_, ()>("Store.Cut", "k");
@@ -135,7 +129,7 @@ fn a_panic_leads_to_its_call() {
 
 fn never_returns(ctx: &Context) {
     ctx.set_limit(ms(5000));
-    let (_cluster, ends) = start(ctx, false);
+    let (_cluster, ends) = start(ctx);
     be_busy(&ends[0]);
     tester::note_wait(1, || "waits for a value".to_owned());
     while ends[1].call::<_, Option<String>>("Store.Get", "k") == Some(None) {
@@ -150,7 +144,7 @@ fn a_time_limit_leads_to_the_wait_and_its_replies() {
 }
 
 fn gets_a_copy(ctx: &Context) {
-    let (_cluster, ends) = start(ctx, false);
+    let (_cluster, ends) = start(ctx);
     let late = tester::LateRequests::in_order();
     late.set(1000);
     append(&late.wrap(&ends[0]), "k", "once");
@@ -168,19 +162,4 @@ fn a_copy_does_not_look_like_a_call() {
         r#"S0: data["k"] "once" → "onceonce""#,
     ];
     assert_tells(&report!(gets_a_copy), &steps);
-}
-
-fn keeps_a_thread(ctx: &Context) {
-    let (cluster, ends) = start(ctx, true);
-    be_busy(&ends[0]);
-    cluster.crash(0);
-    cluster.restart(0);
-    be_busy(&ends[0]);
-}
-
-#[test]
-fn a_thread_that_outlives_its_server_leads_to_the_kill() {
-    let report = report!(keeps_a_thread);
-    assert_tells(&report, &["S0's thread 'helper' continues after start", "S0 crashes"]);
-    assert!(!report.contains("Append"), "{report}");
 }

@@ -77,6 +77,7 @@ impl Scheduler {
     ) {
         let thread = self.threads.get(slot);
         if let Some(record) = &mut self.recorder {
+            probe_stack();
             let (name, server) = (&*thread.shown_name(), thread.server);
             record(&Moment { event, origin, name, server, text });
         }
@@ -86,4 +87,11 @@ impl Scheduler {
     pub(crate) fn drop_recorder(&mut self) {
         self.recorder = None;
     }
+}
+
+/// Lets a stack that is nearly full overflow here, and not in the recorder. A thread stops forever
+/// where it overflows, and in the recorder it may hold a lock, such as that of the allocator.
+#[inline(never)]
+fn probe_stack() {
+    std::hint::black_box(&mut std::mem::MaybeUninit::<[u8; 16 << 10]>::uninit());
 }

@@ -34,11 +34,6 @@ impl TraceFile {
 /// Creates a recorder that writes events to a file. The recorder skips the
 /// scheduler's own choices, because there are many of them and they mean little
 /// without the rest of the simulator's state.
-///
-/// The recorder formats a line before it locks the file. If the stack of the
-/// thread is nearly full, formatting can overflow the stack, and the thread
-/// then stops forever. If the thread held the lock at that moment, no other
-/// thread could ever lock the file again.
 pub(super) fn recorder(file: Arc<Shared<TraceFile>>) -> Recorder {
     Box::new(move |moment| {
         let is_of_story = story::Steps::OWN_EVENTS.contains(&moment.event.kind.name());

@@ -1,0 +1,46 @@
+//! Stories about threads. The tester's own tests have the others, but it ignores their threads.
+
+use record::{FailureKind, Finding};
+use story::{Steps, Told};
+
+/// Tells the story of events, which come a second apart. Each has its thread and its other fields.
+fn tell(events: &[(u64, &str)], finding: &Finding) -> Vec<String> {
+    let mut steps = Steps::until(u64::from(u32::MAX) << 8);
+    for (second, (thread, fields)) in (1_u64..).zip(events) {
+        let t = second * 1_000_000_000;
+        let line = format!(r#"{{"t":{t},"thread":{thread},"name":"ticker",{fields}}}"#);
+        steps.add(&serde_json::from_str(&line).unwrap());
+    }
+    Told::new(steps, finding).story.steps.into_iter().map(|step| step.text).collect()
+}
+
+const SPAWN: (u64, &str) = (0, r#""server":0,"kind":"spawn","child":7"#);
+
+#[test]
+fn a_thread_that_outlives_its_server_leads_to_its_own_kill() {
+    let wakes = (7, r#""server":0,"kind":"resume","text":"sleep","site":"a.rs:3""#);
+    let events = [
+        SPAWN,
+        wakes,
+        (0, r#""kind":"crash","peer":0"#),
+        (0, r#""kind":"boot","peer":0"#),
+        wakes,
+        wakes,
+        (0, r#""kind":"kill","peer":0"#),
+    ];
+    let mut finding = Finding::new(FailureKind::OutlivesKill).servers([0]);
+    finding.threads = vec![7];
+    let expected = [
+        "S0's thread 'ticker' continues after sleep at a.rs:3",
+        "S0 crashes",
+        "S0's thread 'ticker' continues after sleep at a.rs:3 (after its server's kill; 2 times until 6.000)",
+    ];
+    assert_eq!(tell(&events, &finding), expected);
+}
+
+#[test]
+fn only_a_panic_of_the_code_under_test_is_a_step() {
+    let events = [SPAWN, (7, r#""server":0,"kind":"panic""#)];
+    assert_eq!(tell(&events, &Finding::new(FailureKind::Panic)), ["S0's thread 'ticker' panics"]);
+    assert_eq!(tell(&events, &Finding::new(FailureKind::Violation)), [""; 0]);
+}
