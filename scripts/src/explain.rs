@@ -59,6 +59,9 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
     let metadata = workspace.metadata()?;
     let years = Years::new(metadata.year(), None);
     let names = std::slice::from_ref(&options.test);
+    // The sources mostly show this before a build of several labs.
+    let written = names::select(names, years, &packages::written(&metadata.labs()));
+    refuse_ambiguous(&options.test, &written.unwrap_or_default())?;
     let all = packages::build(names, years, &mut workspace, &metadata, |_| options.release)?;
     let named = names::select(names, years, &all)?;
     refuse_ambiguous(&options.test, &named)?;

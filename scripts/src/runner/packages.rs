@@ -69,7 +69,7 @@ fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<La
 }
 
 /// Returns the tests in the sources of these packages.
-fn written(packages: &[Lab]) -> Vec<Test> {
+pub(crate) fn written(packages: &[Lab]) -> Vec<Test> {
     let of_package = |lab: &Lab| {
         let paths = lab.sources.iter().flat_map(|folder| handout::sources::tests_in(folder));
         let paths = paths.chain(lab.own_harnesses().map(str::to_owned));
