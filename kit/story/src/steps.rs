@@ -134,8 +134,10 @@ pub(crate) struct Server {
     pub(crate) is_cut_off: bool,
     /// Its crashes and kills.
     pub(crate) kills: Vec<usize>,
-    /// A restart after which no state is known yet.
+    /// The latest restart, until its constructor has returned.
     restart: Option<usize>,
+    /// Then: this restart, and the time of the state with which it ends.
+    started: Option<(usize, u64)>,
     /// The latest step with changes, and the latest one with a save.
     pub(crate) changed_by: Option<usize>,
     saved_by: Option<usize>,
@@ -206,6 +208,10 @@ impl Steps {
             }
             "result" => self.finish_action(event, text),
             "panic" | "failure" => self.failure = Some(event.clone()),
+            "started" => {
+                let server = self.server(event.number("peer"));
+                server.started = server.restart.take().map(|restart| (restart, event.t));
+            }
             "name" => self.server(event.number("peer")).name = Some(text.to_owned()),
             _ => self.add_fault(event),
         }

@@ -44,3 +44,16 @@ fn only_a_panic_of_the_code_under_test_is_a_step() {
     assert_eq!(tell(&events, &Finding::new(FailureKind::Panic)), ["S0's thread 'ticker' panics"]);
     assert_eq!(tell(&events, &Finding::new(FailureKind::Violation)), [""; 0]);
 }
+
+#[test]
+fn a_restart_does_not_get_the_change_of_a_later_thread() {
+    let events = [
+        (0, r#""server":0,"kind":"state","peer":0,"text":"term=1""#),
+        (0, r#""kind":"crash","peer":0"#),
+        (0, r#""kind":"boot","peer":0"#),
+        (0, r#""kind":"started","peer":0"#),
+        (7, r#""server":0,"kind":"state","peer":0,"text":"term=2","site":"a.rs:3""#),
+    ];
+    let steps = tell(&events, &Finding::new(FailureKind::Violation));
+    assert_eq!(steps.last().unwrap(), "S0's thread 'ticker' at a.rs:3\nS0: term 1 → 2");
+}

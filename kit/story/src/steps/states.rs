@@ -19,7 +19,8 @@ impl Steps {
             return;
         }
         let old = server.state.replace(state.to_owned());
-        let restart = server.restart.take();
+        // A restart that changes nothing has no state, and must not get the next one.
+        let restart = server.started.take().filter(|&(_, t)| t == event.t).map(|(step, _)| step);
         let mut changes = old.map_or_else(Vec::new, |old| description::changes(&old, state));
         if changes.is_empty() {
             return;
