@@ -79,9 +79,9 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
 fn refuse_ambiguous(name: &str, named: &[Test]) -> Result<()> {
     let packages = BTreeSet::from_iter(named.iter().map(|test| test.package.as_str()));
     if packages.len() > 1 && named.iter().all(|test| test.name() == named[0].name()) {
-        let choice = |package| format!("\n    {package}:{}", named[0].name());
-        let choices: String = packages.into_iter().map(choice).collect();
-        bail!("several labs have a test {name}: choose one of these names{choices}");
+        let choice = |package| format!("{package}:{}", named[0].name());
+        let choices = Vec::from_iter(packages.into_iter().map(choice)).join(", ");
+        bail!("several labs have a test {name}: choose from {choices}");
     }
     Ok(())
 }

@@ -44,7 +44,7 @@ fn the_name_of_a_test_in_two_packages_is_refused() {
     }
     let mut command = sandbox.plain("explain walk_X");
     let refused = ChildOutput::new(command.env_remove("CARGO_TARGET_DIR").output().unwrap());
-    for part in ["several labs have a test walk_X", "one:walk_X", "two:walk_X"] {
+    for part in ["several labs have a test walk_X", "choose from one:walk_X, two:walk_X\n"] {
         assert!(refused.stderr.contains(part), "{refused:?}");
     }
 }
