@@ -42,7 +42,7 @@ use tries::{Extent, Found, Tries};
 const SHRINKING: [f64; 3] = [0.15, 0.35, 0.7];
 const DECIDING: f64 = 0.92;
 
-/// While the search goes on, a run is told if it has this many times fewer calls than the last.
+/// The search shows a new story when it has divided the number of calls by this factor.
 const BETTER: u64 = 4;
 
 /// The command may end this much too late, so that its bundle gets a trace.
