@@ -65,10 +65,15 @@ impl LockServer {
             state.backup_has_failed = result_of_backup.is_none();
         }
         let result = match state.last.get(&args.clerk) {
-            Some(&(number, result)) if number == args.number => result,
-            _ => state.held.insert(args.name, held).unwrap_or(false) != held,
+            // The last message of a failed primary can come after newer requests of its clerk.
+            // Nobody waits for this reply.
+            Some(&(number, result)) if args.number <= number => result,
+            _ => {
+                let result = state.held.insert(args.name, held).unwrap_or(false) != held;
+                state.last.insert(args.clerk, (args.number, result));
+                result
+            }
         };
-        state.last.insert(args.clerk, (args.number, result));
         // If clients have turned to the backup in the meantime, only the backup knows the
         // right result.
         result_of_backup.unwrap_or(result)
