@@ -94,6 +94,9 @@ fn halves(ctx: &Context, make: MakePeer) {
         group.heal();
         group.wait_for(seq, 4);
     }
+    // Only `kill` can end this proposal.
+    group.partition(&[&[0, 1], &[2, 3]]);
+    group.start(0, 10, 0);
 }
 
 /// All peers propose different values at the same moment, on a slow network that
@@ -168,7 +171,7 @@ tester::lab_test!(
 );
 tester::lab_test!(
     halves_X,
-    rules = "paxos:5,7",
+    rules = "paxos:5,7,10",
     "Test: half of the peers decide nothing",
     halves,
     reference()
