@@ -102,9 +102,29 @@ fn balance(ctx: &Context, make: MakeServer) {
                 WrongResult { index: next.num, shard, found: moves },
                 "Move moves {moves:?}"
             );
+            // The shares may be uneven now, so it shows if the server balances them.
+            join(&clerk, gid, ["a", "b", "c"]);
+            clerk.leave(GIDS + 1);
+            ensure_eq!(
+                clerk.query(None).shards,
+                next.shards,
+                WrongResult { index: next.num },
+                "the shards after changes that make no sense"
+            );
         }
+        ensure_eq!(
+            clerk.query(Some(config.num)),
+            config,
+            WrongResult { index: config.num },
+            "an old configuration has changed"
+        );
         config = next;
     }
+    // Only `kill` can end the wait of this server.
+    masters.partition(&[&[0], &[1, 2]]);
+    let clerk = clerk_of(&masters, [0]);
+    ctx.spawn("waiting client", move || clerk.leave(1));
+    sleep(Duration::from_secs(1));
 }
 
 /// Starts the clients. Each client adds and removes its own groups, and must see its own
@@ -180,7 +200,7 @@ fn faults(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     balance_X,
-    rules = "paxos-shardmaster:2,3,6,9",
+    rules = "paxos-shardmaster:1,2,3,6,7,9",
     "Test: random changes",
     balance,
     reference()
