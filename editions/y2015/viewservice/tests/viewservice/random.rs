@@ -137,7 +137,8 @@ fn check_changes(h: &Harness) {
 /// change as quickly as the first one.
 fn flapping(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make);
-    let [primary, backup, _] = &h.servers;
+    // The first server that pings does not have the first name.
+    let [backup, primary, _] = &h.servers;
     let confirm = |server: &Pinger| drop(server.ping(h.view().viewnum));
     confirm(primary);
     for is_connected in [true, false].repeat(6) {
@@ -161,6 +162,7 @@ fn keep_alive(h: &Harness, servers: &[&Pinger]) {
 }
 
 /// An idle server dies, and then the backup or the primary does. The next view has no backup.
+/// When its primary dies too, no server can replace it.
 fn dead_idle_server(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make);
     let [a, b, idle] = &h.servers;
@@ -175,6 +177,10 @@ fn dead_idle_server(ctx: &Context, make: MakeServer) {
         // With a dead backup in between, the number would be higher.
         h.check(survivor, None, before + 1);
     }
+    keep_alive(&h, &[]);
+    keep_alive(&h, &[idle]);
+    let primary = h.primary();
+    ensure!(primary != idle.name, Violation { found: primary }, "{primary} has no data");
 }
 
 /// The backup restarts so fast that it misses no ping. Only a new view tells the primary that it
@@ -203,7 +209,7 @@ fn restarted_backup(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     flapping_X,
-    rules = "viewservice:5,8",
+    rules = "viewservice:1,5,8",
     "Test: the backup's link comes and goes",
     flapping,
     reference()
@@ -217,7 +223,7 @@ tester::lab_test!(
 );
 tester::lab_test!(
     dead_idle_server_X,
-    rules = "viewservice:5,8,9",
+    rules = "viewservice:2,5,8,9",
     "Test: an idle server dies",
     dead_idle_server,
     reference()
