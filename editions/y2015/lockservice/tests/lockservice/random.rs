@@ -13,8 +13,11 @@ use crate::harness::{Call, Client, Harness, MakeServer, reference};
 
 const CLIENTS: usize = 4;
 
+/// The number of services. Each has only one failure, and few mistakes show at every moment.
+const SERVICES: usize = 30;
+
 /// The number of calls of each client.
-const CALLS: usize = 50;
+const CALLS: usize = 20;
 
 /// A call and the name of its lock.
 type Input = (Call, &'static str);
@@ -67,9 +70,23 @@ fn up_to(most: Duration) -> Duration {
 }
 
 fn random_failure(ctx: &Context, make: MakeServer) {
+    let faults = Faults::new(ctx);
+    for _ in (0..SERVICES).take_while(|_| !ctx.ends_early()) {
+        let history = fail_once(ctx, &faults, make.clone());
+        let result = check(ctx, &history);
+        // The report tells the end of the run, so the run ends with the first wrong history.
+        if !matches!(result, CheckResult::Passed) {
+            return ctx.post_run_check_with(move || (result, tester::finding!(WrongHistory)));
+        }
+    }
+}
+
+/// Starts a service, and lets one of its servers fail while the clients make calls. Returns the
+/// history of the calls.
+fn fail_once(ctx: &Context, faults: &Faults, make: MakeServer) -> Vec<Operation<Input, bool>> {
     // The lab allows no other failure than one crash, but threads may be slow.
     let stalls = Kind::Stall.per_mille(300).up_to(Duration::from_millis(5));
-    Faults::new(ctx).set(labrt::rng().chance(1, 2).then_some(stalls));
+    faults.set(labrt::rng().chance(1, 2).then_some(stalls));
     let h = Harness::new(ctx, make);
     let pause = Duration::from_micros([0, 500, 10_000][labrt::rng().below(3) as usize]);
     let clients = (0..CLIENTS).map(|i| {
@@ -84,9 +101,7 @@ fn random_failure(ctx: &Context, make: MakeServer) {
         1 => h.servers().crash(server),
         _ => h.fail_before_reply(server, up_to(pause.max(Duration::from_millis(1)))),
     }
-    let history: Vec<_> = clients.into_iter().flat_map(|client| client.join()).collect();
-    let test = ctx.clone();
-    ctx.post_run_check_with(move || (check(&test, &history), tester::finding!(WrongHistory)));
+    clients.into_iter().flat_map(|client| client.join()).collect()
 }
 
 /// Checks the history. If it is wrong, the failure bundle has a page that shows it.
@@ -107,7 +122,7 @@ fn check(ctx: &Context, history: &[Operation<Input, bool>]) -> CheckResult {
 
 tester::lab_test!(
     random_failure_X,
-    rules = "lockservice:1,2,3,4",
+    rules = "lockservice:1,2,3,4,6",
     "Test: a random failure",
     random_failure,
     reference()
