@@ -2,6 +2,7 @@
 //! reached.
 
 use labrt::thread::sleep;
+use labrt::time::Duration;
 use tester::clients::Bulk;
 use tester::faults::{Crashes, Faults, Kind, Parties, Walk};
 use tester::kv::Mix;
@@ -16,6 +17,13 @@ const SERVERS: usize = 3;
 /// The primary fails while a new backup receives the data. The backup must not serve
 /// without the data.
 fn crash_in_transfer(ctx: &Context, make: MakeServer) {
+    // The primary has confirmed the view, but the data is still on its way.
+    crash_after(ctx, make.clone(), SECOND, 3 * PING_INTERVAL);
+    crash_after(ctx, make, ms(random_delay()), ms(random_delay()));
+}
+
+/// Delays the requests to a new backup, and kills the primary `wait` after the view has begun.
+fn crash_after(ctx: &Context, make: MakeServer, delay: Duration, wait: Duration) {
     let h = Harness::with_primary(ctx, make, 2);
     let client = h.client();
     client.put("k", "first");
@@ -23,10 +31,10 @@ fn crash_in_transfer(ctx: &Context, make: MakeServer) {
 
     // With a delay, the transfer has not ended when the primary fails.
     let network = h.servers().network();
-    network.set_ingress_delay(name(1), ms(random_delay()));
+    network.set_ingress_delay(name(1), delay);
     h.servers().restart(1);
     wait_for("the new backup", 2 * SECOND, || (h.view().backup == name(1)).then_some(()));
-    sleep(ms(random_delay()));
+    sleep(wait);
     h.servers().kill(0);
     sleep(2 * DEAD_PINGS as u32 * PING_INTERVAL);
     network.set_ingress_delay(name(1), ms(0));
