@@ -9,6 +9,7 @@ use tester::sharded::y2015::{SERVERS, ms};
 
 use crate::harness::{Harness, Loss, MakeServer, Servers, Storage, reference};
 use crate::lost_disks::{Appenders, element};
+use crate::values::Background;
 
 /// The number of clients.
 const CLIENTS: usize = 4;
@@ -37,7 +38,8 @@ fn recover(servers: &Servers<'_>, victim: usize) {
     servers.restart(victim);
 }
 
-/// No append may be lost, and the disks of any two servers must have them all.
+/// No append may be lost, and the disks of any two servers must have them all. One disk alone
+/// may lack some, so the group must then stop.
 fn crash_point(ctx: &Context, make: MakeServer, storage: Storage) {
     let h = Harness::one_group(ctx, make, SERVERS, storage);
     let servers = h.group(0);
@@ -62,6 +64,10 @@ fn crash_point(ctx: &Context, make: MakeServer, storage: Storage) {
         check_concurrent_appends(&client.get("k"), &[APPENDS; CLIENTS]);
         servers.restart(i);
     }
+
+    servers.kill_all(&[0, 1], Loss::Lost);
+    servers.restart_all(&[0, 1]);
+    Background::get(&h, "k").check_waits("a majority has lost its disks");
 }
 
 /// Two proposers cannot reach each other, so the third server decides between them. It often
@@ -91,7 +97,7 @@ fn promises(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     crash_point_X,
-    rules = "diskv:1,2,3,11",
+    rules = "diskv:1,2,3,5,9,11",
     "Test: a crash at any change of a disk",
     |ctx, make| crash_point(ctx, make, Storage::Memory),
     reference()
