@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use mapreduce_library::{JobSpec, KeyValue, MapFunction, Master, ReduceFunction};
 use tester::{Context, ensure_eq, fail};
@@ -30,17 +31,22 @@ fn applications() -> [Option<Application>; 2] {
     }
 }
 
-/// Runs a job on these texts. Its output must have exactly the lines `expected`.
-fn check_job(texts: &Texts, (map, reduce): Application, expected: &[String]) {
+/// Runs a job on these texts, and returns its output.
+fn run_job(texts: &Texts, (map, reduce): Application, n_reduce: usize) -> String {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path();
     texts.iter().for_each(|(file, text)| fs::write(path.join(file), text).expect("there is room"));
     let files = texts.keys().cloned().collect();
-    let job = JobSpec { name: "texts".to_owned(), folder: path.to_owned(), files, n_reduce: 3 };
+    let job = JobSpec { name: "texts".to_owned(), folder: path.to_owned(), files, n_reduce };
     Master::sequential(job, map, reduce).wait();
-    let output = fs::read_to_string(path.join("mrtmp.texts")).unwrap_or_else(|error| {
+    fs::read_to_string(path.join("mrtmp.texts")).unwrap_or_else(|error| {
         fail!(WrongResult { key: "mrtmp.texts" }, "the job has written no output: {error}")
-    });
+    })
+}
+
+/// Runs a job on these texts. Its output must have exactly the lines `expected`.
+fn check_job(texts: &Texts, app: Application, expected: &[String]) {
+    let output = run_job(texts, app, 3);
     let differ = output.lines().zip(expected).find(|(line, expected)| line != expected);
     ensure_eq!(differ, None, WrongResult, "the first line that is wrong, and the expected line");
     ensure_eq!(output.lines().count(), expected.len(), WrongResult, "the number of lines");
@@ -106,6 +112,18 @@ fn check_tasks() {
     check_job(&texts, (map, reduce), &expected);
 }
 
+/// Checks that a reduce task calls Reduce in ascending order of the keys.
+fn check_order() {
+    static CALLS: AtomicU64 = AtomicU64::new(0);
+    let reduce: ReduceFunction = |_, _| format!("{:020}", CALLS.fetch_add(1, Ordering::Relaxed));
+    let texts = Texts::from([(file(0), "q w e r t y u i o p".to_owned())]);
+    let output = run_job(&texts, (crate::harness::map, reduce), 1);
+    let mut calls = Vec::from_iter(output.lines().filter_map(|line| line.split_once(": ")));
+    calls.sort_by_key(|&(_, number)| number);
+    let keys: String = calls.into_iter().map(|(key, _)| key).collect();
+    ensure_eq!(keys, "eiopqrtuwy", WrongResult, "the keys, in the order of the calls of Reduce");
+}
+
 #[test]
 fn word_count_1B() {
     tester::test("Test (1B): word count", |ctx| {
@@ -128,5 +146,6 @@ fn values_reach_their_keys_X() {
     tester::test("Test: Reduce gets all values of its key", |ctx| {
         ctx.checks_rules("mapreduce-library:1,2");
         check_tasks();
+        check_order();
     });
 }

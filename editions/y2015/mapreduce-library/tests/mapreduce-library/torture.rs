@@ -96,6 +96,8 @@ fn new_workers_X() {
                 most if most > worker as u64 => Ok(()),
                 most => Err(format!("at most {most} of the workers were busy at the same time")),
             });
+            // The next worker comes when the scheduler has had results.
+            sleep(Duration::from_millis(1500));
         }
         finish(&h, &master, 4);
     });
