@@ -2,21 +2,39 @@
 //!
 //! After each run, the tester checks that the history of all calls is linearizable.
 
-use tester::Context;
-use tester::faults::{Crashes, Faults};
+use labrt::thread::sleep;
+use tester::faults::{Crashes, Faults, Kind, Parties};
 use tester::kv::crowd;
+use tester::{Context, ms};
 
 use crate::harness::{MakeServer, harness, reference};
 
 /// All kinds of faults, while clients use the same few keys. In some runs, servers
 /// also die.
 fn walk(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
+    let faults = Faults::new(ctx);
     let h = harness(ctx, make, labrt::rng().between(1, 7) as usize);
     if h.all().len() == 1 {
         ctx.checks_rules("kvpaxos:8");
     }
+    // A server may show its state only after a request of its own. Then two servers show the same
+    // instance only if a clerk has asked both.
+    faults.set([Kind::LostReplies.per_mille(500).against(Parties::CLIENTS).up_to(ms(10))]);
+    h.spawn_clients_and_wait(3, |number, client| {
+        for _ in 0..5 {
+            client.put("asked twice", &number.to_string());
+            client.get("asked twice");
+        }
+    });
+    faults.set([]);
     h.walk(8, Crashes::Minority);
+    // Only `kill` can end the waits of these servers.
+    h.all().for_each(|server| h.cluster().disconnect(server));
+    for server in h.all() {
+        let client = h.make_clerk([server]);
+        ctx.spawn("waiting client", move || drop(client.get("asked twice")));
+    }
+    sleep(ms(1000));
 }
 
 tester::lab_test!(
@@ -26,7 +44,13 @@ tester::lab_test!(
     |ctx, make| harness(ctx, make, 3).check_sizes(Crashes::Never),
     reference()
 );
-tester::lab_test!(walk_X, rules = "kvpaxos:2,3,7,11", "Test: random faults", walk, reference());
+tester::lab_test!(
+    walk_X,
+    rules = "kvpaxos:2,3,7,9,11,12",
+    "Test: random faults",
+    walk,
+    reference()
+);
 tester::lab_test!(
     crowd_X,
     rules = "kvpaxos:7,11",
