@@ -288,8 +288,8 @@ impl Paxos {
 
     /// Describes this peer in the report of a failed test.
     pub fn describe(&self) -> String {
-        // The run has stopped, so a thread that holds the lock never releases it. `try_lock` does
-        // not wait for the lock.
+        // The tester also calls this between the steps of a run, so it must only read and must not
+        // wait. `try_lock` does not wait for the lock.
         let state = self.state.try_lock().map(|state| format!("{state:?}"));
         state.unwrap_or_else(|| "its state is locked".to_owned())
     }

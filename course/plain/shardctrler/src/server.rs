@@ -201,7 +201,7 @@ impl ShardCtrler {
 
     /// Describes this server in the report of a failed test.
     pub fn describe(&self) -> String {
-        // The run has stopped, so nobody would release the lock. `try_lock` does not wait for it.
+        // The tester also calls this between the steps of a run: only read, and do not wait.
         let newest = self.state.try_lock().map(|state| format!("{:?}", state.newest()));
         format!("S{}: {}", self.me, newest.unwrap_or_else(|| "its state is locked".to_owned()))
     }
