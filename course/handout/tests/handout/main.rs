@@ -7,6 +7,7 @@ mod facades;
 mod leaks;
 mod lints;
 mod pulls;
+mod reading;
 mod settings;
 mod support;
 mod tables;

@@ -39,7 +39,7 @@ impl Clerk {
     }
 
     /// Sets the value of a key to a hash of the old value followed by `value`, and returns the
-    /// old value. Only the lab of 2014 has this call. In Go: `PutHash`.
+    /// old value. Write it if your chapter lists it. In Go: `PutHash`.
     ///
     /// The new value is the 32-bit hash FNV-1a of both texts together, as a decimal number.
     pub fn put_hash(&self, key: &str, value: &str) -> String {

@@ -48,7 +48,9 @@
 //! * Call `done` when a server has executed an instance. Otherwise Paxos keeps all values.
 //! * After `kill`, all threads of the server must end soon.
 //!
-//! Lab 3B of 2014 has `put_hash` instead of `append`, and that of 2013 has neither.
+//! <!-- only 2013 -->Your lab needs neither `append` nor `put_hash`.<!-- end -->
+//! <!-- only 2014 -->Your lab has `put_hash` instead of `append`.<!-- end -->
+//! <!-- only 2015 -->Your lab does not need `put_hash`.<!-- end -->
 
 // With this line, the compiler accepts missing documentation and unnecessary `pub`s.
 #![allow(missing_docs, unreachable_pub)]

@@ -15,9 +15,13 @@
 //!
 //! # Where to start
 //!
+//! <!-- only 2016- -->
 //! You write `do_map` and `do_reduce` in `tasks.rs`, `schedule` in `schedule.rs`, and two
-//! applications in `wc.rs` and `ii.rs`. The other files are complete. In 2014 and 2015,
-//! `tasks.rs` is complete too, and the lab has only the parts 1B, 1C and 1D.
+//! applications in `wc.rs` and `ii.rs`. The other files are complete.
+//! <!-- end -->
+//! <!-- only -2015 -->
+//! You write `schedule` in `schedule.rs`, and an application in `wc.rs`. The rest is complete.
+//! <!-- end -->
 //!
 //! | part | tests | command |
 //! |---|---|---|

@@ -6,7 +6,7 @@ use crate::protocol::{DoTaskArgs, WorkerClient};
 
 /// Runs all tasks, and returns when the last task is done. The channel `workers` delivers
 /// the clients of the workers: first those that have registered already, then each new
-/// worker. In Go, the channel is `registerChan`; until 2015, the function is `RunMaster`.
+/// worker. In Go, the channel is `registerChan`, and the function may be `RunMaster`.
 pub(crate) fn schedule(tasks: Vec<DoTaskArgs>, workers: &Receiver<WorkerClient>) {
     // `worker.do_task(&task)` runs a task on a worker, and waits until the task is done. It
     // returns `None` if the worker is lost.

@@ -46,9 +46,8 @@
 //! ```
 //!
 //! The files `pg-*.txt` have the names of the course's books, but they are generated texts
-//! of invented words. `wc.so` is no file here: it names an application of `mrapps`. As in
-//! the course of 2026, you may also name a socket: `mrcoordinator sock123 pg-*.txt` and
-//! `mrworker wc.so sock123`.
+//! of invented words. `wc.so` is no file here: it names an application of `mrapps`. You may
+//! also name a socket: `mrcoordinator sock123 pg-*.txt` and `mrworker wc.so sock123`.
 //!
 //! The programs and the tests call the functions below. Keep their names and types.
 //! Everything else is yours to change, including the messages.

@@ -1,7 +1,7 @@
 //! `mrcoordinator [SOCKET] INPUT...` coordinates a job, and exits when the job is done.
 //!
-//! The course has had the argument SOCKET since 2026. Without it, the coordinator and its
-//! workers use a socket that belongs to your user.
+//! Without the argument SOCKET, the coordinator and its workers use a socket that belongs to your
+//! user.
 
 // Makes the threads, locks and clocks of `std` run in the simulator.
 #[macro_use]
