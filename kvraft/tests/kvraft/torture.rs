@@ -16,6 +16,13 @@ fn walk(ctx: &Context, make: MakeServer, limits: &[Option<usize>]) {
     random_walk(ctx, ROUNDS, move |setup, _| make.make(setup, limit), clerk);
 }
 
+/// Few of the walks above have a single server.
+fn one_server(ctx: &Context, make: MakeServer) {
+    ctx.asks_more(tester::ONE_SERVER_RULE);
+    Faults::new(ctx);
+    harness(ctx, make, 1, Net::Reliable, Some(1000)).walk(1, Crashes::Restart);
+}
+
 fn short_logs(ctx: &Context, make: MakeServer) {
     const MAX_RAFT_STATE: usize = 1000;
     Faults::new(ctx);
@@ -61,6 +68,7 @@ tester::lab_test!(
     },
     reference()
 );
+tester::lab_test!(one_server_X, rules = "kvraft:10", "Test: one server", one_server, reference());
 tester::lab_test!(
     twins_X,
     rules = "kvraft:4,3",

@@ -88,10 +88,14 @@ fn exchange(ctx: &Context, make: MakeServer) {
     }
     (0..2).for_each(|g| h.start_group(g));
     table.check_and_append(&client, 5);
+    // If a confirmation is lost, a group still offers the shard while it is to get it back.
+    h.network().set_reliable(false);
+    (0..Amount::Operations.up_to(30)).for_each(|step| h.ctrler().move_shard(0, step % 2));
     h.ctrler().leave(&[0]);
     h.ctrler().join(&[2]);
     h.ctrler().leave(&[1]);
-    table.check(&client);
+    // A new clerk asks the last owner, so it waits for all changes.
+    table.check(&h.ctrler().make_clerk());
 }
 
 /// All groups crash in the middle of a change. After the restart they complete the

@@ -3,7 +3,7 @@
 use labrt::thread::sleep;
 use tester::{Context, Net, SaveAlarm};
 
-use crate::harness::{Calls, Harness, MakeServer, Shape, key, ms, reference};
+use crate::harness::{Calls, Harness, MakeServer, Shape, gid, key, ms, reference};
 
 /// The number of saves after which the crash happens, in one round each. In a transaction
 /// of two groups, the six servers save about 25 times.
@@ -16,6 +16,8 @@ enum Victims {
     Leader,
     /// All servers of the group. They start again at once.
     Group,
+    /// All servers of the group. They start again after the other key's shard was told to move.
+    GroupDuringMove,
 }
 
 /// One client transfers money from one group to the other, again and again. In each round,
@@ -23,18 +25,28 @@ enum Victims {
 /// each step of the protocol once. One of the groups coordinates all transactions.
 fn crash_in_each_step(ctx: &Context, make: MakeServer, g: usize, victims: Victims) {
     let saves = SaveAlarm::new();
-    let h = Harness::joined(ctx, saves.watch(make), Net::Reliable, Shape::groups(2));
-    let [one, two] = h.shards_of_two_groups();
+    let groups = if matches!(victims, Victims::GroupDuringMove) { 3 } else { 2 };
+    let h = Harness::joined(ctx, saves.watch(make), Net::Reliable, Shape::groups(groups));
+    let config = h.config();
+    let shard_of = |g| config.shards.iter().position(|&owner| owner == gid(g));
+    let [one, two] = [0, 1].map(|g| shard_of(g).expect("each group has a shard"));
     let (from, to) = (key(one, "from"), key(two, "to"));
     let client = h.client();
     client.multi_put(&[(&from, "1000"), (&to, "0")]);
     for step in 1..=STEPS {
         let (a, b) = (from.clone(), to.clone());
         let payer = h.client();
+        // A new clerk may pause before it asks for the configuration, and would miss the crash.
+        payer.multi_get(&[&from]);
         let transfer = ctx.spawn("payer", move || payer.transfer(&a, &b, 1));
-        saves.wait_for_save(step, ms(100));
+        saves.wait_for_save(step, ms(300));
         match victims {
             Victims::Group => h.shutdown_group(g),
+            Victims::GroupDuringMove => {
+                h.shutdown_group(g);
+                h.move_shard([two, one][g], [1 - g, 2][step as usize % 2]);
+                sleep(ms(500));
+            }
             Victims::Leader => {
                 if let Some(leader) = h.group(g).leader() {
                     h.group(g).crash(leader);
@@ -76,5 +88,19 @@ tester::lab_test!(
     rules = "shardtxn:3,4,5,8",
     "Test: the second group restarts in each step",
     |ctx, make| crash_in_each_step(ctx, make, 1, Victims::Group),
+    reference()
+);
+tester::lab_test!(
+    first_group_misses_a_move_X,
+    rules = "shardtxn:8,1,7",
+    "Test: the first group crashes in each step, and the other shard moves",
+    |ctx, make| crash_in_each_step(ctx, make, 0, Victims::GroupDuringMove),
+    reference()
+);
+tester::lab_test!(
+    second_group_misses_a_move_X,
+    rules = "shardtxn:8,1,7",
+    "Test: the second group crashes in each step, and the other shard moves",
+    |ctx, make| crash_in_each_step(ctx, make, 1, Victims::GroupDuringMove),
     reference()
 );

@@ -114,13 +114,31 @@ fn flipping_values(ctx: &Context, make: MakeServer) {
 }
 
 /// After a transaction has returned, a client reads its keys one by one. The groups may not
-/// have heard of the commit yet, because some messages take longer than others.
+/// have heard of the commit yet, because some messages take longer than others. A second
+/// client reads all the time, and must not see an old value after a new one.
 fn single_reads(ctx: &Context, make: MakeServer) {
+    const WRITES: u64 = 100;
     let h = Harness::joined(ctx, make, Net::Reliable, Shape::groups(2));
     let keys = Vec::from_iter(h.shards_of_all_groups().into_iter().map(|shard| key(shard, "new")));
     h.network().set_latency(Latency::round_trip(ms(1), ms(20)));
     let client = h.client();
-    for i in 0..100 {
+    let watched = keys.clone();
+    let watchers = h.spawn(1, move |_, client| {
+        let mut newest = 0;
+        while newest < WRITES {
+            for key in &watched {
+                let read = client.make(Call::Get(key.clone()));
+                let found = read.get(key).and_then(|value| value.parse().ok()).unwrap_or(0);
+                ensure!(
+                    found >= newest,
+                    WrongResult { key, expected: newest, found },
+                    "get({key:?}) sees transaction {found}, after a get has seen {newest}"
+                );
+                newest = found;
+            }
+        }
+    });
+    for i in 1..=WRITES {
         let value = i.to_string();
         client.multi_put(&Vec::from_iter(keys.iter().map(|key| (&**key, &*value))));
         for key in &keys {
@@ -128,6 +146,7 @@ fn single_reads(ctx: &Context, make: MakeServer) {
             ensure_eq!(read[key], value, WrongResult { key }, "get({key:?}) after the commit");
         }
     }
+    watchers.into_iter().for_each(Helper::join);
 }
 
 /// A group cannot reach the others for some time. Meanwhile clients can use the other

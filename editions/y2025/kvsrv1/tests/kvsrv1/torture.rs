@@ -4,12 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use kvsrv1::lock::Lock;
+use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::clients::Mix;
 use tester::faults::{Class, Crashes, Faults, Kind, Parties, Walk};
 use tester::versioned::{KvError, check_unusual_arguments};
-use tester::{Context, Helper, Net, ensure, ensure_eq};
+use tester::{Context, Helper, Net, ensure, ensure_eq, ms};
 
 use crate::harness::{MakeServer, harness, reference};
 use crate::lock::Recorded;
@@ -29,6 +30,20 @@ fn shared_keys(ctx: &Context, make: MakeServer) {
     let clients = Mix::start(&h);
     sleep(Duration::from_secs(10));
     clients.stop();
+}
+
+/// Puts with the same version and the same value arrive together, and no message is lost.
+fn races(ctx: &Context, make: MakeServer) {
+    let h = harness(ctx, make, Net::Reliable);
+    h.cluster().network().set_latency(Latency::round_trip(ms(1), ms(1)));
+    for version in 0..50 {
+        let puts = h.spawn_clients(4, move |_, client| client.put("k", "same", version));
+        let mut results = Vec::from_iter(puts.into_iter().map(Helper::join));
+        results.sort_by_key(Result::is_err);
+        let mut expected = vec![Err(KvError::WrongVersion); results.len()];
+        expected[0] = Ok(());
+        ensure_eq!(results, expected, WrongResult, "the puts with version {version}");
+    }
 }
 
 /// Clients acquire one of two locks or both, and hold them only for a short time. So the
@@ -114,6 +129,7 @@ tester::lab_test!(
     shared_keys,
     reference()
 );
+tester::lab_test!(races_X, rules = "kvsrv1:1,2,5", "Test: puts race", races, reference());
 tester::lab_test!(
     locks_X,
     rules = "kvsrv1:6,9",

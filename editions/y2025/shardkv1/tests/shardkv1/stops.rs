@@ -3,9 +3,10 @@
 //! A controller makes dozens of calls during a change. These tests stop a controller before
 //! each of its calls in turn, while clients read and write.
 
-use tester::{Context, Net, ensure_eq};
+use shardkv1::shardcfg::key2shard;
+use tester::{Context, Net, ensure_eq, wait_for};
 
-use crate::harness::{Gid, Harness, Load, MakeServer, Stopped, join_or_leave, reference};
+use crate::harness::{Gid, Harness, Load, MakeServer, Stopped, join_or_leave, ms, reference};
 
 /// How many clients read and write.
 const CLIENTS: usize = 5;
@@ -39,13 +40,29 @@ fn stop_everywhere(ctx: &Context, make: MakeServer, proceed: impl Fn(&Harness, S
     load.stop();
 }
 
-/// Each controller crashes. The next controller must complete the change, or find that it
-/// has not begun.
+/// Each controller crashes. The shards that do not move must be served meanwhile. The next
+/// controller must complete the change, or find that it has not begun.
 fn crash(ctx: &Context, make: MakeServer) {
-    stop_everywhere(ctx, make, |h, stopped, _| {
+    stop_everywhere(ctx, make, |h, stopped, gid| {
         stopped.crash();
+        read_a_shard_that_stays(ctx, h, gid);
         h.controller().init();
     });
+}
+
+/// Reads from a shard that group 1 keeps when the group `gid` joins or leaves.
+fn read_a_shard_that_stays(ctx: &Context, h: &Harness, gid: Gid) {
+    let current = h.controller().query();
+    let mut next = current.clone();
+    join_or_leave(&mut next, gid);
+    let stays = |key: &String| current.shards[key2shard(key)] == next.shards[key2shard(key)];
+    let key = (0..).map(|i| format!("k{i}")).find(stays).expect("group 1 keeps a shard");
+    let client = h.clerks().make_clerk([0]);
+    let reader = ctx.spawn("reader", move || drop(client.get(&key)));
+    wait_for("a get from a shard that does not move", ms(10_000), || {
+        reader.is_finished().then_some(())
+    });
+    reader.join();
 }
 
 /// Other controllers complete the change and make more changes. Then the stopped controller
@@ -76,7 +93,13 @@ fn come_back(ctx: &Context, make: MakeServer) {
     });
 }
 
-tester::lab_test!(crash_X, rules = "shardkv1:7,2,4", "Test: controllers crash", crash, reference());
+tester::lab_test!(
+    crash_X,
+    rules = "shardkv1:7,2,4,8",
+    "Test: controllers crash",
+    crash,
+    reference()
+);
 tester::lab_test!(
     come_back_X,
     rules = "shardkv1:5,4,6",
