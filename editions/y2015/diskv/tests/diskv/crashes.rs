@@ -20,6 +20,9 @@ const APPENDS: usize = 50;
 /// A server makes fewer changes to its disk than this during the operations.
 const CHANGES: u64 = 700;
 
+/// A server makes fewer changes to its disk than this for one append.
+const APPEND_CHANGES: usize = 16;
+
 /// A server makes about this many changes to its disk until it has recovered from a crash. The
 /// first ones may replace its files.
 const RECOVERY: [u64; 2] = [2, 30];
@@ -38,11 +41,28 @@ fn recover(servers: &Servers<'_>, victim: usize) {
     servers.restart(victim);
 }
 
+/// Server 1 crashes at each change of one append in turn, and then answers instead of server 0.
+/// Nothing happens while it is down, so it has no reason to replace its files with good copies.
+fn quiet_crashes(h: &Harness, servers: &Servers<'_>) {
+    let client = h.client();
+    for changes in 0..APPEND_CHANGES {
+        servers.fail_after(1, changes as u64);
+        client.append("quiet", &element(0, changes));
+        sleep(ms(500));
+        servers.kill_all(&[0, 1], Loss::Kept);
+        servers.restart(1);
+        check_concurrent_appends(&client.get("quiet"), &[changes + 1]);
+        servers.restart(0);
+        sleep(ms(500));
+    }
+}
+
 /// No append may be lost, and the disks of any two servers must have them all. One disk alone
 /// may lack some, so the group must then stop.
 fn crash_point(ctx: &Context, make: MakeServer, storage: Storage) {
     let h = Harness::one_group(ctx, make, SERVERS, storage);
     let servers = h.group(0);
+    quiet_crashes(&h, &servers);
     let victim = labrt::rng().below(SERVERS as u64) as usize;
     servers.fail_after(victim, labrt::rng().below(CHANGES));
     let clients = h.service.clerks().spawn_clients(CLIENTS, |number, client| {
