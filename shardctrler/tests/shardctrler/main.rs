@@ -28,6 +28,7 @@ mod multi;
 #[cfg(feature = "fixtures")]
 mod refusals;
 mod stale;
+mod sweeps;
 mod walk;
 
 tester::parts![("4A", 3), ("X", 5)];

@@ -30,8 +30,9 @@ mod replicas;
 mod search;
 #[cfg(feature = "fixtures")]
 mod state;
+mod sweeps;
 #[cfg(feature = "fixtures")]
 mod throughput;
 mod walk;
 
-tester::parts![("T", 12), ("X", 16)];
+tester::parts![("T", 12), ("X", 17)];

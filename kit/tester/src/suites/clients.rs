@@ -7,6 +7,7 @@
 //! their own.
 
 mod bulk;
+pub mod cast;
 mod client;
 mod faults;
 mod harness;

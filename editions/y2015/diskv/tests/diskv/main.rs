@@ -23,6 +23,7 @@ mod lost_disks;
 #[cfg(feature = "fixtures")]
 mod releases;
 mod restarts;
+mod sweeps;
 mod values;
 mod walk;
 
@@ -100,4 +101,4 @@ test5!(
     lost_disks::rejoin_mix_3
 );
 
-tester::parts![("5", 15), ("X", 13)];
+tester::parts![("5", 15), ("X", 15)];

@@ -14,6 +14,7 @@
 mod harness;
 mod partition;
 mod service;
+mod sweeps;
 mod torture;
 
 tester::parts![("3B", 5), ("2013", 3), ("2014", 3)];

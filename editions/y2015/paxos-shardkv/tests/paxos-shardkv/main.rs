@@ -8,6 +8,7 @@
 #![allow(non_snake_case)]
 
 mod harness;
+mod sweeps;
 mod walk;
 
 use harness::{KvClerk, reference, service};
@@ -86,4 +87,4 @@ tester::lab_test!(
     reference()
 );
 
-tester::parts![("4B", 5), ("2013", 3), ("2014", 3), ("X", 2)];
+tester::parts![("4B", 5), ("2013", 3), ("2014", 3), ("X", 3)];

@@ -12,6 +12,7 @@
 mod basic;
 mod faults;
 mod harness;
+mod sweeps;
 mod walk;
 
-tester::parts![("4A", 3), ("X", 2)];
+tester::parts![("4A", 3), ("X", 3)];

@@ -26,6 +26,7 @@ mod rpc_count;
 #[cfg(feature = "fixtures")]
 mod rule_checks;
 mod services;
+mod sweeps;
 mod torture;
 
 tester::parts![("3A", 11)];

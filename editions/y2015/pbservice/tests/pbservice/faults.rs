@@ -108,7 +108,7 @@ fn random_delay() -> u64 {
 }
 
 /// Waits until there are a primary and a backup again, and the backup has had time to get the data.
-fn recover(h: &Harness) {
+pub(crate) fn recover(h: &Harness) {
     // The view service notices a fault only after some pings.
     sleep(2 * DEAD_PINGS as u32 * PING_INTERVAL);
     h.wait(20, |view| !view.backup.is_empty());

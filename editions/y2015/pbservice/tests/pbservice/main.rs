@@ -20,5 +20,6 @@ mod crashes;
 mod faults;
 mod harness;
 mod partitions;
+mod sweeps;
 
-tester::parts![("2B", 10), ("2013", 1), ("2014", 3), ("X", 6)];
+tester::parts![("2B", 10), ("2013", 1), ("2014", 3), ("X", 8)];

@@ -18,6 +18,8 @@
 //! clerk.primary() -> String
 //! ```
 
+use std::sync::Arc;
+
 use labrt::thread::sleep;
 use tester::{Cluster, Columns, Context, Factory, Links, Net, Node, TestNetwork, ensure_eq, fail};
 use viewservice::{Clerk, PING_INTERVAL, View, ViewServer};
@@ -41,7 +43,7 @@ tester::node! {
 /// A server that pings the view service. The tests decide what it reports.
 pub(crate) struct Pinger {
     pub(crate) name: &'static str,
-    clerk: Clerk,
+    pub(crate) clerk: Arc<Clerk>,
 }
 
 impl Pinger {
@@ -60,8 +62,7 @@ impl Pinger {
 
 /// A view server and three servers.
 pub(crate) struct Harness {
-    /// Keeps the view server alive.
-    _cluster: Cluster<Box<dyn Node>>,
+    pub(crate) cluster: Cluster<Box<dyn Node>>,
     pub(crate) servers: [Pinger; 3],
 }
 
@@ -69,12 +70,12 @@ impl Harness {
     pub(crate) fn new(ctx: &Context, make: MakeServer) -> Self {
         ctx.set_columns(Columns::OneServer);
         let network = TestNetwork::new(ctx, Net::Sockets);
-        let _cluster = Cluster::on(&network, "view", 1, move |setup| make.make(setup, ()));
+        let cluster = Cluster::on(&network, "view", 1, move |setup| make.make(setup, ()));
         let servers = ["a", "b", "c"].map(|name| {
-            let clerk = Clerk::new(name, Links::new(&network).to(SERVER));
+            let clerk = Arc::new(Clerk::new(name, Links::new(&network).to(SERVER)));
             Pinger { name, clerk }
         });
-        Harness { _cluster, servers }
+        Harness { cluster, servers }
     }
 
     /// Returns the current view.

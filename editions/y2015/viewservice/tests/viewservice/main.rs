@@ -1,5 +1,5 @@
-//! The course's test of the view service (part 2A), in nine parts, and a harder
-//! test, whose name ends in `X`.
+//! The course's test of the view service (part 2A), in nine parts, and harder
+//! tests, whose names end in `X`.
 //!
 //! Ported from `viewservice/test_test.go` of MIT 6.824, 2013 to 2015, which has one
 //! test with nine titles. The parts build on each other, so each test here runs the
@@ -11,5 +11,6 @@
 mod course;
 mod harness;
 mod random;
+mod sweeps;
 
-tester::parts![("2A", 9), ("X", 4)];
+tester::parts![("2A", 9), ("X", 5)];

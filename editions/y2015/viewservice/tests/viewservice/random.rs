@@ -21,15 +21,20 @@ struct Server<'a> {
 
 /// Checks each view against the view before it.
 #[derive(Default)]
-struct Checker {
-    view: View,
+pub(crate) struct Checker {
+    pub(crate) view: View,
     /// Whether the primary has confirmed the view.
     is_confirmed: bool,
 }
 
 impl Checker {
+    /// Notes that a server is about to ping with this number.
+    pub(crate) fn ping(&mut self, name: &str, viewnum: u64) {
+        self.is_confirmed |= name == self.view.primary && viewnum == self.view.viewnum;
+    }
+
     /// Checks a view that the view server has reported.
-    fn see(&mut self, view: View) {
+    pub(crate) fn see(&mut self, view: View) {
         let View { viewnum, primary, backup } = &view;
         let before = &self.view;
         ensure!(
@@ -96,8 +101,7 @@ fn random_servers(ctx: &Context, make: MakeServer) {
         }
         checker.see(h.view());
         if !server.is_silent {
-            let is_primary = server.pinger.name == checker.view.primary;
-            checker.is_confirmed |= is_primary && server.viewnum == checker.view.viewnum;
+            checker.ping(server.pinger.name, server.viewnum);
             let view = server.pinger.ping(server.viewnum);
             server.viewnum = view.viewnum;
             checker.see(view);
@@ -112,7 +116,7 @@ fn random_servers(ctx: &Context, make: MakeServer) {
 
 /// Only the primary and one other server continue to ping. This server must become the
 /// backup. When the primary restarts, the backup must replace it.
-fn check_changes(h: &Harness) {
+pub(crate) fn check_changes(h: &Harness) {
     let confirm = |server: &Pinger| server.ping(h.view().viewnum);
     let (mut pair, others): (Vec<_>, Vec<_>) =
         h.servers.iter().partition(|server| server.name == h.primary());
@@ -154,7 +158,7 @@ fn flapping(ctx: &Context, make: MakeServer) {
 }
 
 /// Lets these servers ping for a long time, each with the number of the current view.
-fn keep_alive(h: &Harness, servers: &[&Pinger]) {
+pub(crate) fn keep_alive(h: &Harness, servers: &[&Pinger]) {
     rounds(LONG, || {
         servers.iter().for_each(|server| drop(server.ping(h.view().viewnum)));
         false

@@ -7,6 +7,7 @@
 mod changes;
 mod master;
 pub mod moves;
+mod sweeps;
 
 use std::sync::Arc;
 

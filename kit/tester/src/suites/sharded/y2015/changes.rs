@@ -6,7 +6,7 @@ use crate::kv::Clerk;
 use crate::sharded::gid;
 
 /// The number of shards.
-const SHARDS: u64 = 10;
+pub(super) const SHARDS: u64 = 10;
 
 /// The groups that are present, and those that have not joined yet. A group that has left
 /// never joins again.

@@ -1,0 +1,40 @@
+//! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
+
+use tester::clients::cast::{Cast, NEW, keep_busy};
+use tester::faults::{Crashes, Faults, Walk};
+use tester::{Context, ms};
+
+use crate::harness::{MakeServer, harness, reference};
+
+/// The servers compete for instances. Then one of them misses a write, and a client asks it for
+/// this key.
+fn proposers(ctx: &Context, make: MakeServer) {
+    Faults::new(ctx);
+    let h = harness(ctx, make, 3);
+    let mut cast = Cast::new(&h, 5);
+    let mut all = [0, 1, 2];
+    labrt::rng().shuffle(&mut all);
+    let [behind, others @ ..] = all;
+    Walk::new(ctx).over(h.cluster(), Crashes::Minority).sweep(90, |scene| {
+        cast.start([behind], |client| client.put(NEW, "first"));
+        cast.start(others, keep_busy);
+        cast.run(scene, all, keep_busy);
+        scene.reached("three clients have competed");
+        h.cluster().disconnect(behind);
+        cast.run(scene, others, |client| client.put(NEW, "second"));
+        cast.start([behind], |client| drop(client.get(NEW)));
+        scene.run(ms(30));
+        h.cluster().connect_living();
+        scene.reached("a client has asked a server that has missed a write");
+        scene.run(ms(100));
+    });
+    cast.finish(&h);
+}
+
+tester::lab_test!(
+    sweep_proposers_X,
+    rules = "kvpaxos:2,3,4,7,10,11",
+    "Test: a sweep of competing proposers",
+    proposers,
+    reference()
+);

@@ -1,0 +1,59 @@
+//! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
+
+use std::sync::Arc;
+
+use labrt::time::Duration;
+use paxos::Fate;
+use tester::faults::sweep::Scene;
+use tester::faults::{Crashes, Faults, Kind, Walk};
+use tester::{Context, ms};
+
+use crate::harness::{Group, MakePeer, reference};
+use crate::services::Services;
+
+/// How long the scene waits for a decision. Then it goes on without it.
+const PATIENCE: Duration = ms(500);
+
+/// Lets the living ones of these peers propose at once, and waits until they know the decision.
+fn propose(services: &mut Services, scene: &Scene<'_>, peers: &[usize], seq: u64) {
+    let living = |services: &Services| services.living().into_iter().filter(|i| peers.contains(i));
+    living(services).for_each(|i| services.start(i, seq));
+    scene.run_until(PATIENCE, || {
+        living(services).all(|i| services.group.peer(i).status(seq) != Fate::Pending)
+    });
+    services.check();
+}
+
+/// Two proposers cannot reach each other, so the third peer decides between them: first in turn,
+/// then at once. Then all peers compete, and forget these instances.
+fn proposers(ctx: &Context, make: MakePeer) {
+    let faults = Faults::new(ctx);
+    let mut services = Services::new(Group::new(ctx, make, 3));
+    let mut all = [0, 1, 2];
+    labrt::rng().shuffle(&mut all);
+    let [left, right, _] = all;
+    let walk = Walk::new(ctx).over(Arc::clone(services.group.cluster()), Crashes::Minority);
+    walk.sweep(350, |scene| {
+        faults.set([Kind::Partition.of(left).against(right)]);
+        propose(&mut services, scene, &[left], 0);
+        propose(&mut services, scene, &[right], 0);
+        scene.reached("two peers have proposed in turn");
+        propose(&mut services, scene, &[left, right], 1);
+        faults.set([]);
+        scene.reached("two peers have proposed at once");
+        services.living().into_iter().for_each(|i| services.done(i, true));
+        propose(&mut services, scene, &all, 2);
+    });
+    services.finish();
+    if services.living().len() == all.len() {
+        services.forget();
+    }
+}
+
+tester::lab_test!(
+    sweep_proposers_X,
+    rules = "paxos:1,4,5,6,7,8,11,12",
+    "Test: a sweep of competing proposers",
+    proposers,
+    reference()
+);

@@ -1,0 +1,79 @@
+//! Short scenes, which [`tester::faults::sweep`] repeats with one fault after the other.
+//!
+//! The service survives only one failure at a time, and each scene has its own. So no fault
+//! crashes a server.
+
+use tester::Context;
+use tester::clients::cast::{Cast, NEW, keep_busy};
+use tester::faults::{Crashes, Faults, Walk};
+use viewservice::PING_INTERVAL;
+
+use crate::faults::recover;
+use crate::harness::{Harness, MakeServer, SECOND, ms, name, reference};
+
+/// Lets the backup take over, which shows whether it has the right data.
+fn replace_primary(h: &Harness) {
+    recover(h);
+    h.servers().kill(h.roles().0);
+}
+
+/// The primary cannot reach the view service. Its successor executes a write, and then a client
+/// asks the old primary for this key. After the scene, the old primary becomes the backup.
+fn new_primary(ctx: &Context, make: MakeServer) {
+    Faults::new(ctx);
+    let h = Harness::started(ctx, make, 2, true);
+    let (old, new) = h.roles();
+    let views = || h.clerks().all();
+    let mut cast = Cast::new(h.clerks(), 5);
+    Walk::new(ctx).over(h.servers(), Crashes::Never).sweep(115, |scene| {
+        h.link_to_views(old, false);
+        cast.start(views(), keep_busy);
+        cast.start(views(), keep_busy);
+        scene.run(ms(30));
+        scene.reached("two clients have competed");
+        scene.run_until(SECOND, || h.view().primary == name(new));
+        scene.run(2 * PING_INTERVAL);
+        cast.run(scene, views(), |client| client.put(NEW, "x"));
+        scene.reached("the new primary has executed a write");
+        cast.start([], |client| drop(client.get(NEW)));
+        cast.run(scene, views(), keep_busy);
+    });
+    h.link_to_views(old, true);
+    replace_primary(&h);
+    cast.finish(h.clerks());
+}
+
+/// A new backup gets the data while clients write. The scene is so short that no fault makes the
+/// primary look dead.
+fn new_backup(ctx: &Context, make: MakeServer) {
+    const CLIENTS: usize = 4;
+    Faults::new(ctx);
+    let h = Harness::with_primary(ctx, make, 2);
+    let mut cast = Cast::new(h.clerks(), CLIENTS + 1);
+    cast.start(h.clerks().all(), |client| client.put(NEW, "x"));
+    h.servers().restart(1);
+    Walk::new(ctx).over(h.servers(), Crashes::Never).sweep(115, |scene| {
+        for _ in 0..CLIENTS {
+            cast.start(h.clerks().all(), keep_busy);
+            scene.run(PING_INTERVAL / 2);
+            scene.reached("another client has made calls");
+        }
+    });
+    replace_primary(&h);
+    cast.finish(h.clerks());
+}
+
+tester::lab_test!(
+    sweep_new_primary_X,
+    rules = "pbservice:1,2,3,4,7,9,10",
+    "Test: a sweep of a read during a change of the view",
+    new_primary,
+    reference()
+);
+tester::lab_test!(
+    sweep_new_backup_X,
+    rules = "pbservice:1,4,5,7,9,10",
+    "Test: a sweep of a transfer to a new backup",
+    new_backup,
+    reference()
+);

@@ -1,0 +1,92 @@
+//! The clients of a scene that a [sweep](crate::faults::sweep) repeats.
+
+use std::sync::Arc;
+
+use labrt::time::Duration;
+
+use super::client::Client;
+use super::harness::Harness;
+use super::history::Calls;
+use super::mix::{RandomCalls, TIMEOUT};
+use crate::cluster::node::Node;
+use crate::faults::sweep::Scene;
+use crate::run::context::Helper;
+use crate::run::waiting::{ms, wait_for};
+
+/// How long a scene waits for an election or a call. Then it goes on without it.
+pub(super) const PATIENCE: Duration = ms(2000);
+
+/// The key that the clients read and write at random.
+pub const BUSY: &str = "busy";
+
+/// The key that a client creates while a server is cut off.
+pub const NEW: &str = "new";
+
+/// The clients of a scene. Each of them gets one job, so that none must wait for another. The
+/// history of their calls must be linearizable.
+pub struct Cast<C, R: Calls> {
+    idle: Vec<Arc<Client<C, R>>>,
+    working: Vec<Arc<Client<C, R>>>,
+    jobs: Vec<Helper<()>>,
+}
+
+impl<C: Send + Sync + 'static, R: Calls> Cast<C, R>
+where
+    Client<C, R>: RandomCalls,
+{
+    /// Makes clients that know where [`BUSY`] is served. They can reach no server of the harness
+    /// until they get their jobs.
+    pub fn new<N: Node>(harness: &Harness<N, C, R>, clients: usize) -> Self {
+        let client = |number| {
+            let mut client = harness.make_clerk(harness.all());
+            client.record_as(number);
+            client.read(BUSY);
+            client.disconnect(harness.all());
+            Arc::new(client)
+        };
+        Cast { idle: (0..clients).map(client).collect(), working: Vec::new(), jobs: Vec::new() }
+    }
+
+    /// Starts the job of a client that reaches these servers of the harness.
+    ///
+    /// # Panics
+    ///
+    /// If each client has had its job.
+    pub fn start(&mut self, servers: impl IntoIterator<Item = usize>, job: fn(&Client<C, R>)) {
+        let client = self.idle.pop().expect("the scene has a client for each job");
+        client.connect(servers);
+        let (worker, name) = (Arc::clone(&client), format!("client {}", self.idle.len()));
+        self.jobs.push(client.context().spawn(name, move || job(&worker)));
+        self.working.push(client);
+    }
+
+    /// [Starts](Self::start) a job, and waits up to two seconds until it is done.
+    pub fn run(
+        &mut self,
+        scene: &Scene<'_>,
+        servers: impl IntoIterator<Item = usize>,
+        job: fn(&Client<C, R>),
+    ) {
+        self.start(servers, job);
+        scene.run_until(PATIENCE, || self.jobs.last().is_some_and(Helper::is_finished));
+    }
+
+    /// Lets the clients reach all servers, waits for all jobs, and reads both keys.
+    ///
+    /// # Panics
+    ///
+    /// If a client still waits for a reply after a minute, or if no job has started.
+    #[track_caller]
+    pub fn finish<N: Node>(self, harness: &Harness<N, C, R>) {
+        self.working.iter().for_each(|client| client.connect(harness.all()));
+        let are_done = || self.jobs.iter().all(Helper::is_finished).then_some(());
+        wait_for("the reply to a client, after the last fault", TIMEOUT, are_done);
+        [BUSY, NEW].into_iter().for_each(|key| self.working[0].read(key));
+    }
+}
+
+/// Makes three random calls with [`BUSY`]. Their texts differ, so the history shows each write
+/// that is repeated.
+pub fn keep_busy(client: &impl RandomCalls) {
+    (0..3).for_each(|_| client.read_or_write(BUSY, &crate::randstring(4)));
+}

@@ -1,0 +1,53 @@
+//! The scene that both labs repeat in a [sweep](crate::faults::sweep).
+
+use labrt::thread::sleep;
+use labrt::time::Duration;
+
+use super::Service;
+use super::changes::SHARDS;
+use crate::clients::cast::{BUSY, Cast, keep_busy};
+use crate::faults::Walk;
+use crate::kv::{Clerk, Client};
+use crate::sharded::gid;
+use crate::{Node, ms, randstring};
+
+/// How long the scene waits for a handover. Then it goes on without it.
+const HANDOVER: Duration = ms(400);
+
+/// Appends during a whole handover, so that the old group executes a write just before its end.
+fn keep_appending<C: Clerk>(client: &Client<C>) {
+    for _ in 0..4 {
+        client.append(BUSY, &randstring(4));
+        sleep(HANDOVER / 4);
+    }
+    client.get(BUSY);
+}
+
+impl<N: Node, C: Clerk> Service<N, C> {
+    /// Sweeps a scene of two groups that have not joined yet: a shard goes to the second group
+    /// and comes back, while clients use it. `afterwards` runs when the faults have ended, before
+    /// the last read.
+    ///
+    /// # Panics
+    ///
+    /// If a client gets no reply in the end.
+    #[track_caller]
+    pub fn sweep_handover(&self, walk: &Walk<'_>, runs: u64, afterwards: impl FnOnce()) {
+        let shard = usize::from(BUSY.as_bytes()[0]) % SHARDS as usize;
+        self.join(0);
+        let mut cast = Cast::new(&self.clerks, 4);
+        // The test's own thread calls the shard master, which no fault of the walk can delay.
+        self.join(1);
+        walk.sweep(runs, |scene| {
+            for (owner, state) in [(1, "the shard has left"), (0, "the shard is back")] {
+                self.admin().move_shard(shard, gid(owner));
+                cast.start(self.clerks.all(), keep_appending);
+                scene.run(HANDOVER);
+                cast.run(scene, self.clerks.all(), keep_busy);
+                scene.reached(state);
+            }
+        });
+        afterwards();
+        cast.finish(&self.clerks);
+    }
+}
