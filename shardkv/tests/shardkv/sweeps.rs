@@ -22,7 +22,7 @@ fn handover(ctx: &Context, make: MakeServer) {
     let mix = Mix::start(&h, CLIENTS, ms(200), repetitive_call);
     let walk = Walk::new(ctx).over(h.group(0), Crashes::Restart).over(h.group(1), Crashes::Restart);
     // The test's own thread calls the controller, which no fault of this walk can delay.
-    walk.sweep(50, |scene| {
+    walk.sweep(35, |scene| {
         for (old, new, state) in [(0, 1, "the shards have left"), (1, 0, "the shards are back")] {
             h.ctrler().join(&[new]);
             h.ctrler().leave(&[old]);

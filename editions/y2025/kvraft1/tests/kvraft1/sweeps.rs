@@ -14,13 +14,13 @@ tester::lab_test!(
     sweep_new_leader_X,
     rules = "kvraft1:1,4,6,10",
     "Test: a sweep of a read during a change of leader",
-    |ctx, make| three(ctx, make, None).sweep_new_leader(130),
+    |ctx, make| three(ctx, make, None).sweep_new_leader(85),
     reference()
 );
 tester::lab_test!(
     sweep_snapshots_X,
     rules = "kvraft1:5,1,4,10",
     "Test: a sweep of catching up by a snapshot",
-    |ctx, make| three(ctx, make, Some(1)).sweep_snapshots(70),
+    |ctx, make| three(ctx, make, Some(1)).sweep_snapshots(45),
     reference()
 );

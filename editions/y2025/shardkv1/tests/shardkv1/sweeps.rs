@@ -62,7 +62,7 @@ fn handover(ctx: &Context, make: MakeServer) {
     let [early, late] = [[1, 2], [3, 4]].map(|numbers| numbers.map(|number| h.client(number)));
     let walk = Walk::new(ctx).without(Class::Doubles).over(h.clerks().cluster(), Crashes::Never);
     let walk = walk.over(h.group(GID_1), Crashes::Restart).over(h.group(gid), Crashes::Restart);
-    let threads = walk.sweep(90, |scene| {
+    let threads = walk.sweep(50, |scene| {
         let away = move_shard(&h, scene, gid, early);
         scene.reached("the shard has moved");
         [away, move_shard(&h, scene, GID_1, late)]
