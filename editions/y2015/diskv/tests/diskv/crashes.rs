@@ -115,6 +115,34 @@ fn promises(ctx: &Context, make: MakeServer) {
     check_concurrent_appends(&client.get("k"), &counts);
 }
 
+/// Two servers decide an append. One of them is then alone, and crashes at each further change of
+/// its disk in turn. Afterwards it reaches only the server that has missed the append.
+fn lonely_crashes(ctx: &Context, make: MakeServer) {
+    let h = Harness::one_group(ctx, make, SERVERS, Storage::Memory);
+    let servers = h.group(0);
+    let client = h.client();
+    let walk = h.service.walk(Crashes::Restart);
+    let cut_off = |some: &[usize]| {
+        let ids = Parties::from_iter(some.iter().map(|&i| servers.cluster().server_id(i)));
+        walk.faults().set([Kind::Partition.of(ids).against(Parties::ALL)]);
+    };
+    for changes in 0..APPEND_CHANGES / 2 {
+        cut_off(&[2]);
+        client.append("k", &element(0, changes));
+        cut_off(&[0, 2]);
+        servers.fail_after(1, changes as u64);
+        walk.run(ms(500));
+        cut_off(&[0]);
+        let reader = h.client();
+        let read =
+            ctx.spawn("reader", move || check_concurrent_appends(&reader.get("k"), &[changes + 1]));
+        walk.run(ms(500));
+        walk.heal();
+        read.join();
+        sleep(ms(500));
+    }
+}
+
 tester::lab_test!(
     crash_point_X,
     rules = "diskv:1,2,3,5,9,11",
@@ -127,5 +155,12 @@ tester::lab_test!(
     rules = "diskv:1,12",
     "Test: a voter restarts between two proposers",
     promises,
+    reference()
+);
+tester::lab_test!(
+    lonely_crashes_X,
+    rules = "diskv:1,2,3",
+    "Test: the only server that knows an append crashes",
+    lonely_crashes,
     reference()
 );

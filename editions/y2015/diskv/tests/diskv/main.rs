@@ -101,4 +101,4 @@ test5!(
     lost_disks::rejoin_mix_3
 );
 
-tester::parts![("5", 15), ("X", 15)];
+tester::parts![("5", 15), ("X", 16)];

@@ -37,6 +37,18 @@ fn walk(ctx: &Context, make: MakeServer) {
     sleep(ms(1000));
 }
 
+/// A server has a request while it is cut off for a long time, and the others execute a write.
+fn outage(ctx: &Context, make: MakeServer) {
+    let h = harness(ctx, make, 3);
+    let reader = h.make_clerk([0]);
+    h.cluster().partition(&[&[0], &[1, 2]]);
+    h.make_clerk([1, 2]).put("k", "written");
+    let read = ctx.spawn("reader", move || reader.check("k", "written"));
+    sleep(ms(if labrt::clock() == labrt::Clock::Virtual { 65_000 } else { 1000 }));
+    h.cluster().heal();
+    read.join();
+}
+
 tester::lab_test!(
     sizes_X,
     rules = "kvpaxos:10,1,11",
@@ -58,3 +70,4 @@ tester::lab_test!(
     |ctx, make| crowd(&harness(ctx, make, 3)),
     reference()
 );
+tester::lab_test!(outage_X, rules = "kvpaxos:1,3,10", "Test: a long outage", outage, reference());

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use mapreduce_library::{KeyValue, Master, Parallelism};
-use tester::faults::{Class, Faults, Walk, one_of};
+use tester::faults::{Class, Faults, Kind, Walk, one_of};
 use tester::{wait_for, wait_for_ok};
 
 use crate::harness::{Harness, map};
@@ -50,6 +50,24 @@ fn random_faults_X() {
             faults.moved();
         });
         finish(&h, &master, workers);
+    });
+}
+
+/// Workers finish their tasks, but the master does not hear of it. So these tasks run again.
+#[test]
+fn lost_replies_X() {
+    tester::test("Test: finished tasks run again", |ctx| {
+        ctx.checks_rules("mapreduce-library:5,7");
+        let faults = Faults::new(ctx);
+        let h = Harness::of(ctx, 30, 2, 6);
+        let master = h.distributed();
+        faults.set([Kind::LostReplies.per_mille(500).up_to(Duration::from_millis(10))]);
+        for worker in (0..20).take_while(|_| !master.is_done()) {
+            h.worker(worker, None);
+            sleep(Duration::from_millis(100));
+        }
+        faults.calm();
+        finish(&h, &master, 20);
     });
 }
 

@@ -1,11 +1,15 @@
 //! Clients use the same few keys while shards move and all kinds of faults happen. The
 //! history of all calls must be linearizable.
 
-use tester::Context;
+use labrt::thread::sleep;
+use labrt::time::Duration;
+use paxos_shardmaster::N_SHARDS;
 use tester::clients::Bulk;
-use tester::faults::{Crashes, Faults};
-use tester::kv::Mix;
+use tester::faults::{Crashes, Faults, Kind, Parties};
+use tester::kv::{Mix, check_concurrent_appends};
+use tester::sharded::gid;
 use tester::sharded::y2015::{Changes, SERVERS, ms};
+use tester::{Context, Helper};
 
 use crate::harness::{MakeServer, reference, service};
 
@@ -31,8 +35,39 @@ fn sizes(ctx: &Context, make: MakeServer) {
     let bulk = Bulk::write(service.clerks(), |_| true);
     service.join(1);
     service.leave(0);
-    labrt::thread::sleep(ms(1000));
+    sleep(ms(1000));
     bulk.check(service.clerks());
+}
+
+/// A shard goes back and forth, while the groups get slow replies from each other. So a message
+/// of one handover meets a later one. Each client writes at the first owner and at a later one,
+/// and all its requests arrive again.
+fn back_and_forth(ctx: &Context, make: MakeServer) {
+    const MOVES: usize = 12;
+    const STAY: Duration = ms(1000);
+    let faults = Faults::new(ctx);
+    let service = service(ctx, make, [2, SERVERS]);
+    (0..2).for_each(|g| service.join(g));
+    let shard = usize::from(b'k') % N_SHARDS;
+    let ids = |g: usize| Parties::from_iter((0..SERVERS).map(|i| service.groups()[g].server_id(i)));
+    faults.set([
+        Kind::SlowReplies.of(ids(0)).against(ids(1)).up_to(4 * STAY),
+        Kind::Repeated.of(ids(0) | ids(1)).against(Parties::CLIENTS).up_to(6 * STAY),
+    ]);
+    let clients = service.clerks().spawn_clients(MOVES, |number, client| {
+        client.append("k", &format!("x {number} 0 y"));
+        sleep(number as u32 * STAY);
+        client.append("k", &format!("x {number} 1 y"));
+        // Copies of the requests need the connections of this client.
+        sleep(6 * STAY);
+    });
+    for step in 0..MOVES {
+        service.admin().move_shard(shard, gid(step % 2));
+        sleep(STAY);
+    }
+    faults.calm();
+    clients.into_iter().for_each(Helper::join);
+    check_concurrent_appends(&service.client().get("k"), &[2; MOVES]);
 }
 
 tester::lab_test!(
@@ -47,5 +82,12 @@ tester::lab_test!(
     rules = "paxos-shardkv:3,4,5,10",
     "Test: random moves and faults",
     random_walk,
+    reference()
+);
+tester::lab_test!(
+    back_and_forth_X,
+    rules = "paxos-shardkv:3,5,7,9",
+    "Test: a shard goes back and forth",
+    back_and_forth,
     reference()
 );

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use labrt::time::Duration;
 use tester::faults::{Crashes, Faults, Parties, Walk};
-use tester::{Context, Helper, ensure, ms};
+use tester::{Context, Helper, ensure, ensure_eq, ms};
 
 use crate::harness::{MakeServer, check, clerk_of, join, masters, reference};
 
@@ -12,7 +12,7 @@ use crate::harness::{MakeServer, check, clerk_of, join, masters, reference};
 const PATIENCE: Duration = ms(1000);
 
 /// Two servers compete for instances, while the third is cut off. Then a client asks the third
-/// for the newest configuration.
+/// for the newest configuration, with or without its number.
 fn proposers(ctx: &Context, make: MakeServer) {
     Faults::new(ctx);
     let masters = masters(ctx, make);
@@ -30,8 +30,10 @@ fn proposers(ctx: &Context, make: MakeServer) {
         let have_joined = scene.run_until(PATIENCE, || writers.iter().all(Helper::is_finished));
         let clerk = Arc::clone(&clerks[0]);
         let reader = ctx.spawn("client 0", move || {
-            if have_joined {
+            if have_joined && labrt::rng().chance(1, 2) {
                 check(&clerk, [1, 2]);
+            } else if have_joined {
+                ensure_eq!(clerk.query(Some(2)).num, 2, WrongResult, "the result of query(2)");
             }
         });
         scene.run(ms(30));

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
+use paxos::Fate;
 use tester::Context;
 use tester::faults::{Crashes, Fault, Faults, Kind, Walk, one_of};
-use tester::ms;
+use tester::{ms, wait_for};
 
 use crate::harness::{Group, MakePeer, reference};
 use crate::services::Services;
@@ -147,6 +148,19 @@ fn old_rounds(ctx: &Context, make: MakePeer) {
     }
 }
 
+/// Proposers are cut off for a long time. Their pauses must not grow without a limit.
+fn outage(ctx: &Context, make: MakePeer) {
+    let group = Group::new(ctx, make, 3);
+    group.partition(&[&[0], &[1], &[2]]);
+    group.all().for_each(|i| group.start(i, i as u64, i));
+    sleep(ms(if labrt::clock() == labrt::Clock::Virtual { 65_000 } else { 1000 }));
+    group.heal();
+    let is_known = |i| group.peer(i).status(i as u64) != Fate::Pending;
+    wait_for("the proposers to learn their decisions", ms(30_000), || {
+        group.all().all(is_known).then_some(())
+    });
+}
+
 tester::lab_test!(
     overtaking_X,
     rules = "paxos:2,4,1,7",
@@ -183,3 +197,4 @@ tester::lab_test!(
     contention,
     reference()
 );
+tester::lab_test!(outage_X, rules = "paxos:7,11", "Test: a long outage", outage, reference());

@@ -80,7 +80,7 @@ fn unreachable_backup(ctx: &Context, make: MakeServer) {
 }
 
 /// The primary cannot reach its backup, but both reach the view service. So the view stays, and
-/// no write may complete until the link works again.
+/// no write may complete until the link works again. Then both must agree on the order.
 fn cut_from_backup(ctx: &Context, make: MakeServer) {
     let faults = Faults::new(ctx);
     let h = Harness::started(ctx, make, 2, true);
@@ -88,16 +88,44 @@ fn cut_from_backup(ctx: &Context, make: MakeServer) {
     client.put("k", "first");
     let [one, other] = [primary, backup].map(|server| h.servers().server_id(server));
     faults.set([Kind::Partition.of(one).against(other)]);
-    let put = h.call_with(client, |client| client.put("k", "second"));
+    let appends =
+        ["a", "b", "c", "d"].map(|text| h.call(move |client| drop(client.append("k", text))));
     sleep(10 * SECOND);
-    ensure!(put.is_empty(), Violation, "a put returned, but the backup has not executed it");
+    ensure!(
+        appends.iter().all(|append| append.is_empty()),
+        Violation,
+        "an append returned, but the backup has not executed it"
+    );
     faults.calm();
-    put.recv_timeout(30 * SECOND).unwrap_or_else(|error| {
-        fail!(
-            NoProgress { waiting: "the reply to a put" },
-            "the put does not return when the link works again: {error}"
-        )
-    });
+    for append in appends {
+        append.recv_timeout(30 * SECOND).unwrap_or_else(|error| {
+            fail!(
+                NoProgress { waiting: "the reply to an append" },
+                "an append does not return when the link works again: {error}"
+            )
+        });
+    }
+    let value = client.get("k");
+    replace_primary(&h);
+    client.check("k", &value);
+}
+
+/// A new backup restarts while its reply to the transfer is on its way. This reply says nothing
+/// about the next view.
+fn restart_in_transfer(ctx: &Context, make: MakeServer) {
+    let faults = Faults::new(ctx);
+    let h = Harness::with_primary(ctx, make, 2);
+    let client = h.client();
+    client.put("k", "first");
+    let [primary, backup] = [0, 1].map(|server| h.servers().server_id(server));
+    faults.set([Kind::SlowReplies.of(backup).against(primary).up_to(3 * SECOND)]);
+    h.servers().restart(1);
+    sleep(4 * PING_INTERVAL);
+    faults.set([]);
+    h.servers().restart(1);
+    sleep(3 * SECOND);
+    replace_primary(&h);
+    client.check("k", "first");
 }
 
 /// Returns a random number of milliseconds: few, or up to a second.
@@ -108,11 +136,17 @@ fn random_delay() -> u64 {
 }
 
 /// Waits until there are a primary and a backup again, and the backup has had time to get the data.
-pub(crate) fn recover(h: &Harness) {
+fn recover(h: &Harness) {
     // The view service notices a fault only after some pings.
     sleep(2 * DEAD_PINGS as u32 * PING_INTERVAL);
     h.wait(20, |view| !view.backup.is_empty());
     sleep(SECOND);
+}
+
+/// Lets the backup take over, which shows whether it has the right data.
+pub(crate) fn replace_primary(h: &Harness) {
+    recover(h);
+    h.servers().kill(h.roles().0);
 }
 
 /// Faults of all kinds hit one server, or all servers but the primary. Requests arrive again later.
@@ -177,7 +211,7 @@ fn sizes(ctx: &Context, make: MakeServer) {
 
 tester::lab_test!(
     cut_from_backup_X,
-    rules = "pbservice:1,6,11",
+    rules = "pbservice:1,3,6,11",
     "Test: a cut between the two servers",
     cut_from_backup,
     reference()
@@ -215,5 +249,12 @@ tester::lab_test!(
     rules = "pbservice:1,2,4,10,11",
     "Test: random faults",
     random_faults,
+    reference()
+);
+tester::lab_test!(
+    restart_in_transfer_X,
+    rules = "pbservice:10,5",
+    "Test: the backup restarts while it gets the data",
+    restart_in_transfer,
     reference()
 );

@@ -22,4 +22,4 @@ mod harness;
 mod partitions;
 mod sweeps;
 
-tester::parts![("2B", 10), ("2013", 1), ("2014", 3), ("X", 8)];
+tester::parts![("2B", 10), ("2013", 1), ("2014", 3), ("X", 9)];

@@ -5,27 +5,23 @@
 
 use tester::Context;
 use tester::clients::cast::{Cast, NEW, keep_busy};
-use tester::faults::{Crashes, Faults, Walk};
+use tester::faults::{Crashes, Faults, Kind, Parties, Walk};
 use viewservice::PING_INTERVAL;
 
-use crate::faults::recover;
+use crate::faults::replace_primary;
 use crate::harness::{Harness, MakeServer, SECOND, ms, name, reference};
 
-/// Lets the backup take over, which shows whether it has the right data.
-fn replace_primary(h: &Harness) {
-    recover(h);
-    h.servers().kill(h.roles().0);
-}
-
 /// The primary cannot reach the view service. Its successor executes a write, and then a client
-/// asks the old primary for this key. After the scene, the old primary becomes the backup.
+/// asks the old primary for this key. With some seeds, its successor is silent then. After the
+/// scene, the old primary becomes the backup.
 fn new_primary(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
+    let faults = Faults::new(ctx);
     let h = Harness::started(ctx, make, 2, true);
     let (old, new) = h.roles();
+    let cut = Kind::Partition.of(h.servers().server_id(old));
     let views = || h.clerks().all();
     let mut cast = Cast::new(h.clerks(), 5);
-    Walk::new(ctx).over(h.servers(), Crashes::Never).sweep(115, |scene| {
+    Walk::new(ctx).over(h.servers(), Crashes::Never).sweep(100, |scene| {
         h.link_to_views(old, false);
         cast.start(views(), keep_busy);
         cast.start(views(), keep_busy);
@@ -33,9 +29,13 @@ fn new_primary(ctx: &Context, make: MakeServer) {
         scene.reached("two clients have competed");
         scene.run_until(SECOND, || h.view().primary == name(new));
         scene.run(2 * PING_INTERVAL);
+        // A refusal of this write would warn the old primary.
+        faults.set([cut.against(Parties::CLIENTS)]);
         cast.run(scene, views(), |client| client.put(NEW, "x"));
+        faults.set(labrt::rng().chance(1, 2).then(|| cut.against(h.servers().server_id(new))));
         scene.reached("the new primary has executed a write");
         cast.start([], |client| drop(client.get(NEW)));
+        scene.run(SECOND / 2);
         cast.run(scene, views(), keep_busy);
     });
     h.link_to_views(old, true);
@@ -52,7 +52,7 @@ fn new_backup(ctx: &Context, make: MakeServer) {
     let mut cast = Cast::new(h.clerks(), CLIENTS + 1);
     cast.start(h.clerks().all(), |client| client.put(NEW, "x"));
     h.servers().restart(1);
-    Walk::new(ctx).over(h.servers(), Crashes::Never).sweep(115, |scene| {
+    Walk::new(ctx).over(h.servers(), Crashes::Never).sweep(100, |scene| {
         for _ in 0..CLIENTS {
             cast.start(h.clerks().all(), keep_busy);
             scene.run(PING_INTERVAL / 2);

@@ -13,4 +13,4 @@ mod harness;
 mod random;
 mod sweeps;
 
-tester::parts![("2A", 9), ("X", 5)];
+tester::parts![("2A", 9), ("X", 6)];

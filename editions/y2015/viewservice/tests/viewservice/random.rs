@@ -209,6 +209,37 @@ fn restarted_backup(ctx: &Context, make: MakeServer) {
         "view {before} stays, although its backup has restarted and has lost its data"
     );
     h.check(primary, Some(backup), view.viewnum);
+
+    // The backup restarts when the primary is dead. The view may have changed before that.
+    keep_alive(&h, &[]);
+    let before = h.primary();
+    check_primary_stays(&h, backup, &before);
+}
+
+/// The backup restarts while the view cannot change. The view server must remember this.
+fn early_restart(ctx: &Context, make: MakeServer) {
+    let h = Harness::new(ctx, make);
+    let [primary, backup, _] = &h.servers;
+    keep_alive(&h, &[primary]);
+    let first = h.view().viewnum;
+    rounds(LONG, || {
+        primary.ping(first);
+        backup.ping(0).backup == backup.name
+    });
+    h.check(primary, Some(backup), first + 1);
+    for viewnum in [first + 1, 0, 0] {
+        backup.ping(viewnum);
+    }
+    primary.ping(first + 1);
+    check_primary_stays(&h, backup, primary.name);
+}
+
+/// Only a backup that has restarted continues to ping. It must not replace the primary.
+#[track_caller]
+fn check_primary_stays(h: &Harness, backup: &Pinger, primary: &str) {
+    // With the number of the view, the backup would claim that it has the data again.
+    rounds(LONG, || backup.ping(0).primary != primary);
+    ensure_eq!(h.primary(), primary, Violation, "the primary, after a restart of its backup");
 }
 
 tester::lab_test!(
@@ -234,8 +265,15 @@ tester::lab_test!(
 );
 tester::lab_test!(
     restarted_backup_X,
-    rules = "viewservice:4,8",
+    rules = "viewservice:4,2,8",
     "Test: the backup restarts",
     restarted_backup,
+    reference()
+);
+tester::lab_test!(
+    early_restart_X,
+    rules = "viewservice:4,3",
+    "Test: the backup restarts before its view is confirmed",
+    early_restart,
     reference()
 );
