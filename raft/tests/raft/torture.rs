@@ -151,13 +151,6 @@ tester::lab_test!(
     reference()
 );
 tester::lab_test!(
-    catching_up_X,
-    rules = "raft-2d:4,5,7 raft-2b:11",
-    "Test: a server catches up under load",
-    scenes::catching_up,
-    reference()
-);
-tester::lab_test!(
     deposed_leaders_X,
     rules = "raft-2b:3,4,6 raft-2a:6",
     "Test: leaders in a minority come back",

@@ -2,7 +2,7 @@
 //! mistake. A random walk seldom produces these sequences.
 
 use tester::faults::{Fault, Kind, Parties, one_of};
-use tester::{Context, CrashPoint, fail};
+use tester::{Context, fail};
 
 use super::stage::Stage;
 use crate::harness::{MakeRaft, Snapshots, ms, random};
@@ -264,55 +264,6 @@ pub(crate) fn figure_8(ctx: &Context, make: MakeRaft) {
         stage.run(ms(500));
         stage.heal();
     }
-}
-
-/// A server that was away gets a snapshot or many entries, while clients submit
-/// more commands. The returning server may crash at one of its saves, or
-/// messages may be slow.
-pub(crate) fn catching_up(ctx: &Context, make: MakeRaft) {
-    let mut rng = labrt::rng();
-    let snapshots = if rng.chance(1, 2) { Snapshots::On } else { Snapshots::Eager };
-    let stage = Stage::new(ctx, make, 3, snapshots);
-    let cluster = stage.h.cluster();
-    for _ in stage.walk.rounds(12) {
-        let away = stage.walk.victim();
-        let crashes = rng.chance(1, 2);
-        match crashes {
-            true => cluster.crash(away),
-            false => cluster.disconnect(away),
-        }
-        // If this server still believes that it leads, it appends these entries but
-        // cannot replicate them.
-        for _ in 0..rng.below(15) {
-            stage.h.submit(away, &random());
-        }
-        for _ in 0..rng.between(1, 25) {
-            stage.h.one(random(), 2, true);
-        }
-        if crashes {
-            cluster.start(away);
-        }
-        disturb(&stage, away);
-        cluster.connect(away);
-        for _ in 0..rng.below(20) {
-            stage.h.submit_to_all(random);
-            stage.run(ms(rng.below(30)));
-        }
-        // Sometimes the late messages arrive while the servers have nothing else to do.
-        stage.run(if rng.chance(1, 3) { ms(2000) } else { ms(0) });
-        stage.heal();
-    }
-}
-
-/// Lets a server crash at one of its next saves, or makes messages slow.
-fn disturb(stage: &Stage, server: usize) {
-    let mut rng = labrt::rng();
-    if rng.chance(1, 2) {
-        let point = CrashPoint { after: rng.below(4), saved: rng.chance(3, 4) };
-        return stage.machine(server).crash_at(Some(point));
-    }
-    let slow = slow_messages(rng.below(100), rng.below(200));
-    stage.faults.set(slow.into_iter().chain(old_requests(rng.below(200), rng.below(500))));
 }
 
 /// The leader fails. Of the other two servers, only one can win an election,

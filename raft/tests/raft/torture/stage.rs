@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use labrt::thread;
 use labrt::time::Duration;
-use tester::faults::{Crashes, Faults, Kind, Machine, Walk};
+use tester::faults::{Crashes, Faults, Kind, Walk};
 use tester::{Context, Net, Node};
 
 use crate::harness::{Edition, Harness, MakeRaft, Proposal, Snapshots, ms, random};
@@ -37,11 +37,6 @@ impl Stage {
     /// Lets the cluster run for a while. Servers that crash meanwhile start again at once.
     pub(crate) fn run(&self, time: Duration) {
         self.walk.run(time);
-    }
-
-    /// Returns the machine of server `i`.
-    pub(crate) fn machine(&self, i: usize) -> Arc<Machine> {
-        self.faults.machine(i).expect("every server has been started")
     }
 
     /// Returns whether server `i` believes that it leads.
