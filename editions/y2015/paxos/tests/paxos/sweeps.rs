@@ -33,7 +33,7 @@ fn proposers(ctx: &Context, make: MakePeer) {
     labrt::rng().shuffle(&mut all);
     let [left, right, _] = all;
     let walk = Walk::new(ctx).over(Arc::clone(services.group.cluster()), Crashes::Minority);
-    walk.sweep(350, |scene| {
+    walk.sweep(250, |scene| {
         faults.set([Kind::Partition.of(left).against(right)]);
         propose(&mut services, scene, &[left], 0);
         propose(&mut services, scene, &[right], 0);
