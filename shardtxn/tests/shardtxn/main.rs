@@ -35,4 +35,4 @@ mod sweeps;
 mod throughput;
 mod walk;
 
-tester::parts![("T", 12), ("X", 17)];
+tester::parts![("T", 12), ("X", 19)];
