@@ -7,7 +7,8 @@
 //!
 //! 1. A shard depends on the first byte of a key, and there are always ten shards, as in
 //!    `shardkv`.
-//! 2. In the repeated tests, clients pause between two calls.
+//! 2. In the repeated tests, clients pause between two calls. If messages are lost, a call may
+//!    take 10 seconds instead of 4, because the elections of a correct Raft can take that long.
 //! 3. The five search tests run the same steps many times with random schedules, delays
 //!    and losses, instead of a search through all states.
 //! 4. Each test may take 120 seconds. The first four tests there have 5 or 10 seconds, but

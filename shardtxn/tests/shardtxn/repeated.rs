@@ -22,6 +22,10 @@ const MOVE_INTERVAL: Duration = Duration::from_secs(4);
 /// The longest time that a call may take.
 const MAX_WAIT: Duration = Duration::from_secs(4);
 
+/// The same if messages are lost. Losses also cause elections, so a correct solution needs more than
+/// four seconds in one run of a hundred. Each further second divides this risk by about ten.
+const MAX_WAIT_WITH_LOSSES: Duration = Duration::from_secs(10);
+
 /// How many of 1000 messages the unreliable network loses.
 const LOSS: u64 = 200;
 
@@ -30,7 +34,7 @@ const LOSS: u64 = 200;
 const PAUSE: Duration = ms(100);
 
 /// Writes the client's own keys in some random shards, and reads them again.
-fn put_and_get(number: usize, client: &Client) {
+fn put_and_get(number: usize, client: &Client, max_wait: Duration) {
     let mut shards = Vec::from_iter(0..N_SHARDS);
     labrt::rng().shuffle(&mut shards);
     shards.truncate(labrt::rng().between(1, N_SHARDS as u64) as usize);
@@ -42,22 +46,24 @@ fn put_and_get(number: usize, client: &Client) {
     client.check(&pairs.iter().map(|(key, value)| (&**key, Some(&**value))).collect::<Vec<_>>());
     for waited in [written - begin, written.elapsed()] {
         ensure!(
-            waited <= MAX_WAIT,
-            TooCostly { client: number, expected: MAX_WAIT, found: waited },
-            "client {number} waited {waited:?} for a reply"
+            waited <= max_wait,
+            TooCostly { client: number, expected: max_wait, found: waited },
+            "client {number} waited {waited:.1?} for a reply, and the limit is {max_wait:?}"
         );
     }
 }
 
 /// Each client repeatedly writes and reads keys of its own.
 fn repeated_puts_gets(ctx: &Context, make: MakeServer, net: Net, moves: bool) {
+    ctx.checks_rules("shardtxn:2,5,13");
+    let max_wait = if net == Net::Reliable { MAX_WAIT } else { MAX_WAIT_WITH_LOSSES };
     let h = Harness::joined(ctx, make, net, Shape::groups(GROUPS));
     h.network().set_loss(LOSS);
     let stop = Arc::new(AtomicBool::new(false));
     let stopped = Arc::clone(&stop);
     let clients = h.spawn(CLIENTS, move |number, client| {
         while !stopped.load(Relaxed) {
-            put_and_get(number, client);
+            put_and_get(number, client, max_wait);
             sleep(PAUSE);
         }
     });
