@@ -33,7 +33,6 @@ use crate::runner::workspace::{Test, Workspace};
 use crate::runner::{Clock, packages, replay};
 use crate::shared_options::Explain;
 use crate::stdout;
-use search::Decision;
 use story::Told;
 use tries::{Extent, Found, Tries};
 
@@ -45,8 +44,8 @@ const DECIDING: f64 = 0.92;
 /// The search shows a new story when it has divided the number of calls by this factor.
 const BETTER: u64 = 4;
 
-/// The command may end this much too late, so that its bundle gets a trace.
-const GRACE: Duration = Duration::from_secs(1);
+/// The time that the last bundle needs besides its run, mostly for the page.
+const LAST_STEPS: Duration = Duration::from_millis(300);
 
 /// Runs the command.
 pub(crate) fn run(options: &Explain) -> Result<()> {
@@ -104,21 +103,30 @@ pub(crate) fn explain(
     replay: &replay::Command,
 ) -> Result<Explanation> {
     let end = Instant::now() + Duration::from_secs(options.seconds);
-    let mut tries = Tries::new()?;
+    let mut tries = Tries::new(end)?;
     let original = search::failure(&tries, named, options.seed, end)?;
-    tries.expect(&original);
     let package = &original.recipe.test.package;
     let others = names::select(&[format!("{package}:everything")], years, all).unwrap_or_default();
-    if original.recipe.swept.is_some() {
-        // The run of a sweep has only the faults that it needs.
-        let told = tell(&original, options, Extent::Whole)?;
-        let decision = Decision { open: Duration::ZERO, certain: original.time };
-        return Ok(explanation(&original, &told, &decision, tries.finish(), replay));
+    let tell = |run, extent| Told::record(run, &options.output, extent, end);
+    // The run of a sweep has only the faults that it needs, so it gets no search.
+    let is_swept = original.recipe.swept.is_some();
+    let first = tell(original.clone(), if is_swept { Extent::Whole } else { Extent::Story })?;
+    let Some(mut told) = first else {
+        tries.finish();
+        bail!(
+            "the time has ended before the story of seed {:#x} ({}): raise --seconds",
+            original.recipe.seed,
+            Told::size(&original)
+        );
+    };
+    if is_swept {
+        told.keep(&options.output)?;
+        return Ok(explanation(&original, &told, tries.finish(), replay));
     }
-    let mut told = tell(&original, options, Extent::Story)?;
-    // The last try and the last bundle must end in time too.
+    // The whole bundle takes about twice as long as the story.
     let begin = Instant::now();
-    let time = end.saturating_duration_since(begin + 2 * told.run.wall + original.wall);
+    let time = end.saturating_duration_since(begin + 2 * told.run.wall + LAST_STEPS);
+    tries.expect(&original, begin + time);
     let mut best = original.clone();
     let show = |told: &Told| {
         let text = format!("so far: {}\n{}\n", Told::size(&told.run), told.text());
@@ -127,36 +135,28 @@ pub(crate) fn explain(
     show(&told);
     for share in SHRINKING {
         if BETTER * best.rpcs < told.run.rpcs && !tries.progress.is_hidden() {
-            told.discard()?;
-            told = tell(&best, options, Extent::Story)?;
-            show(&told);
+            told = tell(best.clone(), Extent::Story)?.inspect(show).unwrap_or(told);
         }
         best = search::shrink(&tries, &best, &others, begin + time.mul_f64(share));
     }
     let decision = search::decision(&tries, &best, begin + time.mul_f64(DECIDING));
     let risks = search::risks(&tries, &best, &decision, begin + time);
-    // The whole bundle takes about twice as long as the story.
     let share = best.rpcs as f64 / told.run.rpcs.max(1) as f64;
-    let has_time = Instant::now() + told.run.wall.mul_f64(2.0 * share) < end + GRACE;
+    let has_time = Instant::now() + told.run.wall.mul_f64(2.0 * share) < end;
     if has_time || best.hash != told.run.hash {
-        told.discard()?;
-        told = tell(&best, options, if has_time { Extent::Whole } else { Extent::Story })?;
+        let extent = if has_time { Extent::Whole } else { Extent::Story };
+        told = tell(best.clone(), extent)?.unwrap_or(told);
     }
-    told.add(&decision, risks)?;
-    Ok(explanation(&original, &told, &decision, tries.finish(), replay))
-}
-
-/// Writes the bundle of a run, and reads its story.
-fn tell<'a>(run: &Found<'a>, options: &Explain, extent: Extent) -> Result<Told<'a>> {
-    // Ctrl-C has ended only the search, so this needs tries of its own.
-    let again = Tries::new()?.record(run, &options.output, extent)?;
-    Told::read(again, &options.output)
+    told.keep(&options.output)?;
+    if best.hash == told.run.hash {
+        told.add(decision, risks)?;
+    }
+    Ok(explanation(&original, &told, tries.finish(), replay))
 }
 
 fn explanation(
     original: &Found<'_>,
     told: &Told<'_>,
-    decision: &Decision,
     count: u64,
     replay: &replay::Command,
 ) -> Explanation {
@@ -177,7 +177,7 @@ fn explanation(
         "original": figures(original, &replays[0]),
         "shortest": figures(shortest, &replays[1]),
         "tries": count,
-        "deciding_s": [decision.open.as_secs_f64(), decision.certain.as_secs_f64()],
+        "deciding_s": [told.decision.open.as_secs_f64(), told.decision.certain.as_secs_f64()],
         "bundle": told.bundle.to_string_lossy(),
     });
     let [of_original, of_shortest] = replays;

@@ -75,6 +75,8 @@ pub(crate) struct Runner {
     pub(crate) clock: Clock,
     /// The time limit for a run, on the wall clock.
     pub(crate) timeout: Option<Duration>,
+    /// The time at which every process is stopped, without a verdict.
+    pub(crate) end: Option<Instant>,
     /// The time limit for a run in virtual seconds. `None` keeps the user's `LAB_LIMIT`.
     pub(crate) virtual_limit: Option<u64>,
     /// Whether each server is a process. This needs the real clock.
@@ -200,6 +202,7 @@ impl Runner {
         Ok(Runner {
             clock,
             timeout,
+            end: None,
             virtual_limit: None,
             has_processes: false,
             sandbox: None,
@@ -326,7 +329,7 @@ impl Runner {
                 }
                 Purpose::Replay(..) => self.stop.interrupted(),
             };
-            if stop {
+            if stop || self.end.is_some_and(|end| Instant::now() >= end) {
                 return Cause::Stopped;
             }
             let now = std::fs::metadata(report).map_or(0, |data| data.len());

@@ -44,6 +44,11 @@ pub(super) struct Decision {
 }
 
 impl Decision {
+    /// Returns the interval that is known without a search: the whole run.
+    pub(super) fn unknown(run: &Found<'_>) -> Self {
+        Decision { open: Duration::ZERO, certain: run.time }
+    }
+
     /// Returns the beginning and the end of the moment in nanoseconds, if it is less than a tenth
     /// of a run of this length.
     pub(super) fn narrow(&self, length: Duration) -> Option<(u64, u64)> {
@@ -62,6 +67,7 @@ pub(super) fn failure<'a>(
 ) -> Result<Found<'a>> {
     tries.progress.set_message("looking for a failure");
     let (next, found, useless) = (AtomicU64::new(0), Mutex::new(None), Mutex::new(Vec::new()));
+    let passed = AtomicU64::new(0);
     tries.repeat(deadline, || {
         let next = next.fetch_add(1, Relaxed) as usize;
         if seed.is_some() && next >= tests.len() {
@@ -71,14 +77,18 @@ pub(super) fn failure<'a>(
         match tries.run_test(&recipe) {
             Tried::Failed(failed) => _ = found.lock().expect(UNPOISONED).get_or_insert(*failed),
             Tried::Useless(why) => useless.lock().expect(UNPOISONED).push(why),
-            Tried::Passed => {}
+            Tried::Passed => _ = passed.fetch_add(1, Relaxed),
+            Tried::Stopped => {}
         }
         let useless = useless.lock().expect(UNPOISONED).len();
         found.lock().expect(UNPOISONED).is_none() && (useless < tests.len() || useless < next / 2)
     });
     found.into_inner().expect(UNPOISONED).with_context(|| {
-        let runs = tries.finish();
+        tries.finish();
+        let runs = passed.into_inner();
+        let needed = if seed.is_some() { tests.len() as u64 } else { 1 };
         useless.into_inner().expect(UNPOISONED).into_iter().next().unwrap_or(match seed {
+            _ if runs < needed => "the time has ended before the test: raise --seconds".to_owned(),
             Some(seed) => {
                 format!("seed {seed:#x} passes: leave out --seed to search for a failure")
             }
@@ -185,7 +195,7 @@ fn try_change<'a>(
     match tries.run_short(&recipe, 2 * best.time + SPARE, calls) {
         Tried::Failed(found) => return Some(*found),
         Tried::Useless(_) => others.lock().expect(UNPOISONED).retain(|&t| Some(t) != other),
-        Tried::Passed => {}
+        Tried::Passed | Tried::Stopped => {}
     }
     None
 }
@@ -193,7 +203,7 @@ fn try_change<'a>(
 /// Narrows the deciding moment down by bisection.
 pub(super) fn decision(tries: &Tries, best: &Found<'_>, deadline: Instant) -> Decision {
     tries.progress.set_message("looking for the deciding moment");
-    let mut decision = Decision { open: Duration::ZERO, certain: best.time };
+    let mut decision = Decision::unknown(best);
     // Many failures need no luck at all, so ask about the beginning first.
     let mut at = Duration::ZERO;
     while decision.certain - decision.open > RESOLUTION {
@@ -252,6 +262,6 @@ fn fails_after_fork(tries: &Tries, best: &Found<'_>, at: Duration) -> Option<boo
     match tries.run(&best.recipe.forked(at), 2 * best.time + Duration::from_secs(1)) {
         Tried::Failed(found) => Some(found.is_like(best)),
         Tried::Passed => Some(false),
-        Tried::Useless(_) => None,
+        Tried::Useless(_) | Tried::Stopped => None,
     }
 }

@@ -2,14 +2,16 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Instant;
 
 use ::story::Length;
 use anyhow::{Context, Result};
-use record::bundle::{FACTS, Facts, PAGE, STEPS, STORY};
+use record::bundle::{FACTS, Facts, LATEST, PAGE, STEPS, STORY};
 use record::story::{Risk, Story};
+use tempfile::TempDir;
 
 use super::search::{Decision, RESOLUTION};
-use super::tries::Found;
+use super::tries::{Extent, Found, Tries};
 use crate::files::{self, cannot};
 use crate::wording::counted;
 
@@ -20,39 +22,65 @@ const MESSAGE: usize = 12;
 pub(super) struct Told<'a> {
     pub(super) run: Found<'a>,
     pub(super) bundle: PathBuf,
+    /// Removes a bundle that is not kept.
+    draft: TempDir,
     facts: Facts,
     story: Story,
-    /// Whether the failure comes with any random numbers.
-    needs_no_luck: bool,
+    pub(super) decision: Decision,
 }
 
 impl<'a> Told<'a> {
-    /// Reads the bundle of a run from a folder of bundles.
-    pub(super) fn read(run: Found<'a>, folder: &Path) -> Result<Self> {
-        let bundle = run.recipe.bundle_in(folder);
+    /// Repeats a run for its bundle, which stays in a hidden folder of `output` until it is
+    /// [kept](Self::keep). Returns `None` if the bundle is not ready at `end`.
+    pub(super) fn record(
+        run: Found<'a>,
+        output: &Path,
+        extent: Extent,
+        end: Instant,
+    ) -> Result<Option<Self>> {
+        let draft = fs::create_dir_all(output).and_then(|()| TempDir::new_in(output));
+        let draft = draft.with_context(|| cannot("write", output))?;
+        // Ctrl-C has ended only the search, so this needs tries of its own.
+        let again = Tries::new(end)?.record(&run, draft.path(), extent)?;
+        again.map(|run| Self::read(run, draft)).transpose()
+    }
+
+    fn read(run: Found<'a>, draft: TempDir) -> Result<Self> {
+        let bundle = run.recipe.bundle_in(draft.path());
         let path = bundle.join(FACTS);
         let facts = fs::read(&path).and_then(|text| Facts::parse(&text));
         let facts = facts.with_context(|| cannot("read", &path))?;
         // A run without servers has no story.
         let story = fs::read(bundle.join(STORY)).ok();
         let story = story.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
-        Ok(Told { run, bundle, facts, story, needs_no_luck: false })
+        let decision = Decision::unknown(&run);
+        Ok(Told { run, bundle, draft, facts, story, decision })
     }
 
-    /// Removes the bundle.
-    pub(super) fn discard(&self) -> Result<()> {
-        fs::remove_dir_all(&self.bundle).with_context(|| cannot("remove", &self.bundle))
+    /// Moves the bundle into a folder of bundles, where it replaces an older one of its name.
+    pub(super) fn keep(&mut self, output: &Path) -> Result<()> {
+        let kept = self.run.recipe.bundle_in(output);
+        let _ = fs::remove_dir_all(&kept);
+        fs::rename(&self.bundle, &kept).with_context(|| cannot("write", &kept))?;
+        self.bundle = kept;
+        // The tester's link moves too, unless something else has its name.
+        let [new, old] = [self.draft.path(), output].map(|folder| folder.join(LATEST));
+        let kind = |path| fs::symlink_metadata(path).map(|it| it.file_type()).ok();
+        if kind(&new).is_some_and(|new| kind(&old).is_none_or(|old| old == new)) {
+            fs::rename(&new, &old).with_context(|| cannot("write", &old))?;
+        }
+        Ok(())
     }
 
     /// Adds what the search has found out to the bundle, and makes its page again. The deciding
     /// moment counts only if a step of the story lies in it.
-    pub(super) fn add(&mut self, decision: &Decision, risks: Vec<Risk>) -> Result<()> {
+    pub(super) fn add(&mut self, decision: Decision, risks: Vec<Risk>) -> Result<()> {
         let has_step = |&(from, to): &(u64, u64)| {
             self.story.steps.iter().any(|step| (from..=to).contains(&step.t))
         };
         self.story.deciding = decision.narrow(self.run.time).filter(has_step);
         self.story.risks = risks;
-        self.needs_no_luck = decision.certain <= RESOLUTION;
+        self.decision = decision;
         files::write(Some(&self.bundle.join(STORY)), || self.story.file())?;
         let mut page = Vec::new();
         timeline::Page::read(&self.bundle)?.write(&mut page)?;
@@ -78,7 +106,7 @@ impl<'a> Told<'a> {
         if let Some((from, to)) = self.story.deciding {
             let [from, to] = [from, to].map(|nanos| nanos as f64 / 1e9);
             lines.push(format!("\nThe deciding moment (>) is between {from:.4} and {to:.4} s."));
-        } else if self.needs_no_luck {
+        } else if self.decision.certain <= RESOLUTION && self.decision.certain < self.run.time {
             lines
                 .push("\nThis failure needs no luck: other random numbers do not avoid it.".into());
         }

@@ -74,6 +74,8 @@ pub(super) enum Tried<'a> {
     Failed(Box<Found<'a>>),
     /// The run has passed, or has reached its stop.
     Passed,
+    /// Ctrl-C or the end of the time has stopped the try.
+    Stopped,
     /// The test is no simulation, or its process has hung or aborted. The text says which.
     Useless(String),
 }
@@ -86,16 +88,19 @@ pub(super) struct Tries {
 }
 
 impl Tries {
-    pub(super) fn new() -> Result<Self> {
-        let runner = Runner::new(Clock::Virtual, Some(PATIENCE), Stop::on_signals()?)
+    /// Prepares tries that are stopped at `end`.
+    pub(super) fn new(end: Instant) -> Result<Self> {
+        let mut runner = Runner::new(Clock::Virtual, Some(PATIENCE), Stop::on_signals()?)
             .context("cannot prepare the runs")?;
+        runner.end = Some(end);
         let style = ProgressStyle::with_template("{elapsed} {pos} tries, {msg}");
         let progress = ProgressBar::no_length().with_style(style.expect("the template is valid"));
         Ok(Tries { runner, count: 0.into(), progress })
     }
 
-    /// From now on, ends a try that takes far longer than this run.
-    pub(super) fn expect(&mut self, usual: &Found<'_>) {
+    /// From now on, ends a try that takes far longer than this run, and stops all tries at `end`.
+    pub(super) fn expect(&mut self, usual: &Found<'_>, end: Instant) {
+        self.runner.end = Some(end);
         self.runner.timeout = Some(Duration::from_secs(2) + 4 * usual.wall);
     }
 
@@ -140,20 +145,20 @@ impl Tries {
         self.start(recipe, &[format!("sweep,stop:{}", NEVER.as_micros())], None)
     }
 
-    /// Repeats a failed run, and writes its bundle into a folder.
+    /// Repeats a failed run, and writes its bundle into a folder. Returns `None` if it is stopped.
     pub(super) fn record<'a>(
         &self,
         found: &Found<'a>,
         folder: &Path,
         extent: Extent,
-    ) -> Result<Found<'a>> {
+    ) -> Result<Option<Found<'a>>> {
         let folder = std::path::absolute(folder)?;
-        // An older bundle of this name must not be taken for the new one, which replaces it anyway.
-        let _ = std::fs::remove_dir_all(found.recipe.bundle_in(&folder));
         // Without any edit, a sweep would begin again.
         let edit = if extent == Extent::Story { "story" } else { "states:0" };
         match self.start(&found.recipe, &[edit.to_owned()], Some(&folder)) {
-            Tried::Failed(again) if again.hash == found.hash => Ok(*again),
+            // The process may have reported its run, but not finished the bundle.
+            _ if self.runner.end.is_some_and(|end| !self.has_time(end)) => Ok(None),
+            Tried::Failed(again) if again.hash == found.hash => Ok(Some(*again)),
             Tried::Useless(why) => bail!(why),
             _ => bail!(
                 "seed {:#x} gives another run each time, so no search is possible: run the test \
@@ -181,7 +186,7 @@ impl Tries {
         let output = logs::end_of(&outcome.output, 1000).unwrap_or_default();
         outcome.discard();
         let Some(run) = outcome.runs.into_iter().next() else {
-            return Tried::Useless("interrupted".to_owned());
+            return Tried::Stopped;
         };
         let Run { measured, failure, .. } = run;
         match (measured.filter(|measured| measured.is_simulation()), failure) {

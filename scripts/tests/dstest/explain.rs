@@ -3,16 +3,37 @@
 use crate::compare::assert_has_fields;
 use crate::support::{ChildOutput, Sandbox};
 
-#[test]
-fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
+fn rare_lab() -> Sandbox {
     let sandbox = Sandbox::new();
     std::fs::create_dir(sandbox.path("tests")).unwrap();
     std::fs::write(sandbox.path("tests/rare.rs"), include_str!("lab/rare.rs")).unwrap();
     std::fs::write(sandbox.path("Cargo.toml"), "package.name = 'rare'\n[workspace]\n").unwrap();
-    let explain = |arguments: &str| {
-        let mut command = sandbox.plain(&format!("explain --seed 1 --seconds 5 {arguments}"));
-        ChildOutput::new(command.env_remove("CARGO_TARGET_DIR").output().unwrap())
-    };
+    sandbox
+}
+
+fn run(sandbox: &Sandbox, arguments: &str) -> ChildOutput {
+    let mut command = sandbox.plain(&format!("explain {arguments}"));
+    ChildOutput::new(command.env_remove("CARGO_TARGET_DIR").output().unwrap())
+}
+
+#[test]
+fn the_end_of_the_time_stops_every_run() {
+    let sandbox = rare_lab();
+    for (seed, what) in [(2, "the test"), (1, "the story of seed 0x1 (500 RPCs")] {
+        let stopped = run(&sandbox, &format!("endless --seconds 2 --seed {seed}"));
+        let error = format!("error: the time has ended before {what}");
+        assert!(stopped.stderr.contains(&error), "{stopped:?}");
+    }
+    run(&sandbox, "one_bundle --seconds 3 --seed 1 --output kept").assert(0, &["S1 crashes"]);
+    assert!(sandbox.path("kept/one_bundle-0x1/story.json").exists());
+    assert_eq!(sandbox.read("kept/latest"), "one_bundle");
+    assert_eq!(std::fs::read_dir(sandbox.path("kept")).unwrap().count(), 2, "no draft is left");
+}
+
+#[test]
+fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
+    let sandbox = rare_lab();
+    let explain = |arguments: &str| run(&sandbox, &format!("--seed 1 --seconds 5 {arguments}"));
     let refused = explain("differs");
     assert!(refused.stderr.contains("error: seed 0x1 gives another run each time"), "{refused:?}");
     let shrunk = explain("shrinks --json out.json");
@@ -42,8 +63,7 @@ fn the_name_of_a_test_in_two_packages_is_refused() {
         write("Cargo.toml", format!("package.name = '{package}'\n")).unwrap();
         write("tests/walk.rs", "#[test]\nfn walk_X() {}\n".to_owned()).unwrap();
     }
-    let mut command = sandbox.plain("explain walk_X");
-    let refused = ChildOutput::new(command.env_remove("CARGO_TARGET_DIR").output().unwrap());
+    let refused = run(&sandbox, "walk_X");
     for part in ["several labs have a test walk_X", "choose from one:walk_X, two:walk_X\n"] {
         assert!(refused.stderr.contains(part), "{refused:?}");
     }

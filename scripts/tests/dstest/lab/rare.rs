@@ -22,6 +22,7 @@ fn fail_with(kind: &str, test: &str, rpcs: u64, hash: u32) {
         std::fs::create_dir_all(&folder).unwrap();
         std::fs::write(folder.join("bundle.json"), facts).unwrap();
         std::fs::write(folder.join("story.json"), story).unwrap();
+        std::fs::write(folder.with_file_name("latest"), test).unwrap();
     }
     panic!();
 }
@@ -67,4 +68,22 @@ fn goes_on() {
 #[test]
 fn differs() {
     fail("differs", 500, std::process::id());
+}
+
+/// Never ends: with the seed 1 only when it writes a bundle.
+#[test]
+fn endless() {
+    if var("LAB_SEED").unwrap() != "0x1" || var("LAB_BUNDLE").is_ok() {
+        std::thread::sleep(std::time::Duration::from_secs(1000));
+    }
+    fail("endless", 500, 1);
+}
+
+/// Writes the first bundle, but never the second.
+#[test]
+fn one_bundle() {
+    if var("LAB_BUNDLE").is_ok() && std::fs::File::create_new("recorded").is_err() {
+        std::thread::sleep(std::time::Duration::from_secs(1000));
+    }
+    fail("one_bundle", 500, 1);
 }
