@@ -4,7 +4,7 @@
 //! A run has thousands of descriptions that are nearly equal, so this file looks only into the
 //! parts that differ, instead of parsing each one with [`record::debug`].
 
-use std::collections::BTreeMap;
+use crate::ordered;
 
 use record::debug::string_at;
 
@@ -191,7 +191,7 @@ impl Changes {
         match (parse(old), parse(new)) {
             _ if depth > DEPTH => self.whole(path, old, new),
             (Value::Struct(a, olds), Value::Struct(b, news)) if a == b => {
-                let olds = BTreeMap::from_iter(olds);
+                let olds = ordered::map(olds);
                 for (name, new) in news {
                     inner(&child(path, name), [olds.get(name).unwrap_or(&"none"), new]);
                 }
@@ -228,7 +228,7 @@ impl Changes {
     }
 
     fn maps(&mut self, path: &str, old: Vec<(&str, &str)>, new: Vec<(&str, &str)>, depth: usize) {
-        let mut old = BTreeMap::from_iter(old);
+        let mut old = ordered::map(old);
         for (key, new) in new {
             match old.remove(key) {
                 Some(old) if old == new => {}

@@ -17,10 +17,12 @@
 //! | `text` | prints steps and stories |
 //! | `description` | the fields of a server's description, and their changes |
 //! | `words` | makes messages and states short and readable |
+//! | `ordered` | sets and maps that compile quickly |
 
 mod causes;
 mod choice;
 mod description;
+mod ordered;
 mod run;
 mod steps;
 mod text;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Index;
 
+use crate::ordered;
 use crate::steps::{Kind, Party, Step, Steps};
 use crate::words;
 
@@ -93,7 +94,7 @@ impl Step {
         };
         let fields = self.changes.iter().map(|(_, it, _)| (without_values(&it.path), it.is_loss()));
         let reply = self.reply.as_deref().map(without_values);
-        hash((self.kind, &self.sort, reply, BTreeSet::from_iter(fields), self.is_stale()))
+        hash((self.kind, &self.sort, reply, ordered::set(fields), self.is_stale()))
     }
 }
 
@@ -129,7 +130,7 @@ impl Run {
     fn find_repetitions(&mut self) {
         let mut latest = BTreeMap::new();
         let changing = self.steps.all.iter().filter(|step| !step.changes.is_empty());
-        let with_effect = BTreeSet::from_iter(changing.flat_map(|step| &step.causes));
+        let with_effect = ordered::set(changing.flat_map(|step| &step.causes));
         let steps = self.steps.all.iter().enumerate().filter(|(_, step)| !step.is_void);
         for (number, (place, step)) in (1..).zip(steps) {
             self.facts[place].number = number;

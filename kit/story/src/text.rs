@@ -1,11 +1,10 @@
 //! Prints steps and stories.
 
-use std::collections::BTreeSet;
-
 use printing::{escaped, without_middle};
 use record::story::{Passage, Story};
 
 use crate::description::{self, Change};
+use crate::ordered;
 use crate::run::{LATE, Run};
 use crate::steps::{Kind, Party, Step};
 use crate::witnesses::Witnesses;
@@ -224,7 +223,7 @@ pub fn lines(story: &Story, length: Length) -> Vec<String> {
     }
     let left_out = story.left_out + story.steps.len() - shown.len();
     let mut lines = vec![format!("the steps that lead there ({left_out} others are left out):")];
-    let servers = BTreeSet::from_iter(shown.iter().flat_map(|passage| &passage.servers));
+    let servers = ordered::set(shown.iter().flat_map(|passage| &passage.servers));
     let names = story.names.iter().filter(|(id, _)| servers.contains(id));
     let names = Vec::from_iter(names.map(|(id, name)| format!("S{id} is {}", escaped(name))));
     if !names.is_empty() {

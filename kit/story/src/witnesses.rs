@@ -1,11 +1,10 @@
 //! The steps with which a story begins: those that the witnesses of the finding point to.
 
-use std::collections::BTreeSet;
-
 use record::{FailureKind, Finding};
 
 use crate::causes::latest_fault;
 use crate::choice::Lead;
+use crate::ordered;
 use crate::run::{Run, hash};
 use crate::steps::{Kind, Party};
 use crate::{values, words};
@@ -76,12 +75,12 @@ impl Witnesses {
         let texts = [&finding.expected, &finding.found].into_iter().flatten().filter(|_| !is_count);
         let texts = Vec::from_iter(texts.map(|text| words::plain(text)));
         let [expected, found] = [texts.first(), texts.get(1)]
-            .map(|text| BTreeSet::from_iter(text.into_iter().flat_map(|text| words::tokens(text))));
+            .map(|text| ordered::set(text.into_iter().flat_map(|text| words::tokens(text))));
         let numbers = [finding.index, finding.term, finding.shard].into_iter().flatten();
         self.values.extend(expected.symmetric_difference(&found).take(4).map(|it| it.to_string()));
         self.values.extend(finding.key.clone());
         let all = self.values.iter().cloned().chain(numbers.map(|number| number.to_string()));
-        let tokens = BTreeSet::from_iter(all.map(|value| hash(value.as_str())));
+        let tokens = ordered::set(all.map(|value| hash(value.as_str())));
         for (age, &place) in (0..).zip(run.distinct.iter().rev()) {
             let share = run.share(&tokens, place).sqrt();
             let nearness = if is_at(run, place, finding) { 1.0 } else { 0.85 };
@@ -98,8 +97,8 @@ impl Witnesses {
         let threads = run.steps.failed().into_iter().chain(blocked.copied()).take(4);
         for place in threads.filter_map(|thread| run.steps.latest_of(thread)) {
             let place = run.told_as(place);
-            let is_panic = finding.kind == FailureKind::Panic;
-            self.leads.push((place, if is_panic { CERTAIN } else { 0.9 }));
+            let is_cause = finding.kind == FailureKind::Panic || finding.client.is_some();
+            self.leads.push((place, if is_cause { CERTAIN } else { 0.9 }));
         }
         let panicked = run.distinct.iter().filter(|&&place| run[place].has_panicked);
         self.leads.extend(panicked.map(|&place| (place, CERTAIN)));
@@ -117,6 +116,10 @@ impl Witnesses {
 
             let latest = (0..4).zip(last_steps(run, &party));
             self.leads.extend(latest.map(|(age, place)| (place, 0.75 * 0.9_f64.powi(age))));
+            // A restart may lose what `describe` does not show.
+            let restart = last_steps(run, &party).find(|&place| run[place].kind == Kind::Restart);
+            let is_named = finding.servers.contains(&id);
+            self.leads.extend(restart.filter(|_| is_named).map(|place| (place, 0.95)));
             self.leads.extend(latest_change(run, id).map(|place| (place, 0.8)));
             self.leads.extend(latest_fault(run, &party, run.steps.end).map(|place| (place, 0.7)));
         }
