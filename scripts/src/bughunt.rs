@@ -25,6 +25,7 @@
 //! | `verify` | the patches that are not bugs |
 //! | `table` | the table, for a terminal and in Markdown |
 //! | `check`, `refresh` | `--check` and `--refresh`, which maintain the patches |
+//! | `rules` | which rules of the handbook have a bug |
 //! | `stories` | `--explain`, which measures `lab explain` |
 //! | `play` | `--play` and `--reveal` |
 
@@ -34,6 +35,7 @@ mod options;
 mod play;
 mod queue;
 mod refresh;
+mod rules;
 mod stories;
 mod table;
 mod tree;
@@ -108,6 +110,9 @@ fn run(options: &Options) -> Result<ExitCode> {
         stories::run(&root, options, catalogue::bugs(&chosen), count, stop)?;
     } else if options.check {
         check::compile(&root, options, &chosen, &stop)?;
+        if options.bugs.is_empty() {
+            stdout::print(rules::summary(&root, &all)?)?;
+        }
     } else if options.copy {
         copy(&root, options, &chosen)?;
     } else {

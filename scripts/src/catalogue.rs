@@ -11,7 +11,7 @@ use handout::course::FOLDERS_OF_YEARS;
 
 use crate::files::cannot;
 use crate::runner::workspace::PLAIN;
-pub(crate) use header::{Bug, Expect, Filter, Kind, Split};
+pub(crate) use header::{Bug, Expect, Filter, Kind, Label, Split};
 
 /// The folder of the catalogue in the workspace.
 pub(crate) const FOLDER: &str = "course/bugs";
@@ -116,7 +116,7 @@ pub(crate) fn bugs(patches: &[Patch]) -> Vec<Bug> {
 }
 
 /// Returns what a folder contains, sorted by name.
-fn entries(folder: &Path) -> Result<Vec<PathBuf>> {
+pub(crate) fn entries(folder: &Path) -> Result<Vec<PathBuf>> {
     let entries = std::fs::read_dir(folder).and_then(Iterator::collect::<Result<Vec<_>, _>>);
     let entries = entries.with_context(|| cannot("read", folder))?;
     let mut paths: Vec<PathBuf> = entries.iter().map(std::fs::DirEntry::path).collect();

@@ -11,11 +11,13 @@
 //! | [`trace`] | the events of a run, and the calls that they describe |
 //! | [`story`] | the steps that have led to a failure |
 //! | [`debug`] | the tree of a `Debug` text, such as the description of a server |
+//! | [`chapter`] | the numbered rules that a finding names |
 //! | [`name`] | the parts of a test's name |
 //! | [`earlier`] | the findings of earlier releases, which have kept only messages |
 
 pub mod batch;
 pub mod bundle;
+pub mod chapter;
 pub mod debug;
 pub mod earlier;
 mod finding;

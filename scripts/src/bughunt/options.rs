@@ -14,13 +14,13 @@ use crate::shared_options::parse_seed;
 #[command(name = "bughunt", version, after_help = AFTER)]
 pub(crate) struct Options {
     /// Bugs to plant: packages (raft) or names (raft/half-elects, half-elects). Also other
-    /// patches: variations, splits, statics, or their names [default: all bugs].
+    /// patches: variations, splits, rules, statics, or their names [default: all bugs].
     #[arg(value_name = "BUGS")]
     pub(crate) bugs: Vec<String>,
 
     /// Maximum number of seeds per test [default: 300 for the course's tests, 50 for the
-    /// torture tests; 3 for a variation or a harmless split, 1 for any other split, 30 for a
-    /// static].
+    /// torture tests; 3 for a variation, a rule or a harmless split, 1 for any other split,
+    /// 30 for a static].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) seeds: Option<u64>,
 
@@ -28,7 +28,7 @@ pub(crate) struct Options {
     #[arg(long, value_name = "SEED", default_value = "1", value_parser = parse_seed)]
     pub(crate) first_seed: u64,
 
-    /// Try only this split. You can repeat the option.
+    /// Try only this split, or the bug for this rule (paxos:3). You can repeat the option.
     #[arg(long, value_name = "NAME")]
     pub(crate) split: Vec<String>,
 
@@ -58,7 +58,7 @@ pub(crate) struct Options {
     #[arg(long, group = "mode")]
     pub(crate) refresh: bool,
 
-    /// Check only that every patch applies.
+    /// Check only that every patch applies, and list the rules of the handbook that lack a bug.
     #[arg(long, group = "mode")]
     pub(crate) check: bool,
 

@@ -12,7 +12,7 @@ use anyhow::{Context, Result, bail};
 use super::options::Options;
 use super::tree::Tree;
 use super::unless_interrupted;
-use crate::catalogue::{Expect, Filter, Patch, Split};
+use crate::catalogue::{Expect, Filter, Label, Patch, Split};
 use crate::files::cannot;
 use crate::runner::stop::Stop;
 use crate::runner::workspace::{PLAIN, Test, Workspace};
@@ -31,6 +31,9 @@ const RUNS_WITH_PROCESSES: u64 = 30;
 
 /// The default number of seeds with which a split that breaks a promise must fail.
 const SEEDS_FOR_SPLIT: u64 = 1;
+
+/// The default number of seeds with which the bug for a rule must fail.
+const SEEDS_FOR_RULE: u64 = 3;
 
 /// The number of bytes at the end of a test's output that contain its failure report.
 const REPORT_BYTES: u64 = 8 << 20;
@@ -109,7 +112,7 @@ impl Verifier<'_> {
     }
 
     fn passes(&self, tests: &[Test], seeds: Seeds) -> Result<bool> {
-        let failures = self.failures(&self.simulation, tests, seeds)?;
+        let failures = self.failures(&self.simulation, tests, seeds, usize::MAX)?;
         for Failed { test, seed, output } in &failures {
             printing::to_stderr(output);
             stdout::print(format!("FAILED {} {}, seed {seed}\n", test.package, test.path))?;
@@ -141,21 +144,31 @@ impl Verifier<'_> {
     fn as_labelled(&self, tests: &[Test], splits: &[Split]) -> Result<bool> {
         let chosen = &self.options.split;
         let active = tests[0].folder.join(ACTIVE_SPLIT);
+        let activate = |name| fs::write(&active, name).with_context(|| cannot("write", &active));
         let mut is_expected = true;
+        // Without harmless splits, nothing else shows that the rest of the patch is correct.
+        if splits.iter().all(|split| split.label != Label::Harmless) {
+            activate("none")?;
+            is_expected = self.passes(tests, Seeds { start: self.options.first_seed, count: 1 })?;
+        }
         stdout::print("| split | label | result |\n|---|---|---|\n")?;
         for split in splits.iter().filter(|it| chosen.is_empty() || chosen.contains(&it.name)) {
-            fs::write(&active, &split.name).with_context(|| cannot("write", &active))?;
-            let seeds = self.seeds(if split.is_harmless { SEEDS_TO_PASS } else { SEEDS_FOR_SPLIT });
-            let failed = self.first(&self.simulation, tests, seeds)?;
+            activate(&split.name)?;
+            let (label, seeds) = match split.label {
+                Label::Harmless => ("harmless", SEEDS_TO_PASS),
+                Label::Breaks => ("breaks", SEEDS_FOR_SPLIT),
+                Label::BreaksRule => ("breaks", SEEDS_FOR_RULE),
+            };
+            let failed = self.first(&self.simulation, tests, self.seeds(seeds))?;
+            let is_harmless = split.label == Label::Harmless;
             is_expected &= match failed {
-                Some(_) => !split.is_harmless,
-                None => split.is_harmless || split.is_missed,
+                Some(_) => !is_harmless,
+                None => is_harmless || split.is_missed,
             };
             let result = match failed {
                 Some(Failed { test, seed, .. }) => format!("{}, seed {seed}", test.name()),
                 None => "not caught".to_owned(),
             };
-            let label = if split.is_harmless { "harmless" } else { "breaks" };
             stdout::print(format!("| {} | {label} | {result} |\n", split.name))?;
         }
         Ok(is_expected)
@@ -191,25 +204,29 @@ impl Verifier<'_> {
     ) -> Result<Option<Failed<'t>>> {
         for offset in 0..seeds.count {
             let one = Seeds { start: seeds.at(offset), count: 1 };
-            if let Some(failed) = self.failures(runner, tests, one)?.into_iter().next() {
+            if let Some(failed) = self.failures(runner, tests, one, 1)?.into_iter().next() {
                 return Ok(Some(failed));
             }
         }
         Ok(None)
     }
 
-    /// Runs the tests side by side, and returns the first failure of each.
+    /// Runs the tests side by side, and returns the first failure of each. No test begins after a
+    /// worker has found `enough` failures.
     fn failures<'t>(
         &self,
         runner: &Runner,
         tests: &'t [Test],
         seeds: Seeds,
+        enough: usize,
     ) -> Result<Vec<Failed<'t>>> {
         let queue = Mutex::new(tests.iter());
         let next = || queue.lock().expect("no worker panics here").next();
         let work = || -> Result<Vec<Failed<'t>>> {
             let results = std::iter::from_fn(next).map(|test| failure(runner, test, seeds));
-            results.filter_map(Result::transpose).collect()
+            let failures = results.filter_map(Result::transpose).take(enough).collect();
+            *queue.lock().expect("no worker panics here") = [].iter();
+            failures
         };
         let mut failures = Vec::new();
         thread::scope(|scope| {

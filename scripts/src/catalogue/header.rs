@@ -33,14 +33,24 @@ pub(crate) struct Filter {
     pub(crate) text: String,
 }
 
-/// A place at which a server releases its lock and takes it again.
+/// A change that a patch switches on at run time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Split {
     pub(crate) name: String,
-    /// Whether it breaks no promise, so that no test may fail.
-    pub(crate) is_harmless: bool,
+    pub(crate) label: Label,
     /// Whether the tests are known to miss it.
     pub(crate) is_missed: bool,
+}
+
+/// What a split does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Label {
+    /// A server releases its lock and takes it again. This breaks no promise, so no test may fail.
+    Harmless,
+    /// The same at a place where it breaks a promise.
+    Breaks,
+    /// It breaks the rule that is its name, such as `paxos:3`.
+    BreaksRule,
 }
 
 /// A planted bug.
@@ -160,22 +170,29 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// Returns the splits of a diff, which are lines such as `split!(state, breaks "vote-log");`.
+/// Returns the splits of a diff, which are lines such as `split!(state, breaks "vote-log");` and
+/// calls such as `breaks("paxos:3")`.
 fn splits(diff: &str, missed: &str) -> Result<Vec<Split>> {
     let missed: Vec<&str> = missed.split_whitespace().collect();
-    let added = diff.lines().filter_map(|line| line.strip_prefix('+'));
-    let mut splits = Vec::new();
-    for line in added.map(str::trim).filter(|line| line.starts_with("split!(")) {
-        let (is_harmless, name) = match line.split('"').collect::<Vec<_>>()[..] {
-            [start, name, _] if start.ends_with(", breaks ") => (false, name),
-            [start, name, _] if start.ends_with(", harmless ") => (true, name),
-            _ => bail!("`{line}` lacks a name or the label breaks or harmless"),
-        };
-        let is_missed = missed.contains(&name);
-        splits.push(Split { name: name.to_owned(), is_harmless, is_missed });
+    let mut splits: Vec<Split> = Vec::new();
+    let mut add = |name: &str, label| {
+        if splits.iter().all(|split| split.name != name) {
+            splits.push(Split { name: name.to_owned(), label, is_missed: missed.contains(&name) });
+        }
+    };
+    for line in diff.lines().filter_map(|line| line.strip_prefix('+')).map(str::trim) {
+        let rules = line.split("breaks(\"").skip(1).filter_map(|rest| rest.split('"').next());
+        rules.for_each(|rule| add(rule, Label::BreaksRule));
+        if line.starts_with("split!(") {
+            match line.split('"').collect::<Vec<_>>()[..] {
+                [start, name, _] if start.ends_with(", breaks ") => add(name, Label::Breaks),
+                [start, name, _] if start.ends_with(", harmless ") => add(name, Label::Harmless),
+                _ => bail!("`{line}` lacks a name or the label breaks or harmless"),
+            }
+        }
     }
     if splits.is_empty() {
-        bail!("the patch adds no line `split!(...)`");
+        bail!("the patch adds no line `split!(...)` and no call `breaks(...)`");
     }
     match missed.iter().find(|name| splits.iter().all(|split| split.name != **name)) {
         Some(name) => bail!("`Missed:` names {name}, which is not a split"),

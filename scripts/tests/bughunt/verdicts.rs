@@ -88,3 +88,27 @@ fn other_patches_are_checked_and_copied_but_not_counted_as_bugs() {
         assert_eq!(sandbox.run(2, arguments).stderr, format!("error: {message}\n"));
     }
 }
+
+#[test]
+fn the_check_lists_the_rules_without_a_bug_that_is_caught() {
+    let code = r#"let breaks = |rule| std::fs::read_to_string("SPLIT").unwrap() == rule;
+    breaks("vote:1") || breaks("vote:2") && breaks("vote:1")"#;
+    let sandbox = sandbox(&[
+        ("rules/vote", "as labelled", "Missed: vote:2\n", code),
+        ("wrong/always", "as labelled", "Missed: vote:2\n", &format!("{code} || true")),
+    ]);
+    let chapter = "1. Read.\n## The rules\n1. Vote once.\n2. Vote\n   3. soon.\n4. Count.\n";
+    sandbox.write("book/src/labs/vote.md", chapter);
+    let listed = "1 of 3 rules have a bug that `_X` catches\n  missed by `_X`: vote:2\n  \
+                  without a bug: vote:4\n";
+    let stdout = sandbox.run(0, "--check").stdout;
+    assert!(stdout.ends_with(listed), "{stdout}");
+
+    let stdout = sandbox.run(1, "rules wrong").stdout;
+    let rows = "| vote:1 | breaks | votes_X, seed 1 |\n| vote:2 | breaks | not caught |\n";
+    assert!(stdout.contains(rows) && stdout.ends_with("expected: wrong/always\n"), "{stdout}");
+
+    sandbox.write("book/src/labs/vote.md", "## The rules\n1. Vote once.\n");
+    let error = "error: rules/vote: no chapter has the rule vote:2\n";
+    assert_eq!(sandbox.run(2, "--check").stderr, error);
+}

@@ -4,9 +4,7 @@
 use std::path::Path;
 
 use record::Rule;
-
-/// The folder of the chapters, below the root of a workspace.
-const CHAPTERS: &str = "book/src/labs";
+use record::chapter::{self, FOLDER};
 
 /// Returns the rules of a list such as `raft-2a:1,4 raft-2b:3`.
 ///
@@ -53,18 +51,13 @@ pub(crate) fn text(rule: &Rule) -> Option<String> {
 
 /// Returns the path of a rule's chapter.
 pub(crate) fn page(rule: &Rule) -> String {
-    format!("{CHAPTERS}/{}.md", rule.chapter)
+    format!("{FOLDER}/{}.md", rule.chapter)
 }
 
 /// Returns an item of a chapter's list of rules, as one line of plain text.
-fn item(chapter: &str, number: u32) -> Option<String> {
-    let label = format!("{number}. ");
-    let section = chapter.lines().skip_while(|line| *line != "## The rules").skip(1);
-    let section = section.take_while(|line| !line.starts_with("## "));
-    let mut lines = section.skip_while(|line| !line.starts_with(&label));
-    let first = &lines.next()?[label.len()..];
-    let more = lines.take_while(|line| line.starts_with(' ')).map(str::trim);
-    Some(without_links(&Vec::from_iter([first].into_iter().chain(more)).join(" ")))
+fn item(markdown: &str, number: u32) -> Option<String> {
+    let (_, text) = chapter::rules(markdown).into_iter().find(|rule| rule.0 == number)?;
+    Some(without_links(&text))
 }
 
 /// Replaces each `[text](address)` with its text.

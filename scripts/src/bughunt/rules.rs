@@ -1,0 +1,58 @@
+//! Compares the numbered rules of the handbook with the bugs that are planted for them.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, Result, bail};
+use record::chapter;
+
+use crate::catalogue::{self, Expect, Label, Patch};
+use crate::files::cannot;
+
+/// Returns the lines that list the rules without a bug that the tests catch. A workspace without
+/// a handbook has none.
+pub(super) fn summary(root: &Path, patches: &[Patch]) -> Result<String> {
+    let rules = of_handbook(root)?;
+    let mut is_caught = BTreeMap::new();
+    for patch in patches {
+        let Expect::AsLabelled { splits, .. } = &patch.expect else { continue };
+        for bug in splits.iter().filter(|split| split.label == Label::BreaksRule) {
+            if !rules.contains(&bug.name) {
+                bail!("{}: no chapter has the rule {}", patch.name, printing::escaped(&bug.name));
+            }
+            is_caught.insert(&bug.name, !bug.is_missed);
+        }
+    }
+    let with = |verdict| {
+        let chosen = rules.iter().filter(|rule| is_caught.get(rule).copied() == verdict);
+        Vec::from_iter(chosen.map(String::as_str))
+    };
+    let mut text = String::new();
+    if !rules.is_empty() {
+        let caught = with(Some(true)).len();
+        text = format!("{caught} of {} rules have a bug that `_X` catches\n", rules.len());
+    }
+    for (verdict, heading) in [(Some(false), "missed by `_X`"), (None, "without a bug")] {
+        let listed = with(verdict);
+        if !listed.is_empty() {
+            text += &format!("  {heading}: {}\n", listed.join(" "));
+        }
+    }
+    Ok(text)
+}
+
+/// Returns the names of all rules, such as `paxos:3`.
+fn of_handbook(root: &Path) -> Result<Vec<String>> {
+    let folder = root.join(chapter::FOLDER);
+    let mut rules = Vec::new();
+    for path in if folder.exists() { catalogue::entries(&folder)? } else { Vec::new() } {
+        if path.extension().is_some_and(|extension| extension == "md") {
+            let text = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
+            let name = path.file_stem().unwrap_or_default().to_string_lossy();
+            rules
+                .extend(chapter::rules(&text).iter().map(|(number, _)| format!("{name}:{number}")));
+        }
+    }
+    Ok(rules)
+}
