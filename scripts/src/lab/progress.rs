@@ -1,14 +1,15 @@
 //! What a student has done so far, for `lab status` and `lab next`.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Error, Result};
-use record::FailureKind;
 use record::batch::Batch;
+use record::{FailureKind, name};
 
 use crate::past_runs::{self, Total};
 use crate::{cargo, go_times, root, stdout};
@@ -34,6 +35,8 @@ struct Part {
     chapter: PathBuf,
     /// Whether the workspace came with a solution of the lab.
     is_solved: bool,
+    /// When the student last changed its code.
+    changed: Option<SystemTime>,
     /// The results of its tests.
     tests: Vec<Total>,
     /// The course's points for each of these tests.
@@ -42,14 +45,23 @@ struct Part {
 
 /// Prints the state of each part.
 pub(super) fn status() -> Result<()> {
-    let parts = parts_here()?;
+    let root = root::find()?.folder;
+    let batches = past_runs::read(&root, &cargo::folders(&root)?);
+    stdout::print(table_of_states(&parts(&root, &batches)?, &batches))
+}
+
+fn table_of_states(parts: &[Part], batches: &[Batch]) -> String {
     let mut text =
         format!("{:<24} {:<13} {:<16} {:<6} RPCs\n", "part", "passed tests", "passed runs", "time");
-    for part in &parts {
-        let _ = writeln!(text, "{:<24} {}", part.name(), part.state());
+    for of_lab in parts.chunk_by(|one, next| one.lab == next.lab) {
+        let torture = (!of_lab[0].is_solved).then(|| of_lab[0].torture(batches));
+        for part in of_lab.iter().chain(&torture) {
+            let _ = writeln!(text, "{:<24} {}", part.name(), part.state());
+        }
     }
     text.push_str("\ntime and RPCs: x 2.0 is twice as much as a solution in Go needs\n");
-    stdout::print(text + &next_step(&parts))
+    text.push_str("_X: our harder tests, as far as you have run them\n");
+    text + &next_step(parts)
 }
 
 /// Prints what the student should do next.
@@ -127,6 +139,7 @@ fn parts(root: &Path, batches: &[Batch]) -> Result<Vec<Part>> {
             tests: with_credit().map(total).collect(),
             points: with_credit().map(|test| part.points(test)).collect(),
             package,
+            changed,
             word: part.filter().to_owned(),
         });
     }
@@ -150,6 +163,24 @@ fn last_change(folder: &Path) -> Option<SystemTime> {
 impl Part {
     fn name(&self) -> String {
         format!("{} {}", self.package, self.word)
+    }
+
+    /// Returns the torture tests of this part's lab that the student has run, as another part.
+    fn torture(&self, batches: &[Batch]) -> Part {
+        let of_lab = batches.iter().filter(|batch| batch.package == self.package);
+        let mut by_test: BTreeMap<&str, Vec<&Batch>> = BTreeMap::new();
+        for batch in of_lab.filter(|batch| name::tag(&batch.test) == Some(name::TORTURE)) {
+            by_test.entry(name::leaf(&batch.test)).or_default().push(batch);
+        }
+        let total = |(test, own): (&str, _)| Total::of(test.to_owned(), own, self.changed);
+        Part {
+            package: self.package.clone(),
+            word: format!("_{}", name::TORTURE),
+            chapter: self.chapter.clone(),
+            tests: by_test.into_iter().map(total).collect(),
+            points: Vec::new(),
+            ..*self
+        }
     }
 
     fn ran(&self) -> impl Iterator<Item = &Total> {
@@ -302,6 +333,12 @@ mod tests {
         assert!(
             table.contains("|raft3A|12|12|\n|raft3B|0|20|\n") && table.ends_with("|all|12|200|\n")
         );
+        let mut harder = batches.clone();
+        harder.extend([latest("raft", "walk_X", Some("lost")), latest("raft", "stalls_X", None)]);
+        let table = table_of_states(&parts(folder.path(), &harder).unwrap(), &harder);
+        let table = table.replace(' ', "");
+        assert!(table.contains("\nkvsrv_Xnotrunyet\nraft3A3of3"), "{table}");
+        assert!(table.contains("\nraft3Dnotrunyet\nraft_X1of21of2--\n"), "{table}");
         let after =
             |failure| next(&[&batches[..], &[latest("raft", "backup_3B", Some(failure))]].concat());
         let text = after("not yet implemented: 3B: append; read a");
