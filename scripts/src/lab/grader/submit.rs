@@ -1,4 +1,4 @@
-//! `lab submit`: builds a student's code as the grader will, and writes the archive to hand in.
+//! `lab submit`: checks that a student's code compiles for the grader, and writes the archive.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -44,14 +44,14 @@ pub(in crate::lab) fn run(name: &str) -> Result<()> {
         printing::error_line!("warning: {warning}");
     }
 
-    printing::error_line!("building as the grader does; the first time takes a minute or two");
+    printing::error_line!("checking that your code compiles for the grader");
     let items = as_handed_out(&root, &record, &handout)?;
     let bench = cargo::folders(&root)?.target_directory.join("submit");
     rules::write(&bench.join("labs"), &items, &code, &needed)?;
     let workspace =
         Workspace { target: Some(bench.join("target")), ..Workspace::at(&bench.join("labs")) };
     for lab in graded.iter().map(package) {
-        build(&workspace, &items, &lab)?;
+        check(&workspace, &items, &lab)?;
     }
 
     let mut files: Vec<Item> =
@@ -102,10 +102,10 @@ fn as_handed_out(root: &Path, record: &Record, handout: &Handout) -> Result<Vec<
     Ok(items)
 }
 
-fn build(workspace: &Workspace, items: &[Item], lab: &str) -> Result<()> {
+fn check(workspace: &Workspace, items: &[Item], lab: &str) -> Result<()> {
     let mut packages = workspace.labs()?;
     packages.retain(|package| package.package == lab);
-    let mut cargo = workspace.build_tests(&packages);
+    let mut cargo = workspace.check_tests(&packages);
     let done = cargo.args(["--quiet", "--color=never"]).stdin(Stdio::null()).output();
     let done = done.context("cannot start Cargo")?;
     if done.status.success() {
