@@ -4,7 +4,9 @@
 # of a build. The program works on this clone, whatever the current folder is. Cargo finds an
 # alias only from inside the clone, so this function reads it.
 launch() {
-    options=$(sed -n "s/^$1 *= *\"run --quiet \(.*\) --\".*/\1/p" "$root/.cargo/config.toml")
+    # The aliases of older workspaces have --quiet.
+    options=$(sed -n -e 's/ --quiet / /' -e "s/^$1 *= *\"run \(.*\) --\".*/\1/p" \
+        "$root/.cargo/config.toml")
     if [ -z "$options" ]; then
         echo "error: $root/.cargo/config.toml lacks the kit's alias $1: restore it" >&2
         exit 2

@@ -10,7 +10,7 @@ impl Raft {
     }
 }
 
-#[cfg(test)]
+#[cfg(all(test, feature = "fixtures"))]
 #[expect(deprecated)]
 mod tests {
     use std::sync::Arc;

@@ -169,7 +169,7 @@ mod calls;
 mod deprecated;
 mod election;
 mod events;
-#[cfg(test)]
+#[cfg(all(test, feature = "fixtures"))]
 mod fuzz;
 mod log;
 mod messages;

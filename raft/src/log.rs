@@ -189,7 +189,7 @@ pub(crate) fn indexes(first: u64, last: u64) -> String {
     if first == last { format!("#{first}") } else { format!("#{first}..#{last}") }
 }
 
-#[cfg(test)]
+#[cfg(all(test, feature = "fixtures"))]
 mod tests {
     use super::*;
 

@@ -166,7 +166,7 @@ fn saved_size(entries: &[Entry]) -> usize {
     entries.iter().map(|entry| 16 + entry.command.len()).sum()
 }
 
-#[cfg(test)]
+#[cfg(all(test, feature = "fixtures"))]
 mod tests {
     use super::*;
 

@@ -101,7 +101,7 @@ impl Progress {
     }
 }
 
-#[cfg(test)]
+#[cfg(all(test, feature = "fixtures"))]
 mod tests {
     use std::time::Duration;
 

@@ -84,7 +84,7 @@ fn run(command: Subcommands) -> Result<Ending> {
 fn hand_over(feature: &str, program: &str) -> Result<()> {
     let mut command = crate::cargo::command("run");
     command.arg("--manifest-path").arg(crate::root::find()?.folder.join("Cargo.toml"));
-    command.args(["--quiet", "-p", "scripts", "--no-default-features", "--features", feature]);
+    command.args(["-p", "scripts", "--no-default-features", "--features", feature]);
     command.args(["--bin", program, "--"]).args(std::env::args_os().skip(1));
     cluster::exec(&mut command)
 }

@@ -39,7 +39,7 @@ pub(crate) fn dependencies(manifest: &DocumentMut) -> impl Iterator<Item = (&str
     tables.filter(|(name, _)| name.ends_with("dependencies")).flat_map(|(_, it)| entries(Some(it)))
 }
 
-fn entries(table: Option<&Item>) -> impl Iterator<Item = (&str, &Item)> {
+pub(crate) fn entries(table: Option<&Item>) -> impl Iterator<Item = (&str, &Item)> {
     table.and_then(Item::as_table_like).into_iter().flat_map(|table| table.iter())
 }
 

@@ -43,6 +43,11 @@ pub(crate) fn lab(mut kit: DocumentMut, for_tests: &Table) -> String {
             *source = from_workspace();
         }
     }
+    // A dependency of the workspace cannot lose its default features, so this one has a path.
+    let tester = kit.get_mut("dev-dependencies").and_then(|all| all.get_mut("tester"));
+    if let Some(tester) = tester.filter(|source| source.get("path").is_some()) {
+        tester["path"] = value("../kit/tester");
+    }
     settings::add_log(&mut kit);
     kit.entry("dev-dependencies").or_insert(for_tests.clone().into());
     kit.to_string()

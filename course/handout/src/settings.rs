@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use toml_edit::{DocumentMut, Item as Setting, Table, value};
+use toml_edit::{DocumentMut, InlineTable, Item as Setting, Table, Value, value};
 
 use crate::item::Item;
 use crate::{checkout, facades, links, manifest};
@@ -18,37 +18,39 @@ const OF_KIT: [&str; 3] = ["bughunt", "handbook", "handout"];
 /// The lints that forbid `println!` and its like in the kit.
 const PRINTING_LINTS: [&str; 3] = ["dbg_macro", "print_stderr", "print_stdout"];
 
-/// The packages that take longer to optimise than to run. Those in `HOT` and porcupine must use
-/// none of them: a crate takes its instances of generic functions from its dependencies, even
-/// if these are not optimised. Cargo warns about a package that a workspace lacks.
-const NOT_OPTIMISED: &str = "anstream anstyle-parse anyhow arguments chrono clap_builder clap_lex \
-    cluster comfy-table console crossterm csv env_filter env_logger handout indexmap indicatif \
-    linux-raw-sys proc-macro2 procfs procfs-core pulldown-cmark quick-junit quick-xml record rustix \
-    scripts signal-hook strsim tar tempfile timeline toml toml_datetime toml_edit toml_parser toml_writer \
-    unicode-segmentation uuid winnow zip";
+/// The packages of the profile `dev` that a workspace lacks. Cargo would warn about them.
+const LACKING: [&str; 2] = ["plain-tests", "stores"];
 
 /// The packages that run at each step of a simulation. The checks of `debug-assertions` stay in
-/// the student's code, and the tester reads this setting.
+/// the student's code.
 const HOT: &str = "labrpc labrt labstd labstd-crossbeam-channel labstd-lazy-static \
     labstd-parking-lot labstd-rand";
 
-/// The other exceptions from the profile `dev`.
-const PACKAGES: [(&str, &str); 3] = [
-    ("*", "{ debug = false }"),
-    ("porcupine", "{ incremental = false, debug-assertions = false, debug = false }"),
-    ("tester", "{ incremental = false, opt-level = 0 }"),
-];
+/// Returns the exceptions from the profile `dev`, given those of the kit. In a workspace, only the
+/// student's packages are built incrementally.
+fn exceptions(of_kit: &Setting) -> Table {
+    let mut packages = Table::new();
+    let mut set = |package: &str, key: &str, to: Value| {
+        let settings = packages.entry(package).or_insert(value(InlineTable::new()));
+        settings["incremental"] = value(false);
+        settings[key] = value(to.decorated(" ", ""));
+    };
+    for (package, settings) in manifest::entries(Some(of_kit)) {
+        let is_lab = settings.get("incremental").is_some();
+        for (key, to) in manifest::entries(Some(settings)) {
+            if let Some(to) = to.as_value().filter(|_| !is_lab && !LACKING.contains(&package)) {
+                set(package, key, to.clone());
+            }
+        }
+    }
+    HOT.split(' ').for_each(|package| set(package, "debug-assertions", false.into()));
+    // A student waits for the first build, and runs only the tests of one part.
+    set("tester", "opt-level", 0.into());
+    packages
+}
 
 /// Gives the `Cargo.toml` of the kit the profile and the lints of a student's workspace.
 pub(crate) fn for_students(workspace: &mut DocumentMut) {
-    let mut packages = Table::new();
-    let plain = "{ incremental = false, opt-level = 0, debug = false }";
-    let not_optimised = NOT_OPTIMISED.split(' ').map(|package| (package, plain));
-    let unchecked = "{ incremental = false, debug-assertions = false }";
-    let hot = HOT.split(' ').map(|package| (package, unchecked));
-    for (package, settings) in PACKAGES.into_iter().chain(hot).chain(not_optimised) {
-        packages.insert(package, settings.parse().expect("the text is TOML"));
-    }
     // A student's solution must not reach a registry by mistake.
     if let Some(package) =
         workspace["workspace"].as_table_mut().and_then(|top| top.get_mut("package"))
@@ -59,7 +61,7 @@ pub(crate) fn for_students(workspace: &mut DocumentMut) {
         }
     }
     let profiles = &mut workspace["profile"];
-    profiles["dev"]["package"] = packages.into();
+    profiles["dev"]["package"] = exceptions(&profiles["dev"]["package"]).into();
     manifest::remove(&mut profiles["dev"], "incremental");
     manifest::remove(profiles, "quick");
     if let Some(lints) = workspace["workspace"].as_table_mut().and_then(|top| top.get_mut("lints"))

@@ -1,14 +1,12 @@
 //! The names of earlier releases. `docs/upgrading.md` explains why they stay.
 
-use std::ops::Deref;
 use std::sync::Arc;
 
 use labrt::time::{Duration, Instant};
 
-use crate::clients::{Calls, Harness};
 use crate::faults::Faults;
 use crate::run::shared::Shared;
-use crate::{CheckResult, Cluster, Context, CrashPoint, Machine, Node, Setup, TestNetwork};
+use crate::{CheckResult, Context, CrashPoint, Machine, Setup, TestNetwork};
 
 #[doc(hidden)]
 #[deprecated = "use `TestNetwork`"]
@@ -39,25 +37,6 @@ impl Context {
     #[track_caller]
     pub fn examine(&self, check: impl FnOnce() -> CheckResult + Send + 'static) {
         self.post_run_check(check);
-    }
-}
-
-impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
-    #[doc(hidden)]
-    #[deprecated = "use `partition_from_leader`"]
-    #[track_caller]
-    pub fn part_from_leader(&self) -> (Vec<usize>, Vec<usize>) {
-        self.partition_from_leader()
-    }
-}
-
-// `harness.crash(0)` is now `harness.cluster().crash(0)`.
-#[doc(hidden)]
-impl<N: Node, C: Send + Sync + 'static, R: Calls> Deref for Harness<N, C, R> {
-    type Target = Cluster<N>;
-
-    fn deref(&self) -> &Cluster<N> {
-        self.cluster()
     }
 }
 

@@ -76,13 +76,18 @@
 //! | [`faults`] | the faults of the torture tests, and the walk that injects them |
 //! | [`rules`] | the numbered rules of the labs, and their checks at each step |
 //! | `report` | what a run prints, and what it leaves behind |
-//! | `suites` | what similar labs share: [`clients`], [`kv`], [`versioned`], [`sharded`] |
+//! | `suites` | what similar labs share: `clients`, `kv`, `versioned`, `sharded`; the default feature `services` |
 //!
 //! # What is left out
 //!
 //! The tester does not depend on any lab. Raft's appliers and agreement checks
 //! are in Raft's tests. If a lab needs more than [`Node`] offers, its tests
 //! have their own harness around a [`Cluster`].
+
+#![cfg_attr(
+    not(feature = "services"),
+    allow(dead_code, unused_imports, reason = "`suites` uses them")
+)]
 
 mod cluster;
 mod deprecated;
@@ -91,6 +96,7 @@ mod platform;
 mod report;
 pub mod rules;
 mod run;
+#[cfg(feature = "services")]
 mod suites;
 
 pub use cluster::clerk::ClerkEnds;
@@ -121,4 +127,5 @@ pub use run::post_run::CheckResult;
 pub use run::random::{rand_value, randstring};
 pub use run::stopwatch::{Stopwatch, Taken};
 pub use run::waiting::{ms, wait_for, wait_for_ok};
+#[cfg(feature = "services")]
 pub use suites::{clients, kv, sharded, versioned};

@@ -8,6 +8,7 @@
 //! | [`sharded`] | groups of servers that hand shards over, for the sharded labs |
 
 pub mod clients;
+mod deprecated;
 pub mod kv;
 mod portable;
 pub mod sharded;

@@ -338,3 +338,12 @@ pub(crate) fn cycle_from<'a>(
         cycle.push(next);
     }
 }
+
+/// Orders threads by their numbers. Each `sort` or `collect` would be compiled anew.
+pub(crate) fn by_serial<'a>(
+    threads: impl Iterator<Item = &'a Thread>,
+) -> BTreeMap<u32, &'a Thread> {
+    let mut ordered = BTreeMap::new();
+    ordered.extend(threads.map(|thread| (thread.serial, thread)));
+    ordered
+}

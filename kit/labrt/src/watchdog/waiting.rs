@@ -65,7 +65,8 @@ fn describe_lock(waits: &[LockWait], threads: &[WaitingThread]) -> String {
 }
 
 fn describe_place(threads: &[&WaitingThread]) -> String {
-    let labels: BTreeSet<&str> = threads.iter().map(|thread| &*thread.activity.label).collect();
+    let mut labels = BTreeSet::new();
+    labels.extend(threads.iter().map(|thread| &*thread.activity.label));
     let more = (labels.len() > NAMES).then_some("...");
     let names = Vec::from_iter(labels.into_iter().take(NAMES).chain(more)).join(", ");
     match threads.len() {

@@ -95,7 +95,7 @@ impl ChildTest {
             std::any::type_name::<F>().contains("::{{closure}}"),
             "the body of a child test must be a closure made in its test"
         );
-        let path = TestName::of::<F>("").path;
+        let path = TestName::of(std::any::type_name::<F>(), "").path;
         let output = self.command(&path).output().expect("the system can start a process");
         let child = ChildOutput {
             stderr: String::from_utf8_lossy(&output.stderr).into_owned(),

@@ -93,15 +93,26 @@ fn run<F: Fn(&Context) + Send + Sync + 'static>(
     alone: bool,
     has_own_processes: bool,
 ) {
+    // Each test has its own copy of this function, so it only passes the body on.
+    let name = TestName::of(std::any::type_name::<F>(), title);
+    run_named(name, Arc::new(body), options, alone, has_own_processes);
+}
+
+fn run_named(
+    name: TestName,
+    body: Arc<dyn Fn(&Context) + Send + Sync>,
+    options: &RunOptions,
+    alone: bool,
+    has_own_processes: bool,
+) {
     processes::serve_if_child();
-    let name = TestName::of::<F>(title);
     if options.config.clock == Clock::Real && !RunOptions::edits().text.is_empty() {
         printing::to_stderr("error: the test runs in real time, so it cannot be repeated\n");
         crate::run::early_exit::end_process(2);
     }
     let test = Test {
         name,
-        body: Arc::new(body),
+        body,
         has_own_processes,
         progress: Progress::default(),
         trial: Trial::first(),
@@ -117,7 +128,7 @@ fn run<F: Fn(&Context) + Send + Sync + 'static>(
     let failure = if options.runs > 1 { batch(&test, options) } else { single(&test, options) };
     if let Some(failure) = failure {
         // Do not use `panic!`, which would print the message of the failure report again.
-        std::panic::resume_unwind(Box::new(format!("{title}: {}", failure.message)));
+        std::panic::resume_unwind(Box::new(format!("{}: {}", test.name.title, failure.message)));
     }
 }
 

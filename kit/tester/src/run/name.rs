@@ -19,13 +19,12 @@ pub(crate) struct TestName {
 }
 
 impl TestName {
-    /// Returns the name of the running test, whose body is of type `F`. libtest
+    /// Returns the name of the running test, whose body has this type. libtest
     /// names the thread after the test. If all tests share the main thread, the
-    /// name comes from the type `F`. The body is a closure, and its type
+    /// name comes from the type. The body is a closure, and its type
     /// contains the name of the test function.
-    pub(crate) fn of<F>(title: &str) -> Self {
-        let mut name =
-            Self::parse(std::any::type_name::<F>(), std::env::var("CARGO_PKG_NAME").ok(), title);
+    pub(crate) fn of(type_name: &str, title: &str) -> Self {
+        let mut name = Self::parse(type_name, std::env::var("CARGO_PKG_NAME").ok(), title);
         if let Some(path) = std::thread::current().name().filter(|path| *path != "main") {
             path.clone_into(&mut name.path);
         }
@@ -90,7 +89,8 @@ impl TestName {
         }
         // Keep the profile, because it decides whether an arithmetic
         // overflow panics.
-        let profile = if cfg!(debug_assertions) { "" } else { " --release" };
+        let folder = program.iter().rfind(|&name| name == "debug" || name == "release");
+        let profile = if folder.is_some_and(|name| name == "release") { " --release" } else { "" };
         // A package such as `starter-tests` has the tests of many labs, and Cargo may run
         // them only if the command names the binary.
         let file = program.file_stem().unwrap_or_default().to_string_lossy();
@@ -141,12 +141,17 @@ mod tests {
     fn replay_runs_the_code_that_has_failed() {
         let command = |package: Option<&str>, program: &str| {
             let name = TestName::parse("raft::a::x_2A", package.map(str::to_owned), "");
-            name.command(Path::new(program), package.is_some()).replace(" --release", "")
+            name.command(Path::new(program), package.is_some())
         };
         assert_eq!(
             command(Some("raft"), "/deps/raft-12ab"),
             "cargo test -p raft a::x_2A -- --exact --nocapture"
         );
+        for (program, is_release) in
+            [("/debug/release/raft-1", true), ("/release/debug/raft-1", false)]
+        {
+            assert_eq!(command(Some("raft"), program).contains(" --release "), is_release);
+        }
         assert_eq!(
             command(Some("starter-tests"), "/deps/kvsrv_memory-12ab"),
             "cargo test -p starter-tests --test kvsrv-memory a::x_2A -- --exact --nocapture"

@@ -6,10 +6,8 @@
 //! may still take over a receiver, and a call may time out. So these cycles count only
 //! after a while.
 
-use std::collections::BTreeMap;
-
 use super::Scheduler;
-use crate::sim::thread_table::{Thread, cycle_from};
+use crate::sim::thread_table::{Thread, by_serial, cycle_from};
 
 /// Finds such threads if they have waited for at least `shortest` nanoseconds. The
 /// first of them sends or calls.
@@ -26,8 +24,7 @@ pub(super) fn find(scheduler: &Scheduler, shortest: u64) -> Option<Vec<&Thread>>
     let mut waiters = threads.certain_waiters().filter(is_stuck).peekable();
     waiters.peek()?;
     // A map, because thousands of threads may wait for a lock.
-    let stuck: BTreeMap<u32, &Thread> =
-        threads.iter().filter(is_stuck).map(|thread| (thread.serial, thread)).collect();
+    let stuck = by_serial(threads.iter().filter(is_stuck));
     let find = |serial| stuck.get(&serial).copied();
     let mut cycle = waiters.find_map(|first| cycle_from(first, find))?;
     let sends = |thread: &&Thread| thread.waits_for.is_none_or(|awaited| awaited.is_receiver());

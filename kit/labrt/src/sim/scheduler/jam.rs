@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::Scheduler;
 use super::activity::{describe_activity, line_of};
 use crate::sim::operation::{CallSite, ThreadOperation};
-use crate::sim::thread_table::Thread;
+use crate::sim::thread_table::{Thread, by_serial};
 
 /// How many locks a report describes.
 const LOCKS: usize = 3;
@@ -29,8 +29,7 @@ struct Jam<'a> {
 /// nanoseconds. The lock with the most waiting threads is the first. Each lock
 /// has two lines.
 pub(super) fn describe(scheduler: &Scheduler, shortest: u64) -> Vec<String> {
-    let threads: BTreeMap<u32, &Thread> =
-        scheduler.threads.iter().map(|thread| (thread.serial, thread)).collect();
+    let threads = by_serial(scheduler.threads.iter());
     let mut jams: BTreeMap<u32, Jam<'_>> = BTreeMap::new();
     for &thread in threads.values() {
         if let Some((holder, taken_at)) = last_holder(thread, &threads) {

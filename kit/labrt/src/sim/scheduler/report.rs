@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::activity::{describe_activity, line_of};
 use super::{Scheduler, cycle, jam};
 use crate::cause::{Cause, Waiter};
-use crate::sim::thread_table::Thread;
+use crate::sim::thread_table::{Thread, by_serial};
 
 /// The maximum number of lines about threads in a report.
 const THREADS: usize = 50;
@@ -113,9 +113,8 @@ pub(super) fn lasting_cycle(scheduler: &Scheduler, threads: &[&Thread]) -> Repor
 
 /// Describes the oldest of these threads.
 fn waiters<'a>(threads: impl Iterator<Item = &'a Thread>) -> Vec<Waiter> {
-    let mut threads = Vec::from_iter(threads);
-    threads.sort_by_key(|thread| thread.serial);
-    threads.into_iter().take(WAITERS).map(|thread| waiter(thread, describe(thread))).collect()
+    let threads = by_serial(threads).into_values();
+    threads.take(WAITERS).map(|thread| waiter(thread, describe(thread))).collect()
 }
 
 fn waiter(thread: &Thread, text: String) -> Waiter {
@@ -145,9 +144,8 @@ fn links(cycle: &[&Thread]) -> Vec<String> {
 /// Describes the threads that work for a server, except threads of tests.
 pub(crate) fn threads_of(scheduler: &Scheduler, server: usize) -> Vec<Waiter> {
     let threads = scheduler.threads.iter().filter(|thread| thread.server == Some(server));
-    let mut threads: Vec<&Thread> =
-        threads.filter(|thread| !line_of(thread.spawned_at).contains("/tests/")).collect();
-    threads.sort_by_key(|thread| thread.serial);
+    let threads = threads.filter(|thread| !line_of(thread.spawned_at).contains("/tests/"));
+    let threads = Vec::from_iter(by_serial(threads).into_values());
     let describe = |thread: &&Thread| {
         let spawned_at = line_of(thread.spawned_at);
         format!("{}, started at {spawned_at}, {}", thread.label(), describe_activity(thread))
@@ -188,8 +186,7 @@ fn write_facts(scheduler: &Scheduler, text: &mut String) {
 /// Lists the threads, in order of their numbers. Threads with the same name that
 /// do the same have one line.
 fn list_threads(scheduler: &Scheduler, text: &mut String) {
-    let mut threads: Vec<&Thread> = scheduler.threads.iter().collect();
-    threads.sort_by_key(|thread| thread.serial);
+    let threads = by_serial(scheduler.threads.iter()).into_values();
     let mut groups: BTreeMap<_, usize> = BTreeMap::new();
     let mut lines: Vec<(&Thread, usize)> = Vec::new();
     for thread in threads {

@@ -31,14 +31,17 @@ impl SlowLocks {
     pub(super) fn look(&mut self, threads: &ThreadTable) {
         self.looks += 1;
         let awaited = threads.certain_waiters().filter_map(|thread| thread.waits_for?.holder());
-        let holders: BTreeMap<u32, CallSite> = awaited.collect();
+        let mut holders = BTreeMap::new();
+        holders.extend(awaited);
         let slow = holders.into_iter().filter_map(|(serial, taken_at)| {
             let holder = threads.iter().find(|thread| thread.serial == serial)?;
             let activity = || format!("{}{}", describe_activity(holder), advice(holder));
             waits_for_no_lock(holder).then(|| (taken_at, activity()))
         });
         // All servers take their locks at the same lines. A look counts each line once.
-        for key in BTreeSet::from_iter(slow) {
+        let mut lines = BTreeSet::new();
+        lines.extend(slow);
+        for key in lines {
             *self.seen.entry(key).or_default() += 1;
         }
     }
