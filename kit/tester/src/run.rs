@@ -22,6 +22,7 @@
 //! | `child_test` | runs a test in a child process and checks its output |
 //! | `allocator` | counts the bytes in use, for tests that measure memory |
 //! | `parts` | checks that a filter such as `2A` selects exactly its part |
+//! | `spare` | threads for small jobs beside the runs |
 //! | `shared` | the two locks that work outside the simulation |
 
 pub(crate) mod allocator;
@@ -44,6 +45,7 @@ pub(crate) mod post_run;
 pub(crate) mod progress;
 pub(crate) mod random;
 pub(crate) mod shared;
+pub(crate) mod spare;
 pub(crate) mod stopwatch;
 pub(crate) mod waiting;
 pub(crate) mod watchdog;

@@ -131,7 +131,7 @@ impl Paxos {
         paxos_rpc_service(Arc::clone(self))
     }
 
-    /// Describes this peer in the report of a failed test.
+    /// Describes this peer for the story of a failure.
     pub fn describe(&self) -> String {
         // The tester also calls this between the steps of a run, so it must only read and must not
         // wait. `try_lock` does not wait for the lock.

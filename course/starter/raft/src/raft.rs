@@ -177,7 +177,7 @@ impl Raft {
         self.persister.raft_state_size()
     }
 
-    /// Describes this server in the report of a failed test.
+    /// Describes this server for the story of a failure.
     pub fn describe(&self) -> String {
         // The tester also calls this between the steps of a run, so it must only read and must not
         // wait. `try_lock` does not wait for the lock.

@@ -105,7 +105,7 @@ impl ShardCtrler {
         // Your code here, if any.
     }
 
-    /// Describes this server in the report of a failed test.
+    /// Describes this server for the story of a failure.
     pub fn describe(&self) -> String {
         // The tester also calls this between the steps of a run, so it must only read and must not
         // wait. `try_lock` does not wait for the lock.

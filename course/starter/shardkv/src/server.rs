@@ -138,7 +138,7 @@ impl ShardKv {
         self.dead.load(Ordering::Relaxed)
     }
 
-    /// Describes this server in the report of a failed test.
+    /// Describes this server for the story of a failure.
     pub fn describe(&self) -> String {
         // The tester also calls this between the steps of a run, so it must only read and must not
         // wait. `try_lock` does not wait for the lock.

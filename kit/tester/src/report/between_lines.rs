@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use crate::platform::OsThread;
 use crate::run::shared::Turn;
+use crate::run::spare;
 
 /// How long a text waits for libtest. A stuck thread may never release the standard output,
 /// and the report about this thread must appear.
@@ -56,7 +57,7 @@ fn pause(thread: OsThread, patience: Duration) -> Option<Sender<()>> {
             }
         }
     };
-    std::thread::Builder::new().spawn(holder).ok()?;
+    spare::start(Box::new(holder))?;
     on_pause.recv_timeout(patience).ok().map(|()| pause)
 }
 

@@ -18,6 +18,7 @@ use labrt::{Clock, RemoteClock};
 
 use crate::run::context::Context;
 use crate::run::shared::Shared;
+use crate::run::spare;
 
 /// Returns the real time between two lines. On the real clock, many tests of the course
 /// rightly take half a minute.
@@ -53,14 +54,14 @@ impl Progress {
     ) -> Sender<()> {
         let ((showing, end), progress, begin) = (channel(), self.clone(), Instant::now());
         // If the system cannot start a thread, the test still works without the lines.
-        let _ = std::thread::Builder::new().spawn(move || {
+        spare::start(Box::new(move || {
             while end.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
                 if let Some(state) = progress.0.with(|run| run.as_ref().map(LatestRun::state)) {
                     let seconds = begin.elapsed().as_secs();
                     print(format!("still running after {seconds} s: {test}, {state}\n"));
                 }
             }
-        });
+        }));
         showing
     }
 }

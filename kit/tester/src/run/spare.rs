@@ -1,0 +1,29 @@
+//! Threads for small jobs beside the runs. To start them anew would take as long as a short test.
+
+#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "outside all runs")]
+
+use std::sync::mpsc::{Sender, channel};
+
+use crate::run::shared::Shared;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+/// The threads that wait for a job.
+static IDLE: Shared<Vec<Sender<Job>>> = Shared::new(Vec::new());
+
+/// Starts a job at once. Returns `None` if the system cannot start a thread.
+pub(crate) fn start(job: Job) -> Option<()> {
+    IDLE.with(Vec::pop).or_else(new_thread)?.send(job).ok()
+}
+
+fn new_thread() -> Option<Sender<Job>> {
+    let (sender, jobs) = channel::<Job>();
+    let own = sender.clone();
+    let work = move || {
+        for job in jobs {
+            job();
+            IDLE.with(|idle| idle.push(own.clone()));
+        }
+    };
+    std::thread::Builder::new().spawn(work).ok().map(|_| sender)
+}
