@@ -105,7 +105,9 @@ fn launchers_and_aliases_work_wherever_cargo_builds() {
     let first = launch(&top.join("src"));
     first.assert(1, &[&printed]);
     assert!(first.stderr.contains("Compiling") && !top.join("target").exists(), "{first:#?}");
-    assert_eq!(launch(&top).stderr, "");
+    // Any other Cargo on this machine can make this one wait.
+    let again = launch(&top).stderr;
+    assert!(again.lines().all(|line| line.contains("Blocking waiting for file lock")), "{again}");
     start("cargo", "dstest".as_ref(), &top.join("src")).assert(1, &[r#" ["--help", "a b"]"#]);
     launch(sandbox.folder.path()).assert(1, &[&printed]);
 
