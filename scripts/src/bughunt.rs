@@ -219,6 +219,7 @@ fn runner(stop: Stop) -> Result<Runner> {
     let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop)
         .context("cannot create a temporary folder")?;
     runner.virtual_limit = Some(VIRTUAL_LIMIT);
+    runner.has_stories = false;
     Ok(runner)
 }
 

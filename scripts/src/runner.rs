@@ -79,6 +79,8 @@ pub(crate) struct Runner {
     pub(crate) end: Option<Instant>,
     /// The time limit for a run in virtual seconds. `None` keeps the user's `LAB_LIMIT`.
     pub(crate) virtual_limit: Option<u64>,
+    /// Whether the report of a failure has its story, which costs time.
+    pub(crate) has_stories: bool,
     /// Whether each server is a process. This needs the real clock.
     pub(crate) has_processes: bool,
     /// The sandbox for code that nobody trusts.
@@ -204,6 +206,7 @@ impl Runner {
             timeout,
             end: None,
             virtual_limit: None,
+            has_stories: true,
             has_processes: false,
             sandbox: None,
             stop,
@@ -286,6 +289,7 @@ impl Runner {
         command.env("LAB_CLOCK", self.clock.name());
         // A grade rests only on what a client can see.
         command.envs(self.sandbox.is_some().then_some(("LAB_VIEWS", "0")));
+        command.envs((!self.has_stories).then_some(("LAB_STORY", "0")));
         command.envs(self.has_processes.then_some(("LAB_SERVERS", "processes")));
         command.env("LAB_SEED", format!("{:#x}", seeds.start));
         command.env("LAB_RUNS", seeds.count.to_string());

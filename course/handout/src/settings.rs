@@ -33,7 +33,8 @@ fn exceptions(of_kit: &Setting) -> Table {
     let mut set = |package: &str, key: &str, to: Value| {
         let settings = packages.entry(package).or_insert(value(InlineTable::new()));
         settings["incremental"] = value(false);
-        settings[key] = value(to.decorated(" ", ""));
+        settings[key] = value(to);
+        settings.as_inline_table_mut().into_iter().for_each(InlineTable::fmt);
     };
     for (package, settings) in manifest::entries(Some(of_kit)) {
         let is_lab = settings.get("incremental").is_some();

@@ -26,11 +26,17 @@ pub(crate) fn choose(run: &Run, witnesses: &Witnesses) -> Vec<usize> {
             let known: &mut f64 = leads.entry(place).or_default();
             *known = known.max(likelihood);
         }
-        let open = leads.iter().filter(|(place, _)| !chosen.contains(*place));
-        let worths =
-            open.map(|(&place, &likelihood)| (place, worth(run, place, likelihood, &chosen)));
-        let best = worths.max_by(|one, other| one.1.total_cmp(&other.1));
-        let Some((place, _)) = best.filter(|&(_, worth)| worth > WORTHLESS) else { break };
+        let mut best = (None, WORTHLESS);
+        for (&place, &likelihood) in &leads {
+            // No step is worth more than its likelihood, and its worth takes long to compute.
+            if likelihood >= best.1 && !chosen.contains(&place) {
+                let worth = worth(run, place, likelihood, &chosen);
+                if worth >= best.1 {
+                    best = (Some(place), worth);
+                }
+            }
+        }
+        let (Some(place), _) = best else { break };
         chosen.push(place);
         new = if witnesses.are_all { Vec::new() } else { causes::of(run, place) };
         new.iter_mut().for_each(|lead| lead.1 *= leads[&place].min(1.0));

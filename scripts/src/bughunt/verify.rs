@@ -64,7 +64,8 @@ pub(super) fn run(root: &Path, options: &Options, patches: &[&Patch], stop: &Sto
     let runner = |clock| {
         Runner::new(clock, Some(TIMEOUT), stop.clone()).context("cannot create a temporary folder")
     };
-    let simulation = runner(Clock::Virtual)?;
+    let mut simulation = runner(Clock::Virtual)?;
+    simulation.has_stories = false;
     let mut processes = runner(Clock::Real)?;
     processes.has_processes = true;
     let verifier = Verifier { options, workspace: tree.workspace(), simulation, processes };

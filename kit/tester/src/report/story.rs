@@ -87,7 +87,8 @@ fn end(failed: &Outcome) -> u64 {
 /// Repeats a run that has failed in virtual time, and adds its story and its better explanations.
 pub(crate) fn add(test: &Test, failed: &mut Outcome) {
     use FailureKind::{NotDeterministic, NotRun, Todo};
-    let has_steps = failed.totals.is_some_and(|totals| totals.rpcs <= MOST_RPCS);
+    let has_steps =
+        RunOptions::has_stories() && failed.totals.is_some_and(|totals| totals.rpcs <= MOST_RPCS);
     let is_told = has_steps && !matches!(failed.finding.kind, Todo | NotRun | NotDeterministic);
     if !is_told && !failed.replay_explains {
         return;

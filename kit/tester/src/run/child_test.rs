@@ -63,6 +63,7 @@ impl ChildTest {
             .env("LAB_RUNS", seeds.to_string())
             .env("LAB_LIMIT", "60")
             .env("LAB_WATCHDOG", "1")
+            .env("LAB_STORY", "0")
     }
 
     /// Sets an environment variable of the child.

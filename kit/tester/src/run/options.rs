@@ -14,9 +14,10 @@ lazy_static! {
         let has_processes = options.read_servers(variables, std::env::var_os("LAB_CLOCK"))?;
         let parse = |text: &str| ["0", "1"].iter().position(|value| *value == text);
         let has_views = variables.read("LAB_VIEWS", "0 or 1", parse)? != Some(0);
+        let has_stories = variables.read("LAB_STORY", "0 or 1", parse)? != Some(0);
         let sweep_runs =
             variables.read("LAB_SWEEP", "a number of runs", |text| text.parse().ok())?;
-        Ok(Options { public: options, edits, has_processes, has_views, sweep_runs })
+        Ok(Options { public: options, edits, has_processes, has_views, has_stories, sweep_runs })
     });
 }
 
@@ -26,6 +27,7 @@ struct Options {
     edits: Edits,
     has_processes: bool,
     has_views: bool,
+    has_stories: bool,
     sweep_runs: Option<u64>,
 }
 
@@ -80,6 +82,11 @@ impl RunOptions {
     /// Returns whether the tester checks rules on the views of servers.
     pub(crate) fn has_views() -> bool {
         OPTIONS.has_views
+    }
+
+    /// Returns false with `LAB_STORY=0`.
+    pub(crate) fn has_stories() -> bool {
+        OPTIONS.has_stories
     }
 
     /// Returns the number of runs that replaces the budget of each sweep.

@@ -163,3 +163,45 @@ fn a_copy_does_not_look_like_a_call() {
     ];
     assert_tells(&report!(gets_a_copy), &steps);
 }
+
+#[test]
+fn a_variable_switches_the_story_off() {
+    let child = ChildTest::new().env("LAB_STORY", "0");
+    let Some(output) = child.run(|| tester::test("Test: no story", |ctx| misses_a_write(ctx)))
+    else {
+        return;
+    };
+    assert!(output.stderr.contains("--- FAIL"), "{}", output.stderr);
+    assert!(!output.stderr.contains("the steps that lead there"), "{}", output.stderr);
+}
+
+/// Fails after a thread has waited this long for a lock whose holder sleeps.
+fn fails_beside_a_lock(wait: u64) {
+    let lock = Arc::new(Mutex::new(()));
+    for _ in 0..2 {
+        let lock = Arc::clone(&lock);
+        labrt::thread::spawn(move || {
+            let _guard = lock.lock();
+            sleep(ms(10_000));
+        });
+    }
+    sleep(ms(wait));
+    panic!("no leader");
+}
+
+#[test]
+fn a_short_wait_for_a_lock_gets_no_advice() {
+    fn body(_: &Context) {
+        fails_beside_a_lock(100);
+    }
+    let report = report!(body);
+    assert!(report.contains("no leader") && !report.contains("holds a lock"), "{report}");
+}
+
+#[test]
+fn a_long_wait_for_a_lock_gets_advice_below_the_message() {
+    fn body(_: &Context) {
+        fails_beside_a_lock(2000);
+    }
+    assert_tells(&report!(body), &["no leader", "holds a lock", "release the lock before"]);
+}
