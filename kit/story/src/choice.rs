@@ -16,11 +16,18 @@ const MOST: usize = 25;
 /// A step that is worth less is not told, however short the story is.
 const WORTHLESS: f64 = 0.04;
 
+/// The likelihood of a step that no other leads to.
+const UNRELATED: f64 = 0.3;
+
 /// Returns the steps of the story, the most important one first.
 pub(crate) fn choose(run: &Run, witnesses: &Witnesses) -> Vec<usize> {
     let mut leads = BTreeMap::new();
     let mut chosen = Vec::new();
     let mut new = witnesses.leads.clone();
+    // A short run is told whole: what a server has not heard of matters too.
+    if run.distinct.len() <= MOST && !witnesses.are_all {
+        new.extend(run.distinct.iter().map(|&place| (place, UNRELATED)));
+    }
     while chosen.len() < MOST {
         for (place, likelihood) in new {
             let known: &mut f64 = leads.entry(place).or_default();

@@ -57,3 +57,14 @@ fn a_restart_does_not_get_the_change_of_a_later_thread() {
     let steps = tell(&events, &Finding::new(FailureKind::Violation));
     assert_eq!(steps.last().unwrap(), "S0's thread 'ticker' at a.rs:3\nS0: term 1 → 2");
 }
+
+#[test]
+fn a_short_run_is_told_with_the_steps_of_other_servers() {
+    let events = [
+        (0, r#""server":1,"kind":"state","peer":1,"text":"accepted=1""#),
+        (8, r#""server":1,"kind":"state","peer":1,"text":"accepted=2","site":"a.rs:3""#),
+        (0, r#""kind":"crash","peer":0"#),
+    ];
+    let steps = tell(&events, &Finding::new(FailureKind::Violation).servers([0]));
+    assert_eq!(steps, ["S1's thread 'ticker' at a.rs:3\nS1: accepted 1 → 2", "S0 crashes"]);
+}
