@@ -30,7 +30,10 @@ fn without_facades(manifest: &str) -> String {
 
 /// Returns a workspace with Raft and kvraft, as if it came from a release without labstd.
 fn old_workspace() -> Workspace {
-    let workspace = Workspace::new("--lab kvraft");
+    as_before_labstd(Workspace::new("--lab kvraft"))
+}
+
+fn as_before_labstd(workspace: Workspace) -> Workspace {
     let mut record: Value = serde_json::from_str(&workspace.read(".handout.json")).unwrap();
     record.as_object_mut().unwrap().remove("before_labstd");
     record["kit"].as_object_mut().unwrap().retain(|path, _| !path.starts_with("kit/labstd/"));
@@ -150,4 +153,20 @@ fn an_edited_manifest_gets_the_names_that_it_lacks() {
         assert!(text.contains(&warning), "{text}");
     }
     cargo(&workspace, "tree -p raft");
+}
+
+#[test]
+fn an_old_solution_stays_if_it_has_other_files_than_the_new_one() {
+    for has_other_file in [false, true] {
+        let workspace = as_before_labstd(Workspace::new("--lab kvraft --with-solution raft"));
+        if has_other_file {
+            let name = "raft/src/older.rs";
+            workspace.write(name, OLD);
+            let mut record: Value = serde_json::from_str(&workspace.read(".handout.json")).unwrap();
+            record["skeletons"][name] = workspace.git(&format!("hash-object {name}")).trim().into();
+            workspace.write(".handout.json", &record.to_string());
+        }
+        workspace.update("");
+        assert_eq!(workspace.read("raft/src/lib.rs") == OLD, has_other_file);
+    }
 }
