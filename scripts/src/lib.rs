@@ -18,6 +18,7 @@ pub mod lab;
 #[cfg(feature = "dstest")]
 pub mod test_mr;
 
+#[cfg(feature = "lab")]
 mod cargo;
 #[cfg(feature = "dstest")]
 mod catalogue;
@@ -27,6 +28,7 @@ mod copies;
 mod explain;
 #[cfg(feature = "dstest")]
 mod files;
+#[cfg(feature = "lab")]
 mod go_times;
 #[cfg(feature = "lab")]
 mod past_runs;
