@@ -21,10 +21,10 @@ const PRINTING_LINTS: [&str; 3] = ["dbg_macro", "print_stderr", "print_stdout"];
 /// The packages of the profile `dev` that a workspace lacks. Cargo would warn about them.
 const LACKING: [&str; 2] = ["plain-tests", "stores"];
 
-/// The packages that run at each step of a simulation. The checks of `debug-assertions` stay in
-/// the student's code.
+/// The packages that run at each step of a simulation or of a history's check. The checks of
+/// `debug-assertions` stay in the student's code.
 const HOT: &str = "labrpc labrt labstd labstd-crossbeam-channel labstd-lazy-static \
-    labstd-parking-lot labstd-rand";
+    labstd-parking-lot labstd-rand porcupine";
 
 /// Returns the exceptions from the profile `dev`, given those of the kit. In a workspace, only the
 /// student's packages are built incrementally.
