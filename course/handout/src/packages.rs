@@ -99,7 +99,9 @@ opt-level = 1
 incremental = false
 
 [profile.dev.package]
-benches.opt-level = 0
+raft.incremental = true
+stores.opt-level = 0
+zip.opt-level = 0
 "#;
         let handout = r#"[workspace]
 members = ["raft", "kit/labrt"]
@@ -117,6 +119,9 @@ opt-level = 1
 "#;
         let made = workspace(parsed(kit), &["raft", "kit/labrt"].map(String::from), 2025);
         assert!(made.starts_with(handout) && !made.contains("benches"), "{made}");
+        let (_, profiles) = made.split_once("[profile.dev.package]").unwrap();
+        assert!(profiles.contains("\nzip = { incremental = false, opt-level = 0 }\n"), "{made}");
+        assert!(!profiles.contains("raft") && !profiles.contains("stores"), "{made}");
     }
 
     #[test]

@@ -70,8 +70,9 @@ fn be_busy(end: &ClientEnd) {
 /// Runs a failing test in a child process, and returns its report. This is a macro, because the
 /// tester takes the name of the test from the place of the closure.
 macro_rules! report {
-    ($body:ident) => {{
-        let child = ChildTest::new().run(|| tester::test("Test: a story", |ctx| $body(ctx)));
+    ($body:ident $(, $variable:literal => $value:literal)?) => {{
+        let child = ChildTest::new()$(.env($variable, $value))?;
+        let child = child.run(|| tester::test("Test: a story", |ctx| $body(ctx)));
         let Some(output) = child else { return };
         output.stderr
     }};
@@ -166,13 +167,8 @@ fn a_copy_does_not_look_like_a_call() {
 
 #[test]
 fn a_variable_switches_the_story_off() {
-    let child = ChildTest::new().env("LAB_STORY", "0");
-    let Some(output) = child.run(|| tester::test("Test: no story", |ctx| misses_a_write(ctx)))
-    else {
-        return;
-    };
-    assert!(output.stderr.contains("--- FAIL"), "{}", output.stderr);
-    assert!(!output.stderr.contains("the steps that lead there"), "{}", output.stderr);
+    let report = report!(misses_a_write, "LAB_STORY" => "0");
+    assert!(report.contains("--- FAIL") && !report.contains("others are left out"), "{report}");
 }
 
 /// Fails after a thread has waited this long for a lock whose holder sleeps.
