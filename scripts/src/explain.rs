@@ -44,7 +44,7 @@ const DECIDING: f64 = 0.92;
 /// The search shows a new story when it has divided the number of calls by this factor.
 const BETTER: u64 = 4;
 
-/// The time that the last bundle needs besides its run, mostly for the page.
+/// The time to write the last bundle and its page, after the run has ended.
 const LAST_STEPS: Duration = Duration::from_millis(300);
 
 /// Runs the command.
