@@ -9,13 +9,15 @@
 //! | `options` | the command line |
 //! | `cluster` | builds and starts the store of a lab |
 //! | `progress` | the state of each part, and the next step |
-//! | `grader` | hands in and grades code |
+//! | `handin` | checks and packs a student's code |
+//! | `grader` | grades it |
 //!
 //! Other commands also use `explain` and `past_runs`, so these modules are next to this one.
 
 mod cluster;
 #[cfg(feature = "grade")]
 mod grader;
+mod handin;
 mod options;
 mod progress;
 
@@ -56,6 +58,7 @@ fn run(command: Subcommands) -> Result<Ending> {
         Subcommands::Status => progress::status(),
         Subcommands::Next => progress::next(),
         Subcommands::Points => progress::points(),
+        Subcommands::Submit { part } => handin::submit(&part),
         #[cfg(feature = "dstest")]
         Subcommands::Explain(options) => crate::explain::run(&options),
         #[cfg(not(feature = "dstest"))]
@@ -68,10 +71,6 @@ fn run(command: Subcommands) -> Result<Ending> {
         Subcommands::Merge { parts, files } => return grader::merge(&parts, &files),
         #[cfg(feature = "grade")]
         Subcommands::Gradescope(options) => grader::gradescope(&options),
-        #[cfg(feature = "grade")]
-        Subcommands::Submit { part } => grader::submit(&part),
-        #[cfg(not(feature = "grade"))]
-        Subcommands::Submit { .. } => hand_over("grade", "lab-full"),
         #[cfg(not(feature = "grade"))]
         _ => crate::root::kit().and_then(|_| hand_over("grade", "lab-full")),
     };

@@ -26,7 +26,7 @@ mod catalogue;
 mod copies;
 #[cfg(feature = "dstest")]
 mod explain;
-#[cfg(feature = "dstest")]
+#[cfg(feature = "lab")]
 mod files;
 #[cfg(feature = "lab")]
 mod go_times;

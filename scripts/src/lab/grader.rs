@@ -1,13 +1,9 @@
-//! The commands that hand in and grade code. `docs/grading.md` is the guide for instructors.
+//! The commands that grade code. `docs/grading.md` is the guide for instructors.
 //!
 //! | file | contents |
 //! |---|---|
-//! | `submit` | a student's archive |
 //! | `grade` | checks the grader, and grades the submissions |
 //! | `class`, `downloads` | find the submissions and their year |
-//! | `submission`, `archive` | read the files of a student |
-//! | `letter_case` | names of files that work only on macOS and Windows |
-//! | `rules` | what a student's code may use |
 //! | `bench` | the workspace with the pristine tests, in which submissions are built |
 //! | `scheme`, `points` | the tests that count, their seeds and their points |
 //! | `trial`, `machine` | the runs of a submission, beside those of others |
@@ -16,28 +12,22 @@
 //! | `student_view` | what a student may see of the results |
 //! | `gradescope` | the autograder and its results |
 
-mod archive;
 mod bench;
 mod class;
 mod downloads;
 mod grade;
 mod gradescope;
-mod letter_case;
 mod machine;
 mod points;
 #[cfg(test)]
 mod releases;
 mod report;
 mod results;
-mod rules;
 mod scheme;
 mod sheet;
 mod student_view;
-mod submission;
-mod submit;
 mod trial;
 
 pub(super) use grade::{check, run as grade};
 pub(super) use gradescope::run as gradescope;
 pub(super) use results::merge;
-pub(super) use submit::run as submit;

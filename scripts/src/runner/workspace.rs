@@ -345,16 +345,7 @@ impl Workspace {
 
     /// Returns the command that builds and runs them.
     pub(crate) fn run_tests(&self, labs: &[Lab]) -> Command {
-        self.for_tests("test", labs)
-    }
-
-    /// Returns the command that only checks that they compile.
-    pub(crate) fn check_tests(&self, labs: &[Lab]) -> Command {
-        self.for_tests("check", labs)
-    }
-
-    fn for_tests(&self, subcommand: &str, labs: &[Lab]) -> Command {
-        let mut command = self.build(subcommand);
+        let mut command = self.build("test");
         command.args(self.release.then_some("--release")).args(&self.features);
         command.args(labs.iter().any(|lab| lab.is_whole).then_some("--tests"));
         for lab in labs {

@@ -22,10 +22,11 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Context, Error, Result, anyhow, bail};
 use tempfile::TempDir;
 
+use super::points;
 use super::results::Fault;
-use super::submission::Submission;
-use super::{points, rules};
 use crate::files::cannot;
+use crate::lab::handin::rules;
+use crate::lab::handin::submission::Submission;
 use crate::runner::lock::Lock;
 use crate::runner::process::Process;
 use crate::runner::sandbox::{self, Capture, Limits, Sandbox};

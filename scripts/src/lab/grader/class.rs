@@ -9,9 +9,10 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, bail};
 use tempfile::TempDir;
 
-use super::submission::{self, Submission};
-use super::{archive, downloads};
+use super::downloads;
 use crate::files::cannot;
+use crate::lab::handin::archive;
+use crate::lab::handin::submission::{self, Submission};
 use handout::edition::Edition;
 
 /// The files that systems put into every folder. Names with a dot in front are such files too.
@@ -172,7 +173,7 @@ pub(super) fn year(entries: &[Entry]) -> Option<u16> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::lab::grader::submission::tests::items;
+    use crate::lab::handin::submission::tests::items;
 
     /// Returns the archive of a student whose code is this text.
     fn handin(code: &str) -> Vec<u8> {

@@ -10,8 +10,9 @@ use serde_json::{Value, json};
 
 use super::results::{self, Fault, Graded, Row};
 use super::scheme::Scheme;
-use super::{archive, report, student_view};
+use super::{report, student_view};
 use crate::files::cannot;
+use crate::lab::handin::archive;
 use crate::lab::options::Gradescope;
 use crate::stdout;
 use handout::class::HIDDEN;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::points::Points;
-use super::submission::Submission;
+use crate::lab::handin::submission::Submission;
 use crate::runner::workspace::Test;
 use handout::edition::Edition;
 

@@ -23,7 +23,7 @@ const ENDINGS: [&str; 4] = [".tar.gz", ".tgz", ".tar", ".zip"];
 
 /// What an entry is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(in crate::lab) enum Kind {
     Folder,
     File,
     /// A link could lead to a file of the instructor, and a named pipe would wait forever.
@@ -31,20 +31,21 @@ pub(super) enum Kind {
 }
 
 /// Returns the contents of a file, or `None` if it has more than this number of bytes.
-pub(super) type Contents<'a> = &'a mut dyn FnMut(u64) -> io::Result<Option<Vec<u8>>>;
+pub(in crate::lab) type Contents<'a> = &'a mut dyn FnMut(u64) -> io::Result<Option<Vec<u8>>>;
 
 /// Gets each entry: its path from the top, its kind and its contents.
-pub(super) type Visitor<'a> = &'a mut dyn FnMut(&Path, Kind, Contents<'_>) -> io::Result<()>;
+pub(in crate::lab) type Visitor<'a> =
+    &'a mut dyn FnMut(&Path, Kind, Contents<'_>) -> io::Result<()>;
 
 /// Returns the name of an archive without its ending, and `None` for other names.
-pub(super) fn stem(name: &str) -> Option<&str> {
+pub(in crate::lab) fn stem(name: &str) -> Option<&str> {
     let lower = name.to_ascii_lowercase();
     ENDINGS.iter().find_map(|end| lower.strip_suffix(end)).map(|stem| &name[..stem.len()])
 }
 
 /// Visits the entries of a folder in the order of their names. `choose` gets the path of a folder
 /// with its entries, and removes those that do not matter.
-pub(super) fn of_folder(
+pub(in crate::lab) fn of_folder(
     top: &Path,
     choose: &dyn Fn(&Path, &mut Vec<PathBuf>),
     visit: Visitor<'_>,
@@ -70,7 +71,7 @@ pub(super) fn of_folder(
 }
 
 /// Visits the entries of an archive. Its first bytes tell the format, because people rename files.
-pub(super) fn of_archive(mut file: impl Read + Seek, visit: Visitor<'_>) -> io::Result<()> {
+pub(in crate::lab) fn of_archive(mut file: impl Read + Seek, visit: Visitor<'_>) -> io::Result<()> {
     let mut start = Vec::new();
     (&mut file).take(512).read_to_end(&mut start)?;
     file.rewind()?;
@@ -83,7 +84,7 @@ pub(super) fn of_archive(mut file: impl Read + Seek, visit: Visitor<'_>) -> io::
 }
 
 /// Writes the files of an archive into an empty folder.
-pub(super) fn unpack(file: impl Read + Seek, folder: &Path) -> io::Result<()> {
+pub(in crate::lab) fn unpack(file: impl Read + Seek, folder: &Path) -> io::Result<()> {
     let mut room = MAX_STREAM;
     of_archive(file, &mut |path, kind, contents| {
         let place = folder.join(path);
@@ -184,7 +185,7 @@ fn at(path: &Path, error: &io::Error) -> io::Error {
 }
 
 /// Returns a zip archive with these files. The same files give the same bytes.
-pub(super) fn zip(items: &[Item]) -> Vec<u8> {
+pub(in crate::lab) fn zip(items: &[Item]) -> Vec<u8> {
     let write = || {
         let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
         for Item { path, contents, is_program, .. } in items {

@@ -9,7 +9,6 @@ use anyhow::{Context, Error, Result, anyhow, bail};
 use super::submission::Submission;
 use super::{archive, letter_case, rules};
 use crate::files::cannot;
-use crate::runner::workspace::Workspace;
 use crate::{cargo, root, stdout};
 use handout::contents::{Handout, Item, LOCK};
 use handout::course::{Lab, Part};
@@ -48,10 +47,8 @@ pub(in crate::lab) fn run(name: &str) -> Result<()> {
     let items = as_handed_out(&root, &record, &handout)?;
     let bench = cargo::folders(&root)?.target_directory.join("submit");
     rules::write(&bench.join("labs"), &items, &code, &needed)?;
-    let workspace =
-        Workspace { target: Some(bench.join("target")), ..Workspace::at(&bench.join("labs")) };
     for lab in graded.iter().map(package) {
-        check(&workspace, &items, &lab)?;
+        check(&bench, &items, &lab)?;
     }
 
     let mut files: Vec<Item> =
@@ -102,10 +99,12 @@ fn as_handed_out(root: &Path, record: &Record, handout: &Handout) -> Result<Vec<
     Ok(items)
 }
 
-fn check(workspace: &Workspace, items: &[Item], lab: &str) -> Result<()> {
-    let mut packages = workspace.labs()?;
-    packages.retain(|package| package.package == lab);
-    let mut cargo = workspace.check_tests(&packages);
+/// Checks a lab and its tests. The copy has its own target folder: Cargo would mistake its packages
+/// for those of the workspace.
+fn check(bench: &Path, items: &[Item], lab: &str) -> Result<()> {
+    let mut cargo = cargo::command("check");
+    cargo.arg("--manifest-path").arg(bench.join("labs/Cargo.toml"));
+    cargo.arg("--target-dir").arg(bench.join("target")).args(["-p", lab, "--test", "*"]);
     let done = cargo.args(["--quiet", "--color=never"]).stdin(Stdio::null()).output();
     let done = done.context("cannot start Cargo")?;
     if done.status.success() {

@@ -34,15 +34,15 @@ static LABS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
 
 /// The code of a student.
 #[derive(Debug, Default)]
-pub(super) struct Submission {
+pub(in crate::lab) struct Submission {
     /// The year of its workspace.
-    pub(super) year: Option<u16>,
+    pub(in crate::lab) year: Option<u16>,
     /// The folders of the labs that it has.
-    pub(super) labs: BTreeSet<String>,
+    pub(in crate::lab) labs: BTreeSet<String>,
     /// The source files, with paths such as `raft/src/lib.rs`.
-    pub(super) files: BTreeMap<PathBuf, Vec<u8>>,
+    pub(in crate::lab) files: BTreeMap<PathBuf, Vec<u8>>,
     /// The files in the `src` folders that do not count, each with the reason.
-    pub(super) left_out: BTreeMap<PathBuf, &'static str>,
+    pub(in crate::lab) left_out: BTreeMap<PathBuf, &'static str>,
 }
 
 /// What the entries of a submission have shown so far.
@@ -60,7 +60,7 @@ struct Found {
 
 impl Submission {
     /// Reads a folder or an archive. The error says why it cannot be graded.
-    pub(super) fn open(path: &Path) -> Result<Self> {
+    pub(in crate::lab) fn open(path: &Path) -> Result<Self> {
         let entries = |visit: Visitor<'_>| match path.metadata()? {
             data if data.is_dir() => {
                 archive::of_folder(path, &|at, all| choose(path, at, all), visit)
@@ -89,7 +89,7 @@ impl Submission {
     }
 
     /// Returns a line about the files that do not count.
-    pub(super) fn note(&self) -> Option<String> {
+    pub(in crate::lab) fn note(&self) -> Option<String> {
         let shown =
             |(path, why): (&PathBuf, _)| format!("{} ({why})", printing::escaped_name(path));
         let mut names: Vec<String> = self.left_out.iter().take(NAMED).map(shown).collect();
@@ -99,7 +99,7 @@ impl Submission {
     }
 
     /// Returns why the code of a lab is incomplete. It may compile all the same.
-    pub(super) fn gap(&self, lab: &str) -> Option<String> {
+    pub(in crate::lab) fn gap(&self, lab: &str) -> Option<String> {
         let is_code = |path: &Path| path.starts_with(lab) && is_rust(path) && !is_hidden(path);
         if let Some((path, why)) = self.left_out.iter().find(|(path, _)| is_code(path)) {
             return Some(format!("{} is left out: {why}", printing::escaped_name(path)));
@@ -194,7 +194,7 @@ fn split(path: &Path) -> (PathBuf, Option<(String, PathBuf)>) {
 }
 
 /// Returns whether a folder has the name of a lab, and its `src`.
-pub(super) fn is_lab(folder: &Path) -> bool {
+pub(in crate::lab) fn is_lab(folder: &Path) -> bool {
     let name = Path::new(folder.file_name().unwrap_or_default());
     let is_source = |inside: &Path| split(&name.join(inside)).1.is_some();
     let entries = || fs::read_dir(folder).into_iter().flatten().flatten();
@@ -231,13 +231,13 @@ fn is_rust(path: &Path) -> bool {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(in crate::lab) mod tests {
     use std::io::Write;
 
     use super::*;
     use handout::contents::Item;
 
-    pub(in crate::lab::grader) fn items(files: &[(&str, &[u8])]) -> Vec<Item> {
+    pub(in crate::lab) fn items(files: &[(&str, &[u8])]) -> Vec<Item> {
         let item = |&(path, contents): &(&str, &[u8])| Item {
             path: path.into(),
             contents: contents.to_vec(),

@@ -19,7 +19,7 @@ const UNKNOWN_CRATE: [&str; 3] = ["unlinked crate", "can't find crate", "no exte
 
 /// Writes a workspace with the files of a handout and a student's code for these labs. A lab
 /// without code keeps its skeleton. Returns the files.
-pub(super) fn write(
+pub(in crate::lab) fn write(
     folder: &Path,
     handout: &[Item],
     code: &Submission,
@@ -46,7 +46,7 @@ pub(super) fn write(
 }
 
 /// Returns the crates that the code of a lab may use.
-pub(super) fn crates(handout: &[Item], lab: &str) -> Vec<String> {
+pub(in crate::lab) fn crates(handout: &[Item], lab: &str) -> Vec<String> {
     let path = Path::new(lab).join("Cargo.toml");
     let manifest = handout.iter().find(|item| item.path == path);
     manifest.map(|item| manifest::crates(&item.contents)).unwrap_or_default()
@@ -54,7 +54,7 @@ pub(super) fn crates(handout: &[Item], lab: &str) -> Vec<String> {
 
 /// Returns the first line of the report about a lab that does not compile. It names the rule that
 /// the code may have broken.
-pub(super) fn headline(handout: &[Item], lab: &str, messages: &str) -> String {
+pub(in crate::lab) fn headline(handout: &[Item], lab: &str, messages: &str) -> String {
     let rule = if messages.contains("forbid(unsafe_code)") && messages.contains("`unsafe") {
         "; the code must not be unsafe".to_owned()
     } else if UNKNOWN_CRATE.iter().any(|text| messages.contains(text)) {
