@@ -1,65 +1,15 @@
-//! The protobuf format of Perfetto (`perfetto_trace.proto`), with the few messages and
-//! fields that the export needs.
+//! A trace for Perfetto.
 //!
 //! Each host has a track for its events. Calls that overlap need tracks of their own,
 //! because slices on one track must nest. Arrows lead from a call to its handler.
 
+mod messages;
+
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use prost::Message;
-
 use super::calls::{Excerpt, What};
-
-#[derive(Clone, PartialEq, Message)]
-struct Trace {
-    #[prost(message, repeated, tag = "1")]
-    packet: Vec<TracePacket>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct TracePacket {
-    #[prost(uint64, optional, tag = "8")]
-    timestamp: Option<u64>,
-    #[prost(uint32, optional, tag = "10")]
-    trusted_packet_sequence_id: Option<u32>,
-    #[prost(message, optional, tag = "11")]
-    track_event: Option<TrackEvent>,
-    #[prost(message, optional, tag = "60")]
-    track_descriptor: Option<TrackDescriptor>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct TrackDescriptor {
-    #[prost(uint64, optional, tag = "1")]
-    uuid: Option<u64>,
-    #[prost(string, optional, tag = "2")]
-    name: Option<String>,
-    #[prost(uint64, optional, tag = "5")]
-    parent_uuid: Option<u64>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct TrackEvent {
-    #[prost(message, repeated, tag = "4")]
-    debug_annotations: Vec<DebugAnnotation>,
-    #[prost(int32, optional, tag = "9")]
-    r#type: Option<i32>,
-    #[prost(uint64, optional, tag = "11")]
-    track_uuid: Option<u64>,
-    #[prost(string, optional, tag = "23")]
-    name: Option<String>,
-    #[prost(fixed64, repeated, packed = "false", tag = "47")]
-    flow_ids: Vec<u64>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct DebugAnnotation {
-    #[prost(string, optional, tag = "6")]
-    string_value: Option<String>,
-    #[prost(string, optional, tag = "10")]
-    name: Option<String>,
-}
+use messages::{DebugAnnotation, TracePacket, TrackDescriptor, TrackEvent};
 
 /// The values of `TrackEvent.type`.
 const SLICE_BEGIN: i32 = 1;
@@ -68,6 +18,10 @@ const INSTANT: i32 = 3;
 
 /// Writes the calls and the other events of a run.
 pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
+    out.write_all(&messages::trace(&packets(run)))
+}
+
+fn packets(run: &Excerpt) -> Vec<TracePacket> {
     let mut tracks = Tracks::default();
     for step in &run.steps {
         if let What::Other(text) = &step.what {
@@ -90,7 +44,7 @@ pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
         }
     }
     tracks.packets.sort_by_key(|packet| packet.timestamp);
-    out.write_all(&Trace { packet: tracks.packets }.encode_to_vec())
+    tracks.packets
 }
 
 fn event(name: &str) -> TrackEvent {
@@ -168,11 +122,9 @@ mod tests {
     #[test]
     fn slices_of_a_track_do_not_overlap() {
         let run = Excerpt::read(TRACE.as_bytes(), |_| true).expect("the trace is in memory");
-        let mut bytes = Vec::new();
-        write(&run, &mut bytes).expect("a write to memory cannot fail");
-        let trace = Trace::decode(&bytes[..]).expect("the bytes are a trace");
+        let packets = packets(&run);
         let mut open = BTreeMap::new();
-        for event in trace.packet.iter().filter_map(|packet| packet.track_event.as_ref()) {
+        for event in packets.iter().filter_map(|packet| packet.track_event.as_ref()) {
             let depth: &mut i32 = open.entry(event.track_uuid).or_default();
             *depth += match event.r#type {
                 Some(SLICE_BEGIN) => 1,
@@ -182,7 +134,7 @@ mod tests {
             assert!((0..=1).contains(depth), "{event:?}");
         }
         assert!(open.values().all(|&depth| depth == 0));
-        let descriptors = trace.packet.iter().filter_map(|packet| packet.track_descriptor.as_ref());
+        let descriptors = packets.iter().filter_map(|packet| packet.track_descriptor.as_ref());
         let names: Vec<_> = descriptors.filter_map(|track| track.name.as_deref()).collect();
         assert_eq!(names, ["S0", "S1", "calls", "handlers", "clerk", "calls", "handlers"]);
     }
