@@ -134,6 +134,9 @@ fn submit_checks_the_rules_and_writes_what_the_grader_reads() {
     assert!(output.status.success(), "{output:?}");
     let messages = String::from_utf8(output.stderr).unwrap();
     assert!(messages.contains("warning: raft/Cargo.toml has the real crate rand, "), "{messages}");
+    edit("raft/src/lib.rs", &|text| text + "fn unfinished(");
+    let messages = String::from_utf8(submit().stderr).unwrap();
+    assert!(messages.contains("lab2a-handin.zip still has your earlier code\n"), "{messages}");
     fs::create_dir_all(class.folder()).unwrap();
     fs::copy(workspace.join(archive), class.folder().join("ann.zip")).unwrap();
     assert_eq!(points(&class.grade(&QUICKLY)), ["ann 4.0"]);

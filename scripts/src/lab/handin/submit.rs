@@ -21,11 +21,29 @@ pub(in crate::lab) fn run(name: &str) -> Result<()> {
     let record = Record::read(&root).map_err(Error::msg)?;
     let handout = record.handout().map_err(Error::msg)?;
     let (title, graded) = chosen(&handout, name)?;
+    let path = root.join(format!("{title}-handin.zip"));
+    let shown = printing::escaped_name(&path);
+    let labs = pack(&root, &record, &handout, &graded, &path).inspect_err(|_| {
+        if path.exists() {
+            printing::error_line!("warning: {shown} still has your earlier code");
+        }
+    })?;
+    stdout::print(format!("hand in {shown}: it has your code of {}\n", labs.join(", ")))
+}
+
+/// Checks the code of the graded labs, and writes the archive. Returns the packages in it.
+fn pack(
+    root: &Path,
+    record: &Record,
+    handout: &Handout,
+    graded: &[&Lab],
+    path: &Path,
+) -> Result<Vec<String>> {
     let is_needed =
         |lab: &&&Lab| graded.iter().any(|own| own == *lab || own.builds_on.contains(&lab.package));
     let package = |lab: &&Lab| handout.edition.package(lab);
     let needed: Vec<String> = handout.labs.iter().filter(is_needed).map(package).collect();
-    let mut code = Submission::open(&root).map_err(|error| anyhow!("this workspace {error:#}"))?;
+    let mut code = Submission::open(root).map_err(|error| anyhow!("this workspace {error:#}"))?;
     code.files.retain(|path, _| needed.iter().any(|lab| path.starts_with(lab)));
     code.left_out.retain(|path, _| needed.iter().any(|lab| path.starts_with(lab)));
     if let Some(lab) = needed.iter().find(|lab| !code.labs.contains(*lab)) {
@@ -34,18 +52,18 @@ pub(in crate::lab) fn run(name: &str) -> Result<()> {
     if let Some(mismatch) = needed.iter().find_map(|lab| letter_case::mismatch(&code.files, lab)) {
         bail!("no archive is written: for the grader, {mismatch}");
     }
-    let changed = record.changed(&root, &[]).map_err(Error::msg)?;
+    let changed = record.changed(root, &[]).map_err(Error::msg)?;
     let changed = changed.first().map(|path| {
         format!("the grader does not use your changes of {}", printing::escaped_name(path))
     });
-    let bypassed = needed.iter().flat_map(|lab| facades::bypassed(&root, lab));
+    let bypassed = needed.iter().flat_map(|lab| facades::bypassed(root, lab));
     for warning in code.note().into_iter().chain(changed).chain(bypassed) {
         printing::error_line!("warning: {warning}");
     }
 
     printing::error_line!("checking that your code compiles for the grader");
-    let items = as_handed_out(&root, &record, &handout)?;
-    let bench = cargo::folders(&root)?.target_directory.join("submit");
+    let items = as_handed_out(root, record, handout)?;
+    let bench = cargo::folders(root)?.target_directory.join("submit");
     rules::write(&bench.join("labs"), &items, &code, &needed)?;
     for lab in graded.iter().map(package) {
         check(&bench, &items, &lab)?;
@@ -54,10 +72,8 @@ pub(in crate::lab) fn run(name: &str) -> Result<()> {
     let mut files: Vec<Item> =
         code.files.into_iter().map(|(path, text)| item(path, text)).collect();
     files.push(item(record::NAME.into(), read(&root.join(record::NAME))?));
-    let path = root.join(format!("{title}-handin.zip"));
-    checkout::write(&path, &archive::zip(&files), false).map_err(Error::msg)?;
-    let (path, labs) = (printing::escaped_name(&path), needed.join(", "));
-    stdout::print(format!("hand in {path}: it has your code of {labs}\n"))
+    checkout::write(path, &archive::zip(&files), false).map_err(Error::msg)?;
+    Ok(needed)
 }
 
 /// Returns the first word of the archive's name, and the labs that a part or a lab means.
