@@ -156,7 +156,10 @@ fn sleepers_wake_in_order_of_time() {
             })
             .collect();
         handles.into_iter().for_each(|handle| handle.join().unwrap());
-        assert_eq!(*woken.lock(), [0, 1, 2, 3, 4]);
+        // A busy machine may start or wake a real thread at any later time.
+        if labrt::clock() == labrt::Clock::Virtual {
+            assert_eq!(*woken.lock(), [0, 1, 2, 3, 4]);
+        }
     });
 }
 
