@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Write};
-use std::sync::Arc;
 
 use super::watch::Read;
 use super::{Broken, Rules, Servers, Step, difference};
@@ -20,13 +19,9 @@ const BYTES_PER_STEP: usize = 2;
 /// Gets the index that a replica has applied, and its state.
 pub type Show<'a> = &'a mut dyn FnMut(u64, &dyn Debug);
 
-/// The view of a replica.
-#[derive(PartialEq)]
-pub(crate) struct Replica {
-    index: u64,
-    /// `None` if the budget was not enough.
-    state: Option<Arc<str>>,
-}
+/// The index that a replica has applied, and its state. `None` if the budget was not enough. Most
+/// views of a long run are `None`: they are equal, so they cost no step.
+type Replica = Option<(u64, String)>;
 
 /// For each index, the first step that has shown its state.
 type Memory = BTreeMap<u64, Step<Replica>>;
@@ -45,7 +40,7 @@ struct Budget {
 }
 
 impl Budget {
-    fn text(&mut self, server: usize, index: u64, state: &dyn Debug) -> Option<Arc<str>> {
+    fn text(&mut self, server: usize, index: u64, state: &dyn Debug) -> Option<String> {
         self.earned += BYTES_PER_STEP;
         // A later look at the same index would blame a step that has changed nothing.
         if self.skipped.get(&server) == Some(&index) {
@@ -56,7 +51,7 @@ impl Budget {
         text
     }
 
-    fn write(&mut self, server: usize, index: u64, state: &dyn Debug) -> Option<Arc<str>> {
+    fn write(&mut self, server: usize, index: u64, state: &dyn Debug) -> Option<String> {
         let left = (FIRST_BYTES + self.earned).saturating_sub(self.spent);
         let is_due = self.shown.get(&index).is_some_and(|servers| !servers.contains(&server));
         if !is_due && left <= self.length {
@@ -71,7 +66,7 @@ impl Budget {
         if is_due || is_whole && !self.shown.contains_key(&index) {
             self.shown.entry(index).or_default().push(server);
         }
-        is_whole.then(|| text.0.into())
+        is_whole.then_some(text.0)
     }
 }
 
@@ -95,7 +90,7 @@ pub(crate) fn rule(
         let mut view = None;
         show(server, &mut |index, state| {
             let state = budget.with(|budget| budget.text(server, index, state));
-            view = Some(Replica { index, state });
+            view = Some(state.map(|state| (index, state)));
         });
         view
     };
@@ -103,8 +98,8 @@ pub(crate) fn rule(
 }
 
 fn remember(memory: &mut Memory, step: &Step<Replica>) {
-    if step.after().state.is_some() {
-        memory.entry(step.after().index).or_insert_with(|| step.clone());
+    if let Some((index, _)) = step.after() {
+        memory.entry(*index).or_insert_with(|| step.clone());
     }
 }
 
@@ -113,16 +108,17 @@ fn replicas_agree(
     step: &Step<Replica>,
     _: &Servers<'_, Replica>,
 ) -> Result<(), Broken> {
-    let Replica { index, state: Some(state) } = step.after() else { return Ok(()) };
+    let Some((index, state)) = step.after() else { return Ok(()) };
     let Some(first) = memory.get(index) else { return Ok(()) };
-    let earlier = first.after().state.as_deref().expect("the memory has only steps with a state");
+    let (_, earlier) = first.after().as_ref().expect("the memory has only steps with a state");
     let Some([theirs, ours]) = difference::between(earlier, state) else { return Ok(()) };
     let (other, seconds) = (first.origin.id, first.origin.time.as_secs_f64());
     let [theirs, ours] = [theirs, ours].map(|text| record::debug::without_middle(&text, 100));
     let text = format!(
         "at index {index} it has {ours}, but S{other} had {theirs} there, at {seconds:.3} s"
     );
-    Err(step.broke_in(text, |view| {
-        format!("index {}: {}", view.index, view.state.as_deref().unwrap_or("(not read)"))
+    Err(step.broke_in(text, |view| match view {
+        Some((index, state)) => format!("index {index}: {state}"),
+        None => "(not read)".to_owned(),
     }))
 }
