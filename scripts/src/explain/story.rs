@@ -24,6 +24,7 @@ pub(super) struct Told<'a> {
     pub(super) bundle: PathBuf,
     /// Removes a bundle that is not kept.
     draft: TempDir,
+    extent: Extent,
     facts: Facts,
     story: Story,
     pub(super) decision: Decision,
@@ -42,10 +43,10 @@ impl<'a> Told<'a> {
         let draft = draft.with_context(|| cannot("write", output))?;
         // Ctrl-C has ended only the search, so this needs tries of its own.
         let again = Tries::new(end)?.record(&run, draft.path(), extent)?;
-        again.map(|run| Self::read(run, draft)).transpose()
+        again.map(|run| Self::read(run, draft, extent)).transpose()
     }
 
-    fn read(run: Found<'a>, draft: TempDir) -> Result<Self> {
+    fn read(run: Found<'a>, draft: TempDir, extent: Extent) -> Result<Self> {
         let bundle = run.recipe.bundle_in(draft.path());
         let path = bundle.join(FACTS);
         let facts = fs::read(&path).and_then(|text| Facts::parse(&text));
@@ -54,7 +55,7 @@ impl<'a> Told<'a> {
         let story = fs::read(bundle.join(STORY)).ok();
         let story = story.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
         let decision = Decision::unknown(&run);
-        Ok(Told { run, bundle, draft, facts, story, decision })
+        Ok(Told { run, bundle, draft, extent, facts, story, decision })
     }
 
     /// Moves the bundle into a folder of bundles, where it replaces an older one of its name.
@@ -113,9 +114,13 @@ impl<'a> Told<'a> {
         lines.join("\n") + "\n"
     }
 
-    /// Returns the lines that name the page.
+    /// Returns the lines that name the page, and what its bundle lacks.
     pub(super) fn page(&self) -> String {
         let page = self.bundle.join(PAGE);
-        format!("the page, next to {STEPS} with all steps:\n    {}\n", page.display())
+        let lack = match self.extent {
+            Extent::Story => "the time has ended before the log and the trace: raise --seconds\n",
+            Extent::Whole => "",
+        };
+        format!("the page, next to {STEPS} with all steps:\n    {}\n{lack}", page.display())
     }
 }

@@ -24,7 +24,8 @@ fn the_end_of_the_time_stops_every_run() {
         let error = format!("error: the time has ended before {what}");
         assert!(stopped.stderr.contains(&error), "{stopped:?}");
     }
-    run(&sandbox, "one_bundle --seconds 3 --seed 1 --output kept").assert(0, &["S1 crashes"]);
+    let only_told = run(&sandbox, "one_bundle --seconds 3 --seed 1 --output kept");
+    only_told.assert(0, &["S1 crashes", "the time has ended before the log and the trace"]);
     assert!(sandbox.path("kept/one_bundle-0x1/story.json").exists());
     assert_eq!(sandbox.read("kept/latest"), "one_bundle");
     assert_eq!(std::fs::read_dir(sandbox.path("kept")).unwrap().count(), 2, "no draft is left");
