@@ -104,8 +104,7 @@ impl Steps {
 
     fn stall(&mut self, event: &Event) {
         let nanos = event.number("nanos").unwrap_or_default();
-        let is_of_kit = ["kit/", "labrpc/"].iter().any(|kit| event.site.starts_with(kit));
-        if nanos >= LONG_STALL && !is_of_kit && event.site.contains("src/") {
+        if nanos >= LONG_STALL && event.site.contains("src/") {
             let time = Duration::from_nanos(nanos);
             let text =
                 format!("{} stalls for up to {time:.0?} before {}", self.actor(event), event.site);

@@ -144,13 +144,15 @@ fn repeat(test: &Test, failed: &Outcome, states: Option<Window>) -> (Outcome, St
 }
 
 /// Of the scheduler's choices, the story gets only those of the threads that the finding names.
+/// It gets no choices or stalls inside the kit.
 fn recorder(steps: Arc<Shared<Steps>>, threads: Vec<u64>) -> Recorder {
     Box::new(move |moment: &Moment<'_>| {
         let is_choice = moment.origin == Origin::Schedule;
         let is_own = || moment.event.site.is_some_and(|site| !labrt::is_framework(site.file()));
-        let is_wanted = match is_choice {
-            true => threads.contains(&moment.event.thread.into()) && is_own(),
-            false => Steps::needs(moment.event.kind.name()),
+        let is_wanted = match moment.event.kind.name() {
+            _ if is_choice => threads.contains(&moment.event.thread.into()) && is_own(),
+            "fault_stall" => is_own(),
+            kind => Steps::needs(kind),
         };
         if is_wanted && steps.with(|steps| steps.is_open(moment.event.nanos)) {
             let mut event = event_of(moment);
