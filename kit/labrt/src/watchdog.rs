@@ -262,18 +262,21 @@ fn end_process(heartbeat: &Heartbeat, on_stuck: Option<OnStuck>, failure: Failur
     reporter.spawn(report_and_abort).expect("the operating system can start a thread");
 }
 
-/// Requests reports from the stuck thread until the innermost frame of a
-/// report has a source line. Several reports may be necessary, because some
-/// instructions of a loop have no source line.
+/// Requests reports from the stuck thread until one shows the source line where it is stuck.
+/// Several reports may be necessary: some instructions of a loop have no source line, and
+/// between two short sleeps the simulation runs other code.
 fn request_report_with_line(heartbeat: &Heartbeat, how: Stuck) -> Snapshot {
-    let thread = heartbeat.thread();
-    let request = || platform::snapshot(thread, matches!(how, Stuck::Computing));
-    let mut report = request();
-    for _ in 1..REPORT_TRIES {
-        if backtrace::innermost_has_line(&report.frames) || report.description.is_empty() {
+    let mut report = Snapshot::default();
+    for _ in 0..REPORT_TRIES {
+        let beats = heartbeat.beats.load(Relaxed);
+        let thread = heartbeat.thread();
+        let has_woken = matches!(how, Stuck::Sleeping) && !thread.is_in_sleep();
+        report = platform::snapshot(thread, matches!(how, Stuck::Computing));
+        if has_woken || beats != heartbeat.beats.load(Relaxed) {
+            std::thread::sleep(CHECK_INTERVAL);
+        } else if backtrace::innermost_has_line(&report.frames) || report.description.is_empty() {
             break;
         }
-        report = request();
     }
     report
 }

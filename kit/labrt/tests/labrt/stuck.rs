@@ -74,6 +74,28 @@ fn a_loop_of_short_real_sleeps_is_reported() {
 }
 
 #[inline(never)]
+fn naps_for_real() {
+    std::thread::sleep(StdDuration::from_millis(170));
+    std::hint::black_box(());
+}
+
+/// The watchdog decides after its fourth check, at 200 ms. Then the first nap is over.
+fn naps_and_works() {
+    loop {
+        naps_for_real();
+        let start = std::time::Instant::now();
+        while start.elapsed() < StdDuration::from_millis(60) {
+            thread::yield_now();
+        }
+    }
+}
+
+#[test]
+fn a_report_between_sleeps_shows_the_sleep() {
+    is_reported("a_report_between_sleeps_shows_the_sleep", "naps_for_real", naps_and_works, SLEEPS);
+}
+
+#[inline(never)]
 fn locks_for_real() {
     static MUTEX: parking_lot::Mutex<()> = parking_lot::const_mutex(());
     std::mem::forget(MUTEX.lock());
