@@ -55,7 +55,8 @@ where
     pub fn start(&mut self, servers: impl IntoIterator<Item = usize>, job: fn(&Client<C, R>)) {
         let client = self.idle.pop().expect("the scene has a client for each job");
         client.connect(servers);
-        let (worker, name) = (Arc::clone(&client), format!("client {}", self.idle.len()));
+        let worker = Arc::clone(&client);
+        let name = format!("client {}", self.idle.len());
         self.jobs.push(client.context().spawn(name, move || job(&worker)));
         self.working.push(client);
     }
