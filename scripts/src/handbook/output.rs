@@ -146,14 +146,15 @@ pub(crate) fn compare(text: &str, output: &str) -> Result<(), String> {
 
 /// Returns the lines in a form in which equal lines match.
 fn lines(text: &str) -> Vec<String> {
-    let lines = text.lines().map(general).filter(|line| !line.is_empty());
-    // The lines about one test stay together: its title, then its figures.
+    // The lines about one test stay together: its title, its indented remarks, and its figures.
     let mut groups: Vec<String> = Vec::new();
     let mut first = 0;
-    for line in lines {
+    for line in text.lines().filter(|line| !line.trim().is_empty()) {
+        let is_indented = line.starts_with("  ");
+        let line = general(line);
         let is_result = line.starts_with("test ") && line.ends_with(" ... ok");
         let is_title = line.ends_with(" ...") || line.starts_with("summary test=");
-        if line.starts_with("... Passed") && groups.len() > first {
+        if (is_indented || line.starts_with("... Passed")) && groups.len() > first {
             let title = groups.last_mut().expect("there is a group");
             *title = format!("{title}\n{line}");
         } else if is_result || is_title {
@@ -258,5 +259,14 @@ mod tests {
         assert!(compare("5 runs, 0 failed", "5 runs, 1 failed").is_err());
         assert_eq!(compare("seed 1", "seed 1\nmore"), Err("the text lacks `more`".to_owned()));
         assert_eq!(compare("", "more"), Err("the text lacks `more`".to_owned()));
+    }
+
+    #[test]
+    fn a_remark_moves_with_its_test() {
+        let sweep = "Test: a sweep ...\n  9 runs pass\n  ... Passed\ntest sweep ... ok\n";
+        let storm = "Test: a storm ...\n  ... Passed\ntest storm ... ok\n";
+        let text = format!("{sweep}{storm}");
+        assert_eq!(compare(&text, &format!("{storm}{sweep}")), Ok(()));
+        assert!(compare(&text, &text.replace("  9 runs pass\n", "")).is_err());
     }
 }
