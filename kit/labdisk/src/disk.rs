@@ -1,5 +1,7 @@
 //! Collects saves, and lets many of them share a sync.
 
+use std::fs::File;
+use std::io::Read;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -9,6 +11,7 @@ use labrt::sync::{Condvar, Mutex, MutexGuard};
 
 use crate::error::DiskError;
 use crate::folder::Folder;
+use crate::journal;
 use crate::record::{Image, Written, take_bytes};
 
 /// The folder of one server. See the [crate's front page](crate).
@@ -93,17 +96,28 @@ impl Disk {
         folder.join("journal").try_exists().unwrap_or(true)
     }
 
+    /// Returns the owner that the journal of a folder names, if its first sector is intact.
+    pub fn owner(folder: &Path) -> Option<String> {
+        let mut sector = [0; journal::SECTOR];
+        File::open(folder.join("journal")).ok()?.read_exact(&mut sector).ok()?;
+        journal::owner(&sector)
+    }
+
     /// Replaces the stamp, and syncs.
     ///
     /// # Errors
     ///
     /// As [`sync`](Self::sync).
     pub fn set_stamp(&self, stamp: String) -> Result<(), DiskError> {
+        self.save_stamp(stamp);
+        self.sync()
+    }
+
+    /// Replaces the stamp as a save does: it reaches the disk with the next sync.
+    pub fn save_stamp(&self, stamp: String) {
         let mut state = self.state.lock();
         state.new_stamp = Some(stamp);
         state.note_saved();
-        drop(state);
-        self.sync()
     }
 
     /// Returns the state after the last save, for [`import`](Self::import).
@@ -163,7 +177,7 @@ impl Disk {
         let mut record = state.image.record_since(&state.written);
         let fits = folder.has_room(&record) && state.new_stamp.is_none();
         if let Some(stamp) = state.new_stamp.take() {
-            folder.stamp = stamp;
+            folder.set_stamp(stamp);
         }
         if !fits {
             record = state.image.record_since(&Written::default());

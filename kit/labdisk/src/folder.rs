@@ -29,7 +29,7 @@ pub(crate) struct Folder {
     path: PathBuf,
     owner: String,
     /// The stamp of the next journal.
-    pub(crate) stamp: String,
+    stamp: String,
     lock: File,
     /// `None` only while there is no usable journal.
     journal: Option<File>,
@@ -84,6 +84,12 @@ impl Folder {
         self.replace(image.record_since(&Written::default()), image.head.len() + image.log.len())?;
         let id = format!("{:<10}\n", std::process::id());
         self.lock.write_all(id.as_bytes()).map_err(cannot("write", &self.path.join("lock")))
+    }
+
+    /// Sets the stamp of the next journal. The last one was not full, so the room does not double.
+    pub(crate) fn set_stamp(&mut self, stamp: String) {
+        self.stamp = stamp;
+        self.room = (self.room / 2).max(FIRST_ROOM);
     }
 
     /// Renames the journal to `journal.replaced`, if there is one.

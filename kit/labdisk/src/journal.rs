@@ -107,6 +107,13 @@ pub(crate) fn read(journal: &[u8], owner: &str) -> Result<Image, String> {
     }
 }
 
+/// Returns the owner in the first sector of a journal.
+pub(crate) fn owner(sector: &[u8; SECTOR]) -> Option<String> {
+    check_sector(0, sector).ok()?;
+    let label = String::from_utf8_lossy(&sector[..PAYLOAD]);
+    label.strip_prefix(MAGIC)?.split('\n').nth(1).map(str::to_owned)
+}
+
 /// Checks the label of the journal of `owner`, and returns its stamp.
 pub(crate) fn stamp(journal: &[u8], owner: &str) -> Result<String, String> {
     let label = String::from_utf8_lossy(&journal[..journal.len().min(PAYLOAD)]);
@@ -123,6 +130,9 @@ pub(crate) fn stamp(journal: &[u8], owner: &str) -> Result<String, String> {
             return Err(format!("belongs to {found}, not to {owner}: put the right folder back"));
         }
         whole.extend_from_slice(&sector[..PAYLOAD]);
+        if !sector[..PAYLOAD].contains(&b'\n') {
+            continue;
+        }
         let text = String::from_utf8_lossy(&whole);
         let lines = Vec::from_iter(text.split('\n'));
         if lines.len() > line_count && !lines[..line_count].concat().contains('\0') {
