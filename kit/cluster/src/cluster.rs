@@ -1,6 +1,6 @@
 //! Runs the commands on a cluster.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Error, Result, anyhow, bail};
 use labrt::sync::{Mutex, MutexGuard};
@@ -124,7 +124,33 @@ impl Cluster {
     /// Starts nodes again, and waits until they serve.
     pub(crate) fn restart(&self, nodes: &[usize], limit: Duration) -> Result<()> {
         self.processes()?.restart(nodes)?;
-        nodes.iter().try_for_each(|&node| self.await_start(node, limit))
+        self.await_starts(nodes, limit).into_values().next().map_or(Ok(()), Err)
+    }
+
+    /// Waits until nodes that were just started serve, and have shown their disks to each other.
+    /// Returns the errors of those that fail.
+    pub(crate) fn await_starts(&self, nodes: &[usize], limit: Duration) -> BTreeMap<usize, Error> {
+        let mut errors = BTreeMap::new();
+        for &node in nodes {
+            if let Err(error) = self.await_start(node, limit) {
+                errors.insert(node, error);
+            }
+        }
+        for &node in nodes {
+            if !errors.contains_key(&node)
+                && self.links[node].ask(QUESTION, |it| it.check(&())).is_err()
+                && let Err(error) = self.await_start(node, limit)
+            {
+                errors.insert(node, error);
+            }
+        }
+        // The advice for a node depends on which others have failed, and that is known only now.
+        for &node in nodes {
+            if let Some(failure) = self.failure(node) {
+                errors.insert(node, Error::msg(failure));
+            }
+        }
+        errors
     }
 
     /// Says why a node has ended by itself, if it has.
@@ -134,7 +160,7 @@ impl Cluster {
     }
 
     /// Waits until a node that was just started serves.
-    pub(crate) fn await_start(&self, node: usize, limit: Duration) -> Result<()> {
+    fn await_start(&self, node: usize, limit: Duration) -> Result<()> {
         let begin = Instant::now();
         while let Err(reason) = self.status(node) {
             if let Some(failure) = self.failure(node) {
@@ -227,7 +253,7 @@ impl Cluster {
     }
 
     /// Returns the nodes that have no process.
-    fn down(&self) -> Result<Vec<usize>> {
+    pub(crate) fn down(&self) -> Result<Vec<usize>> {
         let mut processes = self.processes()?;
         let is_down =
             |&node: &usize| processes.is_killed(node) || processes.failure(node).is_some();

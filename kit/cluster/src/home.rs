@@ -3,21 +3,27 @@
 //! | name | contents |
 //! |---|---|
 //! | `s0/`, ... | the disk of each node |
-//! | `disk-of-s0`, ... | the witness of each disk: see `identity.rs` |
+//! | `disk-of-s0`, ... | the witness of each disk: see `identity/place.rs` |
 //! | `s0.log`, ... | what each node has printed since the cluster has started |
 //! | `cluster` | `cluster 1: LAB, N servers, N groups`; the first number is the format's version |
 //! | `lock` | locked by the supervisor |
 //! | `running` | the address and the token of the supervisor, for other shells |
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, bail};
+use labdisk::Disk;
 use labrpc_socket::Address;
 
 use crate::lab::Lab;
+use crate::layout::{parse_group, parse_identity};
 use crate::options::Options;
+
+/// What the name of a witness has before the name of its node.
+pub(crate) const WITNESS: &str = "disk-of-";
 
 /// The folder of a cluster.
 #[derive(Clone, Debug)]
@@ -65,13 +71,7 @@ impl Home {
 
     /// Returns the shape of the folder's cluster, if it has one that fits the lab and the options.
     pub(crate) fn shape(&self, lab: &Lab, options: &Options) -> Result<Option<Shape>> {
-        let path = self.0.join("cluster");
-        let text = match fs::read_to_string(&path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            read => read.with_context(|| cannot("read", &path))?,
-        };
-        let (found, shape) = parse(&text)
-            .with_context(|| format!("{} is damaged, or from a newer kit", path.display()))?;
+        let Some((found, shape)) = self.read_shape()? else { return Ok(None) };
         let keeps = |wanted: Option<u8>, old| wanted.is_none_or(|wanted| wanted == old);
         let other = if found != lab.name {
             format!("the data of {found}")
@@ -85,15 +85,60 @@ impl Home {
         Err(anyhow!("{} has {other}: choose another folder with --data", self.0.display()))
     }
 
+    /// Returns the lab and the shape of the folder's cluster, or `None` if the folder is new.
+    fn read_shape(&self) -> Result<Option<(String, Shape)>> {
+        let path = self.0.join("cluster");
+        let text = match fs::read_to_string(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return self.shape_of_journals(),
+            read => read.with_context(|| cannot("read", &path))?,
+        };
+        let (lab, shape) = parse(&text).with_context(|| {
+            format!(
+                "{} is damaged, or from a newer kit: delete it, or update the kit",
+                path.display()
+            )
+        })?;
+        Ok(Some((lab.to_owned(), shape)))
+    }
+
+    /// Returns the lab and the shape that most journals have. One of them may be foreign.
+    fn shape_of_journals(&self) -> Result<Option<(String, Shape)>> {
+        let entries = match fs::read_dir(&self.0) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            read => read.with_context(|| cannot("read", &self.0))?,
+        };
+        let mut votes = BTreeMap::new();
+        let mut groups = 0;
+        let mut was_used = false;
+        for entry in entries {
+            let entry = entry.with_context(|| cannot("read", &self.0))?;
+            let name = entry.file_name().to_string_lossy().into_owned();
+            was_used |= name.starts_with(WITNESS);
+            groups = groups.max(parse_group(name.trim_start_matches(WITNESS)).unwrap_or(0));
+            if let Some(owner) = Disk::owner(&entry.path()).as_deref().and_then(parse_identity) {
+                *votes.entry(owner).or_insert(0) += 1;
+            }
+        }
+        match votes.into_iter().max_by_key(|&(_, count)| count) {
+            Some(((lab, servers), _)) => Ok(Some((lab, Shape { servers, groups }))),
+            None if was_used => bail!(
+                "{} has lost all its journals: put them back, or restore a backup",
+                self.0.display()
+            ),
+            None => Ok(None),
+        }
+    }
+
     /// Returns the shape of the folder's cluster. A new folder gets that of the options.
     pub(crate) fn settle_shape(&self, lab: &Lab, options: &Options) -> Result<Shape> {
-        if let Some(shape) = self.shape(lab, options)? {
-            return Ok(shape);
+        let Shape { servers, groups } = self.shape(lab, options)?.unwrap_or(Shape {
+            servers: options.servers.unwrap_or(3),
+            groups: lab.sharding.as_ref().map_or(0, |_| options.groups.unwrap_or(3)),
+        });
+        if !self.0.join("cluster").exists() {
+            let text = format!("cluster 1: {}, {servers} servers, {groups} groups\n", lab.name);
+            self.write("cluster", &text)?;
         }
-        let groups = lab.sharding.as_ref().map_or(0, |_| options.groups.unwrap_or(3));
-        let servers = options.servers.unwrap_or(3);
-        let text = format!("cluster 1: {}, {servers} servers, {groups} groups\n", lab.name);
-        self.write("cluster", &text)?;
         Ok(Shape { servers, groups })
     }
 

@@ -1,10 +1,12 @@
 //! The nodes of a cluster: their names, their groups and their addresses.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Error, Result, bail};
 use labrpc_socket::Address;
 
+use crate::host::Host;
 use crate::lab::Lab;
 use crate::options::{Options, TOKEN};
 
@@ -15,7 +17,7 @@ pub(crate) struct Layout {
     pub(crate) lab: &'static Lab,
     /// The number of servers in each group.
     pub(crate) servers: usize,
-    pub(crate) addresses: Vec<Address>,
+    pub(crate) addresses: Vec<Host>,
     pub(crate) token: Option<String>,
 }
 
@@ -44,11 +46,16 @@ impl Layout {
             );
         }
         let token = std::env::var(TOKEN).ok().filter(|token| !token.is_empty());
-        for (node, address) in addresses.iter().enumerate() {
-            if addresses[..node].contains(address) {
-                bail!("--peers has {address} twice");
-            } else if !address.is_local() && token.is_none() {
-                bail!("{address} is not loopback: set {TOKEN} to a shared secret");
+        let mut seen = BTreeSet::new();
+        for host in &addresses {
+            // A node without an address counts as down.
+            let mut text = host.to_string();
+            if let Ok(address) = host.resolve() {
+                require_token(&address, token.as_deref()).map_err(Error::msg)?;
+                text = address.to_string();
+            }
+            if let Some(text) = seen.replace(text) {
+                bail!("--peers has {text} twice");
             }
         }
         Ok(Layout { lab, servers, addresses, token })
@@ -134,4 +141,25 @@ impl Layout {
 /// Returns what a node says that it is. Its journal has the same text, so the text must stay.
 pub(crate) fn identity(lab: &str, node: &str, servers: usize) -> String {
     format!("{lab} server {node} of {servers}")
+}
+
+/// Returns the lab and the number of servers in an [`identity`].
+pub(crate) fn parse_identity(text: &str) -> Option<(String, u8)> {
+    let (lab, rest) = text.split_once(" server ")?;
+    let (_, servers) = rest.split_once(" of ")?;
+    Some((lab.to_owned(), servers.parse().ok()?))
+}
+
+/// Returns the group in the name of a node that holds shards.
+pub(crate) fn parse_group(name: &str) -> Option<u8> {
+    let (group, server) = name.strip_prefix('g')?.split_once('-')?;
+    server.parse::<u8>().and(group.parse()).ok()
+}
+
+/// Fails if other machines can reach an address, and there is no token.
+pub(crate) fn require_token(address: &Address, token: Option<&str>) -> Result<(), String> {
+    if address.is_local() || token.is_some() {
+        return Ok(());
+    }
+    Err(format!("{address} is not loopback: set {TOKEN} to a shared secret"))
 }

@@ -18,9 +18,9 @@
 //! |---|---|
 //! | `lab` | what a lab supplies |
 //! | `options`, `operands` | the command line, and the commands |
-//! | `layout` | the nodes, their names and their groups |
+//! | `layout`, `host` | the nodes, their names, their groups and their addresses |
 //! | `protocol`, `link`, `node` | the calls to a node, their sender, and their receiver |
-//! | `identity`, `replace` | keeps a node with a lost or foreign disk out, and gives it a new one |
+//! | `identity`, `replace` | keeps a node with a wrong disk out, and gives it a new one |
 //! | `shell` | reads commands, and finds the cluster that runs them |
 //! | `home` | the folder of a cluster |
 //! | `supervisor`, `processes` | starts a cluster, and serves other shells |
@@ -31,6 +31,7 @@ mod bench;
 mod clerks;
 mod cluster;
 mod home;
+mod host;
 mod identity;
 mod lab;
 mod layout;

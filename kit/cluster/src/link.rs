@@ -10,11 +10,14 @@ use labrt::sync::Mutex;
 use labrt::time::{Duration, Instant};
 use labrt::{channel, thread};
 
+use crate::host::Host;
+use crate::identity::{Identity, Voucher};
 use crate::lab::Ends;
 use crate::layout::Layout;
+use crate::node::sync;
 use crate::options::TOKEN;
 use crate::protocol::{
-    Answer, Body, Call, MAX_REQUEST, NodeClient, PIECE, Sender, VERSION, Voucher, socket_options,
+    Answer, Body, Call, MAX_REQUEST, NodeClient, PIECE, Sender, VERSION, socket_options,
 };
 
 /// How a caller waits.
@@ -36,34 +39,30 @@ const OF_NODES: Patience =
 
 /// The connection to one node. It connects when a call needs it.
 pub(crate) struct Link {
-    address: Address,
+    host: Host,
     token: Option<String>,
     /// What the node at the address must be. Two lists of peers may differ in their order.
     identity: String,
     state: Mutex<State>,
     /// Held while a long request travels. It has the number of the last one.
     long: Mutex<u64>,
-    /// Whether the node has replied to a call of the lab.
-    has_replied: AtomicBool,
 }
 
 enum State {
     New,
-    Connected(Arc<NodeClient>),
+    Connected(Arc<Connection>),
     /// When the last try to connect has failed, and why.
     Failed(Instant, String),
 }
 
+struct Connection {
+    address: Address,
+    client: NodeClient,
+}
+
 impl Link {
-    fn new(address: Address, token: Option<String>, identity: String) -> Self {
-        Link {
-            address,
-            token,
-            identity,
-            state: Mutex::new(State::New),
-            long: Mutex::new(0),
-            has_replied: AtomicBool::new(false),
-        }
+    fn new(host: Host, token: Option<String>, identity: String) -> Self {
+        Link { host, token, identity, state: Mutex::new(State::New), long: Mutex::new(0) }
     }
 
     pub(crate) fn to(layout: &Layout, node: usize) -> Self {
@@ -76,29 +75,38 @@ impl Link {
         limit: Duration,
         call: impl FnOnce(NodeClient) -> Option<R>,
     ) -> Result<R, String> {
-        let client = self.client()?;
+        let connection = self.connection()?;
         let begin = Instant::now();
-        call(client.with_timeout(limit)).ok_or_else(|| {
+        if let Some(reply) = call(connection.client.with_timeout(limit)) {
+            return Ok(reply);
+        }
+        // After a timeout, the node is slow, or it has moved and its old address is silent.
+        if begin.elapsed() < limit || self.has_left(&connection.address) {
             let mut state = self.state.lock();
-            let is_current = matches!(&*state, State::Connected(it) if Arc::ptr_eq(it, &client));
-            if is_current && begin.elapsed() < limit {
+            if matches!(&*state, State::Connected(it) if Arc::ptr_eq(it, &connection)) {
                 *state = State::New;
             }
-            format!("{} does not reply", self.address)
-        })
+        }
+        Err(format!("{} does not reply", self.host))
+    }
+
+    /// The caller has no time left, so only the next call sees the result of this lookup.
+    fn has_left(&self, address: &Address) -> bool {
+        self.host.resolve_within(Duration::ZERO).is_ok_and(|found| found != *address)
     }
 
     /// Returns whether the node has another token. One refusal could also be a crash.
     pub(crate) fn refuses_token(&self) -> bool {
-        let dial = || labrpc_socket::dial(&self.address, socket_options(self.token.clone()));
+        let Ok(address) = self.host.resolve() else { return false };
+        let dial = || labrpc_socket::dial(&address, socket_options(self.token.clone()));
         (0..2).all(|_| dial().is_err_and(|error| error.is_wrong_token()))
     }
 
-    fn client(&self) -> Result<Arc<NodeClient>, String> {
+    fn connection(&self) -> Result<Arc<Connection>, String> {
         let arrival = Instant::now();
         let mut state = self.state.lock();
         match &*state {
-            State::Connected(client) => return Ok(Arc::clone(client)),
+            State::Connected(connection) => return Ok(Arc::clone(connection)),
             // A try can take seconds. All callers that have waited for it share its result.
             State::Failed(when, reason) if *when > arrival => return Err(reason.clone()),
             State::Failed(..) | State::New => {}
@@ -109,14 +117,14 @@ impl Link {
         dialed
     }
 
-    fn dial(&self) -> Result<Arc<NodeClient>, String> {
-        let (address, options) = (&self.address, socket_options(self.token.clone()));
+    fn dial(&self) -> Result<Arc<Connection>, String> {
+        let (address, options) = (self.host.resolve()?, socket_options(self.token.clone()));
         let limit = options.greeting_limit;
-        let end = labrpc_socket::dial(address, options).map_err(|error| error.to_string())?;
+        let end = labrpc_socket::dial(&address, options).map_err(|error| error.to_string())?;
         let client = NodeClient::new(end);
         let found = client.with_timeout(limit).identity(&());
         match found.ok_or_else(|| format!("{address} does not reply"))?.strip_prefix(VERSION) {
-            Some(found) if found == self.identity => Ok(Arc::new(client)),
+            Some(found) if found == self.identity => Ok(Arc::new(Connection { address, client })),
             Some(found) => Err(format!("{address} is {found}, not {}", self.identity)),
             None => Err(format!("{address} runs another release of the kit")),
         }
@@ -164,7 +172,7 @@ pub(crate) fn check_token(layout: &Layout) -> anyhow::Result<()> {
     for node in layout.nodes() {
         let (link, done) = (Link::to(layout, node), done.clone());
         thread::go("token", move || {
-            let accepts = link.client().is_ok();
+            let accepts = link.connection().is_ok();
             let _ = done.send((node, accepts, !accepts && link.refuses_token()));
         });
     }
@@ -193,62 +201,56 @@ pub(crate) fn wrong_token(layout: &Layout, nodes: &[usize]) -> String {
 /// A node or a clerk, with its own connections to all nodes.
 pub(crate) struct Caller {
     /// The node; `None` for a clerk.
-    from: Option<Voucher>,
+    from: Option<Arc<Identity>>,
     /// The number of nodes in group 0, which is the controller if there are others.
     first_group: usize,
     /// The node of group 0 that has replied last.
     referrer: Mutex<Option<Voucher>>,
-    /// Runs before a request leaves.
-    gate: Box<dyn Fn() + Send + Sync>,
     links: Vec<Arc<Link>>,
     is_abandoned: AtomicBool,
 }
 
 impl Caller {
-    pub(crate) fn node(
-        layout: &Layout,
-        node: Voucher,
-        gate: impl Fn() + Send + Sync + 'static,
-    ) -> Arc<Self> {
-        let links = layout.nodes().map(|to| Link::to(layout, to));
-        Self::new(Some(node), layout.servers, Box::new(gate), links)
+    pub(crate) fn node(layout: &Layout, node: Arc<Identity>) -> Arc<Self> {
+        Self::new(Some(node), layout.servers, layout.nodes().map(|to| Link::to(layout, to)))
     }
 
     pub(crate) fn clerk(layout: &Layout) -> Arc<Self> {
-        Self::new(
-            None,
-            layout.servers,
-            Box::new(|| ()),
-            layout.nodes().map(|to| Link::to(layout, to)),
-        )
+        Self::new(None, layout.servers, layout.nodes().map(|to| Link::to(layout, to)))
     }
 
     fn new(
-        from: Option<Voucher>,
+        from: Option<Arc<Identity>>,
         first_group: usize,
-        gate: Box<dyn Fn() + Send + Sync>,
         links: impl Iterator<Item = Link>,
     ) -> Arc<Self> {
         let links = links.map(Arc::new).collect();
         let referrer = Mutex::new(None);
         let is_abandoned = AtomicBool::new(false);
-        Arc::new(Caller { from, first_group, referrer, gate, links, is_abandoned })
-    }
-
-    /// Returns the nodes that have replied to a call of the lab.
-    pub(crate) fn heard(&self) -> Vec<usize> {
-        (0..self.links.len()).filter(|&node| self.links[node].has_replied.load(Relaxed)).collect()
+        Arc::new(Caller { from, first_group, referrer, links, is_abandoned })
     }
 
     fn sender_to(&self, node: usize) -> Sender {
-        let clerk = || Sender::Clerk(self.referrer.lock().filter(|_| node >= self.first_group));
-        self.from.map_or_else(clerk, Sender::Node)
+        match &self.from {
+            Some(identity) => Sender::Node(identity.voucher()),
+            None => Sender::Clerk(self.referrer.lock().filter(|_| node >= self.first_group)),
+        }
     }
 
-    fn note_reply(&self, node: usize, voucher: Voucher) {
-        self.links[node].has_replied.store(true, Relaxed);
-        if node < self.first_group {
-            *self.referrer.lock() = Some(voucher);
+    /// Returns whether the lab may see a reply.
+    fn take_reply(&self, from: Voucher) -> bool {
+        if from.node < self.first_group {
+            *self.referrer.lock() = Some(from);
+        }
+        self.from.as_ref().is_none_or(|identity| identity.take_reply(from))
+    }
+
+    /// Exchanges rosters with a node, so that it admits the next request.
+    fn meet(&self, node: usize, limit: Duration) {
+        if let Some(identity) = &self.from
+            && let Ok(theirs) = self.links[node].ask(limit, |it| it.meet(&identity.stamp().roster))
+        {
+            identity.meet(&theirs.roster);
         }
     }
 
@@ -277,9 +279,9 @@ impl Caller {
 pub fn connect(lab: &str, peers: &[Address], token: Option<&str>) -> Vec<ClientEnd> {
     let links = peers.iter().enumerate().map(|(node, address)| {
         let identity = crate::layout::identity(lab, &format!("s{node}"), peers.len());
-        Link::new(address.clone(), token.map(str::to_owned), identity)
+        Link::new(Host::Fixed(address.clone()), token.map(str::to_owned), identity)
     });
-    let caller = Caller::new(None, peers.len(), Box::new(|| ()), links);
+    let caller = Caller::new(None, peers.len(), links);
     (0..peers.len()).map(|node| caller.end(node)).collect()
 }
 
@@ -323,8 +325,10 @@ impl Transport for End {
         if self.caller.is_abandoned.load(Relaxed) {
             thread::exit();
         }
-        (self.caller.gate)();
-        let Patience { limit, failure } = self.caller.from.map_or(OF_CLERKS, |_| OF_NODES);
+        if let Some(identity) = &self.caller.from {
+            sync(&identity.disk);
+        }
+        let Patience { limit, failure } = self.caller.from.as_ref().map_or(OF_CLERKS, |_| OF_NODES);
         let left = |time: Duration| {
             deadline.map_or(time, |deadline| time.min(deadline.duration_since(Instant::now())))
         };
@@ -333,13 +337,16 @@ impl Transport for End {
         if self.caller.from.is_none() && bytes.len() > MAX_REQUEST {
             return Err(CallError::TooLong { bytes: bytes.len(), limit: MAX_REQUEST });
         }
-        let reply = match self.send(method.as_str(), bytes, limit, left) {
-            Some(Answer::Reply(voucher, body)) => self.node.and_then(|node| {
-                self.caller.note_reply(node, voucher);
+        let reply = match self.node.zip(self.send(method.as_str(), bytes, limit, left)) {
+            Some((node, Answer::Reply(voucher, body))) if self.caller.take_reply(voucher) => {
                 self.caller.links[node].receive(body, limit)
-            }),
-            Some(Answer::Mistake(text)) => return Err(CallError::Remote { text }),
-            Some(Answer::Lost) | None => None,
+            }
+            Some((node, Answer::Stranger)) => {
+                self.caller.meet(node, left(limit));
+                None
+            }
+            Some((_, Answer::Mistake(text))) => return Err(CallError::Remote { text }),
+            Some((_, Answer::Reply(..) | Answer::Lost)) | None => None,
         };
         if reply.is_none() {
             thread::sleep(left(failure.saturating_sub(begin.elapsed())));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Error, Result};
 use bytes::Bytes;
 use labdisk::Disk;
 use labrpc::{CallError, Payload};
@@ -15,10 +15,9 @@ use labrt::sync::{Mutex, RwLock};
 use labrt::thread;
 use labrt::time::Duration;
 
-use crate::home::Home;
-use crate::identity::{Identity, Place, Stamp};
+use crate::identity::{Identity, Place, Roster, Stamp, Survey};
 use crate::lab::Setup;
-use crate::layout::Layout;
+use crate::layout::require_token;
 use crate::link::Caller;
 use crate::protocol::{
     Answer, Body, Call, MAX_REQUEST, NodeService, PIECE, Sender, Status, VERSION, node_service,
@@ -31,10 +30,13 @@ const MAX_RAFT_STATE: u32 = 1_000_000;
 /// How many long replies a connection keeps for callers that may have given up.
 const LONG_REPLIES: usize = 4;
 
+/// How long a node waits for the address of its own name.
+const OWN_LOOKUP: Duration = Duration::from_secs(60);
+
 struct Node {
     number: usize,
     title: String,
-    identity: Identity,
+    identity: Arc<Identity>,
     disk: Arc<Disk>,
     persister: Arc<Persister>,
     /// The nodes on one side of the partition.
@@ -45,24 +47,26 @@ struct Node {
 
 struct Started {
     services: labrpc::Server,
-    caller: Arc<Caller>,
     look: Box<dyn Fn() -> (bool, String) + Send + Sync>,
 }
 
 /// Starts a node, and waits until it has joined its cluster. It serves until the result is dropped.
 pub(crate) fn start(
-    layout: &Layout,
-    number: usize,
-    home: &Home,
+    identity: &Arc<Identity>,
+    persister: Persister,
     max_raft_state: Option<u32>,
     side: Vec<usize>,
 ) -> Result<Serving> {
+    let Place { ref layout, node: number, .. } = identity.place;
     let title = layout.identity(number);
-    let (identity, disk, persister) = Place::of(layout, number, home).open()?;
+    let disk = Arc::clone(&identity.disk);
+    let identity = Arc::clone(identity);
     let (persister, side, server) = (Arc::new(persister), RwLock::new(side), RwLock::new(None));
     let node = Arc::new(Node { number, title, identity, disk, persister, side, server });
 
-    let listener = Listener::bind(&layout.addresses[number], socket_options(layout.token.clone()));
+    let address = layout.addresses[number].resolve_within(OWN_LOOKUP).map_err(Error::msg)?;
+    require_token(&address, layout.token.as_deref()).map_err(Error::msg)?;
+    let listener = Listener::bind(&address, socket_options(layout.token.clone()));
     let served = Arc::clone(&node);
     let serving = listener?.serve(move |_| {
         let connection = Connection { node: Arc::clone(&served), long: Mutex::default() };
@@ -70,14 +74,12 @@ pub(crate) fn start(
     });
     let serving = serving.context("cannot start a thread")?;
 
-    node.identity.join()?;
-    let confirmed = Arc::clone(&node);
-    thread::go("confirm", move || {
-        confirmed.identity.confirm().unwrap_or_else(|error| stop(&format!("{error:#}")));
-    });
+    Survey::new(&node.identity).join()?;
+    let watched = Arc::clone(&node.identity);
+    thread::go("survey", move || Survey::new(&watched).watch());
 
-    let (group, disk) = (layout.group_of(number), Arc::clone(&node.disk));
-    let caller = Caller::node(layout, node.identity.voucher(), move || sync(&disk));
+    let group = layout.group_of(number);
+    let caller = Caller::node(layout, Arc::clone(&node.identity));
     let max_raft_state = max_raft_state.unwrap_or(MAX_RAFT_STATE) as usize;
     let setup = Setup {
         peers: layout.members(group).map(|peer| caller.end(peer)).collect(),
@@ -91,7 +93,7 @@ pub(crate) fn start(
     let server = controller.map_or(layout.lab.server, |controller| controller.server)(setup);
     let services =
         server.services.into_iter().fold(labrpc::Server::new(), labrpc::Server::with_service);
-    *node.server.write() = Some(Arc::new(Started { services, caller, look: server.look }));
+    *node.server.write() = Some(Arc::new(Started { services, look: server.look }));
     Ok(serving)
 }
 
@@ -106,12 +108,16 @@ pub(crate) fn stop_at_panics() {
     }));
 }
 
+pub(crate) fn stop(reason: &str) -> ! {
+    stop_with(1, reason)
+}
+
 /// Ends the process with one line, even if several threads find the same failure.
-fn stop(reason: &str) -> ! {
+pub(crate) fn stop_with(status: i32, reason: &str) -> ! {
     static IS_STOPPING: AtomicBool = AtomicBool::new(false);
     if !IS_STOPPING.swap(true, Relaxed) {
         printing::error_line!("error: {reason}");
-        std::process::exit(1);
+        std::process::exit(status);
     }
     wait_forever()
 }
@@ -123,7 +129,7 @@ pub(crate) fn wait_forever() -> ! {
 }
 
 /// Waits until all earlier saves are on the disk. Every request and every reply passes here.
-fn sync(disk: &Disk) {
+pub(crate) fn sync(disk: &Disk) {
     disk.sync().unwrap_or_else(|error| stop(&error.to_string()));
 }
 
@@ -146,9 +152,13 @@ struct Long {
 impl Connection {
     fn answer(&self, Call { from, method, argument }: Call) -> Option<Answer> {
         let node = &self.node;
-        let (peer, voucher) = match from {
-            Sender::Node(voucher) => (Some(voucher.node), Some(voucher)),
-            Sender::Clerk(referrer) => (None, referrer),
+        let peer = match from {
+            Sender::Node(voucher) if !node.identity.admits(voucher) => {
+                return Some(Answer::Stranger);
+            }
+            Sender::Node(voucher) => Some(voucher.node),
+            Sender::Clerk(Some(referrer)) if !node.identity.knows(referrer) => return None,
+            Sender::Clerk(_) => None,
         };
         let is_cut = || peer.is_some_and(|peer| separates(&node.side.read(), peer, node.number));
         let size = match &argument {
@@ -167,14 +177,15 @@ impl Connection {
                 (found == number && bytes.len() == size).then_some(bytes)?
             }
         };
-        let is_member = voucher.is_none_or(|voucher| node.identity.knows(voucher));
-        let server = node.server.read().clone().filter(|_| is_member && !is_cut())?;
+        let server = node.server.read().clone().filter(|_| !is_cut())?;
         let reply = match server.services.answer(&method, Payload::from_wire(argument)) {
             Ok(reply) => Bytes::from(reply.into_bytes()),
             Err(mistake) => return Some(Answer::Mistake(mistake.to_string())),
         };
+        // The sync must cover the roster that the reply vouches for.
+        let voucher = node.identity.voucher();
         sync(&node.disk);
-        (!is_cut()).then(|| Answer::Reply(node.identity.voucher(), self.body_of(reply)))
+        (!is_cut()).then(|| Answer::Reply(voucher, self.body_of(reply)))
     }
 
     fn body_of(&self, reply: Bytes) -> Body {
@@ -198,8 +209,13 @@ impl NodeService for Connection {
         format!("{VERSION}{}", self.node.title)
     }
 
-    fn stamp(&self, (): ()) -> Stamp {
+    fn meet(&self, roster: Roster) -> Stamp {
+        self.node.identity.meet(&roster);
         self.node.identity.stamp()
+    }
+
+    fn check(&self, (): ()) {
+        Survey::new(&self.node.identity).check();
     }
 
     fn export(&self, (): ()) -> (Stamp, Body) {
@@ -236,6 +252,7 @@ impl NodeService for Connection {
     fn status(&self, (): ()) -> Result<Status, Vec<usize>> {
         let node = &self.node;
         let server = node.server.read().clone().ok_or_else(|| node.identity.awaited())?;
+        let confirmed = node.identity.confirmed();
         let (is_leader, description) = (server.look)();
         Ok(Status {
             process: std::process::id(),
@@ -244,7 +261,8 @@ impl NodeService for Connection {
             raft_state: node.persister.raft_state_size(),
             snapshot: node.persister.snapshot_size(),
             syncs: node.disk.syncs(),
-            heard: server.caller.heard(),
+            heard: node.identity.heard(),
+            confirmed,
             side: node.side.read().clone(),
         })
     }

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, value_parser};
-use labrpc_socket::Address;
 use labrt::time::Duration;
 use serde::{Deserialize, Serialize};
 
+use crate::host::Host;
 use crate::protocol::MAX_DATA;
 
 /// The variable with the secret that all nodes and clients of a cluster share.
@@ -36,8 +36,8 @@ pub(crate) struct Options {
 
     /// Use nodes at these addresses, and start none. With shards, the controller's come first.
     #[arg(long, value_name = "HOST:PORT,...", global = true, value_delimiter = ',')]
-    #[arg(value_parser = address, conflicts_with = "groups")]
-    pub(crate) peers: Vec<Address>,
+    #[arg(value_parser = Host::parse, conflicts_with = "groups")]
+    pub(crate) peers: Vec<Host>,
 
     /// How long a command waits for the servers.
     #[arg(long, value_name = "SECONDS", global = true, default_value = "10", value_parser = seconds)]
@@ -70,6 +70,9 @@ pub(crate) enum Task {
         /// End when the standard input does.
         #[arg(long, hide = true)]
         supervised: bool,
+        /// Leave the advice about a wrong disk to the supervisor.
+        #[arg(long, hide = true)]
+        no_advice: bool,
         /// The nodes on one side of a partition.
         #[arg(long, hide = true, value_delimiter = ',')]
         side: Vec<usize>,
@@ -204,12 +207,4 @@ fn seconds(text: &str) -> Result<Duration, String> {
 
 fn version(text: &str) -> Result<u64, &'static str> {
     text.parse().map_err(|_| "expected a number; write a value with spaces in quotes")
-}
-
-fn address(text: &str) -> Result<Address, String> {
-    let text = text.trim();
-    match format!("tcp:{}", text.strip_prefix("tcp:").unwrap_or(text)).parse() {
-        Ok(Address::Tcp(address)) if address.port() != 0 => Ok(Address::Tcp(address)),
-        _ => Err("expected a known host and a port, such as 127.0.0.1:7000".to_owned()),
-    }
 }

@@ -8,6 +8,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use anyhow::{Context, Result};
 
 use crate::home::{Home, cannot};
+use crate::identity::{WRONG_DISK, advice};
 use crate::layout::Layout;
 use crate::options::TOKEN;
 
@@ -62,7 +63,14 @@ impl Processes {
         let peers: Vec<_> = self.layout.addresses.iter().map(ToString::to_string).collect();
         for &node in nodes {
             let (name, mut command) = (self.layout.name(node), Command::new(&self.program));
-            command.args(["node", &name, "--supervised", "--peers", &peers.join(",")]);
+            command.args([
+                "node",
+                &name,
+                "--supervised",
+                "--no-advice",
+                "--peers",
+                &peers.join(","),
+            ]);
             command.arg(format!("--servers={}", self.layout.servers));
             command.args(self.max_raft_state.map(|size| format!("--max-raft-state={size}")));
             command.args(self.side.iter().map(|node| format!("--side={node}")));
@@ -79,8 +87,22 @@ impl Processes {
 
     /// Says why a node has ended by itself, if it has.
     pub(crate) fn failure(&mut self, node: usize) -> Option<String> {
-        let status = self.children[node].as_mut()?.try_wait().ok()??;
-        Some(reason(status, &self.home.log(&self.layout.name(node))))
+        let status = self.exit_status(node)?;
+        let name = self.layout.name(node);
+        let reason = reason(status, &self.home.log(&name));
+        if status.code() != Some(WRONG_DISK) {
+            return Some(reason);
+        }
+        let group = self.layout.group_of(node);
+        let mut intact = Vec::from_iter(self.layout.members(group));
+        // A node that a signal has ended has no code, and can start again.
+        intact.retain(|&peer| self.exit_status(peer).is_none_or(|status| status.code().is_none()));
+        let has_majority = self.layout.is_majority(group, &intact);
+        Some(format!("{reason}: {}", advice(&name, Some(has_majority))))
+    }
+
+    fn exit_status(&mut self, node: usize) -> Option<ExitStatus> {
+        self.children[node].as_mut()?.try_wait().ok()?
     }
 }
 
@@ -106,6 +128,6 @@ pub(crate) fn reason(status: ExitStatus, log: &Path) -> String {
         let tail = String::from_utf8_lossy(&tail);
         tail.lines().rev().find_map(|line| line.strip_prefix("error: ")).map(str::to_owned)
     };
-    let error = (status.code() == Some(1)).then(last_error).flatten();
+    let error = matches!(status.code(), Some(1 | WRONG_DISK)).then(last_error).flatten();
     error.unwrap_or_else(|| format!("{status}; see {}", log.display()))
 }

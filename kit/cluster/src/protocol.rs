@@ -1,13 +1,15 @@
 //! The calls to a node. The lab's own calls travel inside them.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use labrt::time::Duration;
 use serde::{Deserialize, Serialize};
 
-use crate::identity::Stamp;
+use crate::identity::{Roster, Stamp, Voucher};
 
 /// The version of these calls. It precedes the identity of a node.
-pub(crate) const VERSION: &str = "protocol 2: ";
+pub(crate) const VERSION: &str = "protocol 3: ";
 
 /// How long a node may take to answer a question about itself.
 pub(crate) const QUESTION: Duration = Duration::from_secs(2);
@@ -26,8 +28,10 @@ labrpc::service! {
     pub(crate) service Node {
         /// Returns the identity of the node.
         fn identity(()) -> String;
-        /// Returns the stamp of the node's disk.
-        fn stamp(()) -> Stamp;
+        /// Lets the node learn from a roster, and returns the stamp of its disk.
+        fn meet(Roster) -> Stamp;
+        /// Lets the node ask its peers now. It stops if they refuse its disk.
+        fn check(()) -> ();
         /// Returns the stamp and the state of the node's disk.
         fn export(()) -> (Stamp, Body);
         /// Takes the next piece of the long request with this number.
@@ -41,13 +45,6 @@ labrpc::service! {
         /// Separates these nodes from all others, in place of an earlier partition.
         fn partition(Vec<usize>) -> ();
     }
-}
-
-/// A node and the number of its disk. Only a node of the same cluster knows the pair.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Voucher {
-    pub(crate) node: usize,
-    pub(crate) disk: u64,
 }
 
 /// Who sends a request.
@@ -80,6 +77,8 @@ pub(crate) enum Answer {
     Reply(Voucher, Body),
     /// The request or the reply was dropped, for example by a partition.
     Lost,
+    /// The request was dropped, because the two nodes have different rosters.
+    Stranger,
     /// The caller's program is wrong, as this text says.
     Mistake(String),
 }
@@ -105,8 +104,10 @@ pub(crate) struct Status {
     pub(crate) raft_state: usize,
     pub(crate) snapshot: usize,
     pub(crate) syncs: u64,
-    /// The nodes that have replied to the server since its start.
-    pub(crate) heard: Vec<usize>,
+    /// The peers that have replied to the server since its start.
+    pub(crate) heard: BTreeSet<usize>,
+    /// The digest of the roster, if a majority had replied under it before `is_leader` was read.
+    pub(crate) confirmed: Option<u64>,
     /// The nodes on one side of the partition.
     pub(crate) side: Vec<usize>,
 }

@@ -12,6 +12,7 @@ use labrt::{channel, thread};
 
 use crate::cluster::{Cluster, POLL};
 use crate::home::Home;
+use crate::identity::{Identity, Place};
 use crate::lab::Lab;
 use crate::layout::Layout;
 use crate::options::{Command, Line, Options, Task};
@@ -38,7 +39,7 @@ pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
     if lab.sharding.is_none() && options.groups.is_some() {
         bail!("{} has no groups", lab.name);
     }
-    if let Some(Task::Node { name, supervised, side }) = &options.task {
+    if let Some(Task::Node { name, supervised, no_advice, side }) = &options.task {
         let layout = Layout::of_peers(lab, &options)?;
         let number = layout.node(name)?;
         if *supervised {
@@ -48,7 +49,10 @@ pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
             });
         }
         node::stop_at_panics();
-        let serving = node::start(&layout, number, &home, options.max_raft_state, side.clone())?;
+        let mut place = Place::of(&layout, number, &home);
+        place.gives_advice = !no_advice;
+        let (identity, persister) = Identity::open(place)?;
+        let serving = node::start(&identity, persister, options.max_raft_state, side.clone())?;
         printing::error_line!("{} serves at {}", layout.identity(number), serving.address());
         node::wait_forever();
     }
@@ -77,10 +81,10 @@ pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
 fn find(lab: &Lab, options: &Options, home: &Home) -> Result<Found> {
     let begin = Instant::now();
     loop {
-        home.shape(lab, options)?;
         if let Some(lock) = home.try_lock()? {
             return Ok(Found::Free(lock));
         } else if let Some(supervisor) = supervisor::find(home) {
+            home.shape(lab, options)?;
             if options.max_raft_state.is_some() {
                 bail!("the cluster runs: stop it to change --max-raft-state");
             }

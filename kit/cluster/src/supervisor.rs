@@ -4,13 +4,14 @@ use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
 
-use anyhow::{Context, Error, Result, bail};
+use anyhow::{Context, Result, bail};
 use labrpc_socket::{Address, Listener, Serving};
 use labrt::channel::Sender;
 use labrt::time::Duration;
 
 use crate::cluster::Cluster;
 use crate::home::Home;
+use crate::host::Host;
 use crate::lab::Lab;
 use crate::layout::Layout;
 use crate::options::{Command, Options};
@@ -35,7 +36,7 @@ pub(crate) struct Supervisor {
 }
 
 impl Supervisor {
-    /// Starts the nodes of a locked folder. It is enough if a majority of each group starts.
+    /// Starts the nodes of a locked folder. It is enough if they can serve some keys.
     pub(crate) fn start(lab: &'static Lab, options: &Options, lock: File) -> Result<Self> {
         let home = Home::of(lab, options);
         let shape = home.settle_shape(lab, options)?;
@@ -45,16 +46,8 @@ impl Supervisor {
         let processes = Processes::new(&layout, &home, options.max_raft_state)?;
         let cluster = Arc::new(Cluster::new(layout.clone(), home, Some(processes)));
         let supervisor = Supervisor { cluster: Arc::clone(&cluster), serving: None, _lock: lock };
-        cluster.processes()?.restart(&Vec::from_iter(layout.nodes()))?;
         let limit = options.timeout;
-        for group in layout.groups() {
-            let failure = |node| cluster.await_start(node, limit).err();
-            let mut failures: Vec<Error> = layout.members(group).filter_map(failure).collect();
-            if 2 * failures.len() >= servers {
-                return Err(failures.swap_remove(0));
-            }
-            failures.iter().for_each(|failure| printing::error_line!("warning: {failure:#}"));
-        }
+        start_nodes(&cluster, limit)?;
         if lab.sharding.is_some() {
             let first = [(1, layout.names(layout.members(1)))].into();
             let limit = limit.max(Duration::from_secs(10));
@@ -80,6 +73,28 @@ impl Supervisor {
         let serving = serving.context("cannot start a thread")?;
         self.cluster.home.announce(self.serving.insert(serving).address(), &token)
     }
+}
+
+/// Fails unless group 0 has a majority and, in a lab with shards, one other group too.
+fn start_nodes(cluster: &Cluster, limit: Duration) -> Result<()> {
+    let layout = &cluster.layout;
+    let mut nodes = Vec::from_iter(layout.nodes());
+    cluster.processes()?.restart(&nodes)?;
+    let errors = cluster.await_starts(&nodes, limit);
+    nodes.retain(|node| !errors.contains_key(node));
+    let down = Vec::from_iter(layout.groups().filter(|&group| !layout.is_majority(group, &nodes)));
+    let is_useless = down.contains(&0) || down.len() + 1 == layout.groups().len();
+    for (node, error) in errors {
+        if is_useless && down.contains(&layout.group_of(node)) {
+            return Err(error);
+        }
+        printing::error_line!("warning: {error:#}");
+    }
+    for group in down {
+        let name = layout.group_name(group);
+        printing::error_line!("warning: {name} has no majority, so it serves no shard");
+    }
+    Ok(())
 }
 
 impl Drop for Supervisor {
@@ -126,11 +141,11 @@ fn new_token() -> Result<String> {
     Ok(format!("{:016x}{:016x}", half()?, half()?))
 }
 
-fn free_addresses(count: usize) -> Result<Vec<Address>> {
+fn free_addresses(count: usize) -> Result<Vec<Host>> {
     let first = labrt::rng().between(PORTS.0, PORTS.1 - 1000) as u16;
     let addresses = (first..first + 1000).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
     let free = addresses.filter(|address| TcpListener::bind(address).is_ok());
-    let free: Vec<Address> = free.take(count).map(Address::Tcp).collect();
+    let free: Vec<Host> = free.take(count).map(Address::Tcp).map(Host::Fixed).collect();
     if free.len() < count {
         bail!("cannot listen at {count} ports of 127.0.0.1 from {first} on");
     }

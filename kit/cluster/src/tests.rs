@@ -4,16 +4,19 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use clap::{CommandFactory, Parser};
-use labrpc_socket::Serving;
+use labrpc_socket::{Address, Serving};
+use labrt::sync::Mutex;
 use labrt::time::Duration;
 use tempfile::TempDir;
 
 use crate::bench::{Entry, check, figures};
 use crate::home::{Home, Shape};
+use crate::host::Host;
+use crate::identity::{Identity, Place, Voucher};
 use crate::layout::{Layout, Named};
 use crate::link::{Caller, Link};
 use crate::options::{Command, Line, Options, Task};
-use crate::protocol::{Answer, Body, Call, Sender, Voucher};
+use crate::protocol::{Answer, Body, Call, Sender};
 use crate::{Lab, Reply, Request, Server, Setup, Sharding, node, operands};
 
 labrpc::service! {
@@ -110,13 +113,14 @@ fn a_folder_of_version_1_keeps_its_lab_and_its_shape() {
 }
 
 /// Starts a node, and returns it with a layout that has its address.
-fn echo_node(folder: &TempDir) -> (Serving, Layout) {
-    let addresses = vec!["tcp:127.0.0.1:0".parse().unwrap()];
+fn echo_node(folder: &TempDir) -> (Serving, Layout, Arc<Identity>) {
+    let addresses = vec![Host::Fixed("tcp:127.0.0.1:0".parse().unwrap())];
     let layout = Layout { lab: &PLAIN, servers: 1, addresses, token: Some("secret".to_owned()) };
     let home = Home(folder.path().to_owned());
-    let serving = node::start(&layout, 0, &home, None, Vec::new()).unwrap();
-    let addresses = vec![serving.address().clone()];
-    (serving, Layout { addresses, ..layout })
+    let (identity, persister) = Identity::open(Place::of(&layout, 0, &home)).unwrap();
+    let serving = node::start(&identity, persister, None, Vec::new()).unwrap();
+    let addresses = vec![Host::Fixed(serving.address().clone())];
+    (serving, Layout { addresses, ..layout }, identity)
 }
 
 /// Calls a node without the checks of a caller.
@@ -125,18 +129,11 @@ fn raw_call(layout: &Layout, from: Sender, argument: Body) -> Answer {
     Link::to(layout, 0).ask(Duration::from_secs(60), |node| node.call(&call)).unwrap()
 }
 
-/// Returns the voucher of the node, from its witness.
-fn voucher_of(folder: &TempDir) -> Voucher {
-    let witness = std::fs::read_to_string(folder.path().join("disk-of-s0")).unwrap();
-    let disk = witness.split([' ', ',']).nth(1).unwrap();
-    Voucher { node: 0, disk: u64::from_str_radix(disk, 16).unwrap() }
-}
-
 #[test]
 fn requests_and_replies_of_nodes_may_be_longer_than_a_frame() {
     let folder = tempfile::tempdir().unwrap();
-    let (_serving, layout) = echo_node(&folder);
-    let peer = EchoClient::new(Caller::node(&layout, voucher_of(&folder), || ()).end(0));
+    let (_serving, layout, identity) = echo_node(&folder);
+    let peer = EchoClient::new(Caller::node(&layout, identity).end(0));
     let pattern: Vec<u8> = (0..251).collect();
     for size in [0, (1 << 20) - 8, (1 << 20) - 7, 17 << 20] {
         let bytes = Bytes::from(pattern.repeat(size / 251 + 1)).slice(..size);
@@ -148,23 +145,53 @@ fn requests_and_replies_of_nodes_may_be_longer_than_a_frame() {
 #[test]
 fn a_node_answers_only_its_own_cluster() {
     let folder = tempfile::tempdir().unwrap();
-    let (_serving, layout) = echo_node(&folder);
+    let (serving, layout, identity) = echo_node(&folder);
     let echo = |end| EchoClient::new(end).echo(&Bytes::new());
-    let clerk = |lab, token| crate::connect(lab, &layout.addresses, token).remove(0);
+    let clerk = |lab, token| crate::connect(lab, &[serving.address().clone()], token).remove(0);
     assert_eq!(echo(clerk("echo", Some("secret"))), Some(Bytes::from("!")));
     assert_eq!(echo(clerk("echo", None)), None);
     assert_eq!(echo(clerk("other", Some("secret"))), None);
-    let foreign = Voucher { node: 0, disk: voucher_of(&folder).disk ^ 2 };
-    for from in [Sender::Node(foreign), Sender::Clerk(Some(foreign))] {
-        let answer = raw_call(&layout, from, Body::Whole(Bytes::new()));
-        assert!(matches!(answer, Answer::Lost), "{answer:?}");
+    let own = identity.voucher();
+    let foreign = Voucher { node: 0, start: own.start ^ 2, roster: own.roster ^ 2 };
+    let answer = raw_call(&layout, Sender::Node(foreign), Body::Whole(Bytes::new()));
+    assert!(matches!(answer, Answer::Stranger), "{answer:?}");
+    let answer = raw_call(&layout, Sender::Clerk(Some(foreign)), Body::Whole(Bytes::new()));
+    assert!(matches!(answer, Answer::Lost), "{answer:?}");
+}
+
+#[test]
+fn a_peer_without_an_address_is_down_and_may_return_at_another_one() {
+    static GAMMA: Mutex<Option<Address>> = Mutex::new(None);
+    let mut options = options("--peers gamma:7000");
+    options.peers = vec![Host::named("gamma:7000", |_| GAMMA.lock().clone())];
+    let mut layout = Layout::of_peers(&PLAIN, &options).unwrap();
+    layout.token = Some("secret".to_owned());
+    let link = Link::to(&layout, 0);
+    let limit = Duration::from_secs(60);
+    let error = link.ask(limit, |node| node.identity(&())).unwrap_err();
+    assert_eq!(error, "cannot find the address of tcp:gamma:7000");
+    let folders = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let nodes = folders.each_ref().map(echo_node);
+    // The call to the old address fails at once, or runs into its time limit.
+    for ((serving, _, identity), wait) in nodes.iter().zip([limit, limit, Duration::ZERO]) {
+        *GAMMA.lock() = Some(serving.address().clone());
+        layout.addresses[0].resolve_within(limit).unwrap();
+        link.ask(wait, |_| None::<()>).unwrap_err();
+        assert_eq!(link.ask(limit, |node| node.export(&())).unwrap().0, identity.stamp());
+    }
+}
+
+#[test]
+fn a_peer_needs_a_host_and_a_port() {
+    for text in ["gamma", ":7000", "gamma:0", "gamma:70000", "http://gamma:7000", "a b:1"] {
+        assert!(Host::parse(text).is_err(), "{text}");
     }
 }
 
 #[test]
 fn both_sides_refuse_a_long_request_of_a_clerk() {
     let folder = tempfile::tempdir().unwrap();
-    let (_serving, layout) = echo_node(&folder);
+    let (_serving, layout, _) = echo_node(&folder);
     let long = Bytes::from(vec![0; 2_000_000]);
     for body in [Body::Whole(long.clone()), Body::Pieces { number: 1, size: long.len() }] {
         let Answer::Mistake(text) = raw_call(&layout, Sender::Clerk(None), body) else { panic!() };

@@ -1,8 +1,8 @@
 //! Runs the commands that the chapter "Run your store" gives for backups and lost disks.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::process::{Command, Output};
 
 use crate::support::{KVRAFT, Store, remove};
 
@@ -19,12 +19,16 @@ fn workspace() -> Store {
 }
 
 /// Runs the block of the chapter that begins with this comment.
-fn follow(store: &Store, comment: &str) {
+fn run(store: &Store, comment: &str) -> Output {
     let (_, rest) = CHAPTER.split_once(&format!("```sh\n# {comment}\n")).unwrap();
     let (block, _) = rest.split_once("```").unwrap();
     let block = block.replace("scripts/lab", "sh scripts/lab");
-    let output = Command::new("sh").args(["-ec", &block]).current_dir(store.path("")).output();
-    assert!(output.as_ref().unwrap().status.success(), "{output:?}");
+    Command::new("sh").args(["-ec", &block]).current_dir(store.path("")).output().unwrap()
+}
+
+fn follow(store: &Store, comment: &str) {
+    let output = run(store, comment);
+    assert!(output.status.success(), "{output:?}");
 }
 
 #[test]
@@ -39,6 +43,25 @@ fn a_backup_brings_a_cluster_back() {
     remove(&store.path("cluster-data/kvraft/s0"));
     follow(&store, "Restore");
     assert_eq!(store.script("", "restart all\nget k").unwrap(), "restarted s0 s1 s2\nsaved\n");
+}
+
+#[test]
+fn a_backup_follows_links_and_no_step_destroys_data() {
+    let store = workspace();
+    fs::create_dir_all(store.path("cluster-data/kvraft")).unwrap();
+    fs::create_dir(store.path("disk")).unwrap();
+    symlink(store.path("disk"), store.path("cluster-data/kvraft/s0")).unwrap();
+    store.ok("--servers 1 put k v");
+    fs::write(store.path("backup.tar.gz"), "damaged").unwrap();
+    assert!(!run(&store, "Restore").status.success());
+    assert_eq!(store.ok("get k"), "v\n");
+    follow(&store, "Back up");
+    let mut paths = fs::read_dir(store.path("")).unwrap().map(|entry| entry.unwrap().path());
+    assert!(paths.any(|path| fs::read(path).is_ok_and(|bytes| bytes == b"damaged")));
+    store.ok("stop");
+    remove(&store.path("disk"));
+    follow(&store, "Restore");
+    assert_eq!(store.ok("get k"), "v\n");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::machines::Machines;
-use crate::support::{KVRAFT, SHARDKV, Store, copy, eventually, remove};
+use crate::support::{KVRAFT, SHARDKV, Store, copy, remove};
 
 const THREE: &[&str] = &["s0", "s1", "s2"];
 const ALL: &[usize] = &[0, 1, 2];
@@ -56,7 +56,7 @@ fn a_cluster_without_any_of_its_folders_does_not_begin_anew() {
     let store = Store::new(SHARDKV);
     store.ok("--servers 1 --groups 2 put k v");
     remove(&store.path("g1-0"));
-    assert!(store.error("get k").contains("g1-0 has lost its data: "));
+    assert!(store.error("get k --timeout 1").contains("g1-0 has lost its data: "));
     ["ctrl-0", "g2-0"].iter().for_each(|node| remove(&store.path(node)));
     assert!(store.error("get k").ends_with(", or restore a backup of the whole cluster\n"));
 }
@@ -78,7 +78,8 @@ fn an_empty_disk_waits_although_a_majority_has_never_met_it() {
     assert_eq!(
         machines.last_words(2),
         "error: s2 is new, but s0 has run without it, so the node has lost its data: put the \
-         right folder back, or run `replace s2`"
+         right folder back, or run `replace s2` if most of its group is intact, or else restore a \
+         backup of the whole cluster"
     );
 }
 
@@ -130,13 +131,7 @@ fn a_longer_list_of_peers_adds_a_group() {
 #[test]
 fn a_machine_gets_a_new_disk_after_its_peers_have_restarted() {
     let mut machines = founded();
-    let mut leader = None;
-    eventually("a node leads", || {
-        leader =
-            machines.client().ok("status").lines().skip(1).position(|it| it.contains("leader"));
-        leader.is_some()
-    });
-    let leader = leader.unwrap();
+    let leader = machines.leader();
     let (lost, behind) = ((leader + 1) % 3, (leader + 2) % 3);
     machines.kill(&[behind]);
     machines.client().ok("put k v");

@@ -1,8 +1,10 @@
 //! Nodes that are started by hand with `--peers`, each with a data folder of its own.
 
-use std::io::Read;
+use std::fs::{self, File};
 use std::net::TcpListener;
-use std::process::Child;
+use std::process::{Child, Stdio};
+
+use tempfile::TempDir;
 
 use crate::support::{Store, eventually};
 
@@ -11,6 +13,8 @@ pub(crate) struct Machines {
     pub(crate) stores: Vec<Store>,
     pub(crate) addresses: Vec<String>,
     children: Vec<Option<Child>>,
+    /// The errors of each node. A pipe would fill up, and block the node.
+    logs: TempDir,
 }
 
 impl Machines {
@@ -30,7 +34,8 @@ impl Machines {
             store
         };
         let stores = names.iter().map(store).collect();
-        Machines { names, stores, addresses, children: names.iter().map(|_| None).collect() }
+        let children = names.iter().map(|_| None).collect();
+        Machines { names, stores, addresses, children, logs: tempfile::tempdir().unwrap() }
     }
 
     /// Starts nodes, after it has killed them if they run.
@@ -39,7 +44,9 @@ impl Machines {
         for &node in nodes {
             // Such a node ends with this test, even if the test is killed.
             let line = format!("node {} --supervised", self.names[node]);
-            self.children[node] = Some(self.stores[node].command(&line).spawn().unwrap());
+            let log = File::create(self.logs.path().join(self.names[node])).unwrap();
+            let child = self.stores[node].command(&line).stdout(Stdio::null()).stderr(log).spawn();
+            self.children[node] = Some(child.unwrap());
         }
     }
 
@@ -50,14 +57,31 @@ impl Machines {
         }
     }
 
+    /// Sends a signal, such as `-STOP`, to a node.
+    #[cfg(unix)]
+    pub(crate) fn signal(&self, node: usize, signal: &str) {
+        let line = format!("kill {signal} {}", self.children[node].as_ref().unwrap().id());
+        assert!(std::process::Command::new("sh").args(["-c", &line]).status().unwrap().success());
+    }
+
+    /// Waits until a node leads, and returns it.
+    pub(crate) fn leader(&self) -> usize {
+        let mut leader = None;
+        eventually("a node leads", || {
+            leader =
+                self.client().ok("status").lines().skip(1).position(|it| it.contains("leader"));
+            leader.is_some()
+        });
+        leader.unwrap()
+    }
+
     /// Waits until a node stops by itself, and returns its last line.
     #[track_caller]
     pub(crate) fn last_words(&mut self, node: usize) -> String {
         let child = self.children[node].as_mut().unwrap();
         eventually("the node stops", || child.try_wait().unwrap().is_some());
         assert_eq!(child.wait().unwrap().code(), Some(1));
-        let mut errors = String::new();
-        child.stderr.as_mut().unwrap().read_to_string(&mut errors).unwrap();
+        let errors = fs::read_to_string(self.logs.path().join(self.names[node])).unwrap();
         self.stores[node].shortened(errors.lines().last().unwrap())
     }
 

@@ -8,4 +8,5 @@ mod disks;
 mod identity;
 mod machines;
 mod releases;
+mod repairs;
 mod support;

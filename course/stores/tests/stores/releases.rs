@@ -9,7 +9,7 @@ use std::path::Path;
 
 use crate::support::{KVRAFT, KVRAFT1, SHARDKV, Store, copy, remove};
 
-/// The size of each journal. The samples lack the sectors of zeros at their ends.
+/// A size that fits each journal. The samples lack the sectors of zeros at their ends.
 const JOURNAL_SIZE: u64 = 328_704;
 
 /// Returns a store with the folder of a sample.
@@ -66,6 +66,29 @@ fn a_cluster_of_a_release_migrates_without_a_node_that_has_lost_its_disk() {
     // From now on, a folder of the release is as wrong as any other.
     copy(&with_sample(KVRAFT, "5b7197e4/kvraft-3").path("s0"), &store.path("s0"));
     assert!(store.error("restart s0").contains("s0 is not the disk that this node had"));
+}
+
+#[test]
+fn a_cluster_of_a_release_keeps_its_identities() {
+    // The release has replaced the disk of s2. s1 lacks the last write.
+    let store = with_sample(KVRAFT, "edfd5597/kvraft-3");
+    let old = with_sample(KVRAFT, "edfd5597/kvraft-3");
+    assert_eq!(store.start(), "");
+    assert_eq!(store.script("", "kill s0\nget a\nget k").unwrap(), "killed s0\none\n250\n");
+    copy(&old.path("s0"), &store.path("s0"));
+    assert!(store.error("restart s0").contains("s0 is an old copy, says disk-of-s0"));
+    // Only the stored rosters know that this disk is foreign.
+    copy(&with_sample(KVRAFT, "5b7197e4/kvraft-3").path("s1"), &old.path("s1"));
+    remove(&old.path("disk-of-s1"));
+    assert!(old.start().contains("s1 is from another cluster than s0 s2"));
+}
+
+#[test]
+fn a_roster_of_a_release_may_have_a_gap() {
+    // The release has migrated `5b7197e4/kvraft-3` while s2 was away.
+    let store = with_sample(KVRAFT, "edfd5597/kvraft-gap");
+    copy(&with_sample(KVRAFT, "5b7197e4/kvraft-3").path("s2"), &store.path("s2"));
+    assert_eq!(store.script("", "kill s0\nget k").unwrap(), "killed s0\n250\n");
 }
 
 const LINES: &str = "\

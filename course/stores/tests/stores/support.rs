@@ -1,7 +1,7 @@
 //! A program and the folder of its cluster.
 
 use std::fs;
-use std::io::Write;
+use std::io::{Seek, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -58,9 +58,11 @@ impl Store {
 
     /// Runs the program with a script as its input. Returns its output, or its errors if it fails.
     pub(crate) fn script(&self, line: &str, script: &str) -> Result<String, String> {
-        let mut child = self.command(line).spawn().unwrap();
-        child.stdin.take().unwrap().write_all(script.as_bytes()).unwrap();
-        let output = child.wait_with_output().unwrap();
+        // With a pipe, a long script and a long output would wait for each other.
+        let mut input = tempfile::tempfile().unwrap();
+        input.write_all(script.as_bytes()).unwrap();
+        input.rewind().unwrap();
+        let output = self.command(line).stdin(input).output().unwrap();
         let text = |bytes| self.shortened(&String::from_utf8(bytes).unwrap());
         if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
     }
@@ -68,6 +70,14 @@ impl Store {
     #[track_caller]
     pub(crate) fn ok(&self, line: &str) -> String {
         self.script(line, "").unwrap()
+    }
+
+    /// Starts the cluster in the background, and returns the warnings.
+    #[track_caller]
+    pub(crate) fn start(&self) -> String {
+        let output = self.command("start").output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        self.shortened(&String::from_utf8(output.stderr).unwrap())
     }
 
     #[track_caller]

@@ -1,0 +1,84 @@
+//! Where a node listens. A container loses its name when it stops, and may return with another
+//! address. So each new connection looks the name up.
+
+use std::fmt;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use labrpc_socket::Address;
+use labrt::sync::Mutex;
+use labrt::time::Duration;
+use labrt::{channel, thread};
+
+/// How long a caller waits for a lookup. A slower one serves the next caller.
+const LOOKUP: Duration = Duration::from_secs(1);
+
+/// An entry of `--peers`.
+#[derive(Clone, Debug)]
+pub(crate) enum Host {
+    Fixed(Address),
+    Named(Arc<Name>),
+}
+
+/// A name and a port.
+#[derive(Debug)]
+pub(crate) struct Name {
+    text: String,
+    look_up: fn(&str) -> Option<Address>,
+    /// The last address that was found. It keeps the cluster going while the name server is down.
+    last: Mutex<Option<Address>>,
+}
+
+impl Host {
+    pub(crate) fn parse(text: &str) -> Result<Self, &'static str> {
+        let error = "expected a host and a port, such as 127.0.0.1:7000";
+        let text = text.trim();
+        let text = text.strip_prefix("tcp:").unwrap_or(text);
+        let (name, port) = text.rsplit_once(':').ok_or(error)?;
+        let is_name = name.chars().all(|it| it.is_alphanumeric() || "-._:%".contains(it));
+        if !port.parse::<u16>().is_ok_and(|port| port != 0) {
+            Err(error)
+        } else if let Ok(address) = text.parse::<SocketAddr>() {
+            Ok(Host::Fixed(Address::Tcp(address)))
+        } else if is_name && !name.is_empty() {
+            Ok(Host::named(text, |text| text.parse().ok()))
+        } else {
+            Err(error)
+        }
+    }
+
+    pub(crate) fn named(text: &str, look_up: fn(&str) -> Option<Address>) -> Self {
+        Host::Named(Arc::new(Name { text: format!("tcp:{text}"), look_up, last: Mutex::new(None) }))
+    }
+
+    /// Returns the present address, or else the last known one.
+    pub(crate) fn resolve(&self) -> Result<Address, String> {
+        self.resolve_within(LOOKUP)
+    }
+
+    pub(crate) fn resolve_within(&self, limit: Duration) -> Result<Address, String> {
+        let name = match self {
+            Host::Fixed(address) => return Ok(address.clone()),
+            Host::Named(name) => name,
+        };
+        let (done, finished) = channel::bounded(1);
+        let shared = Arc::clone(name);
+        thread::go("lookup", move || {
+            if let Some(address) = (shared.look_up)(&shared.text) {
+                *shared.last.lock() = Some(address);
+            }
+            let _ = done.send(());
+        });
+        let _ = finished.recv_timeout(limit);
+        name.last.lock().clone().ok_or_else(|| format!("cannot find the address of {self}"))
+    }
+}
+
+impl fmt::Display for Host {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Host::Fixed(address) => address.fmt(f),
+            Host::Named(name) => name.text.fmt(f),
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! What a node knows about the disks of its cluster. It only grows.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// A disk of a node. The greatest one is *current*, and the others are *retired*.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct DiskId {
+    /// 0 for the first disk of a node. Each `replace` adds 1.
+    generation: u64,
+    pub(crate) number: u64,
+}
+
+/// The disks of one node, each with its *history*: the random numbers of its starts.
+type Disks = BTreeMap<DiskId, Vec<u64>>;
+
+/// The known disks of each node.
+///
+/// Its text has a word for each node: `0` if no disk is known, or else the disks with commas
+/// between them. A disk is `[GENERATION:]NUMBER[.START]...`, all in hexadecimal.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Roster(Vec<Disks>);
+
+/// Why two rosters cannot both be true.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Conflict {
+    /// A node has two first disks.
+    Foreign,
+    /// A disk has two histories, so it has gone back to a copy.
+    Fork,
+}
+
+impl Roster {
+    /// Returns a roster with a place for each node, and no disks.
+    pub(crate) fn of_size(nodes: usize) -> Self {
+        Roster(vec![Disks::new(); nodes])
+    }
+
+    pub(crate) fn has_place(&self, node: usize) -> bool {
+        node < self.0.len()
+    }
+
+    /// Returns the current disk of a node, and its history.
+    pub(crate) fn current(&self, node: usize) -> Option<(&DiskId, &Vec<u64>)> {
+        self.0.get(node)?.last_key_value()
+    }
+
+    /// Returns the number of the current disk of a node.
+    pub(crate) fn disk(&self, node: usize) -> Option<u64> {
+        self.current(node).map(|(disk, _)| disk.number)
+    }
+
+    pub(crate) fn last_start(&self, node: usize) -> Option<u64> {
+        self.current(node)?.1.last().copied()
+    }
+
+    pub(crate) fn has_start(&self, node: usize, start: u64) -> bool {
+        let Some(disks) = self.0.get(node) else { return false };
+        disks.values().flatten().rev().any(|&known| known == start)
+    }
+
+    /// Returns the identity of the cluster. All numbers are random, so their sum is a good hash.
+    pub(crate) fn digest(&self) -> u64 {
+        let disks = self.0.iter().flatten();
+        disks
+            .map(|(disk, starts)| *starts.last().unwrap_or(&disk.number))
+            .fold(0, u64::wrapping_add)
+    }
+
+    pub(crate) fn add_first_disk(&mut self, node: usize, number: u64) {
+        self.0[node].entry(DiskId { generation: 0, number }).or_default();
+    }
+
+    /// Gives a node a new disk, which retires the others.
+    pub(crate) fn replace_disk(&mut self, node: usize, number: u64) {
+        let generation = self.current(node).map_or(0, |(disk, _)| disk.generation) + 1;
+        self.0[node].insert(DiskId { generation, number }, Vec::new());
+    }
+
+    /// Extends the history of the current disk of a node.
+    pub(crate) fn add_start(&mut self, node: usize, start: u64) {
+        let mut disk = self.0[node].last_entry().expect("a node is in its own roster");
+        disk.get_mut().push(start);
+    }
+
+    /// Returns what both rosters know together. Retired disks stay, because their histories may
+    /// be the only evidence of a fork.
+    pub(crate) fn union(&self, other: &Roster) -> Result<Roster, Conflict> {
+        let mut union = self.0.clone();
+        union.resize(self.0.len().max(other.0.len()), Disks::new());
+        for (disks, theirs) in union.iter_mut().zip(&other.0) {
+            for (&disk, history) in theirs {
+                let known = disks.entry(disk).or_default();
+                if history.starts_with(known) {
+                    known.clone_from(history);
+                } else if !known.starts_with(history) {
+                    return Err(Conflict::Fork);
+                }
+            }
+            if disks.keys().filter(|disk| disk.generation == 0).count() > 1 {
+                return Err(Conflict::Foreign);
+            }
+        }
+        Ok(Roster(union))
+    }
+
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let mut places = Vec::new();
+        for word in text.split_whitespace() {
+            let disks = word.split(',').filter(|&disk| disk != "0");
+            places.push(disks.map(parse_disk).collect::<Option<_>>()?);
+        }
+        Some(Roster(places))
+    }
+}
+
+fn parse_disk(text: &str) -> Option<(DiskId, Vec<u64>)> {
+    let (generation, rest) = text.split_once(':').unwrap_or(("0", text));
+    let numbers: Vec<u64> = rest.split('.').map(parse_number).collect::<Option<_>>()?;
+    let (&number, history) = numbers.split_first()?;
+    Some((DiskId { generation: parse_number(generation)?, number }, history.to_vec()))
+}
+
+pub(super) fn parse_number(text: &str) -> Option<u64> {
+    u64::from_str_radix(text, 16).ok()
+}
+
+impl fmt::Display for Roster {
+    /// Writes a space before each word.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for disks in &self.0 {
+            if disks.is_empty() {
+                write!(f, " 0")?;
+            }
+            for (index, (disk, history)) in disks.iter().enumerate() {
+                let separator = if index == 0 { ' ' } else { ',' };
+                write!(f, "{separator}{:x}:{:x}", disk.generation, disk.number)?;
+                history.iter().try_for_each(|start| write!(f, ".{start:x}"))?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,184 @@
+//! Checks the invariant of `member.rs` with seeded random walks, and with scripts for cases
+//! that a walk seldom reaches. `LAB_RUNS=n` multiplies the seeds.
+
+mod raft;
+mod world;
+
+use std::ops::Range;
+
+use self::world::{Power, Rules, Violation, World};
+use super::member::{CONFIRMATIONS, Member};
+use super::{Roster, Stamp};
+
+const STEPS: usize = 200;
+const SEEDS: u64 = 100;
+
+/// What happens to the disks, besides crashes, pauses and lost requests.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Faults {
+    None,
+    /// Disks get lost, are replaced, and return.
+    Replaces,
+    /// Restores miss some machines.
+    Restores,
+    All,
+}
+
+fn walk(rules: Rules, faults: Faults, size: usize, seed: u64) -> World {
+    let mut world = World::new(rules, size, seed);
+    let replaces = matches!(faults, Faults::Replaces | Faults::All);
+    let restores = matches!(faults, Faults::Restores | Faults::All);
+    world.back_up();
+    for _ in 0..STEPS {
+        let node = any_node(&mut world);
+        let power = world.machines[node].power;
+        match world.rng.below(32) {
+            0 => world.machines[node].power = Power::Off,
+            1 | 2 => world.pause(node),
+            3..=10 if power == Power::Paused => world.machines[node].power = Power::On,
+            3..=10 if power == Power::Off => world.restart(node),
+            11 if replaces => world.lose_disk(node),
+            12..=14 if replaces => world.return_disk(node),
+            15..=20 if replaces && !world.serves(node) => replace(&mut world, node),
+            21 if restores && node == 0 => world.back_up(),
+            22 if restores => {
+                let missed = Vec::from_iter((0..size / 2).map(|_| any_node(&mut world)));
+                world.restore(&missed);
+                if world.rng.below(4) > 0 {
+                    missed.iter().for_each(|&node| world.pause(node));
+                    elect(&mut world, node, 0..size);
+                }
+            }
+            23 | 24 => elect(&mut world, node, 0..size),
+            25..=29 => {
+                world.tick(node);
+                call_some(&mut world, node, 2);
+            }
+            _ => call_some(&mut world, node, 1),
+        }
+        world.finish_replace(node);
+    }
+    world
+}
+
+fn any_node(world: &mut World) -> usize {
+    world.rng.below(world.machines.len() as u64) as usize
+}
+
+/// Lets a node call some of its peers, a few times each.
+fn call_some(world: &mut World, node: usize, rounds: u64) {
+    let peers = Vec::from_iter((0..world.machines.len()).filter(|_| world.rng.below(3) > 0));
+    for _ in 0..rounds {
+        peers.iter().for_each(|&peer| world.call(node, peer));
+    }
+}
+
+/// Does what the chapter says: restarts the peers that reply, and runs `replace`.
+fn replace(world: &mut World, node: usize) {
+    let all = 0..world.machines.len();
+    for peer in all.clone() {
+        if world.serves(peer) {
+            world.restart(peer);
+        }
+    }
+    let leader = any_node(world);
+    elect(world, leader, all);
+    world.begin_replace(node, leader);
+    call_some(world, leader, CONFIRMATIONS);
+}
+
+fn elect(world: &mut World, node: usize, peers: Range<usize>) {
+    world.tick(node);
+    call_all(world, node, peers);
+}
+
+fn call_all(world: &mut World, node: usize, peers: Range<usize>) {
+    for _ in 0..=CONFIRMATIONS {
+        peers.clone().for_each(|peer| world.call(node, peer));
+    }
+}
+
+#[test]
+fn no_walk_loses_a_write() {
+    let seeds = SEEDS * std::env::var("LAB_RUNS").map_or(1, |runs| runs.parse().unwrap());
+    for size in [3, 5] {
+        for faults in [Faults::Replaces, Faults::Restores, Faults::All] {
+            let mut commits = 0;
+            for seed in 0..seeds {
+                let world = walk(Rules::Current, faults, size, seed);
+                assert_eq!(world.violation, None, "{size} nodes, {faults:?}, seed {seed}");
+                commits += world.commits_after_repair;
+            }
+            // Rules that stop every cluster would lose nothing either.
+            assert!(commits > 2 * seeds, "{size} nodes, {faults:?}: {commits} commits");
+        }
+    }
+}
+
+#[test]
+fn walks_with_a_fixed_roster_lose_writes_after_a_replace_and_after_a_restore() {
+    for size in [3, 5] {
+        for faults in [Faults::None, Faults::Replaces, Faults::Restores] {
+            let mut worlds = (0..SEEDS).map(|seed| walk(Rules::FixedRoster, faults, size, seed));
+            let loses = worlds.any(|world| world.violation == Some(Violation::LostWrite));
+            assert_eq!(loses, faults != Faults::None, "{size} nodes, {faults:?}");
+        }
+    }
+}
+
+#[test]
+fn a_paused_candidate_cannot_use_the_vote_of_a_replaced_disk() {
+    for (rules, expected) in
+        [(Rules::FixedRoster, Some(Violation::LostWrite)), (Rules::Current, None)]
+    {
+        let world = &mut World::new(rules, 5, 0);
+        // s4 gets the vote of s3 for term 2, and is paused.
+        world.tick(4);
+        elect(world, 4, 3..4);
+        world.pause(4);
+        world.lose_disk(3);
+        // s1 leads in term 1, and writes nothing. The new s3 gets its state.
+        world.tick(1);
+        world.call(1, 0);
+        world.call(1, 2);
+        world.machines[1].raft.saved.log.clear();
+        world.begin_replace(3, 1);
+        call_all(world, 1, 0..3);
+        world.finish_replace(3);
+        // The new s3 votes for s2 in term 2, and s0 is still free to vote for s4.
+        elect(world, 2, 1..4);
+        assert!(world.leads(2));
+        world.machines[4].power = Power::On;
+        call_all(world, 4, 0..2);
+        assert_eq!(world.violation, expected, "{rules:?}");
+    }
+}
+
+#[test]
+fn a_deposed_leader_gives_no_copy() {
+    for (rules, expected) in
+        [(Rules::FixedRoster, Some(Violation::LostWrite)), (Rules::Current, None)]
+    {
+        let world = &mut World::new(rules, 3, 0);
+        // s0 does not notice that s1 and s2 commit a write in term 2.
+        elect(world, 0, 1..2);
+        elect(world, 1, 2..3);
+        world.lose_disk(2);
+        world.restart(1);
+        assert!(world.leads(0));
+        world.begin_replace(2, 0);
+        elect(world, 2, 0..1);
+        assert_eq!(world.violation, expected, "{rules:?}");
+    }
+}
+
+#[test]
+fn a_late_reply_of_a_replaced_disk_is_dropped() {
+    let stamp = Stamp::parse("disk a, start 1, roster a.10 b.20 c.30").unwrap();
+    let reply = Member::new(2, 0..3, Stamp { disk: 0xc, ..stamp.clone() }).voucher();
+    let mut member = Member::new(0, 0..3, stamp);
+    assert!(member.admits(reply));
+    assert_eq!(member.meet(&Roster::parse("a 0 1:d").unwrap()), Ok(None));
+    assert!(!member.take_reply(reply));
+    assert_eq!(member.stamp.to_string(), "disk a, start 1, roster 0:a.10 0:b.20 0:c.30,1:d");
+}
