@@ -552,3 +552,39 @@ fn the_history_of_a_release_is_read() {
         assert!(shown.contains(verdict), "{shown}");
     }
 }
+
+/// Returns a history with two writes, 30 lost reads between them, and a read that finds `found`.
+/// Each lost read begins `pause` after an operation of its client.
+fn with_lost_reads(found: &str, pause: usize) -> String {
+    let mut events = vec![(0, "invoke", "put", "\"a\"", 0), (0, "ok", "put", "\"a\"", 1)];
+    for client in 1..=30 {
+        let time = 10 * client;
+        events.push((client, "invoke", "get", "nil", time));
+        events.push((client, "ok", "get", "\"a\"", time + 1));
+        events.push((client, "invoke", "get", "nil", time + 1 + pause));
+        if client % 2 == 0 {
+            events.push((client, "info", "get", "nil", time + 5));
+        }
+    }
+    events.extend([(0, "invoke", "put", "\"b\"", 400), (0, "ok", "put", "\"b\"", 401)]);
+    events.extend([(0, "invoke", "get", "nil", 402), (0, "ok", "get", found, 403)]);
+    let mut text = String::new();
+    for (process, kind, f, value, time) in events {
+        text +=
+            &format!("{{:process {process} :type :{kind} :f :{f} :value {value} :time {time}}}\n");
+    }
+    text
+}
+
+#[test]
+fn lost_reads_cost_few_steps() {
+    for (found, status) in [("\"a\"", 1), ("\"b\"", 0)] {
+        for pause in [0, 1] {
+            let dir = TestDir::new(&with_lost_reads(found, pause));
+            for option in ["--model=register", "--model=kv", "--no-partition", "--full"] {
+                let output = dir.run(&["--steps=200", option, "history"]);
+                assert_eq!(output.status.code(), Some(status), "{option} {pause}: {output:?}");
+            }
+        }
+    }
+}

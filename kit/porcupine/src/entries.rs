@@ -95,6 +95,12 @@ impl Entries {
         self.entries[place as usize].next
     }
 
+    /// Returns the place of the return of the operation called at `call`.
+    #[inline]
+    pub(crate) fn return_of(&self, call: u32) -> u32 {
+        self.entries[call as usize].ret
+    }
+
     /// Returns the kind of the entry at `place`.
     #[inline]
     pub(crate) fn at(&self, place: u32) -> EntryKind {

@@ -6,7 +6,8 @@ use std::fmt;
 /// One operation of a client, from its call to its return.
 ///
 /// If an operation never returned, set its return after all other returns, and
-/// its output to a value that the model accepts in every state.
+/// its output to a value that the model accepts in every state. For reads, see also
+/// [`Model::is_lost_read`](crate::Model::is_lost_read).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation<I, O> {
     /// The client. Only the [page](crate::Page) uses the client. The verdict

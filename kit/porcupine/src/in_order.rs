@@ -75,6 +75,12 @@ impl<M: Model> Model for InOrder<'_, M> {
         Some((state, waiting.chain(self.awaited.get(at)).copied().collect()))
     }
 
+    fn is_lost_read(&self, at: &usize, (): &()) -> bool {
+        // The read may change the set of predecessors, but that never refuses another operation.
+        let Operation { input, output, .. } = &self.history[*at];
+        self.model.is_lost_read(input, output)
+    }
+
     fn partition(&self, _: &[Operation<usize, ()>]) -> Vec<Vec<usize>> {
         self.model.partition(self.history)
     }

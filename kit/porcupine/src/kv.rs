@@ -99,6 +99,10 @@ impl Model for KvModel {
         apply(state, input, output)
     }
 
+    fn is_lost_read(&self, input: &KvInput, output: &KvOutput) -> bool {
+        matches!((input, output), (KvInput::Get { .. }, KvOutput::Nothing))
+    }
+
     fn partition(&self, history: &[Operation<KvInput, KvOutput>]) -> Vec<Vec<usize>> {
         partition_by_key(history, KvInput::key)
     }
@@ -152,6 +156,10 @@ impl Model for WholeKvModel {
         let rest = &state[at + usize::from(place.is_ok())..];
         let written = std::iter::once((Arc::clone(key), after));
         Some(state[..at].iter().cloned().chain(written).chain(rest.iter().cloned()).collect())
+    }
+
+    fn is_lost_read(&self, input: &KvInput, output: &KvOutput) -> bool {
+        KvModel.is_lost_read(input, output)
     }
 
     fn describe_operation(&self, input: &KvInput, output: &KvOutput) -> String {

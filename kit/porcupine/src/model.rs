@@ -33,6 +33,13 @@ pub trait Model {
         output: &Self::Output,
     ) -> Option<Self::State>;
 
+    /// Returns whether this is a read without a result, for example one that has timed out.
+    /// Such an operation must not change any state. The search then tries only one place for
+    /// it. Otherwise each lost read can double the number of steps.
+    fn is_lost_read(&self, _input: &Self::Input, _output: &Self::Output) -> bool {
+        false
+    }
+
     /// Splits a history into partitions that can be checked independently, such
     /// as one partition for each key. A partition is a list of positions in
     /// `history`. By default, the whole history is one partition. See also

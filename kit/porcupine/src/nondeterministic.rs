@@ -30,6 +30,11 @@ pub trait NondeterministicModel {
         output: &Self::Output,
     ) -> Vec<Self::State>;
 
+    /// Does the same as [`Model::is_lost_read`]. Every state must allow such a read.
+    fn is_lost_read(&self, _input: &Self::Input, _output: &Self::Output) -> bool {
+        false
+    }
+
     /// Does the same as [`Model::partition`].
     fn partition(&self, history: &[Operation<Self::Input, Self::Output>]) -> Vec<Vec<usize>> {
         vec![(0..history.len()).collect()]
@@ -102,6 +107,10 @@ impl<M: NondeterministicModel> Model for Nondeterministic<M> {
     ) -> Option<Self::State> {
         let next = States::of(state.0.iter().flat_map(|one| self.0.step(one, input, output)));
         (!next.0.is_empty()).then_some(next)
+    }
+
+    fn is_lost_read(&self, input: &Self::Input, output: &Self::Output) -> bool {
+        self.0.is_lost_read(input, output)
     }
 
     fn partition(&self, history: &[Operation<Self::Input, Self::Output>]) -> Vec<Vec<usize>> {

@@ -66,6 +66,10 @@ impl Model for RegisterModel {
         fits.then_some(next)
     }
 
+    fn is_lost_read(&self, input: &RegisterInput, output: &RegisterOutput) -> bool {
+        matches!((input, output), (RegisterInput::Read, RegisterOutput::Unknown))
+    }
+
     fn describe_operation(&self, input: &RegisterInput, output: &RegisterOutput) -> String {
         describe(input, output, |value| self.describe_state(&value))
     }

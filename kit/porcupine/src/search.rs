@@ -114,7 +114,7 @@ impl<'a, M: Model> Search<'a, M> {
         let keep = |state: &M::State| (state.clone(), self.model.state_bytes(state));
         if !self.cache.insert(&self.linearized, &next, keep) {
             self.linearized.remove(number);
-            self.cursor = self.entries.after(self.cursor);
+            self.cursor = self.alternative_to(self.cursor);
             return;
         }
         let before = std::mem::replace(&mut self.state, next);
@@ -134,9 +134,23 @@ impl<'a, M: Model> Search<'a, M> {
         self.state = before;
         self.linearized.remove(self.entries.number(call));
         self.entries.unlift(call);
-        self.cursor = self.entries.after(call);
+        self.cursor = self.alternative_to(call);
         if let Some(longest) = &mut self.longest {
             longest.pop();
+        }
+    }
+
+    /// Returns where to continue if the operation called at `call` fits, but leads to no
+    /// linearization.
+    fn alternative_to(&self, call: u32) -> u32 {
+        let position = self.entries.position(self.entries.number(call));
+        let Operation { input, output, .. } = &self.history[position];
+        if self.model.is_lost_read(input, output) {
+            // Any order that has the read later would also be legal with the read here. So no
+            // other choice can succeed, and a return makes the search backtrack.
+            self.entries.return_of(call)
+        } else {
+            self.entries.after(call)
         }
     }
 }

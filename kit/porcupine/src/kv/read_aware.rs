@@ -95,6 +95,10 @@ impl Model for ReadAwareKvModel {
         }
     }
 
+    fn is_lost_read(&self, input: &KvInput, output: &KvOutput) -> bool {
+        KvModel.is_lost_read(input, output)
+    }
+
     fn partition(&self, history: &[Operation<KvInput, KvOutput>]) -> Vec<Vec<usize>> {
         KvModel.partition(history)
     }

@@ -109,6 +109,10 @@ impl Model for RegistersModel {
         REGISTER.step(state, &call.input, output)
     }
 
+    fn is_lost_read(&self, call: &RegisterCall, output: &RegisterOutput) -> bool {
+        REGISTER.is_lost_read(&call.input, output)
+    }
+
     fn partition(&self, history: &[Operation<RegisterCall, RegisterOutput>]) -> Vec<Vec<usize>> {
         partition_by_key(history, |call| &call.key)
     }

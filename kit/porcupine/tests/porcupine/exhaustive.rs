@@ -15,11 +15,12 @@ fn random_history(random: &mut Random) -> History {
     let mut number = |limit: u64| random.below(limit) as i64;
     let mut history = Vec::new();
     for client in 0..=number(6) as usize {
-        let (input, output) = match number(3) {
+        let (input, output) = match number(4) {
             0 => (RegisterInput::Write(number(2)), RegisterOutput::Written),
             1 => {
                 (RegisterInput::Cas(number(2), number(2)), RegisterOutput::Swapped(number(2) == 0))
             }
+            2 => (RegisterInput::Read, RegisterOutput::Unknown),
             _ => (
                 RegisterInput::Read,
                 RegisterOutput::Value([None, Some(0), Some(1)][number(3) as usize]),
