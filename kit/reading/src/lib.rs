@@ -5,6 +5,8 @@
 //! prefixes of CI and of containers.
 
 mod decorations;
+mod gzip;
+mod refused;
 mod text;
 mod utf16;
 

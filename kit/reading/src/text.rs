@@ -5,34 +5,12 @@ use std::io::{self, Cursor, ErrorKind, Read};
 use std::mem;
 use std::path::Path;
 
-use flate2::read::MultiGzDecoder;
-
+use crate::gzip::{GZIP, Gzip};
+use crate::refused;
 use crate::utf16::{self, Utf16};
 
 /// The byte order mark in UTF-8.
 pub(crate) const MARK: &[u8] = "\u{feff}".as_bytes();
-
-const GZIP: &[u8] = b"\x1f\x8b";
-
-/// The formats that cannot be read: where the mark is, the mark, and the name. No text has such a
-/// mark.
-const REFUSED: [(usize, &[u8], &str); 15] = [
-    (0, b"\xff\xfe\0\0", "UTF-32"),
-    (0, b"\0\0\xfe\xff", "UTF-32"),
-    (0, GZIP, "gzip inside gzip"),
-    (4, b"1AY&SY", "bzip2"),
-    (0, b"\xfd7zXZ\0", "xz"),
-    (0, b"\x5d\0\0", "LZMA"),
-    (0, b"\x28\xb5\x2f\xfd", "Zstandard"),
-    (0, b"\x04\x22\x4d\x18", "LZ4"),
-    (0, b"\xff\x06\0\0sNaPpY", "Snappy"),
-    (0, b"\x78\x9c", "zlib"),
-    (0, b"\x1f\x9d", "compress (.Z)"),
-    (0, b"PK\x03\x04", "ZIP"),
-    (0, b"7z\xbc\xaf", "7z"),
-    (257, b"ustar\0", "tar"),
-    (257, b"ustar  \0", "tar"),
-];
 
 /// The number of bytes to wait for. Files and most pipes deliver enough for the longer marks too.
 const TELLING: usize = 4;
@@ -92,11 +70,10 @@ pub fn read_to_string(path: &Path) -> io::Result<String> {
 fn decoded(mut source: Source<'_>) -> io::Result<Source<'_>> {
     let mut start = first_bytes(&mut source)?;
     if start.starts_with(GZIP) {
-        source = Box::new(Gzip(MultiGzDecoder::new(joined(start, source))));
+        source = Box::new(Gzip::new(joined(start, source)));
         start = first_bytes(&mut source)?;
     }
-    let has = |at: usize, mark| start.get(at..).is_some_and(|rest| rest.starts_with(mark));
-    if let Some((.., format)) = REFUSED.iter().find(|(at, mark, _)| has(*at, *mark)) {
+    if let Some(format) = refused::format(&start) {
         let advice = if format.starts_with("UTF") { "convert it to UTF-8" } else { "unpack it" };
         let message = format!("its format is {format}: {advice}");
         return Err(io::Error::new(ErrorKind::InvalidData, message));
@@ -129,16 +106,4 @@ fn first_bytes(source: &mut Source<'_>) -> io::Result<Vec<u8>> {
 
 fn joined(start: Vec<u8>, rest: Source<'_>) -> Source<'_> {
     Box::new(Cursor::new(start).chain(rest))
-}
-
-/// Unpacks gzip. Its errors name the format, which the name of the file may not show.
-struct Gzip<'a>(MultiGzDecoder<Source<'a>>);
-
-impl Read for Gzip<'_> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let named = |error: io::Error| {
-            io::Error::new(error.kind(), format!("gzip cannot unpack it: {error}"))
-        };
-        self.0.read(buffer).map_err(named)
-    }
 }

@@ -3,7 +3,7 @@
 use std::io::{self, Cursor, Read, Write};
 
 use flate2::Compression;
-use flate2::write::GzEncoder;
+use flate2::write::{GzEncoder, ZlibEncoder};
 use reading::{Text, undecorated};
 
 /// A pipe that delivers its bytes one by one.
@@ -72,6 +72,11 @@ fn damage_and_other_formats_are_errors() {
         (&packed[..packed.len() - 1], "gzip cannot unpack it"),
         (&gzip(&packed), "gzip inside gzip"),
         (b"PK\x03\x04", "its format is ZIP: unpack it"),
+        (&[&packed[..], b"\0\0and a second line"].concat(), "gzip cannot unpack it"),
+        (b"SEQ\x06\x19org.apache.hadoop.io.Text", "SequenceFile"),
+        (b"Obj\x01\x04\x14avro.codec", "Avro"),
+        (b"PAR1\x15\x04", "Parquet"),
+        (b"ORC\x11\0\0", "ORC"),
         (b"BZh91AY&SY\x01", "its format is bzip2: "),
         (&gzip(&[&[b'a'; 257][..], b"ustar\0"].concat()), "its format is tar: "),
         (b"\xff\xfe\0\0a\0\0\0", "UTF-32"),
@@ -80,6 +85,35 @@ fn damage_and_other_formats_are_errors() {
     ] {
         let error = read(bytes).expect_err(message);
         assert!(error.contains(message), "{error}");
+    }
+}
+
+#[test]
+fn zeros_may_follow_each_member_of_gzip() {
+    for count in [1, 500, 20_000] {
+        let padded = [gzip(b"one "), vec![0; count], gzip(b"two"), vec![0; count]].concat();
+        assert_eq!(read(&padded).as_deref(), Ok("one two"));
+    }
+}
+
+#[test]
+fn zlib_is_refused_at_every_level() {
+    for lines in [0, 3, 5000] {
+        for level in 0..=9 {
+            let mut packer = ZlibEncoder::new(Vec::new(), Compression::new(level));
+            for number in 0..lines {
+                writeln!(packer, "line {number}").unwrap();
+            }
+            let found = read(&packer.finish().unwrap());
+            assert_eq!(found, Err("its format is zlib: unpack it".into()), "{lines} at {level}");
+        }
+    }
+}
+
+#[test]
+fn text_may_begin_like_another_format() {
+    for text in ["x^", "x^2 + y^2\n", "xڀ", "HK and é", "80 days", "SEQ\t1", "ORCHID", "PAR1"] {
+        assert_eq!(read(text.as_bytes()).as_deref(), Ok(text));
     }
 }
 
