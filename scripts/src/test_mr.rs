@@ -88,7 +88,7 @@ impl BuiltTests {
     fn build(quiet: bool) -> Result<Self> {
         crate::platform::need_unix("this test")?;
         let root = crate::root::find()?.folder;
-        let workspace = Workspace { release: true, ..Workspace::at(&root) };
+        let workspace = Workspace::at(&root);
         let mut labs = workspace.labs()?;
         labs.retain(|lab| lab.package == LAB);
         if labs.is_empty() {

@@ -41,6 +41,7 @@ fn test_mr_runs_each_test_with_the_variables_of_the_user() {
             "--- crash test: PASS\n*** FAILED SOME TESTS\n",
         ],
     );
+    assert!(!sandbox.path("built/release").exists(), "test-mr shares the build of `cargo test`");
     let bundles = sandbox.path("built/test-mr");
     let variables =
         format!(r#"seed Ok("7"), report Err(NotPresent), bundle {}"#, bundles.display());
