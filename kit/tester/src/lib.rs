@@ -110,6 +110,7 @@ pub use cluster::{Cluster, ONE_SERVER_RULE, processes};
 pub use deprecated::*;
 pub use faults::{CrashPoint, LateRequests, Machine, SaveAlarm};
 pub use record::{FailureKind, Finding};
+pub use report::logging::is_uncaptured;
 pub use report::logging::lab_logs;
 pub use report::output::Columns;
 pub use report::story::{note_action, note_result, note_wait};
@@ -117,7 +118,9 @@ pub use run::allocator::CountingAllocator;
 pub use run::amounts::Amount;
 pub use run::child_test::{ChildOutput, ChildTest};
 pub use run::context::{Context, Helper};
-pub use run::driver::{test, test_alone, test_in_real_time, test_in_virtual_time};
+pub use run::driver::{
+    test, test_alone, test_in_real_time, test_in_virtual_time, test_mostly_waiting,
+};
 pub use run::findings::raise;
 #[doc(hidden)]
 pub use run::lab_test::run_body;

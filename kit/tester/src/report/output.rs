@@ -4,7 +4,7 @@
 //! capture them there, so they appear without `--nocapture`. Tests in virtual
 //! time run in parallel and take milliseconds, so each test writes all its
 //! lines at its end, in one write. A test in real time takes seconds and writes
-//! each line immediately.
+//! each line immediately, if it runs alone.
 
 use std::num::NonZero;
 

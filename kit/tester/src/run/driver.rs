@@ -59,10 +59,28 @@ pub fn test_alone(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) 
 ///
 /// As for [`test()`].
 pub fn test_in_real_time(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
+    run(title, body, &in_real_time(), true, true);
+}
+
+/// Runs a test as [`test_in_real_time`] does, but in parallel with the other tests that use this
+/// function. Use this for tests that compute little, and whose deadlines have seconds to spare.
+///
+/// # Panics
+///
+/// As for [`test()`].
+pub fn test_mostly_waiting(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
+    let environment = RunOptions::from_env();
+    // The lines of two tests must not mix, in a bundle or on the screen.
+    let shows_lines = environment.bundle.is_some() || logging::is_uncaptured();
+    run(title, body, &in_real_time(), shows_lines || must_be_alone(environment), true);
+}
+
+/// Returns the options of the environment, with the real clock.
+fn in_real_time() -> RunOptions {
     // A real-time run cannot be repeated, so there is nothing to compare.
     let mut options = RunOptions { check: false, ..RunOptions::from_env().clone() };
     options.config.clock = Clock::Real;
-    run(title, body, &options, true, true);
+    options
 }
 
 /// Runs a test as [`test()`] does, but always in virtual time, whatever the
@@ -122,10 +140,12 @@ fn run_named(
     bundle::prepare(options);
     output::header(&RunOptions::from_env().config);
     let _turn = alone.then(|| ALONE.wait());
+    let _shared_turn = (!alone && options.config.clock == Clock::Real).then(|| ALONE.share());
     let _running = RunningTest::new(&test.name);
     let interval = progress::interval(options.config.clock);
     let _showing = test.progress.show(test.name.path.clone(), interval, between_lines::print);
-    let failure = if options.runs > 1 { batch(&test, options) } else { single(&test, options) };
+    let failure =
+        if options.runs > 1 { batch(&test, options) } else { single(&test, options, alone) };
     if let Some(failure) = failure {
         // Do not use `panic!`, which would print the message of the failure report again.
         std::panic::resume_unwind(Box::new(format!("{}: {}", test.name.title, failure.message)));
@@ -133,9 +153,9 @@ fn run_named(
 }
 
 /// Runs the test once and prints the course's lines.
-fn single(test: &Test, options: &RunOptions) -> Option<Failure> {
+fn single(test: &Test, options: &RunOptions, alone: bool) -> Option<Failure> {
     let immediately = options.config.clock == Clock::Real || logging::streams(options);
-    let when = if immediately { When::Immediately } else { When::AtEnd };
+    let when = if immediately && alone { When::Immediately } else { When::AtEnd };
     let lines = Arc::new(TestLines::new(when));
     lines.add(&format!("{} ...", test.name.title));
     let outcome = run_seed(test, options, &lines);

@@ -11,7 +11,7 @@
 
 #![expect(clippy::disallowed_types, reason = "labrt's locks end with the simulation")]
 
-use real_parking_lot::{Mutex, MutexGuard};
+use real_parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 /// A value behind a plain lock. A thread that holds the lock makes no labrt
 /// operation.
@@ -44,16 +44,22 @@ impl<T: Clone> Shared<T> {
 
 /// A lock that a run holds from its start to its end, so that runs take place
 /// one at a time. A failed run does not poison the lock.
-pub(crate) struct Turn(Mutex<()>);
+pub(crate) struct Turn(RwLock<()>);
 
 impl Turn {
     /// Creates an unlocked turn.
     pub(crate) const fn new() -> Self {
-        Turn(Mutex::new(()))
+        Turn(RwLock::new(()))
     }
 
     /// Waits for the turn, and holds it until the guard is dropped.
-    pub(crate) fn wait(&self) -> MutexGuard<'_, ()> {
-        self.0.lock()
+    pub(crate) fn wait(&self) -> RwLockWriteGuard<'_, ()> {
+        self.0.write()
+    }
+
+    /// Holds the turn together with the other callers of this function. They overtake the callers
+    /// of [`wait`](Self::wait), so that as many as possible overlap.
+    pub(crate) fn share(&self) -> RwLockReadGuard<'_, ()> {
+        self.0.read_recursive()
     }
 }
