@@ -26,12 +26,10 @@
 //! 4. The socket must be removed.
 //! 5. The output of the test `early_exit` must have eight lines.
 
-use labrt::thread;
-use labrt::time::Duration;
-use tester::{ensure, ensure_eq};
+use tester::{ensure, ensure_eq, fail};
 
-use crate::outputs::assert_same;
-use crate::processes::{Place, Process};
+use crate::outputs::{assert_same, assert_unchanged};
+use crate::processes::{LONG, Place, Process};
 
 #[test]
 fn wc_MR() {
@@ -53,7 +51,7 @@ fn indexer_MR() {
 
 #[test]
 fn map_parallel_MR() {
-    tester::test_in_real_time("Test (MR): map parallelism", |context| {
+    tester::test_mostly_waiting("Test (MR): map parallelism", |context| {
         let place = Place::with_books().recorded_for(context);
         let output = place.run("mtiming", 2);
         let times = output.iter().filter(|line| line.starts_with("times-")).count();
@@ -69,7 +67,7 @@ fn map_parallel_MR() {
 
 #[test]
 fn reduce_parallel_MR() {
-    tester::test_in_real_time("Test (MR): reduce parallelism", |context| {
+    tester::test_mostly_waiting("Test (MR): reduce parallelism", |context| {
         let place = Place::with_books().recorded_for(context);
         let output = place.run("rtiming", 2);
         let two = |line: &&String| matches!(line.as_bytes(), [b'a'..=b'z', b' ', b'2']);
@@ -84,7 +82,7 @@ fn reduce_parallel_MR() {
 
 #[test]
 fn job_count_MR() {
-    tester::test_in_real_time("Test (MR): job count", |context| {
+    tester::test_mostly_waiting("Test (MR): job count", |context| {
         let place = Place::with_books().recorded_for(context);
         ensure_eq!(place.run("jobcount", 4), ["a 8"], WrongResult, "one call of Map per input");
     });
@@ -94,32 +92,27 @@ fn job_count_MR() {
 /// coordinator or a worker.
 #[test]
 fn early_exit_MR() {
-    tester::test_in_real_time("Test (MR): early exit", |context| {
+    tester::test_mostly_waiting("Test (MR): early exit", |context| {
         let place = Place::with_books().recorded_for(context);
         let mut coordinator = place.coordinator();
         let mut workers: Vec<Process> = (0..3).map(|_| place.worker("early_exit")).collect();
-        while !coordinator.has_ended() && !workers.iter_mut().any(Process::has_ended) {
-            thread::sleep(Duration::from_millis(1));
-        }
+        coordinator.wait_until("the end of the job", || workers.iter_mut().any(Process::has_ended));
         let initial = place.read_output();
         let ended = coordinator.end_with(&mut workers);
         let job = place.judge(ended, workers, |worker| worker.assert_success("mrworker"));
-        ensure_eq!(
-            initial.as_ref(),
-            Ok(&job.output),
-            WrongResult,
-            "the outputs do not change after the end of the first process"
-        );
+        let initial = initial.unwrap_or_else(|error| {
+            fail!(WrongResult { found: error }, "a process ended before the job was done: {error}")
+        });
+        assert_unchanged(&initial, &job.output, "the first process");
         ensure_eq!(job.output.len(), 8, WrongResult, "the number of lines");
     });
 }
 
 #[test]
 fn crash_worker_MR() {
-    tester::test_in_real_time("Test (MR): crash", |context| {
+    tester::test_mostly_waiting("Test (MR): crash", |context| {
         let place = Place::with_books().recorded_for(context);
-        let limit = Duration::from_secs(120);
-        let output = place.keep_running("crash", 3, limit, |_| {});
+        let output = place.keep_running("crash", 3, LONG, |_| {});
         assert_same(&output, &place.reference("nocrash"));
     });
 }

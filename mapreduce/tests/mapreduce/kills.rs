@@ -4,14 +4,11 @@ use labrt::time::{Duration, Instant};
 use tester::Context;
 
 use crate::outputs::assert_same;
-use crate::processes::Place;
+use crate::processes::{LONG, Place};
 
 /// How many workers are killed. The number is small, because a coordinator may need
 /// ten seconds to notice that a worker is gone.
 const KILLS: usize = 6;
-
-/// How long a job may take, as in the course's crash test.
-const LONG: Duration = Duration::from_secs(120);
 
 /// Runs a job, and kills its workers. Its output must be the same as without kills.
 fn output_survives(context: &Context, app: &str) {

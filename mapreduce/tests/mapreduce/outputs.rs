@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::fs;
 use std::path::Path;
 
-use tester::{ensure_eq, fail};
+use tester::fail;
 
 /// Returns the sorted lines of the `count` outputs in a folder. The error names an
 /// output that is missing, or a file that matches `mr-out*` but is not one of the
@@ -18,13 +18,12 @@ pub(crate) fn read_outputs(folder: &Path, count: usize) -> Result<Vec<String>, S
         name.starts_with("mr-out") && !expected.iter().any(|known| *known == name)
     };
     if let Some(stray) = names.into_iter().find(is_stray) {
-        return Err(format!("{} is not one of the {count} outputs", folder.join(stray).display()));
+        return Err(format!("{} is not one of the {count} outputs", stray.display()));
     }
     let mut lines = Vec::new();
     for name in &expected {
         let path = folder.join(name);
-        let text =
-            fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+        let text = fs::read_to_string(&path).map_err(|error| format!("{name}: {error}"))?;
         lines.extend(text.lines().map(Into::into));
     }
     lines.sort_unstable();
@@ -48,13 +47,34 @@ pub(crate) fn remove_outputs(folder: &Path) {
     }
 }
 
-/// Checks that two outputs are the same. Prints only the first lines that differ.
+/// Checks that a sorted output is the expected one.
 #[track_caller]
 pub(crate) fn assert_same(output: &[String], reference: &[String]) {
     assert!(!reference.is_empty(), "the reference is empty");
-    let differ = output.iter().zip(reference).find(|(ours, theirs)| ours != theirs);
-    ensure_eq!(differ, None, WrongResult, "the first lines that differ");
-    ensure_eq!(output.len(), reference.len(), WrongResult, "the numbers of lines");
+    compare("the output is wrong", ("yours:", output), ("expected:", reference));
+}
+
+/// Checks that a sorted output has not changed since the end of a process.
+#[track_caller]
+pub(crate) fn assert_unchanged(before: &[String], after: &[String], process: &str) {
+    let message = format!("the output has changed after the end of {process}");
+    compare(&message, ("before:", before), ("after:", after));
+}
+
+/// Fails the test with the first lines that differ, if there are any. Each output has a label.
+#[track_caller]
+fn compare(message: &str, found: (&str, &[String]), expected: (&str, &[String])) {
+    if found.1 == expected.1 {
+        return;
+    }
+    let same = found.1.iter().zip(expected.1).take_while(|(one, other)| one == other).count();
+    let mut message = format!("{message}; in sorted order, line {} differs first:", same + 1);
+    for (label, lines) in [found, expected] {
+        let line = lines.get(same).map_or("no such line".to_owned(), |line| format!("{line:?}"));
+        let line = printing::without_middle(&line, 300);
+        message += &format!("\n  {label:9} {line} (of {} lines)", lines.len());
+    }
+    fail!(WrongResult { expected: expected.1.get(same), found: found.1.get(same) }, "{message}");
 }
 
 #[test]

@@ -10,9 +10,9 @@
 
 use labrt::thread;
 use labrt::time::Duration;
-use tester::{ensure, ensure_eq};
+use tester::{Context, ensure, fail};
 
-use crate::outputs::remove_outputs;
+use crate::outputs::{assert_same, assert_unchanged, remove_outputs};
 use crate::processes::{Ended, LIMIT, Place, Process};
 
 /// An application whose calls take 0.3 s each. Its outputs contain the names of all
@@ -44,7 +44,7 @@ impl OldWorkers {
                 "the workers of a killed job were stopped, and continued during the next job"
             }
             OldWorkers::StoppedForLong => {
-                "the workers of a killed job were stopped, and continued after the next job"
+                "that passed; in a second round, they continued only after the next job"
             }
         }
     }
@@ -84,12 +84,10 @@ fn set_stopped(_: &Process, _: bool) {
 /// Starts a coordinator, and waits until it accepts connections.
 pub(crate) fn coordinator(place: &Place, inputs: &[String]) -> Process {
     let mut command = place.coordinator_command(&[], inputs);
-    let mut coordinator = Process::start("mrcoordinator", &mut command);
+    let mut coordinator = place.start("mrcoordinator", &mut command);
     // It is not enough to check that the socket's file exists, because the file may be
     // from the previous coordinator.
-    while !accepts(place) && !coordinator.has_ended() {
-        thread::sleep(Duration::from_millis(2));
-    }
+    coordinator.wait_until("the coordinator's socket", || accepts(place));
     coordinator
 }
 
@@ -101,8 +99,9 @@ pub(crate) fn expected(inputs: &[String]) -> Vec<String> {
 /// Kills a job. Then starts another job with other inputs, at the same socket and
 /// in the same folder, and checks the output of the second job. Returns how the
 /// workers of the first job ended.
-pub(crate) fn next_job_is_right(old_workers: OldWorkers) -> Vec<Ended> {
-    let place = Place::new(2 * TASKS, 800);
+pub(crate) fn next_job_is_right(context: &Context, old_workers: OldWorkers) -> Vec<Ended> {
+    context.explain(old_workers.story());
+    let place = Place::new(2 * TASKS, 800).reported_to(context);
     let (old, new) = place.inputs.split_at(TASKS);
     let mut first = coordinator(&place, old);
     let mut workers: Vec<Process> = (0..3).map(|_| place.worker(APP)).collect();
@@ -136,44 +135,31 @@ pub(crate) fn next_job_is_right(old_workers: OldWorkers) -> Vec<Ended> {
     let end = |workers: Vec<Process>| -> Vec<Ended> {
         workers.into_iter().map(|worker| worker.end_within(LIMIT)).collect()
     };
-    let (old_ones, mine) = (end(workers), end(mine));
-    let story = old_workers.story();
-    ensure!(
-        has_ended,
-        NoProgress { waiting: "the second job" },
-        "the next job does not end\n{story}\nthe new workers: {mine:?}"
-    );
+    let old_ones = end(workers);
+    end(mine);
+    ensure!(has_ended, NoProgress { waiting: "the second job" }, "the next job does not end");
     second.end_within(LIMIT).assert_success("mrcoordinator");
-    let expected = Ok(expected(new));
-    ensure_eq!(
-        output,
-        expected,
-        WrongResult,
-        "the output of the next job is wrong when its coordinator ends\n{story}\n\
-         the old workers: {old_ones:?}"
-    );
-    ensure_eq!(
-        place.read_output(),
-        expected,
-        WrongResult,
-        "a worker changed the output of the next job after its coordinator had ended\n{story}"
-    );
+    let output = output.unwrap_or_else(|error| {
+        fail!(WrongResult { found: error }, "when the next coordinator ended: {error}")
+    });
+    assert_same(&output, &expected(new));
+    assert_unchanged(&output, &place.output(), "the next coordinator");
     old_ones
 }
 
 #[test]
 fn old_workers_do_not_affect_the_next_job_X() {
-    tester::test_in_real_time("Test (X): old workers do not affect the next job", |ctx| {
+    tester::test_mostly_waiting("Test (X): old workers do not affect the next job", |ctx| {
         ctx.checks_rules("mapreduce:9,12");
-        next_job_is_right(OldWorkers::Alive);
+        next_job_is_right(ctx, OldWorkers::Alive);
     });
 }
 
 #[test]
 fn stopped_workers_do_not_affect_the_next_job_X() {
-    tester::test_in_real_time("Test (X): stopped workers do not affect the next job", |ctx| {
+    tester::test_mostly_waiting("Test (X): stopped workers do not affect the next job", |ctx| {
         ctx.checks_rules("mapreduce:9,12");
-        next_job_is_right(OldWorkers::Stopped);
-        next_job_is_right(OldWorkers::StoppedForLong);
+        next_job_is_right(ctx, OldWorkers::Stopped);
+        next_job_is_right(ctx, OldWorkers::StoppedForLong);
     });
 }

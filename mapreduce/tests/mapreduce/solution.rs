@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `bad_input`, `bad_records`, `broken_outputs`, `command_lines` | mistakes of users and of applications |
 //! | `releases` | command lines of earlier releases |
+//! | `reports` | programs that print, and what a failed test shows and keeps |
 //! | `folders` | only one job can use a folder at a time |
 //! | `lost_workers` | how soon lost workers and a lost coordinator are noticed |
 //! | `resource_limits` | a coordinator with too few descriptors or threads, and clients that do not authenticate |
@@ -25,6 +26,7 @@ mod folders;
 mod lost_workers;
 mod refinements;
 mod releases;
+mod reports;
 mod resource_limits;
 mod simulated;
 mod status;

@@ -8,7 +8,7 @@ use std::os::unix::ffi::OsStringExt;
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::Arc;
 
 use labrpc::Server;
@@ -92,7 +92,7 @@ fn limit_files(command: &mut Command, bytes: u64) {
 
 #[test]
 fn a_missing_input_is_named() {
-    tester::test_in_real_time("Test: a missing input is named", |_| {
+    tester::test_mostly_waiting("Test: a missing input is named", |_| {
         let mut place = Place::with_books();
         place.inputs.insert(3, "pg-nothing.txt".into());
         let reason = "cannot read input pg-nothing.txt: No such file or directory (os error 2)";
@@ -108,7 +108,7 @@ fn a_missing_input_is_named() {
 
 #[test]
 fn an_unreadable_input_is_named() {
-    tester::test_in_real_time("Test: an unreadable input is named", |_| {
+    tester::test_mostly_waiting("Test: an unreadable input is named", |_| {
         let mut place = Place::with_books();
         place.inputs.push("../in".into());
         job_fails(&place, "wc", |_| {}, "cannot read input ../in: Is a directory (os error 21)");
@@ -117,7 +117,7 @@ fn an_unreadable_input_is_named() {
 
 #[test]
 fn a_full_disk_is_reported() {
-    tester::test_in_real_time("Test: a full disk is reported", |_| {
+    tester::test_mostly_waiting("Test: a full disk is reported", |_| {
         let place = Place::with_books();
         let reason = "cannot write mr-JOB-map-0-1-0: File too large (os error 27)";
         job_fails(&place, "wc", |command| limit_files(command, 1000), reason);
@@ -126,7 +126,7 @@ fn a_full_disk_is_reported() {
 
 #[test]
 fn a_folder_in_place_of_an_output_is_reported() {
-    tester::test_in_real_time("Test: a folder in place of an output is reported", |_| {
+    tester::test_mostly_waiting("Test: a folder in place of an output is reported", |_| {
         let place = Place::with_books();
         fs::create_dir(place.job().join("mr-out-3")).expect("a folder in the way");
         let reason = "cannot write mr-out-3: Is a directory (os error 21)";
@@ -143,7 +143,7 @@ fn a_folder_in_place_of_an_output_is_reported() {
 /// so it panics.
 #[test]
 fn a_panic_names_application_task_and_input() {
-    tester::test_in_real_time("Test: a panic names application task and input", |_| {
+    tester::test_mostly_waiting("Test: a panic names application task and input", |_| {
         let place = Place::new(1, 1000);
         let coordinator = place.coordinator();
         let mut command = place.worker_command("jobcount");
@@ -168,11 +168,7 @@ fn a_panic_that_quotes_its_record_is_truncated() {
     tester::test_in_real_time("Test: a panic that quotes its record is truncated", |_| {
         let place = Place::new(1, 1000);
         place.write_input(0, &format!("good\nQuoted {}\n", "x".repeat((16 << 20) - 8)));
-        // Drop the panic messages of the worker, because they would fill the pipe and
-        // block the worker.
-        let (coordinator, _) = failed_job(&place, "fragile", |command| {
-            command.stderr(Stdio::null());
-        });
+        let (coordinator, _) = failed_job(&place, "fragile", |_| {});
         let begin = "mrcoordinator: fragile panicked in map task 0, \
                      file ../in/pg-being_ernest.txt, line 2 at byte 5: Quoted xxx";
         let last = coordinator.stderr.lines().last().expect("an error message");
@@ -187,7 +183,7 @@ fn a_panic_that_quotes_its_record_is_truncated() {
 
 #[test]
 fn too_many_counters_are_refused() {
-    tester::test_in_real_time("Test: too many counters are refused", |_| {
+    tester::test_mostly_waiting("Test: too many counters are refused", |_| {
         let place = Place::new(1, 1000);
         place.write_input(0, "Counted\n");
         let (coordinator, _) = failed_job(&place, "fragile", |_| {});
@@ -201,7 +197,7 @@ fn too_many_counters_are_refused() {
 /// loss, and finally fails the job.
 #[test]
 fn a_task_that_ends_its_workers_fails_the_job() {
-    tester::test_in_real_time("Test: a task that ends its workers fails the job", |_| {
+    tester::test_mostly_waiting("Test: a task that ends its workers fails the job", |_| {
         for (options, limit) in [([].as_slice(), 20), (&["--worker-losses", "3"], 3)] {
             let place = Place::new(1, 1000);
             place.write_input(0, "Fatal\n");
@@ -234,7 +230,7 @@ fn a_task_that_ends_its_workers_fails_the_job() {
 
 #[test]
 fn unsuitable_workers_are_refused() {
-    tester::test_in_real_time("Test: unsuitable workers are refused", |_| {
+    tester::test_mostly_waiting("Test: unsuitable workers are refused", |_| {
         let place = Place::new(2, 2000);
         let coordinator = place.coordinator();
         let end = dial(&Address::Unix(place.socket()), Options::default())
@@ -265,7 +261,7 @@ fn unsuitable_workers_are_refused() {
 
 #[test]
 fn inputs_that_never_end_are_refused() {
-    tester::test_in_real_time("Test: inputs that never end are refused", |_| {
+    tester::test_mostly_waiting("Test: inputs that never end are refused", |_| {
         let place = Place::new(1, 1000);
         let fifo = place.job().join("fifo").display().to_string();
         assert!(Command::new("mkfifo").arg(&fifo).status().expect("mkfifo starts").success());
@@ -290,7 +286,7 @@ fn inputs_that_never_end_are_refused() {
 /// missing, so the coordinator cannot check it.
 #[test]
 fn a_pipe_in_the_workers_folder_fails_the_job() {
-    tester::test_in_real_time("Test: a pipe in the workers' folder fails the job", |_| {
+    tester::test_mostly_waiting("Test: a pipe in the workers' folder fails the job", |_| {
         let mut place = Place::new(1, 1000);
         let fifo = place.job().join("fifo");
         assert!(Command::new("mkfifo").arg(&fifo).status().expect("mkfifo starts").success());
@@ -338,7 +334,7 @@ impl CoordinatorService for FaultyCoordinator {
 
 #[test]
 fn a_task_that_no_job_can_have_is_refused() {
-    tester::test_in_real_time("Test: a task that no job can have is refused", |_| {
+    tester::test_mostly_waiting("Test: a task that no job can have is refused", |_| {
         let (file, skip_list) = ("in".to_owned(), None);
         let map = |n_reduce| {
             let (file, skip_list) = (file.clone(), skip_list.clone());
@@ -384,7 +380,7 @@ fn a_job_in_one_thread_has_a_limit_of_reduce_tasks() {
 /// The program that listens at the socket is not a coordinator.
 #[test]
 fn servers_that_do_not_greet_are_reported() {
-    tester::test_in_real_time("Test: servers that do not greet are reported", |_| {
+    tester::test_mostly_waiting("Test: servers that do not greet are reported", |_| {
         let place = Place::new(1, 1000);
         let listener = UnixListener::bind(place.socket()).expect("a socket");
         for (serve, error) in [

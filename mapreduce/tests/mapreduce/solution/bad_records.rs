@@ -22,7 +22,7 @@ fn text(bad: bool) -> String {
 /// exactly once.
 #[test]
 fn bad_records_are_skipped_and_named() {
-    tester::test_in_real_time("Test: bad records are skipped and named", |_| {
+    tester::test_mostly_waiting("Test: bad records are skipped and named", |_| {
         let place = Place::new(3, 30_000);
         place.write_input(1, &text(false));
         let mut expected = place.reference("wc");
@@ -59,7 +59,7 @@ fn bad_records_are_skipped_and_named() {
 /// Without the option, no record is skipped.
 #[test]
 fn without_the_option_a_bad_record_fails_the_job() {
-    tester::test_in_real_time("Test: without the option a bad record fails the job", |_| {
+    tester::test_mostly_waiting("Test: without the option a bad record fails the job", |_| {
         let place = Place::new(1, 1000);
         place.write_input(0, "good\nOops\n");
         let coordinator = place.coordinator();

@@ -21,8 +21,8 @@ fn holder(place: &Place) -> Process {
 
 #[test]
 fn workers_of_a_killed_job_print_at_most_one_line() {
-    tester::test_in_real_time("Test: workers of a killed job print at most one line", |_| {
-        for worker in next_job_is_right(OldWorkers::Stopped) {
+    tester::test_mostly_waiting("Test: workers of a killed job print at most one line", |ctx| {
+        for worker in next_job_is_right(ctx, OldWorkers::Stopped) {
             let is_quiet =
                 worker.stderr.lines().count() <= 1 && !worker.stderr.contains("panicked");
             assert!(is_quiet, "{worker:?}");
@@ -123,7 +123,7 @@ fn two_jobs_in_a_folder_do_not_mix_their_outputs() {
 
 #[test]
 fn the_next_job_removes_the_files_of_a_killed_job() {
-    tester::test_in_real_time("Test: the next job removes the files of a killed job", |_| {
+    tester::test_mostly_waiting("Test: the next job removes the files of a killed job", |_| {
         let place = Place::new(TASKS, 400);
         let mut first = coordinator(&place, &place.inputs);
         let mut worker = place.worker(APP);

@@ -36,7 +36,7 @@ fn lose_a_worker(place: &Place, trace: &Path) {
 
 #[test]
 fn the_timeline_of_a_job_has_all_its_steps() {
-    tester::test_in_real_time("Test: the timeline of a job has all its steps", |_| {
+    tester::test_mostly_waiting("Test: the timeline of a job has all its steps", |_| {
         let place = Place::new(1, 1000);
         let coordinator = place.coordinator_with(&["--timeline", "seen/here"]);
         let folder = place.job().join("seen/here");
@@ -57,7 +57,7 @@ fn the_timeline_of_a_job_has_all_its_steps() {
 
 #[test]
 fn a_job_continues_without_its_timeline() {
-    tester::test_in_real_time("Test: a job continues without its timeline", |_| {
+    tester::test_mostly_waiting("Test: a job continues without its timeline", |_| {
         let place = Place::new(2, 2000);
         let failed = place.job().join("../failed");
         fs::create_dir(&failed).expect("the folder is new");
@@ -81,7 +81,7 @@ fn a_job_continues_without_its_timeline() {
 fn the_bundle_of_a_failed_test_shows_the_job() {
     let bundles = tempfile::tempdir().expect("a folder");
     let Some(child) = ChildTest::new().env("LAB_BUNDLE", bundles.path()).run(|| {
-        tester::test_in_real_time("Test: a planted failure", |context| {
+        tester::test_mostly_waiting("Test: a planted failure", |context| {
             let place = Place::new(2, 2000).recorded_for(context);
             let _coordinator = place.coordinator();
             lose_a_worker(&place, &place.trace());

@@ -1,0 +1,104 @@
+//! Tests of programs that print, and of what a failed test shows and keeps.
+
+use std::fs::{self, File};
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+
+use tester::{ChildTest, Context};
+
+use crate::evidence::Evidence;
+use crate::outputs::assert_same;
+use crate::processes::{EndedJob, Place};
+
+/// Returns a command that runs a shell script before the program.
+fn after(script: &str, program: &Command) -> Command {
+    let mut command = Command::new("sh");
+    command.arg("-c").arg(format!("{script}; exec \"$0\" \"$@\""));
+    command.arg(program.get_program()).args(program.get_args());
+    command.current_dir(program.get_current_dir().expect("programs run in the job's folder"));
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+}
+
+/// Runs a job whose programs begin with a script, and expects these lines of the text `a b b`.
+fn job(context: &Context, script: &str, expected: [&str; 2]) -> EndedJob {
+    let place = Place::new(1, 1).reported_to(context);
+    place.write_input(0, "a b b");
+    let command = place.coordinator_command(&[], &place.inputs);
+    let coordinator = place.start_coordinator(&mut after(script, &command));
+    let mut workers =
+        vec![place.start("mrworker", &mut after(script, &place.worker_command("wc")))];
+    let ended = coordinator.end_with(&mut workers);
+    let job = place.judge(ended, workers, |worker| worker.assert_success("mrworker"));
+    assert_same(&job.output, &expected.map(String::from));
+    job
+}
+
+/// Returns the folder that a report names.
+fn kept_folder(report: &str) -> &Path {
+    let (_, rest) = report.split_once(" are kept in ").expect(report);
+    Path::new(rest.lines().next().expect(report))
+}
+
+#[test]
+fn programs_may_print_any_amount_of_any_bytes() {
+    tester::test_mostly_waiting("Test: programs may print any amount of any bytes", |context| {
+        let script = r"p() { seq 50000; head -c 999999 /dev/zero; printf '\377end'; }; p; p >&2";
+        let job = job(context, script, ["a 1", "b 2"]);
+        for ended in [&job.coordinator, &job.workers[0]] {
+            for text in [&ended.stdout, &ended.stderr] {
+                assert!(text.ends_with("\u{fffd}end") && text.len() <= 256_000, "{}", text.len());
+            }
+        }
+    });
+}
+
+#[test]
+fn a_failure_shows_the_last_lines_and_keeps_the_folder() {
+    for (child, is_live) in [(ChildTest::new(), false), (ChildTest::new().arg("--nocapture"), true)]
+    {
+        let Some(output) = child.run(|| {
+            tester::test_mostly_waiting("Test: a planted failure", |context| {
+                job(context, "echo passes", ["a 1", "b 2"]);
+                let script = r"echo hi; printf 'it panicked at a.rs:1:2:\nwhy\n' >&2
+                    seq 99 >&2; printf 'stack backtrace:\n   0: main\n' >&2";
+                job(context, script, ["a 1", "b 3"]);
+            });
+        }) else {
+            return;
+        };
+        output.assert_contains(&[
+            "yours:    \"b 2\"",
+            "expected: \"b 3\"",
+            "the last lines of mrcoordinator-",
+            "the last lines of mrworker-",
+            "(stdout):\n      | hi\n",
+            "(stderr):\n      | 95\n",
+            "| it panicked at a.rs:1:2:\n      | why\n",
+        ]);
+        let report = &output.stderr;
+        assert!(!report.contains("| passes"), "{report}");
+        assert_eq!(report.contains(": 50\n"), is_live, "{report}");
+        let kept = kept_folder(report);
+        assert_eq!(crate::outputs::sorted_lines(&kept.join("job"), 10), ["a 1", "b 2"]);
+        fs::remove_dir_all(kept).expect("the folder is ours");
+    }
+}
+
+#[test]
+fn kept_folders_are_few_and_small() {
+    let shelf = tempfile::tempdir().expect("a folder");
+    let root = tempfile::tempdir().expect("a folder");
+    for (name, bytes) in [("huge", 50_000_001), ("small", 1)] {
+        File::create(root.path().join(name)).and_then(|file| file.set_len(bytes)).expect("a file");
+    }
+    let evidence = Evidence::new(Arc::new(root));
+    for _ in 0..15 {
+        let report = evidence.report(shelf.path());
+        assert!(report.ends_with("files left out, to stay below 50 MB: 1"), "{report}");
+        let kept = kept_folder(&report);
+        assert!(kept.join("small").exists() && !kept.join("huge").exists());
+    }
+    assert_eq!(fs::read_dir(shelf.path()).expect("the folder").count(), 12);
+}
