@@ -66,8 +66,10 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
     refuse_ambiguous(&options.test, &named)?;
     files::check(options.json.as_deref())?;
     let manifest = (!root.is_here).then_some(&workspace.manifest);
-    let replay =
-        replay::Command::new(Clock::Virtual, &workspace, manifest, |name| std::env::var(name).ok());
+    // The search sets its own edits.
+    let replay = replay::Command::new(Clock::Virtual, &workspace, manifest, |name| {
+        if name == "LAB_EDITS" { None } else { std::env::var(name).ok() }
+    });
 
     let Explanation { text, figures } = explain(options, &named, &all, years, &replay)?;
     files::write(options.json.as_deref(), || format!("{figures:#}\n"))?;
@@ -161,12 +163,11 @@ fn explanation(
     replay: &replay::Command,
 ) -> Explanation {
     let shortest = &told.run;
-    let line = |found: &Found, edits: Option<String>| {
-        replay.line_with(found.recipe.test, found.recipe.seed, edits.as_slice())
-    };
-    let swept = original.recipe.swept.as_ref().map(|edits| format!("LAB_EDITS={edits}"));
-    let edits = shortest.recipe.variable(&shortest.hash);
-    let replays = [line(original, swept), line(shortest, Some(edits))];
+    let mut of_original = replay.of(original.recipe.test, original.recipe.seed);
+    of_original.swept.clone_from(&original.recipe.swept);
+    let mut of_shortest = replay.of(shortest.recipe.test, shortest.recipe.seed);
+    of_shortest.set("LAB_EDITS", &shortest.recipe.variable(&shortest.hash));
+    let replays = [of_original.line(), of_shortest.line()];
     let figures = |found: &Found, replay: &str| {
         let Found { rpcs, faults, time, .. } = found;
         let (test, virtual_s) = (&found.recipe.test.path, time.as_secs_f64());

@@ -68,6 +68,9 @@ const TICK: Duration = Duration::from_millis(50);
 /// of a test.
 const END_BYTES: u64 = 64 << 10;
 
+/// The variable of all runs in a sandbox. A grade rests only on what a client can see.
+pub(crate) const FOR_GRADES: (&str, &str) = ("LAB_VIEWS", "0");
+
 /// The settings and the state that all runs of a batch share.
 #[derive(Debug)]
 pub(crate) struct Runner {
@@ -287,8 +290,7 @@ impl Runner {
         };
         command.env("LAB_REPORT", report);
         command.env("LAB_CLOCK", self.clock.name());
-        // A grade rests only on what a client can see.
-        command.envs(self.sandbox.is_some().then_some(("LAB_VIEWS", "0")));
+        command.envs(self.sandbox.is_some().then_some(FOR_GRADES));
         command.envs((!self.has_stories).then_some(("LAB_STORY", "0")));
         command.envs(self.has_processes.then_some(("LAB_SERVERS", "processes")));
         command.env("LAB_SEED", format!("{:#x}", seeds.start));

@@ -247,8 +247,7 @@ impl<'a> Batch<'a> {
     fn failure(&self, test: usize, outcome: &Outcome, finished: FinishedRun) {
         let FinishedRun { run, number } = finished;
         let tested = &self.tests[test];
-        let line = self.replay.line(tested, run.seed);
-        let mut failed = Failed::new(run.clone(), line);
+        let mut failed = self.replay.failed(tested, run.clone());
         let mut text = format!("Failed test {} - ", self.paint.red(&self.labels[test]));
         if self.is_kept(&failed) {
             let log = self.folder.log(tested.name(), number);

@@ -208,10 +208,8 @@ fn describe(results: &Results, group: &Group, paint: Paint) -> String {
     if let Some(Failed { seed, bundle: Some(bundle), .. }) = group.bundled {
         lines.push(format!("bundle of seed {seed:#x}: {}", escaped_name(bundle)));
     }
-    if failed.hash.as_ref().is_some_and(|hash| hash.bytes().skip(2).any(|digit| digit != b'0')) {
-        let (package, test, seed) = (&tally.package, tally.name(), failed.seed);
-        let line = format!("a shorter run: cargo lab explain {package}:{test} --seed {seed:#x}");
-        lines.push(escaped(&line).into_owned());
+    if let Some(command) = &failed.explain {
+        lines.push(format!("a shorter run: {}", escaped(command)));
     }
     if (1..group.count).contains(&group.logs) {
         lines.push(format!("{} of {} kept (--keep)", counted(group.logs, "log"), group.count));

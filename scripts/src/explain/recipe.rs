@@ -171,9 +171,9 @@ impl<'a> Recipe<'a> {
         folder.join(format!("{}-{:#x}", self.test.name(), self.seed))
     }
 
-    /// Returns the variable for the command that repeats a run with this hash.
+    /// Returns `LAB_EDITS` for the command that repeats a run with this hash.
     pub(super) fn variable(&self, hash: &str) -> String {
         let end = hash.get(hash.len().saturating_sub(8)..).unwrap_or_default();
-        format!("LAB_EDITS={}", self.edits(&[format!("hash:{end}")]))
+        self.edits(&[format!("hash:{end}")])
     }
 }

@@ -17,6 +17,7 @@ mod class;
 mod downloads;
 mod grade;
 mod gradescope;
+mod load;
 mod machine;
 mod points;
 #[cfg(test)]

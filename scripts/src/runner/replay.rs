@@ -3,30 +3,17 @@
 
 use std::path::{Path, PathBuf};
 
-use printing::{Shell, shell_quoted};
+use record::replay::{Replay, VARIABLES};
 
+use super::results::Failed;
 use super::workspace::{Harness, Test, Workspace};
 use super::{Clock, Outcome, Purpose, Run, Runner, Seeds};
-
-/// Variables that can change a run and that the tests inherit from the user's
-/// environment.
-const INHERITED: [&str; 7] = [
-    "LAB_BACKTRACE",
-    "LAB_CHECK",
-    "LAB_ENGINE",
-    "LAB_LIMIT",
-    "LAB_PREEMPT",
-    "LAB_SERVERS",
-    "LAB_WATCHDOG",
-];
 
 /// Makes the command with which the user can repeat a run.
 #[derive(Debug)]
 pub(crate) struct Command {
-    /// The environment variables that are the same for every run.
-    variables: Vec<String>,
-    /// `cargo test` and its options.
-    cargo: String,
+    /// What is the same for every run.
+    shared: Replay,
 }
 
 impl Command {
@@ -39,53 +26,55 @@ impl Command {
         named: Option<&PathBuf>,
         environment: impl Fn(&str) -> Option<String>,
     ) -> Self {
-        let real = (clock == Clock::Real).then(|| "LAB_CLOCK=real".to_owned());
-        let inherited =
-            INHERITED.iter().filter_map(|name| Some(format!("{name}={}", environment(name)?)));
-        let variables = real.into_iter().chain(inherited).collect();
-        let mut cargo = "cargo test".to_owned();
-        if workspace.release {
-            cargo.push_str(" --release");
+        let mut shared = Replay::default();
+        shared.is_release = workspace.release;
+        shared.features.clone_from(&workspace.features);
+        shared.manifest = named.cloned();
+        for name in VARIABLES {
+            let value = match name {
+                "LAB_CLOCK" => (clock == Clock::Real).then(|| clock.name().to_owned()),
+                _ => environment(name),
+            };
+            if let Some(value) = value.filter(|value| !value.is_empty()) {
+                shared.set(name, &value);
+            }
         }
-        for argument in &workspace.features {
-            cargo.push_str(&format!(" {}", shell_quoted(argument.as_bytes())));
-        }
-        if let Some(path) = named {
-            cargo.push_str(&format!(
-                " --manifest-path {}",
-                shell_quoted(path.as_os_str().as_encoded_bytes())
-            ));
-        }
-        Command { variables, cargo }
+        Command { shared }
     }
 
     /// Makes the command run each server as a process, if `has_processes` is true.
     pub(crate) fn with_processes(mut self, has_processes: bool) -> Self {
         if has_processes {
-            self.variables.retain(|variable| !variable.starts_with("LAB_SERVERS="));
-            self.variables.push("LAB_SERVERS=processes".to_owned());
+            self.shared.set("LAB_SERVERS", "processes");
         }
         self
     }
 
-    /// Returns the command for one run.
-    pub(crate) fn line(&self, test: &Test, seed: u64) -> String {
-        self.line_with(test, seed, &[])
+    /// Returns what repeats one run.
+    pub(crate) fn of(&self, test: &Test, seed: u64) -> Replay {
+        let mut replay = self.shared.clone();
+        replay.package.clone_from(&test.package);
+        replay.seed = seed;
+        replay.ignored = test.is_ignored.then_some("--ignored");
+        match test.harness {
+            Harness::Libtest => replay.test = Some(test.path.clone()),
+            Harness::Own("lib") => replay.target = Some("--lib".to_owned()),
+            Harness::Own(table) => replay.target = Some(format!("--{table} {}", test.path)),
+        }
+        replay
     }
 
-    /// Returns the command for one run that needs more variables.
-    pub(crate) fn line_with(&self, test: &Test, seed: u64, more: &[String]) -> String {
-        let Command { variables, cargo } = self;
-        let Test { package, path, .. } = test;
-        let seed = format!("LAB_SEED={seed:#x}");
-        let variables = std::iter::once(&seed).chain(variables).chain(more).map(String::as_str);
-        let ignored = if test.is_ignored { " --ignored" } else { "" };
-        let choice = match test.harness {
-            Harness::Libtest => format!("{path} -- --exact{ignored} --nocapture"),
-            Harness::Own("lib") => "--lib".to_owned(),
-            Harness::Own(table) => format!("--{table} {path}"),
-        };
-        Shell::HERE.line(variables, &format!("{cargo} -p {package} {choice}"))
+    /// Returns the details of a failed run, with its commands.
+    pub(crate) fn failed(&self, test: &Test, run: Run) -> Failed {
+        let mut replay = self.of(test, run.seed);
+        let mut explain = None;
+        if let Some(measured) = &run.measured
+            && measured.is_simulation()
+        {
+            replay.swept.clone_from(&measured.edits);
+            explain = replay.explain_line();
+        }
+        Failed { explain, ..Failed::new(run, replay.line()) }
     }
 }
 
@@ -131,7 +120,7 @@ mod tests {
     fn the_command_repeats_clock_profile_and_workspace() {
         let mut workspace = Workspace { release: true, ..Workspace::at(Path::new("")) };
         let test = Test::new("raft", "persistence::figure_8_2C");
-        let line = |command: Command| command.line(&test, 42);
+        let line = |command: Command| command.of(&test, 42).line();
         let nothing = |_: &str| None;
         let preempt = |name: &str| (name == "LAB_PREEMPT").then(|| "1".to_owned());
         assert_eq!(

@@ -114,6 +114,9 @@ pub(crate) struct Failed {
     pub(crate) bundle: Option<PathBuf>,
     /// The command that repeats the run.
     pub(crate) replay: String,
+    /// The command that searches for a shorter run, if there is one. Earlier versions lack this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) explain: Option<String>,
 }
 
 /// Failures of one kind.
@@ -385,6 +388,7 @@ impl Failed {
             log: None,
             bundle: None,
             replay,
+            explain: None,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::support::{Sandbox, bad_lab_target, failed_seeds, is_running, wait_until};
+use crate::support::{ChildOutput, Sandbox, bad_lab_target, failed_seeds, is_running, wait_until};
 
 #[test]
 fn a_batch_continues_after_a_failure() {
@@ -201,4 +201,18 @@ fn the_variable_for_processes_means_the_same_as_the_option() {
     let output = Sandbox::new().dstest("-n 1 passes_2A").env("LAB_SERVERS", "processes").output();
     let header = "1 test x 1 run, real clock, servers as processes";
     assert!(String::from_utf8(output.unwrap().stderr).unwrap().contains(header));
+}
+
+#[test]
+fn the_commands_repeat_the_failed_run_of_a_sweep() {
+    let line = r#"{"test":"passes_2A","seed":"0x1","verdict":"failed","virtual_s":1,"cpu_s":1,"rpcs":1,"panic":"lost","hash":"0x7","edits":"crash:17"}"#;
+    let sandbox = Sandbox::new();
+    let mut command = sandbox.dstest("-n 1 --seed-start 1 --all-features passes_2A --json a.json");
+    command.env("STORED_LINE", format!("{line}\n")).env("LAB_SWEEP", "500").env("LAB_VIEWS", "0");
+    for mut command in [command, sandbox.plain("merge a.json")] {
+        ChildOutput::new(command.output().unwrap()).assert(1, &[
+            "LAB_SEED=0x1 LAB_SWEEP=500 LAB_VIEWS=0 LAB_EDITS=crash:17 cargo test --all-features ",
+            "LAB_SWEEP=500 LAB_VIEWS=0 cargo lab explain raft:passes_2A --seed 0x1 --all-features",
+        ]);
+    }
 }

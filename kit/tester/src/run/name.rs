@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use labrt::Clock;
 use record::name;
+use record::replay::Replay;
 
 use crate::run::options::RunOptions;
 
@@ -55,49 +55,40 @@ impl TestName {
         name::tag(&self.path).is_some_and(|tag| tag != name::TORTURE)
     }
 
-    /// Returns the command that runs only this test, with the variables of one
-    /// run.
-    pub(crate) fn replay_line(&self, variables: &str) -> String {
+    /// Returns what repeats a run of this test with these options.
+    pub(crate) fn replay(&self, options: &RunOptions) -> Replay {
         let program = std::env::current_exe().unwrap_or_default();
-        let knows_package = std::env::var_os("CARGO_PKG_NAME").is_some();
-        let command = self.command(&program, knows_package);
-        printing::Shell::HERE.line(variables.split(' '), &command)
+        let mut replay = self.replay_of(&program, std::env::var_os("CARGO_PKG_NAME").is_some());
+        replay.seed = options.config.seed;
+        for (name, value) in options.replay_vars().split(' ').flat_map(|it| it.split_once('=')) {
+            replay.set(name, value);
+        }
+        replay
     }
 
     /// Returns the command that explains a failure, if `lab explain` knows this test and run.
     pub(crate) fn explain_line(&self, options: &RunOptions) -> Option<String> {
         let is_of_lab = name::tag(&self.path).is_some() && !self.package.ends_with("-tests");
-        let is_plain =
-            options.config.clock == Clock::Virtual && RunOptions::edits().text.is_empty();
-        let (package, test, seed) = (&self.package, self.leaf(), options.config.seed);
-        let command = format!("cargo lab explain {package}:{test} --seed {seed:#x}");
-        let sweep = RunOptions::sweep_runs().map(|runs| format!(" LAB_SWEEP={runs}"));
-        let variables = options.config.replay_vars() + &sweep.unwrap_or_default();
-        let others = variables.split(' ').filter(|variable| !variable.starts_with("LAB_SEED="));
-        (is_of_lab && is_plain).then(|| printing::Shell::HERE.line(others, &command))
+        if is_of_lab { self.replay(options).explain_line() } else { None }
     }
 
-    /// Returns the command that runs this test of a test binary.
-    fn command(&self, program: &Path, knows_package: bool) -> String {
-        let Self { package, path, .. } = self;
-        let ignored = ignored_flag().map(|flag| format!(" {flag}")).unwrap_or_default();
-        if !knows_package {
-            // The name of the binary does not tell the package: several packages compile the
-            // tests of Raft, each with another Raft.
-            let program = printing::shell_quoted(program.as_os_str().as_encoded_bytes());
-            return format!("{program} {path} --exact{ignored} --nocapture");
-        }
-        // Keep the profile, because it decides whether an arithmetic
-        // overflow panics.
+    /// Returns what runs this test of a test binary.
+    fn replay_of(&self, program: &Path, knows_package: bool) -> Replay {
+        let mut replay = Replay::default();
+        replay.package.clone_from(&self.package);
+        replay.test = Some(self.path.clone());
+        replay.ignored = ignored_flag();
+        // The name of the binary does not tell the package: several packages compile the
+        // tests of Raft, each with another Raft.
+        replay.program = (!knows_package).then(|| program.to_owned());
         let folder = program.iter().rfind(|&name| name == "debug" || name == "release");
-        let profile = if folder.is_some_and(|name| name == "release") { " --release" } else { "" };
+        replay.is_release = folder.is_some_and(|name| name == "release");
         // A package such as `starter-tests` has the tests of many labs, and Cargo may run
         // them only if the command names the binary.
         let file = program.file_stem().unwrap_or_default().to_string_lossy();
-        let binary = file.rsplit_once('-').filter(|_| package.ends_with("-tests"));
-        let binary = binary.map(|(name, _hash)| format!(" --test {}", name.replace('_', "-")));
-        let binary = binary.unwrap_or_default();
-        format!("cargo test{profile} -p {package}{binary} {path} -- --exact{ignored} --nocapture")
+        let binary = file.rsplit_once('-').filter(|_| self.package.ends_with("-tests"));
+        replay.target = binary.map(|(name, _hash)| format!("--test {}", name.replace('_', "-")));
+        replay
     }
 }
 
@@ -141,11 +132,11 @@ mod tests {
     fn replay_runs_the_code_that_has_failed() {
         let command = |package: Option<&str>, program: &str| {
             let name = TestName::parse("raft::a::x_2A", package.map(str::to_owned), "");
-            name.command(Path::new(program), package.is_some())
+            name.replay_of(Path::new(program), package.is_some()).line()
         };
         assert_eq!(
             command(Some("raft"), "/deps/raft-12ab"),
-            "cargo test -p raft a::x_2A -- --exact --nocapture"
+            "LAB_SEED=0x0 cargo test -p raft a::x_2A -- --exact --nocapture"
         );
         for (program, is_release) in
             [("/debug/release/raft-1", true), ("/release/debug/raft-1", false)]
@@ -154,11 +145,11 @@ mod tests {
         }
         assert_eq!(
             command(Some("starter-tests"), "/deps/kvsrv_memory-12ab"),
-            "cargo test -p starter-tests --test kvsrv-memory a::x_2A -- --exact --nocapture"
+            "LAB_SEED=0x0 cargo test -p starter-tests --test kvsrv-memory a::x_2A -- --exact --nocapture"
         );
         assert_eq!(
             command(None, "/my deps/raft-12ab"),
-            "'/my deps/raft-12ab' a::x_2A --exact --nocapture"
+            "LAB_SEED=0x0 '/my deps/raft-12ab' a::x_2A --exact --nocapture"
         );
     }
 }

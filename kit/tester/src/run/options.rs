@@ -9,16 +9,7 @@ use real_lazy_static::lazy_static;
 use crate::run::edits::Edits;
 
 lazy_static! {
-    static ref OPTIONS: Options = Variables::from_env(|variables| {
-        let (mut options, edits) = (RunOptions::read(variables)?, Edits::read(variables)?);
-        let has_processes = options.read_servers(variables, std::env::var_os("LAB_CLOCK"))?;
-        let parse = |text: &str| ["0", "1"].iter().position(|value| *value == text);
-        let has_views = variables.read("LAB_VIEWS", "0 or 1", parse)? != Some(0);
-        let has_stories = variables.read("LAB_STORY", "0 or 1", parse)? != Some(0);
-        let sweep_runs =
-            variables.read("LAB_SWEEP", "a number of runs", |text| text.parse().ok())?;
-        Ok(Options { public: options, edits, has_processes, has_views, has_stories, sweep_runs })
-    });
+    static ref OPTIONS: Options = Variables::from_env(Options::read);
 }
 
 /// All options of this process. [`RunOptions`] gets no new field, because users build it.
@@ -29,6 +20,19 @@ struct Options {
     has_views: bool,
     has_stories: bool,
     sweep_runs: Option<u64>,
+}
+
+impl Options {
+    fn read(variables: &mut Variables) -> Result<Self, String> {
+        let (mut options, edits) = (RunOptions::read(variables)?, Edits::read(variables)?);
+        let has_processes = options.read_servers(variables, std::env::var_os("LAB_CLOCK"))?;
+        let parse = |text: &str| ["0", "1"].iter().position(|value| *value == text);
+        let has_views = variables.read("LAB_VIEWS", "0 or 1", parse)? != Some(0);
+        let has_stories = variables.read("LAB_STORY", "0 or 1", parse)? != Some(0);
+        let sweep_runs =
+            variables.read("LAB_SWEEP", "a number of runs", |text| text.parse().ok())?;
+        Ok(Options { public: options, edits, has_processes, has_views, has_stories, sweep_runs })
+    }
 }
 
 /// How a test runs, and which reports it writes.
@@ -145,15 +149,13 @@ impl RunOptions {
     /// Returns the variables that replay one run: the variables of labrt, and
     /// those of the tester that change the run or its output.
     pub fn replay_vars(&self) -> String {
-        self.replay_vars_with(None)
-    }
-
-    /// Returns the variables that replay a run to which a sweep may have given faults.
-    pub(crate) fn replay_vars_with(&self, faults: Option<String>) -> String {
         let mut vars = self.config.replay_vars();
-        let given = Some(Self::edits().text.clone()).filter(|text| !text.is_empty());
-        if let Some(edits) = given.or(faults) {
+        let edits = &Self::edits().text;
+        if !edits.is_empty() {
             vars.push_str(&format!(" LAB_EDITS={edits}"));
+        }
+        if let Some(runs) = Self::sweep_runs() {
+            vars.push_str(&format!(" LAB_SWEEP={runs}"));
         }
         if Self::has_processes() {
             vars.push_str(" LAB_SERVERS=processes");
@@ -236,5 +238,16 @@ mod tests {
     fn check_requires_virtual_time() {
         let error = read(&[("LAB_CHECK", "1"), ("LAB_CLOCK", "real")]).unwrap_err();
         assert!(error.ends_with("set LAB_CLOCK=virtual"), "{error}");
+    }
+
+    #[test]
+    fn the_tools_repeat_every_variable_that_changes_a_run() {
+        let error =
+            Variables::parse([("LAB_NEW", "1")], Options::read).err().expect("it is unknown");
+        let words = error.split(|letter: char| !letter.is_ascii_uppercase() && letter != '_');
+        let mut others = Vec::from_iter(words.filter(|word| word.starts_with("LAB_")));
+        others.retain(|name| !record::replay::VARIABLES.contains(name));
+        others.sort_unstable();
+        assert_eq!(others.join(" "), "LAB_BUNDLE LAB_NEW LAB_REPORT LAB_RUNS LAB_SEED LAB_STORY");
     }
 }

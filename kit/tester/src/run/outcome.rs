@@ -80,7 +80,9 @@ impl Outcome {
 
     /// The command that repeats this run.
     pub(crate) fn replay_line(&self) -> String {
-        self.test.replay_line(&self.options.replay_vars_with(self.trial.edits()))
+        let mut replay = self.test.replay(&self.options);
+        replay.swept = self.trial.edits();
+        replay.line()
     }
 }
 

@@ -8,20 +8,22 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use handout::course::Lab;
-use record::FailureKind;
+use record::{FailureKind, Finding};
 
 use super::bench::{Bench, Built};
 use super::machine::Machine;
-use super::points;
 use super::results::Graded;
 use super::scheme::{Planned, Scheme};
+use super::{load, points};
 use crate::runner::names::starts_processes;
 use crate::runner::process::Ended;
-use crate::runner::results::{Failed, Tally};
+use crate::runner::results::Tally;
 use crate::runner::sandbox::{Limits, Sandbox};
 use crate::runner::stop::Stop;
 use crate::runner::workspace::Test;
-use crate::runner::{Clock, Measured, Outcome, Purpose, Run, Runner, Seeds, logs, replay};
+use crate::runner::{
+    Clock, FOR_GRADES, Measured, Outcome, Purpose, Run, Runner, Seeds, logs, replay,
+};
 
 /// What a simulated run may use.
 pub(super) const LIMITS: Limits = Limits { cpu: 20, memory: 1 << 10, files: 64, processes: 64 };
@@ -191,7 +193,7 @@ impl<'a> Trial<'a> {
             let Some(again) = machine.alone(|| attempt(runner, &test, seed))? else {
                 return Ok(false);
             };
-            last = again;
+            last = Attempt { is_forged: last.is_forged || again.is_forged, ..again };
         }
         if let Some(fault) = last.fault() {
             bail!("{} cannot run: {fault}", test.name());
@@ -208,12 +210,11 @@ impl<'a> Trial<'a> {
                 let limit = format!("the limit for files is {} MiB: ", LIMITS.files);
                 failure.message.insert_str(0, &limit);
             }
-            // The run got no variables from the environment.
-            let command = replay::Command::new(runner.clock, &bench.workspace(), None, |_| None)
+            let command = replay::Command::new(runner.clock, &bench.workspace(), None, variable)
                 .with_processes(runner.has_processes);
             // In the student's workspace, the package has the name of that year.
             let named = Test { package: bench.name(&test.package), ..test };
-            graded.tally.failure(Failed::new(run, command.line(&named, seed)));
+            graded.tally.failure(command.failed(&named, run));
             graded.diagnosis.get_or_insert(output);
         }
         Ok(needs_more_seeds)
@@ -221,25 +222,30 @@ impl<'a> Trial<'a> {
 }
 
 impl Attempt {
-    /// Returns the first line of the message, if the run has failed with such a kind.
-    fn failed(&self, is_wanted: impl Fn(FailureKind) -> bool) -> Option<&str> {
-        let failure = self.run.failure.as_ref().filter(|it| is_wanted(it.finding.kind))?;
+    /// Returns the first line of the message, if the run has failed with such a finding.
+    fn failed(&self, is_wanted: impl Fn(&Finding) -> bool) -> Option<&str> {
+        let failure = self.run.failure.as_ref().filter(|it| is_wanted(&it.finding))?;
         Some(failure.message.lines().next().unwrap_or_default())
     }
 
     /// Returns the message of a failure that the machine has caused.
     fn fault(&self) -> Option<&str> {
-        self.failed(|kind| kind == FailureKind::Shortage)
+        self.failed(|finding| finding.kind == FailureKind::Shortage)
     }
 
     /// Returns the message of a failure that other work on the machine may have caused.
     fn doubt(&self, was_disturbed: bool) -> Option<&str> {
-        self.failed(|kind| match kind {
+        self.failed(|finding| match finding.kind {
             FailureKind::Shortage | FailureKind::TimedOut => true,
-            FailureKind::Todo => false,
-            _ => was_disturbed,
+            _ => was_disturbed && load::may_explain(finding),
         })
     }
+}
+
+/// Returns a variable of the runs. They get none from the environment.
+fn variable(name: &str) -> Option<String> {
+    let (only, value) = FOR_GRADES;
+    (name == only).then(|| value.to_owned())
 }
 
 /// Makes one run. Returns `None` if the grader has stopped it.
@@ -268,4 +274,34 @@ fn in_parallel<T: Send>(
         let threads: Vec<_> = items.map(|item| scope.spawn(|| work(item))).collect();
         threads.into_iter().try_for_each(|thread| thread.join().expect("no run panics"))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runner::Failure;
+    use FailureKind::*;
+
+    fn is_repeated(finding: Finding, was_disturbed: bool) -> bool {
+        let failure = Some(Failure { message: "it fails".into(), place: None, finding });
+        let run = Run { seed: 1, seconds: None, measured: None, failure };
+        let ended =
+            Ended { status: Default::default(), wall: TIMEOUT, user: TIMEOUT, system: TIMEOUT };
+        let attempt = Attempt { run, ended, output: String::new(), is_forged: false };
+        attempt.doubt(was_disturbed).is_some()
+    }
+
+    #[test]
+    fn load_excuses_a_late_result_but_not_a_wrong_one() {
+        for kind in [WrongHistory, WrongResult, Disagreement, Violation, Panic, Forged, Todo] {
+            assert!(!is_repeated(Finding::new(kind), true), "{kind:?}");
+        }
+        for kind in [NoProgress, TooCostly, TimeLimit, OutlivesKill] {
+            assert!(is_repeated(Finding::new(kind), true), "{kind:?}");
+            assert!(!is_repeated(Finding::new(kind), false), "{kind:?}");
+        }
+        let of_raft = Finding::new(Disagreement).check("raft/tests/raft/harness.rs", 1);
+        assert!(is_repeated(of_raft.clone(), true), "the terms differ during an election");
+        assert!(!is_repeated(of_raft.term(&2), true), "a term has two leaders");
+    }
 }
