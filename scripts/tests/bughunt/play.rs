@@ -46,8 +46,16 @@ fn number_and_folder_are_optional() {
 #[test]
 fn the_answer_of_a_release_is_revealed() {
     let sandbox = Sandbox::new(&[TWO_LEADERS]);
-    sandbox.write("../game/.answer", include_str!("../releases/5b7197e4/game/.answer"));
-    let answer = sandbox.run(0, "--reveal ../game").stdout;
-    assert!(answer.starts_with("Title: a write returns although the server has not"), "{answer}");
-    assert!(answer.ends_with("+            .unwrap_or_default()\n     }\n"), "{answer}");
+    for stored in [
+        include_str!("../releases/5b7197e4/game/.answer"),
+        include_str!("../releases/edfd5597/game/.answer"),
+    ] {
+        sandbox.write("../game/.answer", stored);
+        let answer = sandbox.run(0, "--reveal ../game").stdout;
+        assert!(
+            answer.starts_with("Title: a write returns although the server has not"),
+            "{answer}"
+        );
+        assert!(answer.ends_with("+            .unwrap_or_default()\n     }\n"), "{answer}");
+    }
 }

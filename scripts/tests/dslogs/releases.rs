@@ -10,7 +10,7 @@ use crate::shown;
 
 /// Each bundle, and the number of its events that are not about timers or the wiring of the
 /// network.
-pub(crate) const BUNDLES: [(&str, usize); 7] = [
+pub(crate) const BUNDLES: [(&str, usize); 10] = [
     ("74d687e/raft", 96),
     ("ec1a568/raft", 118),
     ("ec1a568/history", 10),
@@ -18,6 +18,9 @@ pub(crate) const BUNDLES: [(&str, usize); 7] = [
     ("5b7197e4/raft", 201),
     ("5b7197e4/story", 19),
     ("5b7197e4/job", 7),
+    ("edfd5597/raft", 238),
+    ("edfd5597/story", 46),
+    ("edfd5597/job", 7),
 ];
 
 pub(crate) fn folder(bundle: &str) -> PathBuf {
@@ -68,9 +71,18 @@ fn the_timeline_has_all_files() {
         if bundle.ends_with("/history") || bundle.ends_with("/story") {
             assert_eq!(data["operations"], parse(&read(bundle, "operations.json")));
         }
-        if bundle.ends_with("/story") {
+        if folder(bundle).join("story.json").exists() {
             assert_eq!(data["story"], parse(&read(bundle, "story.json")));
         }
+    }
+}
+
+#[test]
+fn a_finding_is_read_whole() {
+    for bundle in ["edfd5597/raft", "edfd5597/story"] {
+        let stored = read(bundle, "finding.json");
+        let finding: record::Finding = serde_json::from_str(&stored).unwrap();
+        assert_eq!(json!(finding), parse(&stored), "{bundle}");
     }
 }
 
@@ -80,6 +92,7 @@ fn an_entry_is_followed_through_the_trace() {
         ("74d687e/raft", ["0.400160", "0.401132", "0.415665"]),
         ("ec1a568/raft", ["0.400152", "0.401114", "0.415644"]),
         ("5b7197e4/raft", ["0.400152", "0.401114", "0.415644"]),
+        ("edfd5597/raft", ["0.400152", "0.401114", "0.415644"]),
     ] {
         let chart = open(bundle, &["--command", "1"]);
         for (time, step) in times.into_iter().zip(["starts", "commits", "applies"]) {
@@ -97,6 +110,9 @@ fn the_traces_are_exported() {
         ("5b7197e4/raft", "commit index=1 term=1"),
         ("5b7197e4/story", "KVServer.Append"),
         ("5b7197e4/job", "step=done text=reduce 0"),
+        ("edfd5597/raft", "commit index=1 term=1"),
+        ("edfd5597/story", "KVServer.Append"),
+        ("edfd5597/job", "step=done text=reduce 0"),
     ] {
         for format in ["shiviz", "otlp-json"] {
             let export = open(bundle, &["--export", format]);

@@ -44,8 +44,12 @@ fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
     let figures = sandbox.json("out.json");
     assert_eq!([&figures["original"]["rpcs"], &figures["shortest"]["rpcs"]], [500, 7]);
     // Only the programs of users read this file.
-    let stored = serde_json::from_str(include_str!("../releases/5b7197e4/explain.json")).unwrap();
-    assert_has_fields(&figures, &stored, "explain");
+    for stored in [
+        include_str!("../releases/5b7197e4/explain.json"),
+        include_str!("../releases/edfd5597/explain.json"),
+    ] {
+        assert_has_fields(&figures, &serde_json::from_str(stored).unwrap(), "explain");
+    }
     assert_eq!(figures["format"], 1);
     let page = format!("{}/timeline.html", figures["bundle"].as_str().unwrap());
     assert!(sandbox.read(&page).contains("S1 crashes"));

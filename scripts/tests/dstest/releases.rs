@@ -10,6 +10,7 @@ fn results_are_merged_without_loss() {
     for (stored, sum) in [
         (include_str!("../releases/ec1a568/results.json"), "2 runs, 1 failed"),
         (include_str!("../releases/5b7197e4/results.json"), "4 runs, 2 failed"),
+        (include_str!("../releases/edfd5597/results.json"), "2 runs, 2 failed"),
     ] {
         let sandbox = Sandbox::new();
         std::fs::write(sandbox.path("old.json"), stored).unwrap();
@@ -25,6 +26,7 @@ fn the_lines_of_reports_are_read() {
         include_str!("../releases/74d687e/report.jsonl"),
         include_str!("../releases/ec1a568/report.jsonl"),
         include_str!("../releases/5b7197e4/report.jsonl"),
+        include_str!("../releases/edfd5597/report.jsonl"),
     ];
     for line in reports.into_iter().flat_map(|report| report.split_inclusive('\n')) {
         let stored: Value = serde_json::from_str(line).unwrap();
@@ -38,6 +40,9 @@ fn the_lines_of_reports_are_read() {
         }
         assert_eq!(test["failures"][0]["message"], stored["panic"]);
         assert_eq!(test["failures"][0]["place"], stored["place"]);
+        if let Some(finding) = stored.get("finding") {
+            assert_kept(finding, &test["failures"][0]["finding"], "finding");
+        }
         for fault in stored["coverage"]["faults"].as_object().iter().flat_map(|all| all.keys()) {
             assert_eq!(test["coverage"]["faults"][fault], 1, "{fault}");
         }
