@@ -66,6 +66,7 @@ use options::{Options, Subcommands};
 use paint::Paint;
 use printing::escaped_name;
 
+use crate::backup::{Backup, Counts};
 use crate::runner::lock::Lock;
 use crate::runner::logs::Folder;
 use crate::runner::names::{self, Years};
@@ -271,8 +272,22 @@ impl Files {
     /// Writes both files. Returns the error of the first file that could not be
     /// written.
     fn write(&self, results: &Results) -> Result<()> {
+        let _backups = [
+            Backup::of(self.json.as_deref(), runs_in_json)?,
+            Backup::of(self.junit.as_deref(), cases_in_junit)?,
+        ];
         let json = files::write(self.json.as_deref(), || results.to_json());
         let junit = files::write(self.junit.as_deref(), || junit::to_xml(results));
         json.and(junit)
     }
+}
+
+fn runs_in_json(text: &str) -> Option<Counts> {
+    let results = Results::parse(text).ok()?;
+    Some([("runs".into(), results.runs()), ("tests".into(), results.tests.len() as u64)].into())
+}
+
+fn cases_in_junit(text: &str) -> Option<Counts> {
+    let cases = text.matches("<testcase ").count() as u64;
+    text.starts_with('<').then(|| [("tests".into(), cases)].into())
 }

@@ -12,6 +12,11 @@ pub(crate) fn check(path: Option<&Path>) -> Result<()> {
     opened.map(drop).with_context(|| unwritable(path))
 }
 
+/// Returns whether a path names a file that keeps its contents, unlike a pipe or `/dev/stdout`.
+pub(crate) fn is_ordinary(path: &Path) -> bool {
+    path.is_file() && (!path.starts_with("/dev") || path.starts_with("/dev/shm"))
+}
+
 /// Writes a file, if there is a path.
 pub(crate) fn write(path: Option<&Path>, text: impl FnOnce() -> String) -> Result<()> {
     let Some(path) = path else { return Ok(()) };

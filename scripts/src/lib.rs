@@ -18,6 +18,8 @@ pub mod lab;
 #[cfg(feature = "dstest")]
 pub mod test_mr;
 
+#[cfg(feature = "dstest")]
+mod backup;
 #[cfg(feature = "lab")]
 mod cargo;
 #[cfg(feature = "dstest")]

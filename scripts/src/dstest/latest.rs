@@ -53,6 +53,9 @@ fn batch_of(tally: &Tally, began: SystemTime) -> Batch {
 /// their binaries had in them.
 pub(super) fn save(root: &Path, target: &Path, began: SystemTime, tests: &[Test], batch: &Results) {
     let file = target.join(OF_DSTEST);
+    // Batches that end together must not drop each other's results.
+    let lock = std::fs::File::create(file.with_extension("lock"));
+    let _lock = lock.and_then(|lock| lock.lock().map(|()| lock));
     let text = std::fs::read(&file).unwrap_or_default();
     let mut entries: Vec<Entry> = serde_json::from_slice(&text).unwrap_or_default();
     for test in tests {
@@ -70,7 +73,7 @@ pub(super) fn save(root: &Path, target: &Path, began: SystemTime, tests: &[Test]
     }
     // Ignore an error, because the results only inform the user of `lab status`.
     if let Ok(text) = serde_json::to_vec(&entries) {
-        let _ = std::fs::write(file, text);
+        let _ = handout::checkout::write(&file, &text, false);
     }
 }
 
@@ -124,5 +127,17 @@ mod tests {
         let text = std::fs::read_to_string(&file).unwrap();
         std::fs::write(file, text.replace(r#""workspace":"/bob","#, "")).unwrap();
         assert_eq!(runs("/carol"), 5, "an earlier version has not named the workspace");
+    }
+
+    #[test]
+    fn batches_that_end_together_all_count() {
+        let folder = tempfile::tempdir().unwrap();
+        let test = Test::new("raft", "a::x_2A");
+        std::thread::scope(|scope| {
+            for _ in 0..8 {
+                scope.spawn(|| (0..10).for_each(|_| save_runs("/labs", folder.path(), &test, 1)));
+            }
+        });
+        assert_eq!(runs("/labs", folder.path(), &test), 80);
     }
 }

@@ -6,8 +6,9 @@
 //! | `class`, `downloads` | find the submissions and their year |
 //! | `bench` | the workspace with the pristine tests, in which submissions are built |
 //! | `scheme`, `points` | the tests that count, their seeds and their points |
-//! | `trial`, `machine` | the runs of a submission, beside those of others |
+//! | `trial`, `machine`, `load` | the runs of a submission, beside those of others |
 //! | `results` | the JSON file, which can be resumed and merged |
+//! | `stored` | protects the grades in files that are written again |
 //! | `report`, `sheet` | the results as text, JUnit XML, a page and CSV |
 //! | `student_view` | what a student may see of the results |
 //! | `gradescope` | the autograder and its results |
@@ -26,6 +27,7 @@ mod report;
 mod results;
 mod scheme;
 mod sheet;
+mod stored;
 mod student_view;
 mod trial;
 

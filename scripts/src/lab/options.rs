@@ -65,7 +65,7 @@ pub(super) struct Options {
     pub(super) folder: PathBuf,
 
     /// DIR contains many submissions, each in a folder or an archive of its own. It may be the
-    /// download of Blackboard, Moodle or Gradescope, also as one archive.
+    /// download of Blackboard, Canvas, Moodle or Gradescope, also as one archive.
     #[arg(long)]
     pub(super) all: bool,
 
@@ -78,7 +78,8 @@ pub(super) struct Options {
     #[command(flatten)]
     pub(super) files: Files,
 
-    /// Keep the grades that the file of --json has, unless their code has changed.
+    /// Keep the grades that the file of --json has, also those of students who are not in DIR.
+    /// Grade only new and changed code.
     #[arg(long, requires = "json")]
     pub(super) resume: bool,
 
@@ -214,6 +215,10 @@ pub(super) struct Files {
     /// Write a report for each student into this folder.
     #[arg(long, value_name = "FOLDER")]
     pub(super) reports: Option<PathBuf>,
+
+    /// Drop the grades that these files have of other submissions, and keep no backup.
+    #[arg(long)]
+    pub(super) overwrite: bool,
 }
 
 impl Files {
@@ -245,6 +250,8 @@ Examples:
   scripts/lab grade ../alice                     all labs in the folder
   scripts/lab grade ../alice 2A 2B --seeds 100   two parts of Raft
   scripts/lab grade --all ../submissions raft --fair --secret ../secret --csv grades.csv
+
+Add --require-isolation for code that you do not trust.
 
 Exit status: 0 if all submissions were graded, whatever their points; 1 if some were not;
 2 after an error.";

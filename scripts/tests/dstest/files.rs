@@ -157,3 +157,14 @@ fn a_full_output_is_an_error_after_the_batch() {
     let mut command = sandbox.dstest("-n 2 passes_2A");
     assert_eq!(command.stdout(Stdio::null()).stderr(full()).status().unwrap().code(), Some(0));
 }
+
+#[test]
+fn a_smaller_batch_leaves_a_backup_of_the_results() {
+    let sandbox = Sandbox::new();
+    for runs in [2, 5, 1] {
+        sandbox.run(&format!("-n {runs} passes_2A --json out.json")).assert(0, &[]);
+    }
+    assert_eq!(sandbox.json("out.json")["tests"][0]["runs"], 1);
+    assert_eq!(sandbox.json("out.json.~1~")["tests"][0]["runs"], 5);
+    assert!(!sandbox.path("out.json.~2~").exists());
+}

@@ -5,6 +5,7 @@
 mod compare;
 mod progress;
 mod releases;
+mod stored;
 mod wrong;
 
 use std::process::{Command, Output};

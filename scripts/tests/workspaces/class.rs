@@ -66,6 +66,23 @@ fn every_entry_gets_a_grade_or_a_reason() {
     assert_eq!(first_run(&resumed), first_run(&first), "ann is not graded again");
 }
 
+#[test]
+fn a_late_student_joins_the_grades_of_the_class() {
+    let class = Submissions::new();
+    let options = ["kvsrv:basic_2", "--year=2024", "--seeds=1", "--real=0", "--resume"];
+    for (name, more, expected) in [
+        ("ann", None, "ann 10.0"),
+        ("bob_12_34_a", None, "ann 10.0, bob_12_34_a 10.0"),
+        ("bob_LATE_12_35_a", None, "ann 10.0, bob_LATE_12_35_a 10.0"),
+        ("ann", Some("--overwrite"), "ann 10.0"),
+    ] {
+        class.copy(name, "plain/kvsrv");
+        let report = class.grade(&[&options, more.as_slice()].concat());
+        assert_eq!(points(&report).join(", "), expected);
+        fs::remove_dir_all(class.folder()).unwrap();
+    }
+}
+
 /// Checks the grader with a script in front of bubblewrap. Returns the status and the messages.
 fn check_with(script: &str) -> (Option<i32>, String) {
     let folder = tempfile::tempdir().unwrap();

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, bail};
 use tempfile::TempDir;
 
-use super::downloads;
+use super::downloads::{self, Student};
 use crate::files::cannot;
 use crate::lab::handin::archive;
 use crate::lab::handin::submission::{self, Submission};
@@ -23,6 +23,8 @@ const OF_SYSTEMS: [&str; 3] = ["__MACOSX", "Thumbs.db", "desktop.ini"];
 pub(super) struct Entry {
     /// The name in the reports. No other entry has it.
     pub(super) name: String,
+    /// Who has handed it in, if a platform says so.
+    pub(super) students: Vec<Student>,
     /// The code, or why it cannot be graded.
     pub(super) code: Result<Submission>,
 }
@@ -33,7 +35,8 @@ pub(super) fn find(path: &Path, all: bool, own: &[&PathBuf]) -> Result<Vec<Entry
     let full = path.canonicalize().with_context(|| cannot("read", path))?;
     if !all {
         let name = short(&file_name(&full)).to_owned();
-        return Ok(vec![Entry { name, code: Submission::open(&full) }]);
+        let students = Vec::from_iter(downloads::owner(&name, &[]).map(|(student, _)| student));
+        return Ok(vec![Entry { name, students, code: Submission::open(&full) }]);
     }
     let unpacked = full.is_file().then(|| unpack(path)).transpose()?;
     let mut folder = unpacked.as_ref().map_or(path, TempDir::path).to_owned();
@@ -52,7 +55,7 @@ pub(super) fn find(path: &Path, all: bool, own: &[&PathBuf]) -> Result<Vec<Entry
         let path = printing::escaped_name(path);
         bail!("{path} is empty: --all needs a folder or archive for each student");
     }
-    let mut entries: Vec<Entry> = by_student(&paths).into_iter().map(entry).collect();
+    let mut entries = by_student(&paths);
     rename(&mut entries, &folder)?;
     entries.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(entries)
@@ -69,8 +72,9 @@ fn unpack(download: &Path) -> Result<TempDir> {
 /// Returns whether the only entry of an archive is the folder of the class, and not of a student.
 fn is_class(path: &Path) -> bool {
     let mut entries = fs::read_dir(path).into_iter().flatten().flatten();
+    // Only Canvas has ids in its names, and it has no folders.
     path.is_dir()
-        && downloads::owner(&file_name(path), &[]).is_none()
+        && downloads::owner(&file_name(path), &[]).is_none_or(|(student, _)| student.id.is_some())
         && !entries.any(|entry| submission::is_lab(&entry.path()))
 }
 
@@ -83,7 +87,8 @@ fn list(folder: &Path, own: &[&PathBuf]) -> Result<Vec<PathBuf>> {
     paths.retain(|path| {
         let name = file_name(path);
         let is_own = |own: &&PathBuf| same_file::is_same_file(own, path).unwrap_or(false);
-        let is_other = name.starts_with('.') || OF_SYSTEMS.contains(&&*name);
+        let is_backup = name.contains(".~") && name.ends_with('~');
+        let is_other = name.starts_with('.') || is_backup || OF_SYSTEMS.contains(&&*name);
         if is_other {
             skip(&name, "it is a file of the system");
         }
@@ -93,17 +98,22 @@ fn list(folder: &Path, own: &[&PathBuf]) -> Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
-/// Returns the files of each student's last attempt.
-fn by_student(paths: &[PathBuf]) -> Vec<Vec<&Path>> {
+/// Returns each student's last attempt.
+fn by_student(paths: &[PathBuf]) -> Vec<Entry> {
     let names: Vec<String> = paths.iter().map(|path| file_name(path)).collect();
-    let mut students: BTreeMap<&str, BTreeMap<&str, Vec<&Path>>> = BTreeMap::new();
-    for (path, name) in paths.iter().zip(&names) {
-        let (student, time) = downloads::owner(name, &names).unwrap_or((name, ""));
-        students.entry(student).or_default().entry(time).or_default().push(path);
-    }
+    let mut students: BTreeMap<Student, BTreeMap<&str, Vec<&Path>>> = BTreeMap::new();
     let mut last = Vec::new();
-    for mut attempts in students.into_values() {
-        last.extend(attempts.pop_last().map(|(_, paths)| paths));
+    for (path, name) in paths.iter().zip(&names) {
+        match downloads::owner(name, &names) {
+            Some((student, time)) => {
+                students.entry(student).or_default().entry(time).or_default().push(path);
+            }
+            None => last.push(entry(vec![path])),
+        }
+    }
+    for (student, mut attempts) in students {
+        let (_, paths) = attempts.pop_last().expect("each student has a file");
+        last.push(Entry { students: vec![student], ..entry(paths) });
         for path in attempts.values().flatten() {
             skip(&file_name(path), "the student has made a later attempt");
         }
@@ -113,7 +123,8 @@ fn by_student(paths: &[PathBuf]) -> Vec<Vec<&Path>> {
 
 /// Returns the one of a student's files that has code, or else the one that should have it.
 fn entry(paths: Vec<&Path>) -> Entry {
-    let open = |path| Entry { name: file_name(path), code: Submission::open(path) };
+    let open =
+        |path| Entry { name: file_name(path), students: Vec::new(), code: Submission::open(path) };
     let has_code = |entry: &Entry| entry.code.as_ref().is_ok_and(|code| !code.labs.is_empty());
     let mut others: Vec<Entry> = paths.into_iter().map(open).collect();
     others.sort_by_key(|entry| {
@@ -134,16 +145,17 @@ fn entry(paths: Vec<&Path>) -> Entry {
 /// Gradescope has for its folders.
 fn rename(entries: &mut [Entry], folder: &Path) -> Result<()> {
     let list = folder.join(downloads::METADATA);
-    let metadata = if list.is_file() { reading::read(&list) } else { Ok(Vec::new()) };
-    let metadata = metadata.with_context(|| cannot("read", &list))?;
-    let metadata = String::from_utf8_lossy(&metadata);
-    let submitters = downloads::submitters(&metadata);
+    let mut teams = downloads::teams(&list).with_context(|| cannot("read", &list))?;
     let names: Vec<String> = entries.iter().map(|entry| entry.name.clone()).collect();
     for (entry, name) in entries.iter_mut().zip(&names) {
         let is_twin =
             |other: &String| other != name && [&**other, short(other)].contains(&short(name));
-        if let Some(students) = submitters.get(&**name) {
-            entry.name = format!("{} ({name})", printing::escaped(students));
+        if let Some(team) = teams.remove(name)
+            && !team.submitters.is_empty()
+        {
+            let members = Vec::from_iter(team.submitters.iter().flat_map(|it| it.name.as_deref()));
+            entry.name = format!("{} ({name})", printing::escaped(&members.join(", ")));
+            entry.students = team.submitters;
         } else if !names.iter().any(is_twin) {
             short(name).clone_into(&mut entry.name);
         }
@@ -173,6 +185,8 @@ pub(super) fn year(entries: &[Entry]) -> Option<u16> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::lab::grader::results::{Fault, Results};
+    use crate::lab::grader::sheet;
     use crate::lab::handin::submission::tests::items;
 
     /// Returns the archive of a student whose code is this text.
@@ -238,6 +252,78 @@ mod tests {
     }
 
     #[test]
+    fn canvas_gives_one_row_for_all_uploads_of_a_student() {
+        assert_rows(
+            &[
+                ("LATE_anon_x7Kp2_70_a.pdf", b"%PDF"),
+                ("LATE_anon_x7Kp2_71_b.zip", &handin("anonymous")),
+                ("ann_LATE_1234_9876_lab2-1.zip", &handin("ann")),
+                ("ann_LATE_1234_9877_design_1_2.pdf", b"%PDF"),
+                ("ann_55_9878_lab2.zip", &handin("namesake")),
+                ("team_b_56_1_a.zip", &handin("one")),
+                ("team_b_56_2_b.zip", &handin("other")),
+            ],
+            &[
+                ("LATE_anon_x7Kp2_71_b", "anonymous"),
+                ("ann_55_9878_lab2", "namesake"),
+                ("ann_LATE_1234_9876_lab2-1", "ann"),
+                ("team_b_56_1_a", "has both"),
+            ],
+        );
+    }
+
+    #[test]
+    fn numbers_in_names_do_not_join_students() {
+        for class in [
+            "cs_6824_2026_ann cs_6824_2026_bob",
+            "lab2_2026_10_31_ann lab2_2026_11_01_bob",
+            "lab_2_1001_ann lab_2_1002_bob",
+            "cs_6824_1001_ann cs_6824_1002_bob cs_6824_1003_cy",
+        ] {
+            let files =
+                Vec::from_iter(class.split(' ').map(|it| (format!("{it}.zip"), handin(it))));
+            let files = Vec::from_iter(files.iter().map(|(name, code)| (&**name, &**code)));
+            assert_rows(&files, &Vec::from_iter(class.split(' ').map(|name| (name, name))));
+        }
+    }
+
+    #[test]
+    fn each_member_of_a_team_has_a_row_with_the_id() {
+        let metadata = r#"
+submission_1:
+    :submitters:
+        - &first {":name": "\xC9 Example", ":sid": 007, ":email": e@example.com}
+        - :name: 'O''Sample with a name
+            on two lines'
+          :sid: 12
+        - :name: =Placeholder
+          :sid:
+    :history: [*first]
+    :output: 'older writers end a text like this
+
+'
+"#;
+        let folder = tempfile::tempdir().unwrap();
+        let list = folder.path().join(downloads::METADATA);
+        fs::create_dir(folder.path().join("submission_1")).unwrap();
+        fs::write(&list, metadata).unwrap();
+        let Entry { name, students, .. } = find(folder.path(), true, &[]).unwrap().remove(0);
+        assert!(name.ends_with("on two lines, =Placeholder (submission_1)"), "{name}");
+        let mut results = Results::default();
+        results.set("team", Err(Fault::Packing("empty".into())));
+        results.students.insert("team".into(), students);
+        let expected = "\u{feff}name,points,of,notes,kit,student,id,email\n\
+            team,,,not graded: empty,commit ,É Example,'007,e@example.com\n\
+            team,,,not graded: empty,commit ,O'Sample with a name on two lines,12,\n\
+            team,,,not graded: empty,commit ,'=Placeholder,,\n";
+        assert_eq!(String::from_utf8(sheet::csv(&results)).unwrap(), expected);
+
+        fs::write(&list, "submission_1:\n  :submitters: 'cut").unwrap();
+        let error = format!("{:#}", find(folder.path(), true, &[]).unwrap_err());
+        assert!(error.contains("metadata.yml: ") && error.contains("line 2"), "{error}");
+    }
+
+    #[test]
     fn moodle_gives_a_row_with_and_without_folders() {
         let ann = ("Änn B_7_assignsubmission_file/lab2.zip", &handin("ann")[..]);
         assert_rows(&[ann], &[("Änn B_7_assignsubmission_file", "ann")]);
@@ -299,7 +385,8 @@ submission_2:
             fs::write(top.join(name).join(".handout.json"), format!("{{\"year\": {year}}}"))
                 .unwrap();
         }
-        for name in ["bob.zip", "al.TAR.gz", "cy.rar", "grades.csv", ".DS_Store"] {
+        for name in ["bob.zip", "al.TAR.gz", "cy.rar", "grades.csv", "grades.csv.~1~", ".DS_Store"]
+        {
             fs::write(top.join(name), "").unwrap();
         }
         let entries = find(top, true, &[&top.join("grades.csv")]).unwrap();

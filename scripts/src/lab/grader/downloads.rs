@@ -1,12 +1,19 @@
-//! How Blackboard, Moodle and Gradescope name the files in the download of a class.
+//! How Blackboard, Canvas, Moodle and Gradescope name the files in the download of a class.
 //!
 //! | platform | the files of one student |
 //! |---|---|
 //! | Blackboard | `TITLE_USER_attempt_TIME_FILE` for each upload, and the receipt `TITLE_USER_attempt_TIME.txt` |
+//! | Canvas | `NAME_[LATE_]USER_FILE_UPLOAD` with two numbers, or `[LATE_]anon_USER_FILE_UPLOAD` |
 //! | Moodle | `NAME_ID_assignsubmission_file` and `..._onlinetext`: folders, or the starts of file names |
 //! | Gradescope | `assignment_ID_export/submission_ID`, beside a file with the names of all students |
 
 use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::Result;
+use serde::{Deserialize, Serialize};
+
+use crate::lab::handin::archive;
 
 /// The file in which Gradescope lists the submissions.
 pub(super) const METADATA: &str = "submission_metadata.yml";
@@ -20,15 +27,33 @@ const MOODLE: &str = "_assignsubmission_";
 /// The form of the time of an attempt on Blackboard.
 const TIME: &str = "_0000-00-00-00-00-00";
 
-/// The number of characters that stay of the names of a team. They become the name of a file.
-const MAX_NAMES: usize = 48;
+/// A student, as a platform knows them. The aliases are Gradescope's keys.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Student {
+    #[serde(alias = ":name")]
+    pub(super) name: Option<String>,
+    #[serde(alias = ":sid", alias = "sid")]
+    pub(super) id: Option<String>,
+    #[serde(alias = ":email")]
+    pub(super) email: Option<String>,
+}
 
-/// Returns the part of a file's name that stands for the student, and the time of the attempt if
-/// there is one. `all` are the names in the download.
-pub(super) fn owner<'a>(name: &'a str, all: &[String]) -> Option<(&'a str, &'a str)> {
-    if let Some(start) = name.find(MOODLE) {
-        return Some((&name[..start + MOODLE.len()], ""));
+impl Student {
+    fn new(name: &str, id: Option<&str>) -> Self {
+        Student { name: Some(name.to_owned()), id: id.map(str::to_owned), email: None }
     }
+}
+
+/// Returns the student in a file's name, and the time of the attempt if there is one. `all` are the
+/// names in the download.
+pub(super) fn owner<'a>(name: &'a str, all: &[String]) -> Option<(Student, &'a str)> {
+    if let Some((student, _)) = name.split_once(MOODLE) {
+        return Some((Student::new(student, None), ""));
+    }
+    on_blackboard(name, all).or_else(|| Some((on_canvas(name, all)?, "")))
+}
+
+fn on_blackboard<'a>(name: &'a str, all: &[String]) -> Option<(Student, &'a str)> {
     let is_time = |text: &str| text.replace(|letter: char| letter.is_ascii_digit(), "0") == TIME;
     name.match_indices('_').find_map(|(start, _)| {
         let time = name.get(start..start + TIME.len()).filter(|text| is_time(text))?;
@@ -36,27 +61,64 @@ pub(super) fn owner<'a>(name: &'a str, all: &[String]) -> Option<(&'a str, &'a s
         // The word is in the language of the course. Other files have times in their names too.
         let is_attempt =
             student.ends_with("_attempt") || all.contains(&format!("{student}{time}.txt"));
-        (is_attempt && student.matches('_').count() >= 2).then_some((student, time))
+        (is_attempt && student.matches('_').count() >= 2)
+            .then(|| (Student::new(student, None), time))
     })
 }
 
-/// Returns the students of each folder in Gradescope's metadata. A program writes this YAML, so
-/// the indentation tells their names from those in the results and in earlier submissions.
-pub(super) fn submitters(metadata: &str) -> BTreeMap<&str, String> {
-    let mut teams: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    let mut folder = "";
-    let mut is_list = false;
-    for line in metadata.lines() {
-        if line.starts_with("submission_") {
-            folder = line.trim_end().trim_end_matches(':');
-        } else if line.starts_with("  :") {
-            is_list = line.trim() == ":submitters:";
-        } else if let Some(("  - " | "    ", name)) = line.split_once(":name: ")
-            && is_list
-        {
-            teams.entry(folder).or_default().push(name.trim().trim_matches(['\'', '"']));
+/// Names such as `cs_6824_2026_ann.zip` have Canvas's form too. But on Canvas each file has a number
+/// of its own, and a class is not one student with many archives.
+fn on_canvas(name: &str, all: &[String]) -> Option<Student> {
+    let (student, file) = canvas_parts(name)?;
+    let mut archives = 0;
+    let mut has_classmates = false;
+    for other in all {
+        let Some((owner, number)) = canvas_parts(other) else { continue };
+        if owner != student {
+            has_classmates = true;
+        } else if number == file && other != name {
+            return None;
+        } else if archive::stem(other).is_some() || !other.contains('.') {
+            archives += 1;
         }
     }
-    let joined = |team: Vec<&str>| team.join(", ").chars().take(MAX_NAMES).collect();
-    teams.into_iter().map(|(folder, team)| (folder, joined(team))).collect()
+    (has_classmates || archives <= 2).then_some(student)
+}
+
+/// Returns whether a name has Canvas's form only by chance, as the other names show.
+pub(super) fn resembles_canvas(name: &str, all: &[String]) -> bool {
+    owner(name, &[]).is_some() && owner(name, all).is_none()
+}
+
+/// Returns the student and the number of the file.
+fn canvas_parts(name: &str) -> Option<(Student, &str)> {
+    let words = Vec::from_iter(name.split('_').filter(|word| *word != "LATE"));
+    let at = match words[..] {
+        ["anon", ..] => 1,
+        _ => 1 + words.iter().skip(1).position(|word| is_number(word))?,
+    };
+    let [user, file, _, ..] = words[at..] else { return None };
+    let is_date = matches!((user.parse(), file.parse()), (Ok(2000..2100), Ok(1..=12)));
+    // A single digit is the number of a lab.
+    let is_upload = user.len() > 1 && is_number(file) && !is_date;
+    is_upload.then(|| (Student::new(&words[..at].join("_"), Some(user)), file))
+}
+
+fn is_number(word: &str) -> bool {
+    word.parse::<u64>().is_ok()
+}
+
+/// An entry of Gradescope's metadata.
+#[derive(Deserialize)]
+pub(super) struct Team {
+    #[serde(default, alias = ":submitters")]
+    pub(super) submitters: Vec<Student>,
+}
+
+/// Reads the team of each folder from Gradescope's metadata, if the file exists.
+pub(super) fn teams(metadata: &Path) -> Result<BTreeMap<String, Team>> {
+    if !metadata.is_file() {
+        return Ok(BTreeMap::new());
+    }
+    Ok(yaml_serde::from_str(&String::from_utf8_lossy(&reading::read(metadata)?))?)
 }

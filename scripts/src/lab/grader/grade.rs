@@ -3,6 +3,7 @@
 //! A fault of the machine or of the packing is never a grade. So the grader first grades our own
 //! solution, and a submission that it cannot grade gets a reason instead of points.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Mutex;
 use std::thread;
@@ -15,6 +16,7 @@ use super::class::{self, Entry};
 use super::machine::{Machine, Slot, Slots};
 use super::results::{self, Fault, Grade, Graded, Results};
 use super::scheme::{self, Planned, Scheme};
+use super::stored::{self, Scope};
 use super::trial::{self, Grader, Trial};
 use super::{gradescope, points, report};
 use crate::lab::Ending;
@@ -25,6 +27,7 @@ use crate::runner::sandbox::{self, Limits, Sandbox};
 use crate::runner::stop::Stop;
 use crate::shared_options::parse_shard;
 use crate::stdout;
+use crate::wording::counted;
 use handout::contents::Handout;
 use handout::course::{Lab, USUAL_YEAR};
 
@@ -53,31 +56,46 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Ending> {
     let (scheme, labs) = scheme(&kit, rules, &entries)?;
     report::check(files)?;
     require_labs(options, &scheme, &mut entries)?;
+    let mut saved = match &files.json {
+        Some(path) if options.resume => Results::saved(path)?,
+        _ => None,
+    };
+    let earlier =
+        Vec::from_iter(saved.iter().flat_map(|it| &it.submissions).map(|it| it.name.clone()));
+    let absent = saved.as_mut().map(|saved| saved.take_absent(&entries));
     if let Some(shard) = shard {
         let mut shards = (1..=shard.of).cycle();
         entries.retain(|_| shards.next() == Some(shard.index));
     }
-    let saved = files.json.as_deref().filter(|_| options.resume).map(Results::saved).transpose()?;
+    let names = BTreeSet::from_iter(entries.iter().map(|entry| &*entry.name));
+    let known = earlier.iter().map(String::as_str).chain(names.clone()).collect();
+    stored::refuse_fewer(files, &known, scope(options))?;
     let (grader, plan) = Grader::new(&kit, scheme, labs, host, options.time_limit)?;
     let mut results = grader.no_results(&kit, &plan, options, &entries);
-    if let Some(saved) = saved.flatten() {
+    if let Some(saved) = saved {
         results.resume(saved, |name| {
             let entry = entries.iter().find(|entry| entry.name == name)?;
             entry.code.as_ref().ok().map(digest)
         })?;
     }
-    grader.check(&plan)?;
-    let board = Mutex::new(Board { options, results, printed: 0, error: None });
-    grader.grade_all(&entries, &plan, &board);
-    let Board { results, error, .. } = board.into_inner().expect("no report panics");
-    error.map_or(Ok(()), Err)?;
-    report::write(files, &results, |_| true)?;
-    if grader.stop.interrupted() {
-        let (left, all) = (results.pending(), entries.len());
-        let advice = if files.json.is_some() { "; continue with --resume" } else { "" };
-        bail!("interrupted: {left} of {all} not graded{advice}");
+    if let Some(absent) = absent
+        && !files.overwrite
+    {
+        results.extend(absent);
     }
-    Ok(results.ending())
+    grader.check(&plan)?;
+    let _backups = stored::back_up(files)?;
+    let board = Mutex::new(Board { options, results, names, printed: 0, error: None });
+    grader.grade_all(&entries, &plan, &board);
+    board.into_inner().expect("no report panics").finish(&grader.stop)
+}
+
+fn scope(options: &Options) -> Scope {
+    match options.shard {
+        Some(_) => Scope::Shard,
+        None if options.all => Scope::Class,
+        None => Scope::Submission,
+    }
 }
 
 /// The workspace for grading, and the labs with tests that count.
@@ -290,7 +308,12 @@ impl<'a> Grader<'a> {
             shard: options.shard.clone(),
             ..Results::default()
         };
-        entries.iter().for_each(|entry| results.set(&entry.name, Err(Fault::Pending)));
+        for Entry { name, students, .. } in entries {
+            results.set(name, Err(Fault::Pending));
+            if !students.is_empty() {
+                results.students.insert(name.clone(), students.clone());
+            }
+        }
         results
     }
 
@@ -380,6 +403,8 @@ impl<'a> Grader<'a> {
 struct Board<'a> {
     options: &'a Options,
     results: Results,
+    /// The submissions of this call. The other results are from earlier calls.
+    names: BTreeSet<&'a str>,
     /// The number of rows on the terminal.
     printed: usize,
     /// Why the results cannot be written. Nothing changes after that.
@@ -402,9 +427,32 @@ impl Board<'_> {
         self.error.is_none()
     }
 
+    /// Writes the files for the last time. The ending depends only on the submissions of this call.
+    fn finish(self, stop: &Stop) -> Result<Ending> {
+        let Board { options: Options { files, .. }, mut results, names, error, .. } = self;
+        error.map_or(Ok(()), Err)?;
+        report::write(files, &results, |_| true)?;
+        let others = results.rows().len() - names.len();
+        if others > 0 {
+            printing::error_line!(
+                "the files also keep {}",
+                counted(others as u64, "earlier result")
+            );
+        }
+        results.not_graded.retain(|name, _| names.contains(&**name));
+        if stop.interrupted() {
+            let (left, all) = (results.pending(), names.len());
+            let advice = if files.json.is_some() { "; continue with --resume" } else { "" };
+            bail!("interrupted: {left} of {all} not graded{advice}");
+        }
+        Ok(results.ending())
+    }
+
     /// Prints the next rows, in the order of their names.
     fn print(&mut self) {
-        for (name, row) in self.results.rows().into_iter().skip(self.printed) {
+        let rows = self.results.rows();
+        for name in self.names.iter().skip(self.printed) {
+            let row = rows[name];
             if matches!(row, Err(Fault::Pending)) {
                 return;
             }

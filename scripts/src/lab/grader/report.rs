@@ -8,7 +8,7 @@ use anyhow::{Context, Error, Result};
 
 use super::results::{Fault, Grade, Graded, Results, Row};
 use super::{sheet, student_view};
-use crate::files::cannot;
+use crate::files::{cannot, is_ordinary};
 use crate::lab::options::Files;
 use crate::runner::junit;
 use crate::runner::results::{Tally, undecided};
@@ -17,6 +17,9 @@ use handout::checkout;
 
 /// The top of the page.
 const PAGE: &str = include_str!("page.html");
+
+/// The bytes of a name that leave room for endings within the usual limit of 255.
+const MAX_FILE_NAME: usize = 239;
 
 fn summary(grade: &Grade) -> String {
     let Grade { name, points, of, wall_s, .. } = grade;
@@ -133,7 +136,7 @@ pub(super) fn check(files: &Files) -> Result<()> {
 pub(super) fn save(files: &Files, results: &Results, name: &str) -> Result<()> {
     let mut files = files.clone();
     for path in [&mut files.json, &mut files.junit, &mut files.page, &mut files.csv] {
-        path.take_if(|path| !path.is_file() || path.starts_with("/dev"));
+        path.take_if(|path| !is_ordinary(path));
     }
     write(&files, results, |other| other == name)
 }
@@ -155,17 +158,28 @@ pub(super) fn write(files: &Files, results: &Results, is_new: impl Fn(&str) -> b
     for (name, row) in
         rows.filter(|(name, row)| is_new(name) && !matches!(row, Err(Fault::Pending)))
     {
-        let path = folder.join(format!("{}.txt", name.replace(['/', '\\'], "_")));
+        let path = folder.join(file_of(name));
         checkout::write(&path, feedback(name, row, results).as_bytes(), false)
             .map_err(Error::msg)?;
     }
     Ok(())
 }
 
+/// Returns the name of a submission's report. A long name loses its middle, because it may end in
+/// the number of the submission.
+fn file_of(name: &str) -> String {
+    let mut letters = Vec::from_iter(name.replace(['/', '\\'], "_").chars());
+    while letters.iter().map(|letter| letter.len_utf8()).sum::<usize>() > MAX_FILE_NAME {
+        let middle = letters.len() / 2;
+        letters.splice(middle - 1..=middle, ['~']);
+    }
+    String::from_iter(letters) + ".txt"
+}
+
 /// Writes a file. An interruption leaves the old contents of an ordinary file.
 pub(super) fn put(path: &Path, contents: &[u8]) -> Result<()> {
     match path.canonicalize() {
-        Ok(real) if real.is_file() && !path.starts_with("/dev") => {
+        Ok(real) if is_ordinary(path) => {
             checkout::write(&real, contents, false).map_err(Error::msg)
         }
         _ => fs::write(path, contents).with_context(|| cannot("write", path)),
@@ -409,5 +423,13 @@ pub(super) mod tests {
         }
         assert!(page.contains("&lt;b&gt;<td colspan=\"3\">not graded: it is &lt;empty&gt;"));
         assert!(!page.contains("<no>"));
+    }
+
+    #[test]
+    fn a_large_team_gets_its_report() {
+        let folder = tempfile::tempdir().unwrap();
+        let name = file_of(&format!("{}(submission_7)", "Émile/É, ".repeat(40)));
+        assert!(name.starts_with("Émile_É, ") && name.ends_with("(submission_7).txt"), "{name}");
+        checkout::write(&folder.path().join(name), b"", false).unwrap();
     }
 }

@@ -8,7 +8,10 @@ use std::{fmt, fs};
 use anyhow::{Context, Error, Result, bail};
 use serde::{Deserialize, Serialize};
 
+use super::class::Entry;
+use super::downloads::{self, Student};
 use super::report;
+use super::stored::{self, Scope};
 use crate::files::cannot;
 use crate::lab::Ending;
 use crate::lab::options::Files;
@@ -45,6 +48,9 @@ pub(super) struct Results {
     /// The submissions without a grade.
     #[serde(default)]
     pub(super) not_graded: BTreeMap<String, Fault>,
+    /// Who has handed in each submission, if a platform says so.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) students: BTreeMap<String, Vec<Student>>,
 }
 
 /// Why a submission has no grade.
@@ -193,14 +199,57 @@ impl Results {
         digest: impl Fn(&str) -> Option<String>,
     ) -> Result<()> {
         if (&saved.setup, &saved.shard) != (&self.setup, &self.shard) {
-            bail!("the saved results are from other tests or options: leave out --resume");
+            bail!(
+                "the saved results are from other tests or options: repeat their options with the \
+                 kit {}, or name a different file",
+                saved.kit
+            );
         }
         for grade in saved.submissions {
             if digest(&grade.name).as_ref() == Some(&grade.digest) {
+                self.isolated &= saved.isolated;
                 self.set(&grade.name.clone(), Ok(grade));
             }
         }
         Ok(())
+    }
+
+    /// Takes out the results of the students who have none of these entries. A platform gives each
+    /// upload a new name, so it is the students that count.
+    pub(super) fn take_absent(&mut self, entries: &[Entry]) -> Self {
+        let present = Vec::from_iter(entries.iter().flat_map(|entry| &entry.students));
+        let names = Vec::from_iter(entries.iter().map(|entry| entry.name.clone()));
+        let mut absent = Results { isolated: true, ..Results::default() };
+        for name in Vec::from_iter(self.rows().into_keys().map(str::to_owned)) {
+            // `ann.rar` has no grade, and comes again in a form that the grader can read.
+            let stem = name.rsplit_once('.').filter(|_| self.not_graded.contains_key(&name));
+            let stem = stem.map_or(&*name, |(stem, _)| stem);
+            if entries.iter().any(|entry| entry.name == name || entry.name == stem) {
+                continue;
+            }
+            if let Some(mut team) = self.students.remove(&name)
+                && !downloads::resembles_canvas(&name, &names)
+            {
+                team.retain(|student| !present.contains(&student));
+                if team.is_empty() {
+                    continue;
+                }
+                absent.students.insert(name.clone(), team);
+            }
+            absent.isolated = self.isolated;
+            absent.not_graded.extend(self.not_graded.remove_entry(&name));
+            absent.submissions.extend(self.submissions.extract_if(.., |grade| grade.name == name));
+        }
+        absent
+    }
+
+    /// Adds the results of other submissions.
+    pub(super) fn extend(&mut self, other: Self) {
+        self.isolated &= other.isolated;
+        self.not_graded.extend(other.not_graded);
+        self.students.extend(other.students);
+        self.submissions.extend(other.submissions);
+        self.submissions.sort_by(|one, other| one.name.cmp(&other.name));
     }
 
     /// Joins the results of all shards of a class.
@@ -225,11 +274,8 @@ impl Results {
             if let Some(name) = part.rows().into_keys().find(|name| known.contains_key(name)) {
                 bail!("{name} is in {path} and in an earlier file");
             }
-            all.isolated &= part.isolated;
-            all.not_graded.extend(part.not_graded);
-            all.submissions.extend(part.submissions);
+            all.extend(part);
         }
-        all.submissions.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(Results { shard: None, ..all })
     }
 }
@@ -243,6 +289,8 @@ pub(in crate::lab) fn merge(paths: &[PathBuf], files: &Files) -> Result<Ending> 
         parts.push((path, Results::saved(path)?.with_context(empty)?));
     }
     let results = Results::merged(parts)?;
+    stored::refuse_fewer(files, &results.rows().into_keys().collect(), Scope::Class)?;
+    let _backups = stored::back_up(files)?;
     report::write(files, &results, |_| true)?;
     let lines = results.rows().into_iter().map(|(name, row)| report::text(name, row, true));
     stdout::print(lines.collect::<String>())?;
@@ -373,5 +421,24 @@ mod tests {
         assert!(
             new.resume(Results { setup: "other".into(), ..results("1/1", &[]) }, digest).is_err()
         );
+    }
+
+    #[test]
+    fn a_result_stays_until_its_students_hand_in_again() {
+        fn team(ids: &str) -> Vec<Student> {
+            ids.chars().map(|id| Student { id: Some(id.into()), ..Student::default() }).collect()
+        }
+        let mut saved = results("1/1", &["ann", "bob", "first upload", "team"]);
+        saved.students = [("first upload".into(), team("1")), ("team".into(), team("23"))].into();
+        saved.set("cy.rar", Err(Fault::Pending));
+        saved.set("dan.rar", Err(Fault::Pending));
+        let late = [("bob", ""), ("dan", ""), ("second upload", "12")].map(|(name, ids)| Entry {
+            name: name.into(),
+            students: team(ids),
+            code: Err(Error::msg("unread")),
+        });
+        let absent = saved.take_absent(&late);
+        assert_eq!(Vec::from_iter(absent.rows().into_keys()), ["ann", "cy.rar", "team"]);
+        assert_eq!(absent.students, [("team".into(), team("3"))].into());
     }
 }

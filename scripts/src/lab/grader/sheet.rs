@@ -1,5 +1,6 @@
 //! The results as CSV, with a row for each student and a column for each part.
 
+use super::downloads::Student;
 use super::results::{Results, sum};
 
 /// The words, and the starts of names of months, that a spreadsheet turns into values.
@@ -16,7 +17,9 @@ pub(super) fn csv(results: &Results) -> Vec<u8> {
     // Without the byte order mark, Excel does not read UTF-8.
     let mut file = csv::Writer::from_writer("\u{feff}".as_bytes().to_vec());
     let mut add = |cells: Vec<String>| file.write_record(cells).expect("all rows have one length");
-    add([&["name", "points", "of"], &parts[..], &["notes", "kit"]]
+    let of_student: &[&str] =
+        if results.students.is_empty() { &[] } else { &["student", "id", "email"] };
+    add([&["name", "points", "of"], &parts[..], &["notes", "kit"], of_student]
         .concat()
         .into_iter()
         .map(text)
@@ -32,9 +35,24 @@ pub(super) fn csv(results: &Results) -> Vec<u8> {
         let numbers = numbers.map(|number| number.map(|is| is.to_string()).unwrap_or_default());
         let notes = row.map_or_else(|fault| format!("not graded: {fault}"), super::report::brief);
         let kit = format!("commit {}", results.kit);
-        add([text(name)].into_iter().chain(numbers).chain([text(&notes), kit]).collect());
+        let cells =
+            Vec::from_iter([text(name)].into_iter().chain(numbers).chain([text(&notes), kit]));
+        let team = results.students.get(name).map_or(&[][..], Vec::as_slice);
+        for student in team {
+            add([&cells[..], &cells_of(student)].concat());
+        }
+        if team.is_empty() {
+            add([cells, vec![String::new(); of_student.len()]].concat());
+        }
     }
     file.into_inner().expect("the file is in memory")
+}
+
+fn cells_of(Student { name, id, email }: &Student) -> [String; 3] {
+    let [name, id, email] = [name, id, email].map(|cell| cell.as_deref().unwrap_or_default());
+    // A gradebook matches the id, and a spreadsheet shows such a number as it is.
+    let is_plain = id.len() <= 11 && id.parse::<u64>().is_ok_and(|number| number.to_string() == id);
+    [text(name), if is_plain { id.to_owned() } else { text(id) }, text(email)]
 }
 
 /// Puts an apostrophe before a text that a spreadsheet would take for a formula, a number or a date.
