@@ -52,6 +52,7 @@ fn a_machine_that_has_missed_a_restore_stops_and_can_be_replaced() {
     machines.client().error("get k --timeout 2");
     machines.start(&[1]);
     assert!(machines.last_words(2).contains("has missed the restore of s0 s1: "));
+    machines.await_status("down", 1);
     machines.stores[2].ok("replace s2");
     machines.kill(&[0]);
     machines.start(&[2]);
