@@ -11,8 +11,6 @@ mod member;
 mod place;
 mod roster;
 mod survey;
-#[cfg(test)]
-mod walk;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

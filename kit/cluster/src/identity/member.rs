@@ -24,7 +24,7 @@
 //! **The state of a node depends on only one history of each disk, and a new disk keeps each
 //! promise of the old one that can still count.** So Raft never meets a peer that has forgotten
 //! what it has said. Lost and returning disks lose no acknowledged write. A restore of a majority
-//! loses at most the writes between the backup and the restore. `walk.rs` checks this.
+//! loses at most the writes between the backup and the restore. `tests/identities` checks this.
 //!
 //! The invariant assumes that copies are made while their node is down. No rule can stop a
 //! majority of old copies that agree with each other, because that is what a restore is.
@@ -38,7 +38,8 @@ use serde::{Deserialize, Serialize};
 use super::roster::{Conflict, Roster, parse_number};
 
 /// How often a peer must reply for rule 4. The lab's Raft does not say when it has handled a
-/// reply, so a deposed leader gets two more replies to step down.
+/// reply, so a deposed leader gets two more replies to step down. That matters only if the old
+/// disk has run since the leader's start: a leader that is elected later has all its promises.
 pub(super) const CONFIRMATIONS: u64 = 3;
 
 /// What a journal says about its disk.

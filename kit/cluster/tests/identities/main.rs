@@ -1,14 +1,21 @@
 //! Checks the invariant of `member.rs` with seeded random walks, and with scripts for cases
 //! that a walk seldom reaches. `LAB_RUNS=n` multiplies the seeds.
+//!
+//! Students get all of `src`, and `raft.rs` solves a part of their lab. So this is no unit test.
 
+#[path = "../../src/identity/member.rs"]
+mod member;
 mod raft;
+#[expect(dead_code, reason = "the walk has no clerks")]
+#[path = "../../src/identity/roster.rs"]
+mod roster;
 mod world;
 
 use std::ops::Range;
 
+use self::member::{CONFIRMATIONS, Member, Stamp};
+use self::roster::Roster;
 use self::world::{Power, Rules, Violation, World};
-use super::member::{CONFIRMATIONS, Member};
-use super::{Roster, Stamp};
 
 const STEPS: usize = 200;
 const SEEDS: u64 = 100;

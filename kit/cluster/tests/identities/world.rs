@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use labrt::Generator;
 
+use super::member::{Member, Stamp};
 use super::raft::{Entry, Raft, Role, Saved};
-use crate::identity::member::Member;
-use crate::identity::{Roster, Stamp};
+use super::roster::Roster;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Rules {
