@@ -3,6 +3,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `node` | the trait of a server under test |
+//! | `optional` | calls the methods that a server need not have |
 //! | `factory` | the factory that makes servers under test |
 //! | `test_network` | the network that several clusters can share |
 //! | `wiring` | which servers can reach each other |
@@ -19,6 +20,8 @@ pub(crate) mod factory;
 mod leaks;
 pub(crate) mod links;
 pub(crate) mod node;
+#[doc(hidden)]
+pub mod optional;
 pub mod processes;
 pub(crate) mod status;
 pub(crate) mod test_network;

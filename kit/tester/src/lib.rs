@@ -103,6 +103,8 @@ pub use cluster::clerk::ClerkEnds;
 pub use cluster::factory::Factory;
 pub use cluster::links::Links;
 pub use cluster::node::{Node, Setup, Watch, watch};
+#[doc(hidden)]
+pub use cluster::optional;
 pub use cluster::status::Status;
 pub use cluster::test_network::TestNetwork;
 pub use cluster::wiring::Net;

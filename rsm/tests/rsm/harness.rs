@@ -149,25 +149,14 @@ impl Node for RsmServer {
     }
 
     fn describe(&self) -> Option<String> {
-        Some(format!("count={} {}", self.count(), self.rsm.raft().describe()))
+        let raft = tester::optional!(describe, Raft, &self.rsm.raft().clone());
+        Some(format!("count={} {}", self.count(), raft.unwrap_or_default()))
     }
 
     fn watch(&self) -> Vec<Watch> {
         vec![watch(self.rsm.raft())]
     }
 }
-
-/// Gives `Raft` a method `describe` if it has none. If `Raft` has its own method
-/// `describe`, Rust calls that method, not the method of this trait.
-#[allow(dead_code, reason = "unused if Raft has a method describe")]
-trait Describe {
-    /// Returns an empty line.
-    fn describe(&self) -> String {
-        String::new()
-    }
-}
-
-impl Describe for Raft {}
 
 /// A cluster of counters, and its client.
 pub(crate) struct Harness {

@@ -27,6 +27,8 @@ mod model;
 mod multi;
 #[cfg(feature = "fixtures")]
 mod refusals;
+#[cfg(feature = "fixtures")]
+mod releases;
 mod stale;
 mod sweeps;
 mod walk;

@@ -91,7 +91,7 @@ pub trait Node: Send + Sync + 'static {
 ///
 /// The server needs the methods `services`, `kill` and `is_leader`. After `without`,
 /// list those that it does not need: `kill` then does nothing, and `is_leader` is
-/// always false. The method `describe() -> String` is always optional.
+/// always false. The method `describe() -> String` is always [optional](crate::optional!).
 ///
 /// For replicas, end with `replicas "the name of a rule";`. If the server has the method
 /// `show_replica(&self, show: impl FnOnce(u64, &dyn Debug))`, the tester then compares their states.
@@ -107,12 +107,6 @@ macro_rules! node {
             /// method instead.
             #[allow(dead_code, reason = "the methods of the server take precedence")]
             trait Optional {
-                fn describe(&self) -> String {
-                    String::new()
-                }
-
-                fn show_replica(&self, _: $crate::rules::Show<'_>) {}
-
                 $($($crate::node!(@default $missing);)+)?
             }
 
@@ -136,7 +130,7 @@ macro_rules! node {
                 }
 
                 fn describe(&self) -> Option<String> {
-                    Some(self.0.describe()).filter(|description| !description.is_empty())
+                    $crate::optional!(describe, $server, &self.0)
                 }
 
                 $(
@@ -145,7 +139,7 @@ macro_rules! node {
                     }
 
                     fn show_replica(&self, show: $crate::rules::Show<'_>) {
-                        self.0.show_replica(show);
+                        $crate::optional!(show_replica, $server, &self.0, show);
                     }
                 )?
             }

@@ -11,7 +11,7 @@ use crate::run::shared::Shared;
 
 /// The exit status of a process that ended too early. It is also libtest's status after a
 /// failed test.
-const FAILED: i32 = 101;
+pub(crate) const FAILED: i32 = 101;
 
 /// The paths of the tests that are running.
 static RUNNING: Shared<Vec<String>> = Shared::new(Vec::new());

@@ -4,8 +4,10 @@
 //! tester look at the filter, so the tester registers a function that the system calls
 //! when the process ends. If no test has run, this function compares the filter with the
 //! names of the tests. The filter may come from the course's handout: see [`go_names`].
+//! Some filters need no hint, because their meaning is certain: see [`requests`].
 
 mod go_names;
+mod requests;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -19,17 +21,42 @@ use crate::run::early_exit;
 const SIMILAR: f64 = 0.6;
 
 /// The options of libtest that take a value.
-const WITH_VALUE: [&str; 5] =
-    ["--color", "--format", "--logfile", "--shuffle-seed", "--test-threads"];
+const WITH_VALUE: [&str; 7] =
+    ["-Z", "--color", "--format", "--logfile", "--shuffle-seed", "--skip", "--test-threads"];
 
 /// The options with which a run without tests may be intended.
-const INTENDED: [&str; 5] = ["--exact", "--help", "--ignored", "--list", "--skip"];
+const INTENDED: [&str; 4] = ["--help", "--ignored", "--list", "--skip"];
 
 /// Runs before `main` of every program that contains the tester.
 #[ctor::ctor(unsafe)]
 fn register() {
+    restart_for_requests();
     // SAFETY: `check` does not unwind, and the process never unloads its code.
     unsafe { libc::atexit(check) };
+}
+
+/// libtest reads the arguments from the system, so only a new process can have different ones.
+fn restart_for_requests() {
+    let Some(program) = program_name() else { return };
+    let arguments = arguments();
+    let completed = requests::completed(&program, &arguments);
+    if completed == arguments {
+        return;
+    }
+    let path = std::env::current_exe().unwrap_or_default();
+    let problem = match Command::new(path).args(completed).status() {
+        Ok(status) => match status.code() {
+            Some(code) => std::process::exit(code),
+            None => status.to_string(),
+        },
+        Err(error) => error.to_string(),
+    };
+    printing::error_line!("error: the tests of {program} have no result: {problem}");
+    std::process::exit(early_exit::FAILED);
+}
+
+fn arguments() -> Vec<String> {
+    std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned()).collect()
 }
 
 /// The system calls this function when the process ends.
@@ -37,7 +64,7 @@ extern "C" fn check() {
     if early_exit::has_run_a_test() {
         return;
     }
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let arguments = arguments();
     let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
     let Some(filter) = only_filter(&arguments).filter(|_| is_test_of(&package)) else { return };
     let mut tests = tests_of_lab();
@@ -50,22 +77,28 @@ extern "C" fn check() {
     }
 }
 
-/// Returns the filter if the arguments of libtest contain exactly one.
-fn only_filter(arguments: &[String]) -> Option<&str> {
+/// Returns the filters among the arguments of libtest, each with its index.
+fn filters(arguments: &[String]) -> Vec<(usize, &str)> {
     let mut filters = Vec::new();
-    let mut arguments = arguments.iter().map(String::as_str);
-    while let Some(argument) = arguments.next() {
-        if INTENDED.iter().any(|option| argument.starts_with(option)) {
-            return None;
-        } else if WITH_VALUE.contains(&argument) {
+    let mut arguments = arguments.iter().map(String::as_str).enumerate();
+    while let Some((index, argument)) = arguments.next() {
+        if WITH_VALUE.contains(&argument) {
             arguments.next();
         } else if !argument.starts_with('-') {
-            filters.push(argument);
+            filters.push((index, argument));
         }
     }
+    filters
+}
+
+/// Returns the filter if the arguments of libtest contain exactly one.
+fn only_filter(arguments: &[String]) -> Option<&str> {
+    if arguments.iter().any(|argument| INTENDED.iter().any(|option| argument.starts_with(option))) {
+        return None;
+    }
     let is_name = |filter: &str| filter.chars().all(|c| c.is_alphanumeric() || "_:".contains(c));
-    match filters[..] {
-        [filter] if is_name(filter) => Some(filter),
+    match filters(arguments)[..] {
+        [(_, filter)] if is_name(filter) => Some(filter),
         _ => None,
     }
 }
@@ -73,21 +106,32 @@ fn only_filter(arguments: &[String]) -> Option<&str> {
 /// Whether this program has the name of the package, as the tests of a lab and the
 /// package's unit tests have.
 fn is_test_of(package: &str) -> bool {
+    program_name().is_some_and(|name| name == package)
+}
+
+/// Returns the name of this program if it ends in a hash, as Cargo's test programs do.
+fn program_name() -> Option<String> {
+    let program = std::env::current_exe().ok()?;
+    let (name, hash) = program.file_stem()?.to_str()?.rsplit_once('-')?;
+    u64::from_str_radix(hash, 16).is_ok().then(|| name.replace('_', "-"))
+}
+
+/// Returns the tests of this program that these arguments select.
+fn listed(arguments: &[&str]) -> Vec<String> {
     let program = std::env::current_exe().unwrap_or_default();
-    let name = program.file_stem().unwrap_or_default().to_string_lossy();
-    name.rsplit_once('-').is_some_and(|(name, _hash)| name.replace('_', "-") == package)
+    let Ok(output) = Command::new(program).arg("--list").args(arguments).output() else {
+        return Vec::new();
+    };
+    let lines = String::from_utf8_lossy(&output.stdout);
+    lines.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect()
 }
 
 /// Returns the tests of this program, without unit tests. These are in modules with the name
 /// `tests`.
 fn tests_of_lab() -> Vec<String> {
-    let program = std::env::current_exe().unwrap_or_default();
-    let Ok(output) = Command::new(program).arg("--list").output() else {
-        return Vec::new();
-    };
-    let lines = String::from_utf8_lossy(&output.stdout);
-    let tests = lines.lines().filter_map(|line| line.strip_suffix(": test"));
-    tests.filter(|test| !test.split("::").any(|part| part == "tests")).map(str::to_owned).collect()
+    let mut tests = listed(&[]);
+    tests.retain(|test| !test.split("::").any(|part| part == "tests"));
+    tests
 }
 
 /// Returns the texts of all files in a folder and its subfolders.
@@ -219,6 +263,7 @@ mod tests {
             (shards, "TestJoin", "b::join_basic_5A"),
             // The handout of 2026 has this typo.
             (shards, "TestStatiOneShardGroup5A", "b::static_one_shard_group_5A"),
+            ("a::many_votes_OTHER a::vote_2A", "a::many_votes_2A", "a::many_votes_OTHER"),
             (lock, "Reliable", "the filters -- a::reliable_put_2 b::one_client_reliable_2"),
             (lock, "TestUnreliableNet", "a::unreliable_net_2"),
             (service, "TestSpeed3B", "a::speed_4B"),
@@ -259,8 +304,8 @@ mod tests {
             let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
             only_filter(&arguments).map(str::to_owned)
         };
-        assert_eq!(filter("2a --nocapture --test-threads 1").as_deref(), Some("2a"));
-        for silent in ["", "2a 2b", "2a --exact", "--list 2a", "2a --skip 2b", "a/b"] {
+        assert_eq!(filter("2a --exact --nocapture --test-threads 1").as_deref(), Some("2a"));
+        for silent in ["", "2a 2b", "--list 2a", "2a --skip 2b", "a/b"] {
             assert_eq!(filter(silent), None, "{silent}");
         }
     }

@@ -10,8 +10,10 @@ mod counter;
 mod edits;
 mod endings;
 mod faults;
+mod filters;
 mod kv;
 mod machines;
+mod optional;
 mod outside;
 #[cfg(unix)]
 mod processes;

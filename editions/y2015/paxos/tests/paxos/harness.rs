@@ -55,21 +55,6 @@ pub(crate) fn reference() -> MakePeer {
     })
 }
 
-/// The optional methods of a peer. If the peer's own `impl` block has a method of
-/// the same name, Rust calls that method instead.
-#[allow(dead_code, reason = "the methods of the peer take precedence")]
-trait Optional {
-    fn describe(&self) -> String {
-        String::new()
-    }
-
-    fn view(&self) -> Option<Views> {
-        None
-    }
-}
-
-impl Optional for Paxos {}
-
 /// A peer of this crate.
 pub(crate) struct PaxosPeer {
     paxos: Arc<Paxos>,
@@ -102,7 +87,7 @@ impl Node for PaxosPeer {
     }
 
     fn describe(&self) -> Option<String> {
-        Some(self.paxos.describe()).filter(|description| !description.is_empty())
+        tester::optional!(describe, Paxos, &self.paxos)
     }
 }
 
@@ -134,7 +119,8 @@ impl Peer for PaxosPeer {
     }
 
     fn view(&self) -> Option<Views> {
-        let views = self.paxos.view()?.into_iter().map(|view| View {
+        let shown = tester::optional!(view, Paxos, &self.paxos, paxos, View, Views)?;
+        let views = shown.into_iter().map(|view| View {
             seq: view.seq,
             promised: view.promised,
             accepted: view.accepted,

@@ -1,0 +1,21 @@
+//! The tests of earlier releases that others have replaced. Bundles, scripts and tables of points
+//! still have their names.
+
+/// The package, the path of the old test, and the path of its successor.
+const TESTS: &[(&str, &str, &str)] = &[
+    ("raft", "torture::catching_up_X", "torture::sweep_snapshots_X"),
+    ("shardctrler", "stale::deposed_leader_X", "sweeps::sweep_new_leader_X"),
+    ("shardmaster", "stale::deposed_leader_X", "sweeps::sweep_new_leader_X"),
+];
+
+/// Returns the path of each replaced test of a package, and the path of its successor.
+pub fn tests(package: &str) -> impl Iterator<Item = (&'static str, &'static str)> {
+    TESTS.iter().filter(move |(own, ..)| *own == package).map(|&(_, old, new)| (old, new))
+}
+
+/// Returns the path of the test that has replaced the one with this name or path.
+pub fn successor(package: &str, name: &str) -> Option<&'static str> {
+    let (_, new) =
+        tests(package).find(|&(old, _)| name == old || name == crate::name::leaf(old))?;
+    Some(new)
+}

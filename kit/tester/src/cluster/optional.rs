@@ -1,0 +1,116 @@
+//! Calls the optional methods of a server. Code that is older than such a method may have its own
+//! method of that name, with a different signature, and must still compile.
+//!
+//! Two rules of Rust make this work. A type's own method takes precedence over that of a trait.
+//! And a call on a value prefers a method with `self`, if its bounds hold, to one with `&self`.
+
+use std::borrow::Borrow;
+use std::sync::Arc;
+
+use crate::rules::Show;
+
+/// Calls an optional method of a server, if the server has it with the right signature. The
+/// receiver may be `&self` or `self: &Arc<Self>`. `server` is an `&Arc<Server>`.
+///
+/// | call | result |
+/// |---|---|
+/// | `optional!(describe, Server, server)` | the description; `None` if it is missing or empty |
+/// | `optional!(show_replica, Server, server, show)` | nothing |
+/// | `optional!(view, Server, server, lab, View, Shown)` | the view, or else a `None::<Shown>` |
+///
+/// The tests read the fields of a view, which no bound can require. So `view` counts only if the
+/// crate `lab` exports a type `View` of the same size as the tests' own `View`.
+#[macro_export]
+macro_rules! optional {
+    (view, $type:ty, $server:expr, $lab:ident, $view:ty, $shown:ty) => {{
+        #[allow(dead_code, reason = "the method of the server takes precedence")]
+        trait Missing {
+            fn view(&self) -> Option<$shown> {
+                None
+            }
+        }
+        impl Missing for $type {}
+        impl Missing for () {}
+
+        #[allow(dead_code, unused_imports, reason = "the lab's type hides this one")]
+        const SIZE: usize = {
+            struct View;
+            {
+                use $lab::*;
+                ::core::mem::size_of::<View>()
+            }
+        };
+        $crate::optional::If::<{ SIZE == size_of::<$view>() }>::then($server).view()
+    }};
+    ($method:ident, $type:ty, $server:expr $(, $argument:expr)?) => {{
+        #[allow(dead_code, reason = "the method of the server takes precedence")]
+        trait Missing {
+            fn $method() {}
+        }
+        impl Missing for $type {}
+
+        #[allow(unused_imports, reason = "only one of them applies")]
+        use $crate::optional::{Describes as _, Ignored as _, ShowsReplica as _};
+        $crate::optional::Method(<$type>::$method, $server).$method($($argument)?)
+    }};
+}
+
+/// A method with any signature, and its server.
+pub struct Method<'a, F, S>(pub F, pub &'a Arc<S>);
+
+/// A `describe` with the right signature.
+pub trait Describes<Receiver> {
+    fn describe(self) -> Option<String>;
+}
+
+impl<'a, F, S, Receiver: 'a> Describes<Receiver> for Method<'a, F, S>
+where
+    F: FnOnce(&'a Receiver) -> String,
+    Arc<S>: Borrow<Receiver>,
+{
+    fn describe(self) -> Option<String> {
+        let Method(describe, server) = self;
+        let description = describe(server.borrow());
+        (!description.is_empty()).then_some(description)
+    }
+}
+
+/// A `show_replica` with the right signature.
+pub trait ShowsReplica<'a, Receiver> {
+    fn show_replica(self, show: Show<'a>);
+}
+
+impl<'a, F, S, Receiver: 'a, Unused> ShowsReplica<'a, Receiver> for Method<'a, F, S>
+where
+    F: FnOnce(&'a Receiver, Show<'a>) -> Unused,
+    Arc<S>: Borrow<Receiver>,
+{
+    fn show_replica(self, show: Show<'a>) {
+        let Method(show_replica, server) = self;
+        show_replica(server.borrow(), show);
+    }
+}
+
+/// A method with any other signature.
+pub trait Ignored {
+    fn describe(&self) -> Option<String> {
+        None
+    }
+
+    fn show_replica(&self, _: Show<'_>) {}
+}
+
+impl<F, S> Ignored for Method<'_, F, S> {}
+
+/// Chooses between a value and `()` at compile time.
+pub struct If<const CONDITION: bool>;
+
+impl If<true> {
+    pub fn then<T>(value: T) -> T {
+        value
+    }
+}
+
+impl If<false> {
+    pub fn then<T>(_: T) {}
+}
