@@ -41,13 +41,13 @@ pub(crate) fn crates(kit: &Path) -> Result<Table, String> {
         (Some(Ok(crates)), None) => crates,
         _ => return Err(format!("{CRATES} must have only the table [dependencies]")),
     };
-    // Every lab has the facades under these names.
-    crates.retain(|key, _| !facades::has_name(key));
     for (key, source) in &crates {
         if let Some(problem) = problem(kit, key, source)? {
             return Err(format!("{CRATES}:{}: `{key}` {problem}", line_of(&text, key)));
         }
     }
+    // Every lab has the facades under these names.
+    crates.retain(|key, _| !facades::has_name(key));
     Ok(crates)
 }
 
@@ -62,6 +62,14 @@ fn line_of(text: &str, key: &str) -> usize {
 
 /// Returns why the labs cannot have a dependency.
 fn problem(kit: &Path, key: &str, source: &Setting) -> Result<Option<String>, String> {
+    if facades::has_name(key) {
+        let Some(lacking) = facades::lacking(kit, key, source)? else { return Ok(None) };
+        return Ok(Some(format!(
+            "asks for {}, but every lab now has the simulator's {key}: remove the line when the \
+             students' code and your other crates fit that one; until then, keep your earlier kit",
+            printing::escaped(&lacking)
+        )));
+    }
     if let Some(name) = facades::real_crate(key, source) {
         return Ok(Some(format!(
             "is the real crate {name}, which the simulator does not control: remove it, because \
@@ -132,7 +140,7 @@ mod tests {
         write("course/hidden/raft/more.rs".as_ref(), secret.as_bytes());
         write(
             CRATES.as_ref(),
-            b"[dependencies]\nitertools = '0.14'\nrand = '0.9.1'\nlazy-static = '1'",
+            b"[dependencies]\nitertools = '0.14'\nrand = '0.10.1'\nlazy-static = '1'",
         );
         git::create(kit, "The kit").unwrap();
         write("raft/tests/raft/exam.rs".as_ref(), secret.as_bytes());
@@ -153,7 +161,7 @@ mod tests {
         assert_eq!(with(&items, "itertools = '0.14'"), "kit/originals/raft.toml raft/Cargo.toml");
         assert_eq!(with(&items, "allows `itertools`."), "README.md kit/originals/README.txt");
         let items = handout.items_with_hidden_tests(kit).unwrap();
-        assert_eq!(with(&items, "rand = '0.9.1'") + &with(&items, "lazy-static = '1'"), "");
+        assert_eq!(with(&items, "rand = '0.10.1'") + &with(&items, "lazy-static = '1'"), "");
         assert_eq!(with(&items, &secret), "raft/tests/raft/exam.rs raft/tests/raft/hidden_more.rs");
         assert_eq!(with(&items, "\nmod hidden_more;\n"), "raft/tests/raft/main.rs");
 
@@ -164,6 +172,21 @@ mod tests {
             "{error}"
         );
 
+        for (line, cause) in [
+            ("rand = '0.8'", "`rand` asks for a version other than 0.10,"),
+            (
+                "parking-lot.version = '=0.11.2'",
+                "`parking-lot` asks for a version other than 0.12,",
+            ),
+            (
+                "rand = { version = '0.10', features = ['serde'] }",
+                "`rand` asks for the feature `serde`",
+            ),
+        ] {
+            write(CRATES.as_ref(), format!("[dependencies]\n{line}").as_bytes());
+            let error = crates(kit).unwrap_err();
+            assert!(error.starts_with(&format!("course/crates.toml:2: {cause}")), "{error}");
+        }
         for other_name in ["dice = { package = 'rand' }", "real-rand.workspace = true"] {
             write(CRATES.as_ref(), format!("[dependencies]\n{other_name}").as_bytes());
             let error = handout.items(kit).unwrap_err();

@@ -70,6 +70,8 @@ pub struct Lab {
     pub has_processes: bool,
     /// Whether `lab cluster` can run the lab.
     pub has_store: bool,
+    /// Whether the releases without labstd handed out a solution with more public items.
+    pub had_other_solution: bool,
     /// The words of the parts whose tests run in real time with both clocks.
     pub real_time: Vec<&'static str>,
     /// The tests in the order of the course's shell script, each with its title there.
@@ -198,6 +200,7 @@ impl Lab {
             go_names: Vec::new(),
             has_processes: false,
             has_store: false,
+            had_other_solution: false,
             real_time: Vec::new(),
             script: Vec::new(),
             in_go: Vec::new(),
@@ -214,6 +217,7 @@ impl Lab {
                 "extra" => lab.is_extra = flag(item)?,
                 "processes" => lab.has_processes = flag(item)?,
                 "store" => lab.has_store = flag(item)?,
+                "had_other_solution" => lab.had_other_solution = flag(item)?,
                 "real_time" => lab.real_time = texts(item)?,
                 "script" => lab.script = pairs(item)?,
                 "in_go" => lab.in_go = table(item, |_, item| in_go(item))?,

@@ -22,6 +22,41 @@ pub(crate) fn has_name(key: &str) -> bool {
     key == "labstd" || CRATES.iter().any(|name| manifest::is_same_name(name, key))
 }
 
+/// Returns whether the root file of a crate has labstd's line.
+pub fn has_line(root: &str) -> bool {
+    root.contains("labstd as std")
+}
+
+/// Returns what a dependency with the name of a facade asks for, and the facade does not have.
+pub(crate) fn lacking(kit: &Path, key: &str, source: &Setting) -> Result<Option<String>, String> {
+    let Some(name) = CRATES.into_iter().find(|name| manifest::is_same_name(name, key)) else {
+        return Ok(None);
+    };
+    let facade = manifest::read(&kit.join(FOLDER).join(name).join("Cargo.toml"))?;
+    let features = source.get("features").and_then(Setting::as_array).into_iter().flatten();
+    for feature in features.filter_map(|feature| feature.as_str()) {
+        if facade.get("features").and_then(|all| all.get(feature)).is_none() {
+            return Ok(Some(format!("the feature `{feature}`")));
+        }
+    }
+    if source.get("workspace").is_some() {
+        return Ok(None);
+    }
+    let workspace = manifest::read(&kit.join("Cargo.toml"))?;
+    let real = &workspace["workspace"]["dependencies"][format!("real-{}", name.replace('_', "-"))];
+    let ours = series(real).unwrap_or_default();
+    let fits = series(source).is_some_and(|wanted| wanted == ours || wanted == "*");
+    Ok((!fits).then(|| format!("a version other than {ours}")))
+}
+
+/// Returns the numbers that the compatible versions of a dependency share, such as `0.10` or `1`.
+fn series(source: &Setting) -> Option<String> {
+    let version = source.get("version").unwrap_or(source).as_str()?;
+    let version = version.trim_start_matches(['^', '~', '=', ' ']);
+    let count = if version.starts_with("0.") { 2 } else { 1 };
+    Some(Vec::from_iter(version.split('.').take(count)).join("."))
+}
+
 /// Gives the facades in the dependencies of a workspace their names with `-` and `_` exchanged too.
 /// Otherwise `cargo add crossbeam_channel` would replace the facade with the real crate.
 pub(crate) fn add_other_spellings(dependencies: &mut Table) {
@@ -59,9 +94,8 @@ pub fn bypassed(workspace: &Path, lab: &str) -> Vec<String> {
 
 /// Returns how these labs of a workspace get labstd, or nothing if they have it.
 pub(crate) fn invitation(workspace: &Path, labs: impl Iterator<Item = String>) -> String {
-    let lacks_line = |root: &String| {
-        fs::read_to_string(workspace.join(root)).is_ok_and(|text| !text.contains("labstd as std"))
-    };
+    let lacks_line =
+        |root: &String| fs::read_to_string(workspace.join(root)).is_ok_and(|text| !has_line(&text));
     let roots: Vec<_> = labs.map(|lab| format!("{lab}/src/lib.rs")).filter(lacks_line).collect();
     if roots.is_empty() {
         return String::new();

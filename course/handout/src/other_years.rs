@@ -7,7 +7,7 @@ use crate::edition::is_of_other_years;
 use crate::sources;
 
 /// The reason has no comma, because [`sources::tests_of`] splits at commas.
-const IGNORE: &str = r#"#[ignore = "a test of other years: add `-- --ignored`"] "#;
+const IGNORE: &str = r#"#[ignore = "a test of other years: name it to run it"] "#;
 
 /// Marks these tests in a file, which already has the names of its year.
 pub(crate) fn ignore(file: &Path, text: &str) -> String {

@@ -76,7 +76,7 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
             text += &format!("{what}: {}\n", Vec::from_iter(names).join(", "));
         }
     }
-    Ok(text + &readme.note + &old.notes_on_facades())
+    Ok(text + &readme.note + &old.notes_on_facades() + &old.notes_on_views(&items))
 }
 
 impl Old<'_> {
@@ -171,6 +171,28 @@ impl Old<'_> {
         }
         for problem in labs().flat_map(|lab| facades::bypassed(self.folder, &lab)) {
             text += &format!("warning: {problem}\n");
+        }
+        text
+    }
+
+    /// Returns a warning for each lab with a copy of the skeleton's `view`, if the tests cannot see
+    /// its type.
+    fn notes_on_views(&self, items: &[Item]) -> String {
+        let mut text = String::new();
+        for item in items.iter().filter(|item| item.is_students) {
+            let skeleton = String::from_utf8_lossy(&item.contents);
+            let Some(signature) = skeleton.lines().find(|line| line.contains("pub fn view("))
+            else {
+                continue;
+            };
+            let root = item.path.with_file_name("lib.rs");
+            let [own, exports] = [&item.path, &root]
+                .map(|path| fs::read_to_string(self.folder.join(path)).unwrap_or_default());
+            if own.contains(signature) && !exports.contains("View") && !exports.contains("::*") {
+                let root = links::shown(&root);
+                text +=
+                    &format!("warning: the tests read your view only if {root} exports `View`\n");
+            }
         }
         text
     }

@@ -26,6 +26,18 @@ fn every_lab_may_log_and_print() {
     }
 }
 
+/// The tests of students and instructors may use what the course's tests do not need.
+#[test]
+fn tests_keep_the_dependencies_of_the_releases() {
+    let workspace = Workspace::new("");
+    for (lab, names) in [("raft", "libc porcupine tester"), ("mapreduce", "libc tester")] {
+        let manifest = workspace.read(&format!("{lab}/Cargo.toml"));
+        for name in names.split(' ') {
+            assert!(manifest.contains(&format!("\n{name}.workspace = true")), "{name}: {manifest}");
+        }
+    }
+}
+
 /// Cargo would warn about any other package in every build.
 #[test]
 fn the_profile_names_only_packages_of_the_smallest_workspace() {

@@ -1,7 +1,10 @@
 //! Starts the program and reads the workspace that it writes.
 
+use std::collections::BTreeMap;
+use std::fs::{self, Permissions};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::{Arc, Mutex, OnceLock};
 
 use tempfile::TempDir;
 
@@ -13,6 +16,9 @@ pub(crate) fn kit() -> &'static Path {
 /// Runs the program. Returns its status and its messages.
 pub(crate) fn handout(folder: &Path, arguments: &str) -> (Option<i32>, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_handout"));
+    // In the background, Git would change a new repository while it is copied.
+    command.env("GIT_CONFIG_COUNT", "1");
+    command.env("GIT_CONFIG_KEY_0", "maintenance.auto").env("GIT_CONFIG_VALUE_0", "false");
     let output = command.arg(folder).args(arguments.split_whitespace()).output().unwrap();
     (output.status.code(), String::from_utf8(output.stderr).unwrap())
 }
@@ -23,17 +29,58 @@ pub(crate) fn handout_output(arguments: &str) -> String {
     String::from_utf8(command.args(arguments.split(' ')).output().unwrap().stdout).unwrap()
 }
 
+/// A file or folder in memory. Nothing would remove a shared folder after the last test.
+enum Entry {
+    File(Vec<u8>, Permissions),
+    Folder(Vec<(PathBuf, Entry)>),
+}
+
+impl Entry {
+    fn read(path: &Path) -> Self {
+        if path.is_file() {
+            return Entry::File(fs::read(path).unwrap(), path.metadata().unwrap().permissions());
+        }
+        let mut entries = Vec::new();
+        for entry in fs::read_dir(path).unwrap().map(Result::unwrap) {
+            entries.push((entry.file_name().into(), Entry::read(&entry.path())));
+        }
+        Entry::Folder(entries)
+    }
+
+    fn write(&self, path: &Path) {
+        match self {
+            Entry::File(contents, permissions) => {
+                fs::write(path, contents).unwrap();
+                fs::set_permissions(path, permissions.clone()).unwrap();
+            }
+            Entry::Folder(entries) => {
+                fs::create_dir(path).unwrap();
+                entries.iter().for_each(|(name, entry)| entry.write(&path.join(name)));
+            }
+        }
+    }
+}
+
 /// A workspace for students in a temporary folder.
 pub(crate) struct Workspace {
     folder: TempDir,
 }
 
 impl Workspace {
-    /// Writes a workspace with these options.
-    #[track_caller]
+    /// Returns a workspace with these options. The program writes it once, and later tests get a copy.
     pub(crate) fn new(arguments: &str) -> Self {
+        static WRITTEN: Mutex<BTreeMap<String, Arc<OnceLock<Entry>>>> = Mutex::new(BTreeMap::new());
         let workspace = Workspace { folder: tempfile::tempdir().unwrap() };
-        assert_eq!(handout(&workspace.root(), arguments), (Some(0), String::new()));
+        let root = workspace.root();
+        let written = Arc::clone(WRITTEN.lock().unwrap().entry(arguments.to_owned()).or_default());
+        let original = written.get_or_init(|| {
+            assert_eq!(handout(&root, arguments), (Some(0), String::new()), "{arguments}");
+            Entry::read(&root)
+        });
+        if !root.exists() {
+            original.write(&root);
+            workspace.git("update-index --refresh");
+        }
         workspace
     }
 

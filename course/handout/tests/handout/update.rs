@@ -43,7 +43,11 @@ fn an_update_stops_at_a_changed_file_of_the_kit() {
 /// ec1a568 has no format.
 #[test]
 fn the_records_of_the_releases_are_read() {
-    for stored in [include_str!("ec1a568.handout.json"), include_str!("5b7197e4.handout.json")] {
+    for stored in [
+        include_str!("ec1a568.handout.json"),
+        include_str!("5b7197e4.handout.json"),
+        include_str!("edfd5597.handout.json"),
+    ] {
         let workspace = Workspace::new("--year 2024 --lab raft");
         workspace.write(".handout.json", stored);
         Record::read(&workspace.root()).unwrap().write(&workspace.root()).unwrap();
@@ -197,4 +201,12 @@ fn an_interrupted_update_loses_nothing_and_can_be_repeated() {
     assert!(readme.ends_with("\nDue on Friday.\n"));
     assert_eq!(readme.matches("-p kvraft 3B").count(), 1);
     assert!(workspace.has("kvraft/src/server.rs"));
+}
+
+#[test]
+fn an_update_names_a_view_that_the_tests_cannot_see() {
+    let workspace = Workspace::new("--lab kvraft");
+    workspace.write("raft/src/lib.rs", "mod raft;\npub use raft::Raft;\n");
+    let text = workspace.update("");
+    assert!(text.ends_with("only if raft/src/lib.rs exports `View`\n"), "{text}");
 }
