@@ -42,18 +42,17 @@ impl Programs {
     /// the programs of the same package, but these programs belong to the
     /// package `mapreduce`.
     pub(crate) fn build() -> Programs {
-        let this = std::env::current_exe().expect("the system knows the path of a running program");
-        // The path of this program is TARGET/PROFILE/deps/NAME.
-        let folder = this.ancestors().nth(2).expect("Cargo keeps programs in its target folder");
-        let target = folder.parent().expect("the folder of a profile is in the target folder");
         let mut cargo = Command::new(env!("CARGO"));
         cargo.args(["build", "--quiet", "-p", "mapreduce", "--bins"]);
-        cargo.args(folder.ends_with("release").then_some("--release"));
-        cargo.current_dir(env!("CARGO_MANIFEST_DIR")).arg("--target-dir").arg(target);
-        assert!(
-            cargo.status().expect("Cargo starts").success(),
-            "the programs of mapreduce do not build"
-        );
+        cargo.args((!cfg!(debug_assertions)).then_some("--release"));
+        cargo.arg("--message-format=json-render-diagnostics").stderr(Stdio::inherit());
+        let output = cargo.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("Cargo starts");
+        assert!(output.status.success(), "the programs of mapreduce do not build");
+        let messages =
+            serde_json::Deserializer::from_slice(&output.stdout).into_iter::<serde_json::Value>();
+        let program =
+            messages.flatten().find_map(|it| it["executable"].as_str().map(PathBuf::from));
+        let folder = program.as_deref().and_then(Path::parent).expect("Cargo names its programs");
         Programs { folder: folder.to_owned() }
     }
 

@@ -36,6 +36,15 @@ pub(crate) fn command(subcommand: &str) -> Command {
     command
 }
 
+/// Makes the Cargo of a command keep all that it builds in one folder, whatever the user has set.
+pub(crate) fn build_in(command: &mut Command, target: &Path) {
+    command.env("CARGO_TARGET_DIR", target);
+    // In this setting, Cargo takes braces for a template.
+    if !target.to_string_lossy().contains(['{', '}']) {
+        command.env("CARGO_BUILD_BUILD_DIR", target);
+    }
+}
+
 /// Returns the folders that Cargo chooses for the workspace in a folder.
 pub(crate) fn folders(root: &Path) -> Result<Folders> {
     let mut command = command("metadata");

@@ -99,7 +99,7 @@ impl Workspaces {
         let names = std::env::vars_os().map(|(name, _)| name).filter(is_lab);
         let others = ["COLUMNS", "RUST_BACKTRACE", "VERBOSE"].map(OsString::from);
         names.chain(others).for_each(|name| _ = shell.env_remove(name));
-        shell.env("CARGO_TARGET_DIR", folder.join(TARGET));
+        crate::cargo::build_in(&mut shell, &folder.join(TARGET));
         shell.env("LAB_SEED", "1").env("CARGO_TERM_COLOR", "never");
         let output = shell.current_dir(&folder).stdin(Stdio::null()).output();
         let output = output.context("cannot run sh")?;

@@ -249,6 +249,7 @@ fn find<'a>(name: &str, years: Years, tests: &[Known<'a>]) -> Vec<&'a Test> {
     let in_rust = |known: &Known| {
         // The sources show only the file of a test, and not its whole path.
         let is_listed = !known.test.binary.as_os_str().is_empty();
+        let name = record::replaced::successor(&known.test.package, name).unwrap_or(name);
         name == known.test.path || known.test.name() == if is_listed { name } else { leaf(name) }
     };
     let wanted = normalize(name);

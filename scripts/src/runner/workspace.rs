@@ -360,7 +360,7 @@ impl Workspace {
     fn build(&self, subcommand: &str) -> Command {
         let mut command = self.cargo(subcommand);
         if let Some(target) = &self.target {
-            command.arg("--target-dir").arg(target);
+            cargo::build_in(&mut command, target);
         }
         command
     }

@@ -10,6 +10,7 @@ mod compare;
 mod labs;
 mod raft;
 mod rates;
+mod releases;
 mod secrets;
 mod shared_target;
 mod submissions;

@@ -34,6 +34,7 @@ use crate::runner::stop::Stop;
 use crate::runner::workspace::{self, Test, Workspace};
 use handout::contents::{Handout, Item, LOCK};
 use handout::course::Lab;
+use handout::facades;
 
 /// What the compiler may use for one lab.
 const LIMITS: Limits = Limits { cpu: 600, memory: 8 << 10, files: 2 << 10, processes: 64 };
@@ -280,6 +281,13 @@ impl Bench {
             if let Some(gap) = used.iter().find_map(|name| code.gap(name)) {
                 return Err(Fault::Packing(gap));
             }
+            if let Some(solved) = with_earlier_solution(&self.handout, lab, code) {
+                let name = self.name(lab.package);
+                return Err(Fault::Machine(format!(
+                    "{name} does not compile with our {solved}, and an earlier release handed out \
+                     a different one: grade this student's {name} without --with-solution"
+                )));
+            }
             public.problems.insert(lab.package.to_owned(), problem);
         }
         public.open()?;
@@ -320,7 +328,7 @@ impl Bench {
     fn clean(&self) -> Result<()> {
         self.install(&Submission::default(), Stage::Public)?;
         let mut cargo = crate::cargo::command("clean");
-        cargo.args(["--offline", "--color=never", "--target-dir"]).arg(self.target());
+        crate::cargo::build_in(cargo.args(["--offline", "--color=never"]), &self.target());
         cargo.args(self.labs().map(|lab| format!("--package={}", self.name(lab.package))));
         crate::cargo::output(cargo.current_dir(self.folder()), true).map(drop)
     }
@@ -340,6 +348,7 @@ impl Bench {
                 .iter()
                 .any(|start| name.as_encoded_bytes().starts_with(start.as_bytes()))
         }));
+        crate::cargo::build_in(&mut command, &self.target());
         let mut command = self.sandbox.enclose(&command);
         let started = Capture::of(command.stdin(Stdio::null()))
             .and_then(|capture| Ok((capture, Process::start(&mut command)?)));
@@ -383,7 +392,10 @@ impl Bench {
         let folder = Path::new(&self.name(lab.package)).join("src/bin");
         let sources = self.items.iter().filter(|item| item.path.parent() == Some(&folder));
         let names = sources.filter_map(|item| item.path.file_stem());
-        names.map(|name| self.target().join("debug").join(name)).collect()
+        // With Cargo's `build.target`, the folder of the profile is one level deeper.
+        let mut above_tests = self.tests.iter().flat_map(|test| test.binary.ancestors());
+        let profile = above_tests.find(|folder| folder.ends_with("debug"));
+        names.filter_map(|name| Some(profile?.join(name))).collect()
     }
 
     /// Returns the folder with a copy, and where the tests must see it.
@@ -430,6 +442,21 @@ impl Bench {
     pub(super) fn workspace(&self) -> Workspace {
         Workspace { target: Some(self.target()), ..Workspace::at(&self.folder()) }
     }
+}
+
+/// Returns a solved lab below `lab` for which the student may have got a different solution.
+fn with_earlier_solution(handout: &Handout, lab: &Lab, code: &Submission) -> Option<String> {
+    let root_of =
+        |lab| code.files.get(&Path::new(&handout.edition.package(lab)).join("src/lib.rs"));
+    let own = root_of(lab)?;
+    for base in handout.labs.iter().filter(|base| lab.builds_on.contains(&base.package)) {
+        let root = String::from_utf8_lossy(root_of(base).unwrap_or(own));
+        let is_solved = handout.solved.contains(&base.package);
+        if is_solved && base.had_other_solution && !facades::has_line(&root) {
+            return Some(handout.edition.package(base));
+        }
+    }
+    None
 }
 
 /// Gives a program a second path, unless it has that path already.

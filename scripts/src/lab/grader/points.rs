@@ -35,7 +35,7 @@ impl Points {
                 anyhow!("{name}, line {line}: {message}")
             })?;
         let mut labs = Vec::new();
-        for (lab, rows) in tables {
+        for (lab, mut rows) in tables {
             if let Some((row, points)) =
                 rows.iter().find(|(_, points)| !(0.0..1e6).contains(*points))
             {
@@ -43,7 +43,17 @@ impl Points {
             }
             // A table may have the labs of all years, so our packages come before the aliases.
             let known = Lab::of(&lab).or(edition.lab(&lab).ok());
-            labs.push((known.with_context(|| format!("{name}: there is no lab `{lab}`"))?, rows));
+            let known = known.with_context(|| format!("{name}: there is no lab `{lab}`"))?;
+            for (old, new) in record::replaced::tests(known.package) {
+                let [old, new] = [old, new].map(leaf);
+                if let Some(points) = rows.remove(old) {
+                    printing::error_line!(
+                        "warning: {name}: in {lab}, {new} has replaced {old}, and gets its points"
+                    );
+                    *rows.entry(new.to_owned()).or_default() += points;
+                }
+            }
+            labs.push((known, rows));
         }
         Ok(Points::OfFile(name.to_owned(), labs))
     }
@@ -163,6 +173,18 @@ mod tests {
         assert_eq!(points(None, 2023, tests), [5.0, 0.0]);
         assert_eq!(points(None, 2020, tests), [0.0, 0.0]);
         assert_eq!(points(None, 2020, ["raft snapshot_basic_3B"]), [0.0]);
+    }
+
+    #[test]
+    fn a_successor_gets_the_points_of_a_replaced_test() {
+        let table = "raft.catching_up_X = 5\nshardmaster.deposed_leader_X = 2\n\
+                     shardkv.deposed_leader_X = 3";
+        let tests = [
+            "raft sweep_snapshots_X",
+            "shardctrler sweep_new_leader_X",
+            "shardkv deposed_leader_X",
+        ];
+        assert_eq!(points(Some(table), 2020, tests), [5.0, 2.0, 3.0]);
     }
 
     #[test]

@@ -120,7 +120,8 @@ fn as_handed_out(root: &Path, record: &Record, handout: &Handout) -> Result<Vec<
 fn check(bench: &Path, items: &[Item], lab: &str) -> Result<()> {
     let mut cargo = cargo::command("check");
     cargo.arg("--manifest-path").arg(bench.join("labs/Cargo.toml"));
-    cargo.arg("--target-dir").arg(bench.join("target")).args(["-p", lab, "--test", "*"]);
+    cargo::build_in(&mut cargo, &bench.join("target"));
+    cargo.args(["-p", lab, "--test", "*"]);
     let done = cargo.args(["--quiet", "--color=never"]).stdin(Stdio::null()).output();
     let done = done.context("cannot start Cargo")?;
     if done.status.success() {
