@@ -151,7 +151,10 @@ fn update_copy(root: &Path, copy: &Path) -> Result<()> {
 fn with_dev_profile(command: &str) -> String {
     let programs = ["bughunt", "dslogs", "dstest", "handout", "lab"];
     programs.iter().fold(command.to_owned(), |command, program| {
-        let run = format!("{OF_LAUNCHER}=\"$(pwd -P)\" cargo run --quiet --bin {program} --");
+        let package = if *program == "handout" { "handout" } else { "scripts" };
+        let run = format!(
+            "{OF_LAUNCHER}=\"$(pwd -P)\" cargo run --quiet -p {package} --bin {program} --"
+        );
         command.replace(&format!("scripts/{program} "), &format!("{run} "))
     })
 }
