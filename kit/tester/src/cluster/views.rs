@@ -32,6 +32,9 @@ impl<N: Node> Cluster<N> {
 
     /// Checks the rule of this name: replicas with the same index have the same state.
     pub(super) fn compare_replicas(&self, name: &'static str) {
+        if self.context().checks().defers_replicas() {
+            return;
+        }
         let peek = self.peek();
         let (rules, read) =
             replicas::rule(name, move |i, show| peek(i, &mut |node| node.show_replica(show)));

@@ -48,7 +48,15 @@ impl Parties {
 
     /// Returns the ids of the servers.
     pub fn ids(self) -> impl Iterator<Item = usize> {
-        (0..CLIENTS).filter(move |&id| self.has(Some(id)))
+        let mut rest = (self & !Parties::CLIENTS).0;
+        std::iter::from_fn(move || {
+            if rest == 0 {
+                return None;
+            }
+            let id = rest.trailing_zeros();
+            rest &= !(1 << id);
+            Some(id as usize)
+        })
     }
 }
 

@@ -94,10 +94,21 @@ pub(crate) fn add(test: &Test, failed: &mut Outcome) {
         return;
     }
     let _turn = RECORDING.wait();
+    replay(test, failed, is_told);
+}
+
+fn replay(test: &Test, failed: &mut Outcome, is_told: bool) {
     for states in [Some(window(failed, STATES)), None] {
         let (again, steps) = repeat(test, failed, states);
         if again.run.stats.hash != failed.run.stats.hash {
             continue;
+        }
+        failed.offer.clone_from(&again.offer);
+        if failed.finding.breach.is_none() && again.finding.breach.is_some() {
+            // Only this run has compared the replicas. The story must end where they differ.
+            failed.finding.breach = again.finding.breach;
+            failed.breach = again.breach;
+            return replay(test, failed, is_told);
         }
         if again.failure() == failed.failure() && failed.replay_explains {
             failed.run.notes = again.run.notes;

@@ -28,6 +28,8 @@ struct State {
     watches: Vec<Box<dyn Watch>>,
     /// Whether a broken rule is only a warning.
     is_lenient: bool,
+    /// Whether only a replay compares the replicas.
+    defers_replicas: bool,
     /// For the addresses of file names, whether the file belongs to the kit.
     files: BTreeMap<usize, bool>,
     /// A rule that could not be checked, because the servers show no view.
@@ -40,6 +42,15 @@ impl Checks {
     /// Makes a broken rule a warning. The course's verdict rests on what a client can see.
     pub(crate) fn be_lenient(&self) {
         self.0.with(|state| state.is_lenient = true);
+    }
+
+    /// Leaves the comparison of replicas to the replay of a failure, because it is slow.
+    pub(crate) fn defer_replicas(&self) {
+        self.0.with(|state| state.defers_replicas = true);
+    }
+
+    pub(crate) fn defers_replicas(&self) -> bool {
+        self.0.with(|state| state.defers_replicas)
     }
 
     /// Returns the broken rule, and the lines about it.

@@ -85,6 +85,10 @@ pub(crate) fn run_once(
     if test.name.is_of_course() {
         context.on_leak().with(|on_leak| *on_leak = OnLeak::Warn);
         context.checks().be_lenient();
+        // A run with edits repeats a failure too.
+        if replay.is_none() && RunOptions::edits().text.is_empty() {
+            context.checks().defer_replicas();
+        }
     }
     let body = simulation(test, options.config.seed, &context);
     logging::start(options);

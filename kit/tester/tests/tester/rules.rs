@@ -144,14 +144,36 @@ fn a_rule_can_blame_the_step_whose_reply_a_restart_has_undone_X() {
     output.assert_contains(&["S0 breaks the rule that a reply holds: it is lost", "after   7\n"]);
 }
 
-#[test]
-fn replicas_must_agree_at_an_index_X() {
-    let body = |ctx: &Context| {
+const DIFFERENCE: &str = r#"at index 2 it has {"value": 6}, but S0 had {"value": 5} there"#;
+
+/// Lets two replicas diverge, and then fails or not.
+fn diverge(fails: bool) -> Option<ChildOutput> {
+    let body = move |ctx: &Context| {
         let cluster = Cluster::new(ctx, 2, Net::Reliable, |_| Replica(Arc::default()));
         for (server, value) in [(0, 4), (0, 5), (1, 4), (1, 6)] {
             set(&cluster, server, value);
         }
+        assert!(!fails, "the symptom");
     };
-    let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
-    output.assert_contains(&[r#"at index 2 it has {"value": 6}, but S0 had {"value": 5} there"#]);
+    ChildTest::new().run(|| test("Test", body))
+}
+
+#[test]
+fn replicas_must_agree_at_an_index_X() {
+    let Some(output) = diverge(false) else { return };
+    output.assert_contains(&[DIFFERENCE]);
+}
+
+#[test]
+fn a_passing_test_of_the_course_compares_no_replicas_3A() {
+    let Some(output) = diverge(false) else { return };
+    assert!(output.passed() && !output.stderr.contains(DIFFERENCE), "{}", output.stderr);
+}
+
+#[test]
+fn the_replay_of_a_failure_compares_the_replicas_3A() {
+    let Some(output) = diverge(true) else { return };
+    let (_, report) = output.stderr.split_once("--- FAIL").expect("the test fails");
+    let places = [DIFFERENCE, "the symptom"].map(|text| report.find(text));
+    assert!(places.is_sorted() && places[0].is_some(), "{report}");
 }
