@@ -84,6 +84,8 @@ pub(crate) struct Runner {
     pub(crate) virtual_limit: Option<u64>,
     /// Whether the report of a failure has its story, which costs time.
     pub(crate) has_stories: bool,
+    /// Whether the tests may check rules on the servers' views. A sandbox never has them.
+    pub(crate) has_views: bool,
     /// Whether each server is a process. This needs the real clock.
     pub(crate) has_processes: bool,
     /// The sandbox for code that nobody trusts.
@@ -210,6 +212,7 @@ impl Runner {
             end: None,
             virtual_limit: None,
             has_stories: true,
+            has_views: true,
             has_processes: false,
             sandbox: None,
             stop,
@@ -290,7 +293,7 @@ impl Runner {
         };
         command.env("LAB_REPORT", report);
         command.env("LAB_CLOCK", self.clock.name());
-        command.envs(self.sandbox.is_some().then_some(FOR_GRADES));
+        command.envs((self.sandbox.is_some() || !self.has_views).then_some(FOR_GRADES));
         command.envs((!self.has_stories).then_some(("LAB_STORY", "0")));
         command.envs(self.has_processes.then_some(("LAB_SERVERS", "processes")));
         command.env("LAB_SEED", format!("{:#x}", seeds.start));

@@ -10,30 +10,33 @@ use record::chapter;
 use crate::catalogue::{self, Expect, Label, Patch};
 use crate::files::cannot;
 
-/// Returns the lines that list the rules without a bug that the tests catch. A workspace without
-/// a handbook has none.
+/// Returns the lines that list the rules without a bug, and those that a patch declares as missed.
+/// A workspace without a handbook has none.
 pub(super) fn summary(root: &Path, patches: &[Patch]) -> Result<String> {
     let rules = of_handbook(root)?;
-    let mut is_caught = BTreeMap::new();
+    let mut is_missed = BTreeMap::new();
     for patch in patches {
         let Expect::AsLabelled { splits, .. } = &patch.expect else { continue };
         for bug in splits.iter().filter(|split| split.label == Label::BreaksRule) {
             if !rules.contains(&bug.name) {
                 bail!("{}: no chapter has the rule {}", patch.name, printing::escaped(&bug.name));
             }
-            is_caught.insert(&bug.name, !bug.is_missed);
+            is_missed.insert(&bug.name, bug.is_missed);
         }
     }
     let with = |verdict| {
-        let chosen = rules.iter().filter(|rule| is_caught.get(rule).copied() == verdict);
+        let chosen = rules.iter().filter(|rule| is_missed.get(rule).copied() == verdict);
         Vec::from_iter(chosen.map(String::as_str))
     };
     let mut text = String::new();
     if !rules.is_empty() {
-        let caught = with(Some(true)).len();
-        text = format!("{caught} of {} rules have a bug that `_X` catches\n", rules.len());
+        text = format!(
+            "{} of {} rules have a planted bug; to test these bugs, run `bughunt rules`\n",
+            is_missed.len(),
+            rules.len()
+        );
     }
-    for (verdict, heading) in [(Some(false), "missed by `_X`"), (None, "without a bug")] {
+    for (verdict, heading) in [(Some(true), "declared as missed"), (None, "without a bug")] {
         let listed = with(verdict);
         if !listed.is_empty() {
             text += &format!("  {heading}: {}\n", listed.join(" "));

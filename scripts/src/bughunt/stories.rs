@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use super::hunt::Hunter;
 use super::options::Options;
 use super::tree::Tree;
-use super::{runner, unless_interrupted};
+use super::{runners, unless_interrupted};
 use crate::catalogue::{self, Bug, Kind};
 use crate::explain::{Explanation, explain};
 use crate::files;
@@ -32,13 +32,13 @@ pub(super) fn run(
     let tree = Tree::copy(root, options.folder.as_deref())?;
     tree.seed(&Workspace::at(root))?;
     let (clean, seeds) = (BTreeMap::new(), options.seeds);
-    let hunter = Hunter { runner: runner(stop)?, clean, seeds, limit: None };
+    let hunter = Hunter { runners: runners(options, &stop)?, clean, seeds, limit: None };
     let seconds = options.seconds.map_or(30, |seconds| seconds.ceil() as u64);
     stdout::print(HEAD)?;
     for bug in draw(bugs, count) {
         tree.plant(&bug.text)?;
         let cells = cells(&hunter, &tree.workspace(), &bug, seconds);
-        let cells = unless_interrupted(&hunter.runner.stop, Ok(cells))?;
+        let cells = unless_interrupted(&stop, Ok(cells))?;
         let cells = cells.unwrap_or_else(|error| format!("{error:#} | | |"));
         stdout::print(format!("| {} | {cells} |\n", bug.name))?;
         tree.remove(&bug.text)?;

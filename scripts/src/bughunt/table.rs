@@ -22,6 +22,9 @@ const HEADER: [&str; 6] =
 const MISSED: &str = "missed in ";
 const UNDECIDED: &str = "not decided in ";
 
+/// How it begins if a run has ended without a verdict, as after a timeout.
+const UNFINISHED: &str = "not decided: no verdict from ";
+
 /// The maximum length of a message in the table, in characters.
 const MESSAGE: usize = 120;
 
@@ -45,6 +48,14 @@ pub(crate) fn summary(finding: &Finding) -> String {
         }
         Finding::DoesNotCompile(error) => format!("does not compile: {error}"),
     }
+}
+
+/// Returns a line about what the tests catch without views.
+pub(crate) fn without_views(findings: &[(&Bug, Finding)]) -> String {
+    let caught = findings.iter().filter(|(_, finding)| finding.is_caught()).count();
+    let with_views = findings.iter().filter(|(_, finding)| finding.needs_views());
+    let names: Vec<&str> = with_views.map(|(bug, _)| &*bug.name).collect();
+    super::runners::summary(caught, &names)
 }
 
 /// Returns the cells of a bug's row.
@@ -75,14 +86,18 @@ fn shortened(message: &str) -> String {
 /// Returns the cells of the course's tests and of the torture tests.
 fn verdicts(verdicts: &[Verdict; 2]) -> [String; 2] {
     [0, 1].map(|suite| {
-        let Verdict { caught, seeds, cpu } = &verdicts[suite];
+        let Verdict { caught, seeds, cpu, unfinished, needs_views } = &verdicts[suite];
         match caught {
             Some(caught) if caught.is_false_alarm => {
                 format!("false alarm: {} fails without the bug too, seed {seeds}", caught.test)
             }
             Some(Caught { test, causes, .. }) => {
                 let causes = causes.iter().map(|cause| format!(", names {cause}"));
-                format!("{test}, seed {seeds}, {cpu:.1} s{}", causes.collect::<String>())
+                let views = if *needs_views { ", only with views" } else { "" };
+                format!("{test}, seed {seeds}, {cpu:.1} s{}{views}", causes.collect::<String>())
+            }
+            None if !unfinished.is_empty() => {
+                format!("{UNFINISHED}{}", unfinished.join(", "))
             }
             None if *seeds == 0 => "no tests".to_owned(),
             None => {
@@ -172,6 +187,7 @@ fn sums(rows: &[String], suite: usize) -> String {
         match passed.and_then(|rest| rest.split(' ').next()?.parse::<u64>().ok()) {
             Some(seeds) if seeds >= ENOUGH_SEEDS[suite] => missed += 1,
             Some(_) => undecided += 1,
+            None if cell.starts_with(UNFINISHED) => undecided += 1,
             None => {
                 caught += u32::from(cell.contains(", seed ") && !cell.starts_with("false alarm"));
             }
@@ -207,7 +223,7 @@ mod tests {
 
     #[test]
     fn too_few_seeds_decide_nothing() {
-        let passed = |seeds| Verdict { caught: None, seeds, cpu: 1.0 };
+        let passed = |seeds| Verdict { seeds, cpu: 1.0, ..Verdict::default() };
         let cells = verdicts(&[passed(50), passed(50)]);
         assert_eq!(cells, ["not decided in 50 seeds, 1 s", "missed in 50 seeds, 1 s"]);
         let rows = [

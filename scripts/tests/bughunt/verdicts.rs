@@ -99,8 +99,8 @@ fn the_check_lists_the_rules_without_a_bug_that_is_caught() {
     ]);
     let chapter = "1. Read.\n## The rules\n1. Vote once.\n2. Vote\n   3. soon.\n4. Count.\n";
     sandbox.write("book/src/labs/vote.md", chapter);
-    let listed = "1 of 3 rules have a bug that `_X` catches\n  missed by `_X`: vote:2\n  \
-                  without a bug: vote:4\n";
+    let listed = "2 of 3 rules have a planted bug; to test these bugs, run `bughunt rules`\n  \
+                  declared as missed: vote:2\n  without a bug: vote:4\n";
     let stdout = sandbox.run(0, "--check").stdout;
     assert!(stdout.ends_with(listed), "{stdout}");
 
@@ -111,4 +111,56 @@ fn the_check_lists_the_rules_without_a_bug_that_is_caught() {
     sandbox.write("book/src/labs/vote.md", "## The rules\n1. Vote once.\n");
     let error = "error: rules/vote: no chapter has the rule vote:2\n";
     assert_eq!(sandbox.run(2, "--check").stderr, error);
+}
+
+const HANGS: &str = "loop { std::thread::park(); }";
+
+/// Code that fails as a broken rule does, unless the views are off.
+const SEEN_BY_VIEW: &str = r##"if std::env::var("LAB_VIEWS").is_err() {
+        let line = r#"{"test":"a","seed":"0x1","verdict":"failed","virtual_s":1,"cpu_s":1,"rpcs":1,"hash":"0x1","panic":"a","finding":{"kind":"broken_rule"}}"#;
+        std::fs::write(std::env::var("LAB_REPORT").unwrap(), format!("{line}\n")).unwrap();
+        panic!();
+    }"##;
+
+/// Returns a plain solution that runs `code` for rule 1, and is plainly wrong for rule 2.
+fn rules_with(code: &str) -> String {
+    format!(
+        r#"let breaks = |rule| std::fs::read_to_string("SPLIT").unwrap() == rule;
+    if breaks("vote:1") {{ {code} }}
+    breaks("vote:2")"#
+    )
+}
+
+#[test]
+fn a_timeout_catches_no_rule() {
+    let sandbox = sandbox(&[("rules/vote", "as labelled", "", &rules_with(HANGS))]);
+    let stdout = sandbox.run(1, "rules --seeds 1 --timeout 2").stdout;
+    let row = "| vote:1 | breaks | not caught: no verdict from votes_X, seed 1 |\n";
+    assert!(stdout.contains(row), "{stdout}");
+}
+
+#[test]
+fn a_timeout_catches_no_bug() {
+    let sandbox = Sandbox::new(&[("hangs", "liveness", "servers / 2 + 1", HANGS)]);
+    let stderr = sandbox.run(1, "--seeds 2 --timeout 2").stderr;
+    assert!(stderr.contains("course: not decided: no verdict from majority_2A;"), "{stderr}");
+}
+
+#[test]
+fn the_rules_that_need_views_are_listed() {
+    let sandbox = sandbox(&[("rules/vote", "as labelled", "", &rules_with(SEEN_BY_VIEW))]);
+    let stdout = sandbox.run(0, "rules --without-views").stdout;
+    let lines = "| vote:1 | breaks | votes_X, seed 1; without views: not caught |\n\
+                 | vote:2 | breaks | votes_X, seed 1 |\n\
+                 2 caught, 1 of them also without views; only with views: vote:1\n";
+    assert!(stdout.contains(lines), "{stdout}");
+}
+
+#[test]
+fn the_bugs_that_need_views_are_listed() {
+    let code = format!("{SEEN_BY_VIEW} servers / 2");
+    let sandbox = Sandbox::new(&[TWO_LEADERS, ("seen", "safety", "servers / 2", &code)]);
+    let stdout = sandbox.run(0, "--seeds 1 --without-views").stdout;
+    let line = "2 caught, 1 of them also without views; only with views: raft/seen\n";
+    assert!(stdout.ends_with(line), "{stdout}");
 }

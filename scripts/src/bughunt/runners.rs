@@ -1,0 +1,61 @@
+//! How bughunt runs simulations, and which of their failures count.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use record::FailureKind;
+
+use super::options::Options;
+use crate::runner::stop::Stop;
+use crate::runner::{Clock, Runner};
+
+/// The runners of simulations.
+#[derive(Debug)]
+pub(super) struct Runners {
+    pub(super) with_views: Runner,
+    /// `None` unless the user has asked for it.
+    without_views: Option<Runner>,
+}
+
+impl Runners {
+    /// `timeout` holds unless the user has set one. `virtual_limit` is in seconds.
+    pub(super) fn new(
+        options: &Options,
+        timeout: Duration,
+        virtual_limit: Option<u64>,
+        stop: &Stop,
+    ) -> Result<Self> {
+        let runner = |has_views| {
+            let runner = Runner::new(Clock::Virtual, Some(options.timeout(timeout)), stop.clone());
+            let mut runner = runner.context("cannot create a temporary folder")?;
+            runner.virtual_limit = virtual_limit;
+            runner.has_stories = false;
+            runner.has_views = has_views;
+            anyhow::Ok(runner)
+        };
+        let without_views = if options.without_views { Some(runner(false)?) } else { None };
+        Ok(Runners { with_views: runner(true)?, without_views })
+    }
+
+    /// Returns the runner for a second search, if a view has caused this failure. Views do not
+    /// change a run, so any other failure happens without them too.
+    pub(super) fn second(&self, kind: FailureKind) -> Option<&Runner> {
+        self.without_views.as_ref().filter(|_| kind == FailureKind::BrokenRule)
+    }
+}
+
+/// Returns whether a failure is a verdict on the code. If our timeout or the machine has ended
+/// the run, the test has noticed nothing.
+pub(super) fn is_catch(kind: FailureKind) -> bool {
+    !matches!(kind, FailureKind::TimedOut | FailureKind::Shortage | FailureKind::NotRun)
+}
+
+/// Returns the line that sums up `--without-views`.
+pub(super) fn summary(caught: usize, only_with_views: &[&str]) -> String {
+    let rest = caught - only_with_views.len();
+    let mut line = format!("{caught} caught, {rest} of them also without views");
+    if !only_with_views.is_empty() {
+        line += &format!("; only with views: {}", only_with_views.join(" "));
+    }
+    line + "\n"
+}
