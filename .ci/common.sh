@@ -12,6 +12,8 @@ PATH=$tools/bin:$PATH
 # some libraries, and build most packages again.
 # shellcheck disable=SC2034
 built=(cargo test --workspace --all-features --exclude starter-tests)
+# shellcheck disable=SC2034
+docs=(env RUSTDOCFLAGS="-D warnings" cargo doc --all-features --no-deps --document-private-items)
 
 fail() {
     printf 'error: %s\n' "$1" >&2
