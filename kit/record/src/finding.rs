@@ -138,6 +138,10 @@ pub struct Finding {
     /// The first step at which the view of a server has broken a rule.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub breach: Option<Breach>,
+    /// Whether the check assumes timely servers, for example that no election begins. In real
+    /// time, a busy machine can then fail correct code.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub timed: bool,
 }
 
 /// A step that has broken a rule.
@@ -226,6 +230,11 @@ impl Finding {
     pub fn servers(mut self, servers: impl AsRef<[usize]>) -> Self {
         self.servers.extend(servers.as_ref().iter().filter_map(number));
         self
+    }
+
+    /// Says whether the check assumes timely servers.
+    pub fn timed(self, timed: &bool) -> Self {
+        Finding { timed: *timed, ..self }
     }
 
     /// Adds something that waits, or that the test waits for.

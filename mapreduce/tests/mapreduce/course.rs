@@ -55,11 +55,16 @@ fn map_parallel_MR() {
         let place = Place::with_books().recorded_for(context);
         let output = place.run("mtiming", 2);
         let times = output.iter().filter(|line| line.starts_with("times-")).count();
-        ensure_eq!(times, 2, WrongResult, "exactly two workers run maps: {output:?}");
+        ensure_eq!(
+            times,
+            2,
+            WrongResult { timed: true },
+            "exactly two workers run maps: {output:?}"
+        );
         let two = |line: &&String| line.starts_with("parallel-") && line.contains(" 2");
         ensure!(
             output.iter().any(|line| two(&line)),
-            Violation { found: output },
+            Violation { found: output, timed: true },
             "no two maps ran in parallel: {output:?}"
         );
     });
@@ -74,7 +79,7 @@ fn reduce_parallel_MR() {
         let count = output.iter().filter(two).count();
         ensure!(
             count >= 2,
-            Violation { expected: 2, found: count },
+            Violation { expected: 2, found: count, timed: true },
             "too few reduces ran in parallel: {output:?}"
         );
     });
@@ -84,7 +89,12 @@ fn reduce_parallel_MR() {
 fn job_count_MR() {
     tester::test_mostly_waiting("Test (MR): job count", |context| {
         let place = Place::with_books().recorded_for(context);
-        ensure_eq!(place.run("jobcount", 4), ["a 8"], WrongResult, "one call of Map per input");
+        ensure_eq!(
+            place.run("jobcount", 4),
+            ["a 8"],
+            WrongResult { timed: true },
+            "one call of Map per input"
+        );
     });
 }
 

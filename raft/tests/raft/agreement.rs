@@ -35,7 +35,7 @@ fn basic_agree_of(ctx: &Context, make: MakeRaft, servers: usize) {
         let got = h.one(index as i64 * 100, servers, false);
         if got != index {
             fail!(
-                WrongResult { expected: index, found: got },
+                WrongResult { expected: index, found: got, timed: true },
                 "got index {got} but expected {index}"
             );
         }
@@ -57,7 +57,7 @@ fn rpc_bytes(ctx: &Context, make: MakeRaft) {
         let got = h.one(command, servers, false);
         if got != index {
             fail!(
-                WrongResult { expected: index, found: got },
+                WrongResult { expected: index, found: got, timed: true },
                 "got index {got} but expected {index}"
             );
         }
@@ -97,7 +97,10 @@ fn follower_failure(ctx: &Context, make: MakeRaft) {
         ),
         Some((4, _)) => {}
         Some((index, _)) => {
-            fail!(WrongResult { expected: 4, found: index }, "expected index 4, got {index}")
+            fail!(
+                WrongResult { expected: 4, found: index, timed: true },
+                "expected index 4, got {index}"
+            )
         }
     }
     sleep(2 * RAFT_ELECTION_TIMEOUT);
@@ -163,7 +166,10 @@ fn fail_no_agree(ctx: &Context, make: MakeRaft) {
         ),
         Some((2, _)) => {}
         Some((index, _)) => {
-            fail!(WrongResult { expected: 2, found: index }, "expected index 2, got {index}")
+            fail!(
+                WrongResult { expected: 2, found: index, timed: true },
+                "expected index 2, got {index}"
+            )
         }
     }
     sleep(2 * RAFT_ELECTION_TIMEOUT);
@@ -182,7 +188,10 @@ fn fail_no_agree(ctx: &Context, make: MakeRaft) {
         ),
         Some((2..=3, _)) => {}
         Some((index, _)) => {
-            fail!(WrongResult { expected: 2..=3, found: index }, "unexpected index {index}")
+            fail!(
+                WrongResult { expected: 2..=3, found: index, timed: true },
+                "unexpected index {index}"
+            )
         }
     }
     h.one(1000, servers, true);
@@ -232,7 +241,7 @@ fn concurrent_starts_in_one_term(ctx: &Context, h: &Harness) -> bool {
     for expected in 100..105 {
         if !commands.contains(&expected) {
             fail!(
-                WrongResult { expected, found: commands },
+                WrongResult { expected, found: commands, timed: true },
                 "cmd {expected} missing in {commands:?}"
             );
         }
@@ -377,7 +386,7 @@ fn count_in_one_term(h: &Harness, rpcs: &impl Fn() -> u64) -> Option<u64> {
             return None;
         }
         if index != start + i {
-            fail!(WrongResult, "Start() failed");
+            fail!(WrongResult { timed: true }, "Start() failed");
         }
     }
     for (index, expected) in (start + 1..=start + ENTRIES).zip(commands) {

@@ -6,7 +6,7 @@
 //! | `class`, `downloads` | find the submissions and their year |
 //! | `bench` | the workspace with the pristine tests, in which submissions are built |
 //! | `scheme`, `points` | the tests that count, their seeds and their points |
-//! | `trial`, `machine`, `load` | the runs of a submission, beside those of others |
+//! | `trial`, `machine` | the runs of a submission, beside those of others |
 //! | `results` | the JSON file, which can be resumed and merged |
 //! | `stored` | protects the grades in files that are written again |
 //! | `report`, `sheet` | the results as text, JUnit XML, a page and CSV |
@@ -18,7 +18,6 @@ mod class;
 mod downloads;
 mod grade;
 mod gradescope;
-mod load;
 mod machine;
 mod points;
 #[cfg(test)]

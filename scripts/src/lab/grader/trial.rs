@@ -12,9 +12,9 @@ use record::{FailureKind, Finding};
 
 use super::bench::{Bench, Built};
 use super::machine::Machine;
+use super::points;
 use super::results::Graded;
 use super::scheme::{Planned, Scheme};
-use super::{load, points};
 use crate::runner::names::starts_processes;
 use crate::runner::process::Ended;
 use crate::runner::results::Tally;
@@ -237,7 +237,9 @@ impl Attempt {
     fn doubt(&self, was_disturbed: bool) -> Option<&str> {
         self.failed(|finding| match finding.kind {
             FailureKind::Shortage | FailureKind::TimedOut => true,
-            _ => was_disturbed && load::may_explain(finding),
+            FailureKind::Todo | FailureKind::Forged => false,
+            // Load never explains a breach of safety.
+            kind => was_disturbed && (finding.timed || kind.may_be_due_to_waits()),
         })
     }
 }
@@ -300,8 +302,8 @@ mod tests {
             assert!(is_repeated(Finding::new(kind), true), "{kind:?}");
             assert!(!is_repeated(Finding::new(kind), false), "{kind:?}");
         }
-        let of_raft = Finding::new(Disagreement).check("raft/tests/raft/harness.rs", 1);
-        assert!(is_repeated(of_raft.clone(), true), "the terms differ during an election");
-        assert!(!is_repeated(of_raft.term(&2), true), "a term has two leaders");
+        let terms_differ = Finding::new(Disagreement).timed(&true);
+        assert!(is_repeated(terms_differ.clone(), true));
+        assert!(!is_repeated(terms_differ, false));
     }
 }

@@ -44,7 +44,7 @@ fn crash_after(ctx: &Context, make: MakeServer, delay: Duration, wait: Duration)
         ensure_eq!(
             value,
             "second",
-            WrongResult,
+            WrongResult { timed: true },
             "the backup serves without the data of the primary"
         );
     }
@@ -73,10 +73,14 @@ fn unreachable_backup(ctx: &Context, make: MakeServer) {
         }
     };
     ping(5);
-    ensure_eq!(h.view().backup, "absent", WrongResult, "the backup");
+    ensure_eq!(h.view().backup, "absent", WrongResult { timed: true }, "the backup");
     let put = h.call_with(client, |client| client.put("k", "second"));
     ping(20);
-    ensure!(put.is_empty(), Violation, "a put returned, but the backup has not executed it");
+    ensure!(
+        put.is_empty(),
+        Violation { timed: true },
+        "a put returned, but the backup has not executed it"
+    );
 }
 
 /// The primary cannot reach its backup, but both reach the view service. So the view stays, and
@@ -93,7 +97,7 @@ fn cut_from_backup(ctx: &Context, make: MakeServer) {
     sleep(10 * SECOND);
     ensure!(
         appends.iter().all(|append| append.is_empty()),
-        Violation,
+        Violation { timed: true },
         "an append returned, but the backup has not executed it"
     );
     faults.calm();

@@ -213,7 +213,7 @@ impl Harness {
     #[track_caller]
     pub(crate) fn wait_for_primary(&self, rounds: usize, server: usize) {
         self.wait(rounds, |view| view.primary == name(server));
-        ensure_eq!(self.view().primary, name(server), WrongResult, "the primary");
+        ensure_eq!(self.view().primary, name(server), WrongResult { timed: true }, "the primary");
     }
 
     /// Fails unless these servers are the primary and the backup.
@@ -223,7 +223,7 @@ impl Harness {
         ensure_eq!(
             [first, second],
             [name(primary), name(backup)],
-            WrongResult,
+            WrongResult { timed: true },
             "the primary and the backup"
         );
     }

@@ -111,7 +111,7 @@ fn restarted_primary_dead(h: &Harness) {
     ensure_eq!(
         h.view().primary,
         c.name,
-        WrongResult,
+        WrongResult { timed: true },
         "the backup must replace the restarted primary"
     );
 }
@@ -158,7 +158,7 @@ fn uninitialized_not_primary(h: &Harness) {
     });
     ensure!(
         h.view().primary != b.name,
-        Violation { found: h.view() },
+        Violation { found: h.view(), timed: true },
         "a server without data became the primary"
     );
 }

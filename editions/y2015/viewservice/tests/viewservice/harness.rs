@@ -97,8 +97,13 @@ impl Harness {
     pub(crate) fn check(&self, primary: &Pinger, backup: Option<&Pinger>, viewnum: u64) {
         let backup = backup.map_or("", |backup| backup.name).to_owned();
         let wanted = View { viewnum, primary: primary.name.to_owned(), backup };
-        ensure_eq!(self.view(), wanted, WrongResult, "the current view");
-        ensure_eq!(self.primary(), primary.name, WrongResult, "the primary that the clerk reports");
+        ensure_eq!(self.view(), wanted, WrongResult { timed: true }, "the current view");
+        ensure_eq!(
+            self.primary(),
+            primary.name,
+            WrongResult { timed: true },
+            "the primary that the clerk reports"
+        );
     }
 }
 

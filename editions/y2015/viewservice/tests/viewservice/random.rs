@@ -132,7 +132,7 @@ pub(crate) fn check_changes(h: &Harness) {
     ensure_eq!(
         h.primary(),
         backup.name,
-        WrongResult,
+        WrongResult { timed: true },
         "the backup must replace the restarted primary"
     );
 }
@@ -184,7 +184,11 @@ fn dead_idle_server(ctx: &Context, make: MakeServer) {
     keep_alive(&h, &[]);
     keep_alive(&h, &[idle]);
     let primary = h.primary();
-    ensure!(primary != idle.name, Violation { found: primary }, "{primary} has no data");
+    ensure!(
+        primary != idle.name,
+        Violation { found: primary, timed: true },
+        "{primary} has no data"
+    );
 }
 
 /// The backup restarts so fast that it misses no ping. Only a new view tells the primary that it
@@ -239,7 +243,12 @@ fn early_restart(ctx: &Context, make: MakeServer) {
 fn check_primary_stays(h: &Harness, backup: &Pinger, primary: &str) {
     // With the number of the view, the backup would claim that it has the data again.
     rounds(LONG, || backup.ping(0).primary != primary);
-    ensure_eq!(h.primary(), primary, Violation, "the primary, after a restart of its backup");
+    ensure_eq!(
+        h.primary(),
+        primary,
+        Violation { timed: true },
+        "the primary, after a restart of its backup"
+    );
 }
 
 tester::lab_test!(

@@ -135,7 +135,7 @@ pub fn shards_move<N: Node, C: Clerk>(service: &Service<N, C>) {
     sleep(left());
     ensure!(
         count > SHARDS / 3 && count < 2 * (SHARDS / 3),
-        WrongResult { expected: 4..=5, found: count },
+        WrongResult { expected: 4..=5, found: count, timed: true },
         "{count} keys work without group 0, expected 4 or 5"
     );
 }
