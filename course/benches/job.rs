@@ -70,8 +70,10 @@ impl Programs {
         let counters = File::create(folder.join(COUNTERS)).expect("the folder is writable");
         let mut coordinator = self.command("mrcoordinator", folder);
         coordinator.args(["--counters", "--socket"]).arg(&socket).args(inputs).stdout(counters);
-        let coordinator = start(&mut coordinator);
+        let mut coordinator = start(&mut coordinator);
         while !socket.exists() {
+            let status = coordinator.try_wait().expect("the process is our child");
+            assert_eq!(status, None, "the coordinator has ended without a socket");
             thread::sleep(Duration::from_millis(1));
         }
         let worker =

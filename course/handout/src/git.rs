@@ -67,10 +67,14 @@ pub fn create(folder: &Path, message: &str) -> Result<(), String> {
 fn with_input(command: &mut Command, input: &str) -> std::io::Result<Output> {
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn()?;
-    // Ignore an error: Git may end before it has read the whole input. Git's output
-    // then says why.
-    let _ = child.stdin.take().expect("the input is a pipe").write_all(input.as_bytes());
-    child.wait_with_output()
+    let mut pipe = child.stdin.take().expect("the input is a pipe");
+    // Git may fill its output before it reads on, so another thread writes.
+    std::thread::scope(|scope| {
+        // Ignore an error: Git may end before it has read the whole input. Git's output
+        // then says why.
+        scope.spawn(move || pipe.write_all(input.as_bytes()));
+        child.wait_with_output()
+    })
 }
 
 /// Returns the tracked files and the new files of a working tree, but not the ignored
@@ -146,4 +150,16 @@ pub fn changes(root: &Path) -> Result<usize, String> {
 pub fn apply(folder: &Path, options: &[&str], patch: &str) -> Result<(), String> {
     let arguments = ["apply", "--whitespace=nowarn"].iter().chain(options);
     run(folder, arguments, patch).map(|_| ())
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn input_and_output_may_exceed_a_pipe() {
+        let input = "line\n".repeat(200_000);
+        let output = with_input(Command::new("timeout").args(["20", "cat"]), &input).unwrap();
+        assert_eq!(output.stdout.len(), 1_000_000);
+    }
 }
