@@ -72,7 +72,7 @@ use labrt::time::{self, Duration};
 
 pub(crate) use self::injection::Injection;
 pub(super) use self::points::{Playing, Point, Scope};
-pub(crate) use self::search::{Trial, search};
+pub(crate) use self::search::{Runs, Trial, search};
 use super::Walk;
 use super::walk::LOOK;
 

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use labrt::{Clock, Config, Variables};
 use real_lazy_static::lazy_static;
 
+use crate::faults::sweep::Runs;
 use crate::run::edits::Edits;
 
 lazy_static! {
@@ -19,7 +20,7 @@ struct Options {
     has_processes: bool,
     has_views: bool,
     has_stories: bool,
-    sweep_runs: Option<u64>,
+    sweep_runs: Option<Runs>,
 }
 
 impl Options {
@@ -29,8 +30,7 @@ impl Options {
         let parse = |text: &str| ["0", "1"].iter().position(|value| *value == text);
         let has_views = variables.read("LAB_VIEWS", "0 or 1", parse)? != Some(0);
         let has_stories = variables.read("LAB_STORY", "0 or 1", parse)? != Some(0);
-        let sweep_runs =
-            variables.read("LAB_SWEEP", "a number of runs", |text| text.parse().ok())?;
+        let sweep_runs = variables.read("LAB_SWEEP", "a number of runs, or all", Runs::parse)?;
         Ok(Options { public: options, edits, has_processes, has_views, has_stories, sweep_runs })
     }
 }
@@ -94,7 +94,7 @@ impl RunOptions {
     }
 
     /// Returns the number of runs that replaces the budget of each sweep.
-    pub(crate) fn sweep_runs() -> Option<u64> {
+    pub(crate) fn sweep_runs() -> Option<Runs> {
         OPTIONS.sweep_runs
     }
 

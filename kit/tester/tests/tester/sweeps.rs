@@ -88,7 +88,7 @@ fn notes(ctx: &Context) {
         _ => Walk::new(ctx).over(&cluster, Crashes::Restart),
     };
     let send = |note| cluster.node(0).map(|node| on_behalf_of(Some(0), || node.send(note)));
-    walk.sweep(2000, |scene| {
+    walk.sweep(if mistake == "small budget" { 10 } else { 2000 }, |scene| {
         send(0);
         scene.run(ms(50));
         seen.has_moved.store(true, Relaxed);
@@ -210,6 +210,8 @@ fn the_output_says_what_has_been_tried() {
     whole.assert_contains(&["  all 69 runs with one fault pass, and ", "with two\n  ... Passed"]);
     let sample = run!(with("").env("LAB_SWEEP", "20")).unwrap();
     sample.assert_contains(&["  16 of 69 runs with one fault pass, and "]);
+    let complete = run!(with("small budget").env("LAB_SWEEP", "all")).unwrap();
+    complete.assert_contains(&["  all 69 runs with one fault pass, and "]);
     let real = run!(with("cut").env("LAB_CLOCK", "real")).unwrap();
     real.assert_contains(&["one run without faults: a sweep needs the virtual clock", "Passed"]);
 }

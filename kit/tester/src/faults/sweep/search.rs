@@ -1,5 +1,7 @@
 //! The runs of a sweep: single faults first, then pairs.
 
+use std::fmt;
+
 use labrt::{Clock, Generator};
 
 use super::Injection;
@@ -12,6 +14,29 @@ const PAIRS: u64 = 5;
 
 /// A first fault gets at least this many second ones, because it costs a run to list them.
 const SECONDS: u64 = 8;
+
+/// The size of a sweep, as in `LAB_SWEEP`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Runs {
+    AtMost(u64),
+    /// Every single fault, and as many pairs as the test's own budget allows.
+    All,
+}
+
+impl Runs {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        if text == "all" { Some(Runs::All) } else { text.parse().ok().map(Runs::AtMost) }
+    }
+}
+
+impl fmt::Display for Runs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Runs::AtMost(runs) => runs.fmt(f),
+            Runs::All => f.write_str("all"),
+        }
+    }
+}
 
 /// What a sweep asks of one run, and what this run has found.
 #[derive(Clone, Debug, Default)]
@@ -79,8 +104,7 @@ pub(crate) fn search(
         return Ok(Some("only the run of LAB_EDITS, and not the whole sweep".to_owned()));
     }
     let rng = Generator::from_seed(first.options.config.seed);
-    let left = RunOptions::sweep_runs().unwrap_or(runs);
-    Search { first, run, rng, left }.all().map(Some)
+    Search { first, run, rng, left: runs }.all().map(Some)
 }
 
 struct Search<'a, R> {
@@ -94,7 +118,18 @@ struct Search<'a, R> {
 impl<R: FnMut(Trial) -> Outcome> Search<'_, R> {
     fn all(mut self) -> Result<String, Box<Outcome>> {
         let singles = self.first.trial.listing.ordered(&mut self.rng);
-        let passed = self.try_each(&[], &singles, self.left - self.left / PAIRS)?;
+        let all = singles.len() as u64;
+        let most = match RunOptions::sweep_runs().unwrap_or(Runs::AtMost(self.left)) {
+            Runs::AtMost(runs) => {
+                self.left = runs;
+                runs - runs / PAIRS
+            }
+            Runs::All => {
+                self.left = self.left.saturating_add(all);
+                all
+            }
+        };
+        let passed = self.try_each(&[], &singles, most)?;
         let mut pairs = 0;
         for (done, &single) in singles.iter().enumerate() {
             if self.left < 2 {
@@ -104,7 +139,6 @@ impl<R: FnMut(Trial) -> Outcome> Search<'_, R> {
             let share = self.left.div_ceil((singles.len() - done) as u64);
             pairs += self.try_each(&[single], &seconds, share.max(SECONDS))?;
         }
-        let all = singles.len() as u64;
         let singles = match passed == all {
             true => format!("all {}", grouped(all)),
             false => format!("{} of {}", grouped(passed), grouped(all)),
