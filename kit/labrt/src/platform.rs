@@ -9,11 +9,13 @@
 //! | [`snapshot`] | what another thread does |
 //! | [`thread_cpu`], [`process_cpu`] | CPU time |
 //! | [`on_fault`], [`with_signal_stack`], [`guard_size`] | stack overflows |
-//! | [`seal`], [`mapping_limit`] | the memory of stacks |
+//! | [`Stack`], [`mapping_limit`] | the memory of stacks |
 //! | [`name_this_thread`] | names for debuggers |
 
 #[cfg(target_os = "linux")]
 mod linux;
+#[cfg(target_os = "linux")]
+mod linux_stack;
 #[cfg(target_os = "macos")]
 mod macos;
 #[cfg(unix)]
@@ -42,7 +44,11 @@ pub(crate) use {suspended::OsThread, suspended::snapshot};
 #[cfg(windows)]
 use {windows as family, windows as os};
 
-pub(crate) use family::{guard_size, on_fault, process_cpu, seal, thread_cpu, with_signal_stack};
+#[cfg(not(target_os = "linux"))]
+pub(crate) use corosensei::stack::DefaultStack as Stack;
+pub(crate) use family::{guard_size, on_fault, process_cpu, thread_cpu, with_signal_stack};
+#[cfg(target_os = "linux")]
+pub(crate) use linux_stack::Stack;
 pub(crate) use os::name_this_thread;
 
 /// What a thread does at one instant. It is empty if the thread has ended.

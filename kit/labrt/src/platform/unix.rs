@@ -1,7 +1,6 @@
 //! CPU time, stacks and faults on Linux and macOS.
 
 use std::mem::MaybeUninit;
-use std::ops::Range;
 use std::sync::OnceLock;
 use std::time::Duration;
 
@@ -39,19 +38,6 @@ pub(crate) fn guard_size() -> usize {
     // SAFETY: sysconf only reads a constant of the system.
     let size = unsafe { libc::sysconf(libc::_SC_PAGESIZE) };
     usize::try_from(size).expect("the size of a page is positive")
-}
-
-/// Frees the memory of a stack, but keeps its addresses from being used again. The mappings
-/// of all sealed stacks merge.
-///
-/// # Safety
-///
-/// No code may use or unmap the stack again.
-pub(crate) unsafe fn seal(stack: Range<usize>) {
-    let (start, length) = (stack.start as *mut libc::c_void, stack.len());
-    let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED;
-    // SAFETY: see above. If the call fails, the stack stays as it is.
-    unsafe { libc::mmap(start, length, libc::PROT_NONE, flags, -1, 0) };
 }
 
 /// Makes each memory fault call `handle` with its address. If `handle` returns, the fault has

@@ -1,6 +1,5 @@
 //! CPU time, stacks and faults on Windows.
 
-use std::ops::Range;
 use std::sync::OnceLock;
 use std::time::Duration;
 
@@ -8,7 +7,6 @@ use windows_sys::Win32::Foundation::{EXCEPTION_STACK_OVERFLOW, FILETIME, HANDLE}
 use windows_sys::Win32::System::Diagnostics::Debug::{
     AddVectoredExceptionHandler, EXCEPTION_CONTINUE_SEARCH, EXCEPTION_POINTERS,
 };
-use windows_sys::Win32::System::Memory::{MEM_DECOMMIT, VirtualFree};
 use windows_sys::Win32::System::Threading::{
     GetCurrentProcess, GetCurrentThread, GetProcessTimes, GetThreadTimes, SetThreadDescription,
 };
@@ -48,16 +46,6 @@ fn cpu_time(read: impl FnOnce([&mut FILETIME; 4]) -> i32) -> Duration {
 /// some guard pages, and the room that std reserves for handlers of faults.
 pub(crate) fn guard_size() -> usize {
     64 * 1024
-}
-
-/// Frees the memory of a stack, but keeps its addresses from being used again.
-///
-/// # Safety
-///
-/// No code may use or release the stack again.
-pub(crate) unsafe fn seal(stack: Range<usize>) {
-    // SAFETY: see above. If the call fails, the stack stays as it is.
-    unsafe { VirtualFree(stack.start as *mut _, stack.len(), MEM_DECOMMIT) };
 }
 
 /// Makes each stack overflow call `handle` with the address of the fault. If `handle` returns,

@@ -6,6 +6,7 @@ mod coro;
 mod os;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::LazyLock;
 
 use super::scheduler::Next;
 use super::thread_table::Slot;
@@ -15,6 +16,13 @@ use crate::config;
 use crate::failure::payload_text;
 use crate::thread::exit::Exit;
 use crate::thread::locals::DropLocals;
+
+/// The least size of a simulated thread's stack: as in std, 2 MiB unless `RUST_MIN_STACK` asks for
+/// more. Only touched pages use memory.
+static STACK_SIZE: LazyLock<usize> = LazyLock::new(|| {
+    let wanted = std::env::var("RUST_MIN_STACK").ok().and_then(|bytes| bytes.parse().ok());
+    wanted.unwrap_or(0).max(2 << 20)
+});
 
 /// What a suspended thread does when it is resumed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

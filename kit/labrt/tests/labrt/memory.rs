@@ -101,3 +101,24 @@ fn os_threads_end_with_their_simulation() {
     }
     assert!(threads() < 400, "{} threads", threads());
 }
+
+#[test]
+fn leaked_stacks_keep_few_mappings_and_pages() {
+    let mappings = || std::fs::read_to_string("/proc/self/maps").unwrap().lines().count();
+    let output = in_child(module_path!(), "leaked_stacks_keep_few_mappings_and_pages", &[], || {
+        let (mappings_before, resident_before) = (mappings(), resident());
+        let wait = || labrt::channel::never::<()>().recv();
+        let deadlock = run(&Config::default(), move || {
+            for _ in 1..2_000 {
+                thread::spawn(wait);
+            }
+            wait()
+        });
+        assert_eq!(deadlock.stats.leaked, 2_000);
+        assert!(mappings() < mappings_before + 200, "{} mappings", mappings());
+        assert!(resident() < resident_before + (64 << 20), "{} KiB", resident() >> 10);
+    });
+    if let Some(output) = output {
+        assert_eq!(output.code(), Some(0), "{}", output.stdout());
+    }
+}

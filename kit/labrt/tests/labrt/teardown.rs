@@ -414,3 +414,19 @@ fn panicking_is_false_in_other_threads() {
         thread::sleep(10 * MS);
     });
 }
+
+#[test]
+fn a_real_thread_can_borrow_from_a_leaked_stack() {
+    let (ask, asked) = std::sync::mpsc::channel();
+    let (reply, replied) = std::sync::mpsc::channel();
+    let deadlock = run(&Config::default(), || {
+        let value = &std::hint::black_box(7);
+        std::thread::scope(|scope| {
+            scope.spawn(move || reply.send(asked.recv().map(|()| *value)));
+            labrt::sync::Barrier::new(2).wait();
+        });
+    });
+    assert_eq!(deadlock.stats.leaked, 1);
+    ask.send(()).unwrap();
+    assert_eq!(replied.recv(), Ok(Ok(7)));
+}

@@ -9,10 +9,7 @@ use std::thread::{self, Thread};
 
 use parking_lot::Mutex;
 
-use super::{Command, Job, Next, Sim, Slot, ThreadEngine, enter, thread_body};
-
-/// Stack size of an OS thread that runs simulated threads.
-const STACK_SIZE: usize = 1024 * 1024;
+use super::{Command, Job, Next, STACK_SIZE, Sim, Slot, ThreadEngine, enter, thread_body};
 
 /// Where one OS thread, the owner, waits for the baton. Only the thread that
 /// holds the baton runs.
@@ -109,8 +106,8 @@ impl OsEngine {
     fn pass(&self, sim: &Sim, slot: Slot, command: Command) {
         let job = sim.scheduler.borrow_mut().threads.get(slot).job.take();
         if let Some(job) = job {
-            let size = sim.scheduler.borrow_mut().threads.get(slot).stack_size.max(STACK_SIZE);
-            let idle = if size == STACK_SIZE { self.idle.borrow_mut().pop() } else { None };
+            let size = sim.scheduler.borrow_mut().threads.get(slot).stack_size.max(*STACK_SIZE);
+            let idle = if size == *STACK_SIZE { self.idle.borrow_mut().pop() } else { None };
             let carrier = idle.unwrap_or_else(|| start_carrier(sim, size));
             *carrier.task.lock() = Some((slot, job));
             let mut carriers = self.carriers.borrow_mut();
