@@ -23,6 +23,13 @@ pub struct Select<'a> {
     order: Order,
 }
 
+// SAFETY: the arms are senders and receivers, which threads may share unless their messages are
+// not `Send`. Choosing an arm neither uses nor drops a message. Only completing the operation
+// does, and that needs the sender or the receiver itself.
+unsafe impl Send for Select<'_> {}
+// SAFETY: as above.
+unsafe impl Sync for Select<'_> {}
+
 impl<'a> Select<'a> {
     /// Creates an empty list. If several operations are ready, all have the same chance.
     pub fn new() -> Self {

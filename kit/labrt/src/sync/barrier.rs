@@ -1,5 +1,7 @@
 //! A barrier with the API of std.
 
+use std::panic::RefUnwindSafe;
+
 use crate::monitor::Monitor;
 use crate::sim::ThreadOperation;
 use crate::thread::process::stop_if_crashed;
@@ -11,6 +13,8 @@ pub struct Barrier {
     /// How many threads have ever arrived.
     arrivals: Monitor<usize>,
 }
+
+impl RefUnwindSafe for Barrier {}
 
 /// Whether a thread was the last to reach a [`Barrier`].
 #[derive(Debug)]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::ops::Deref;
+use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::OnceLock;
@@ -31,16 +31,36 @@ impl<T, F: Fn() -> T> LazyLock<T, F> {
     pub fn force(this: &Self) -> &T {
         this.cell().get_or_make(ThreadOperation::Force, &this.make)
     }
+
+    /// Like [`force`](Self::force), for changing the value.
+    #[track_caller]
+    pub fn force_mut(this: &mut Self) -> &mut T {
+        Self::force(this);
+        Self::get_mut(this).expect("the value was just made")
+    }
 }
 
 impl<T, F> LazyLock<T, F> {
+    /// Returns the value if it is made.
+    #[track_caller]
+    pub fn get(this: &Self) -> Option<&T> {
+        this.cell().get()
+    }
+
+    /// Returns the value if it is made.
+    pub fn get_mut(this: &mut Self) -> Option<&mut T> {
+        let Some(sim) = sim::current() else { return this.outside.get_mut() };
+        let simulated = this.simulated.get_mut().unwrap_or_else(PoisonError::into_inner);
+        Arc::get_mut(simulated.get_mut(&sim.id())?).expect("only the map owns a cell").get_mut()
+    }
+
     /// Returns the cell for the caller's simulation.
     fn cell(&self) -> &OnceLock<T> {
         let Some(sim) = sim::current() else { return &self.outside };
         let mut simulated = self.simulated.lock().unwrap_or_else(PoisonError::into_inner);
         let cell = Arc::as_ptr(simulated.entry(sim.id()).or_default());
         // SAFETY: the `Arc` keeps the cell in its place when the map grows, and stays in the map
-        // until `self` is dropped. Nobody gets a mutable reference to the cell before that.
+        // until `self` is dropped. A mutable reference to the cell needs one to `self`.
         unsafe { &*cell }
     }
 }
@@ -54,6 +74,13 @@ impl<T, F: Fn() -> T> Deref for LazyLock<T, F> {
     }
 }
 
+impl<T, F: Fn() -> T> DerefMut for LazyLock<T, F> {
+    #[track_caller]
+    fn deref_mut(&mut self) -> &mut T {
+        Self::force_mut(self)
+    }
+}
+
 impl<T: Default> Default for LazyLock<T> {
     fn default() -> Self {
         Self::new(T::default)
@@ -62,7 +89,7 @@ impl<T: Default> Default for LazyLock<T> {
 
 impl<T: fmt::Debug, F> fmt::Debug for LazyLock<T, F> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.cell().get() {
+        match self.cell().peek() {
             Some(value) => f.debug_tuple("LazyLock").field(value).finish(),
             None => f.write_str("LazyLock(<uninit>)"),
         }

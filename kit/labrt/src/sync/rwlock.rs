@@ -1,5 +1,8 @@
 //! A reader-writer lock.
 
+mod transitions;
+mod upgradable;
+
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
@@ -8,6 +11,7 @@ use std::time::Duration;
 use super::{HELD, LockState, OUTSIDE_TIMEOUT};
 use crate::sim::{self, Sim, ThreadOperation};
 use crate::time::Instant;
+pub use upgradable::RwLockUpgradableReadGuard;
 
 /// A reader-writer lock: at any time, many readers or one writer can hold it.
 ///
@@ -94,6 +98,9 @@ impl<T: ?Sized> RwLock<T> {
     fn try_write_or_register(&self, sim: &Sim) -> Option<parking_lot::RwLockWriteGuard<'_, T>> {
         let guard = self.inner.try_write();
         let readers_inside = guard.is_none() && !self.inner.is_locked_exclusive();
+        if readers_inside && self.inner.try_upgradable_read().is_none() {
+            return None; // Behind an upgradable reader, a writer does not keep readers out yet.
+        }
         self.writer_waits.store(if readers_inside { sim.id() } else { 0 }, Relaxed);
         guard
     }
@@ -163,6 +170,37 @@ impl<T: ?Sized> RwLock<T> {
         self.inner.is_locked()
     }
 
+    /// Whether a writer holds the lock, or waits for the readers to leave.
+    #[track_caller]
+    pub fn is_locked_exclusive(&self) -> bool {
+        sim::point(ThreadOperation::IsLocked);
+        self.inner.is_locked_exclusive() || self.writer_waits()
+    }
+
+    /// Like [`read`](Self::read), but overtakes a waiting writer, so a reader may call it.
+    #[track_caller]
+    pub fn read_recursive(&self) -> RwLockReadGuard<'_, T> {
+        let guard = match sim::current() {
+            None => self.state.acquire_outside(
+                || self.inner.try_read_recursive(),
+                || self.inner.read_recursive(),
+                || self.inner.try_read_recursive_for(OUTSIDE_TIMEOUT),
+            ),
+            Some(sim) => {
+                sim.point(ThreadOperation::Read);
+                self.state.acquire(sim, ThreadOperation::Read, || self.inner.try_read_recursive())
+            }
+        };
+        RwLockReadGuard { lock: self, inner: Some(guard) }
+    }
+
+    /// Takes the lock as a reader if no writer holds it.
+    #[track_caller]
+    pub fn try_read_recursive(&self) -> Option<RwLockReadGuard<'_, T>> {
+        let guard = self.state.try_acquire(|| self.inner.try_read_recursive())?;
+        Some(RwLockReadGuard { lock: self, inner: Some(guard) })
+    }
+
     /// Reads the value like [`Mutex::peek`](super::Mutex::peek). Returns `None`
     /// if a writer holds the lock.
     pub fn peek<R>(&self, read: impl FnOnce(&T) -> R) -> Option<R> {
@@ -194,8 +232,8 @@ impl<T: ?Sized + fmt::Debug> fmt::Debug for RwLock<T> {
 #[must_use = "the lock is released immediately if the guard is not kept"]
 pub struct RwLockReadGuard<'a, T: ?Sized> {
     lock: &'a RwLock<T>,
-    /// `None` only in `drop`, which unlocks before it wakes other threads.
-    inner: Option<parking_lot::RwLockReadGuard<'a, T>>,
+    /// `None` if the guard has released the lock, or passed it on to another guard.
+    pub(super) inner: Option<parking_lot::RwLockReadGuard<'a, T>>,
 }
 
 /// Exclusive access to the value of a [`RwLock`]. Dropping the guard releases
@@ -203,8 +241,8 @@ pub struct RwLockReadGuard<'a, T: ?Sized> {
 #[must_use = "the lock is released immediately if the guard is not kept"]
 pub struct RwLockWriteGuard<'a, T: ?Sized> {
     lock: &'a RwLock<T>,
-    /// `None` only in `drop`, as in [`RwLockReadGuard`].
-    inner: Option<parking_lot::RwLockWriteGuard<'a, T>>,
+    /// `None` as in [`RwLockReadGuard`].
+    pub(super) inner: Option<parking_lot::RwLockWriteGuard<'a, T>>,
 }
 
 impl<T: ?Sized> Deref for RwLockReadGuard<'_, T> {
@@ -231,17 +269,17 @@ impl<T: ?Sized> DerefMut for RwLockWriteGuard<'_, T> {
 
 impl<T: ?Sized> Drop for RwLockReadGuard<'_, T> {
     fn drop(&mut self) {
-        self.inner = None;
-        if !self.lock.inner.is_locked() {
-            self.lock.state.wake_all();
+        if self.inner.take().is_some() {
+            self.lock.state.release_shared(self.lock.inner.is_locked());
         }
     }
 }
 
 impl<T: ?Sized> Drop for RwLockWriteGuard<'_, T> {
     fn drop(&mut self) {
-        self.inner = None;
-        self.lock.state.release(true, LockState::wake_all);
+        if self.inner.take().is_some() {
+            self.lock.state.release(true, LockState::wake_all);
+        }
     }
 }
 

@@ -109,6 +109,16 @@ impl<T: 'static> LocalKey<T> {
         };
         Ok(body(value.downcast_ref().expect("a key has values of one type")))
     }
+
+    /// Makes `value` the first value of the calling thread. Returns it if the thread has had one.
+    fn initialize(&'static self, value: T) -> Option<T> {
+        let key = std::ptr::from_ref(self).addr();
+        if with_locals(|locals| locals.get(key).is_none()) != Some(true) {
+            return Some(value);
+        }
+        with_locals(|locals| locals.insert(key, Rc::new(value)));
+        None
+    }
 }
 
 impl<T: 'static> LocalKey<Cell<T>> {
@@ -121,10 +131,12 @@ impl<T: 'static> LocalKey<Cell<T>> {
         self.with(Cell::get)
     }
 
-    /// Replaces the value.
+    /// Sets the value, without running the initializer.
     #[track_caller]
     pub fn set(&'static self, value: T) {
-        self.with(|cell| cell.set(value));
+        if let Some(value) = self.initialize(Cell::new(value)) {
+            self.replace(value.into_inner());
+        }
     }
 
     /// Replaces the value, and returns the old one.
@@ -156,10 +168,12 @@ impl<T: 'static> LocalKey<RefCell<T>> {
         self.with(|cell| body(&mut cell.borrow_mut()))
     }
 
-    /// Replaces the value.
+    /// Sets the value, without running the initializer.
     #[track_caller]
     pub fn set(&'static self, value: T) {
-        self.replace(value);
+        if let Some(value) = self.initialize(RefCell::new(value)) {
+            self.replace(value.into_inner());
+        }
     }
 
     /// Replaces the value, and returns the old one.

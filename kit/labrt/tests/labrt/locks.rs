@@ -271,3 +271,22 @@ fn locking_from_outside_a_failed_simulation_panics() {
     assert!(message.contains("a simulated thread holds the lock (taken at "), "{message}");
     assert!(message.contains("tests/labrt/locks.rs:"), "{message}");
 }
+
+#[test]
+fn a_fair_mutex_serves_threads_in_order() {
+    for seed in 0..20 {
+        let run = crate::modes::simulate(seed, || {
+            let order = &labrt::sync::FairMutex::new(Vec::new());
+            thread::scope(|scope| {
+                let guard = order.lock();
+                for number in 0..4 {
+                    scope.spawn(move || order.lock().push(number));
+                    thread::sleep(MS);
+                }
+                drop(guard);
+                order.lock().clone()
+            })
+        });
+        assert_eq!(run.result, Ok(vec![0, 1, 2, 3]));
+    }
+}

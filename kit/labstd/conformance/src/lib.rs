@@ -7,7 +7,7 @@
 //! | `in_simulator` | those of labstd | virtual, with many seeds and both engines |
 //!
 //! So the real crates check the expected values. `in_simulator` also has the tests of what
-//! only a simulation does.
+//! only a simulation does. `with_real_crates` omits `recent.rs`, which needs a newer std.
 //!
 //! An item that would use the machine does not compile:
 //!
@@ -23,7 +23,7 @@
 //!
 //! ```compile_fail,E0432
 //! extern crate labstd as std;
-//! use parking_lot::ReentrantMutex;
+//! use parking_lot::RawMutex;
 //! ```
 //!
 //! Neither does a program that std rejects:

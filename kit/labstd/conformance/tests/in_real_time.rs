@@ -7,6 +7,8 @@ extern crate rand as rand08;
 mod cases;
 #[path = "cases/panics.rs"]
 mod panics;
+#[path = "cases/recent.rs"]
+mod recent;
 
 fn check(case: fn()) {
     case();

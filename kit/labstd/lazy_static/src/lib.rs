@@ -1,5 +1,5 @@
 //! What a lab gets under the name `lazy_static`. As with labstd's `LazyLock`, every simulation
-//! makes values of its own.
+//! makes values of its own. A static has no type of its own, so `derive` on it does not compile.
 
 #[doc(hidden)]
 pub use labrt::sync::LazyLock;

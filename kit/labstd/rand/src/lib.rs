@@ -6,6 +6,14 @@
 //! path has two signatures, as `SeedableRng::from_rng` has, it is that of 0.10.
 //!
 //! The generator of the operating system is missing, so code that uses it does not compile.
+//! Neither do these habits of older versions:
+//!
+//! | instead of | write |
+//! |---|---|
+//! | `random::<usize>()`, `gen::<usize>()` | `gen_range(0..=usize::MAX)` |
+//! | a range of `isize` | a range of `i64` |
+//! | `dyn RngCore` | `dyn rand::rand_core::Rng` |
+//! | `gen_range(low, high)` | `gen_range(low..high)` |
 
 pub mod distributions;
 mod generator;

@@ -109,14 +109,14 @@ impl<T: ?Sized> RwLock<T> {
     /// Waits until no writer holds the lock or waits for it, and takes the lock as a reader.
     #[track_caller]
     pub fn read(&self) -> LockResult<RwLockReadGuard<'_, T>> {
-        self.poison.check(RwLockReadGuard { inner: self.inner.read() })
+        self.poison.check(RwLockReadGuard::new(self.inner.read()))
     }
 
     /// Takes the lock as a reader if that needs no wait.
     #[track_caller]
     pub fn try_read(&self) -> TryLockResult<RwLockReadGuard<'_, T>> {
         let inner = self.inner.try_read().ok_or(TryLockError::WouldBlock)?;
-        Ok(self.poison.check(RwLockReadGuard { inner })?)
+        Ok(self.poison.check(RwLockReadGuard::new(inner))?)
     }
 
     /// Waits until the lock is free, and takes it exclusively.
@@ -136,12 +136,12 @@ impl<T: ?Sized> RwLock<T> {
 
 /// Defines a guard. Its `$watch` is dropped first, so the next holder sees the poison.
 macro_rules! guard {
-    ($(#[$doc:meta])* $guard:ident $(, $watch:ident)?) => {
+    ($(#[$doc:meta])* $guard:ident($inner:ident) $(, $watch:ident)?) => {
         $(#[$doc])*
         #[must_use = "the lock is released immediately if the guard is not kept"]
         pub struct $guard<'a, T: ?Sized> {
             $(pub(super) $watch: Watch<'a>,)?
-            pub(super) inner: labrt::sync::$guard<'a, T>,
+            pub(super) inner: labrt::sync::$inner<'a, T>,
         }
 
         impl<T: ?Sized> Deref for $guard<'_, T> {
@@ -168,17 +168,31 @@ macro_rules! guard {
 
 guard! {
     /// Access to the value of a [`Mutex`]. Dropping the guard releases the lock.
-    MutexGuard, watch
+    MutexGuard(MutexGuard), watch
 }
 
 guard! {
     /// Shared access to the value of a [`RwLock`]. Dropping the guard releases the lock.
-    RwLockReadGuard
+    RwLockReadGuard(MappedRwLockReadGuard)
 }
 
 guard! {
     /// Exclusive access to the value of a [`RwLock`]. Dropping the guard releases the lock.
-    RwLockWriteGuard, _watch
+    RwLockWriteGuard(RwLockWriteGuard), _watch
+}
+
+impl<'a, T: ?Sized> RwLockReadGuard<'a, T> {
+    /// Only a mapped guard is covariant in `T`, as std's guard is.
+    fn new(guard: labrt::sync::RwLockReadGuard<'a, T>) -> Self {
+        RwLockReadGuard { inner: labrt::sync::RwLockReadGuard::map(guard, |value| value) }
+    }
+}
+
+impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
+    /// Makes the writer a reader. No other writer gets the lock in between.
+    pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
+        RwLockReadGuard::new(labrt::sync::RwLockWriteGuard::downgrade(guard.inner))
+    }
 }
 
 impl<T: ?Sized> DerefMut for MutexGuard<'_, T> {

@@ -104,3 +104,19 @@ fn a_condition_that_ends_without_a_notification_is_no_timeout() {
         assert_eq!(result.timed_out(), *checks == 1);
     });
 }
+
+#[test]
+fn types_have_the_variance_the_traits_and_the_texts_of_std() {
+    use std::sync::{Barrier, Once, RwLockReadGuard};
+
+    fn shorten<'a>(guard: RwLockReadGuard<'a, &'static str>) -> RwLockReadGuard<'a, &'a str> {
+        guard
+    }
+
+    check(|| {
+        assert_eq!(*shorten(RwLock::new("text").read().unwrap()), "text");
+        let barrier = Barrier::new(1);
+        assert!(std::panic::catch_unwind(|| barrier.wait()).unwrap().is_leader());
+        assert_eq!(format!("{:?} {:?}", Condvar::new(), Once::new()), "Condvar { .. } Once { .. }");
+    });
+}

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 mod channels;
 mod collections;
+mod guards;
 mod locks;
 mod once;
 mod parking;

@@ -61,3 +61,23 @@ fn lazy_statics_are_shared_by_threads() {
         assert_eq!(LazyLock::force(&COUNT).fetch_add(1, SeqCst), 1);
     });
 }
+
+#[test]
+fn threads_can_wait_or_poll_for_a_value() {
+    check(|| {
+        let (once, cell) = (Once::new(), OnceLock::new());
+        let waits: [fn(&Once); 3] =
+            [Once::wait, Once::wait_force, |once| while !once.is_completed() {}];
+        thread::scope(|scope| {
+            for wait in waits {
+                let (once, cell) = (&once, &cell);
+                scope.spawn(move || {
+                    wait(once);
+                    assert_eq!(cell.get(), Some(&false));
+                });
+            }
+            scope.spawn(|| once.call_once_force(|state| cell.set(state.is_poisoned()).unwrap()));
+            while cell.get().is_none() {}
+        });
+    });
+}

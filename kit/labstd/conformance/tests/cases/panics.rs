@@ -86,6 +86,14 @@ fn a_panic_spoils_a_once_but_not_a_cell() {
     let (once, cell) = (Once::new(), OnceLock::new());
     panic_while(|| once.call_once(|| panic!()));
     panic_while(|| once.call_once(|| ()));
+    panic_while(|| once.wait());
+    once.call_once_force(|state| assert!(state.is_poisoned()));
+    assert!(once.is_completed());
     panic_while(|| _ = cell.get_or_init(|| panic!()));
     assert_eq!(*cell.get_or_init(|| 1), 1);
+}
+
+#[test]
+fn the_name_of_a_thread_has_no_null() {
+    panic_while(|| _ = thread::Builder::new().name("a\0b".into()).spawn(|| ()));
 }

@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::Instant;
 
-use parking_lot::{Condvar, Mutex, MutexGuard, Once, RwLock, const_mutex, const_rwlock};
+use parking_lot::{Condvar, Mutex, MutexGuard, Once, OnceState, RwLock, const_mutex, const_rwlock};
 
 use super::{LONG, SHORT};
 use crate::check;
@@ -112,7 +112,12 @@ fn timed_waits_end_by_themselves() {
 fn once_runs_once() {
     check(|| {
         let (once, mut calls) = (Once::new(), 0);
-        once.call_once(|| calls += 1);
+        assert_eq!(once.state(), OnceState::New);
+        once.call_once_force(|state| {
+            assert!(!state.poisoned() && once.state() == OnceState::InProgress);
+            calls += 1;
+        });
+        assert!(once.state().done());
         once.call_once(|| calls += 1);
         assert_eq!(calls, 1);
     });

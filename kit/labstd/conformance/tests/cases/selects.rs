@@ -146,3 +146,47 @@ fn ready_waits_for_room() {
         }
     });
 }
+
+#[test]
+fn the_body_of_an_arm_can_change_its_channels() {
+    struct Server {
+        timer: Receiver<Instant>,
+        restarts: u8,
+    }
+
+    impl Server {
+        fn restart(&mut self) {
+            self.timer = after(SHORT);
+            self.restarts += 1;
+        }
+    }
+
+    check(|| {
+        let mut server = Server { timer: never(), restarts: 0 };
+        let (tx, mut rx) = unbounded::<u8>();
+        select! {
+            recv(server.timer) -> _ => unreachable!(),
+            default => server.restart(),
+        }
+        select! {
+            recv(rx) -> _ => rx = never(),
+            recv(server.timer) -> _ => server.restart(),
+        }
+        select_biased! {
+            send(tx, server.restarts) -> _ => drop(tx),
+            default(LONG) => drop(tx),
+        }
+        assert_eq!(Vec::from_iter(rx), [2]);
+    });
+}
+
+#[test]
+fn other_threads_can_use_a_list() {
+    check(|| {
+        let timer = after(SHORT);
+        let mut list = Select::new();
+        list.recv(&timer);
+        thread::scope(|scope| _ = scope.spawn(|| assert_eq!(list.clone().ready(), 0)));
+        thread::scope(|scope| _ = scope.spawn(|| list.select().recv(&timer).unwrap()));
+    });
+}

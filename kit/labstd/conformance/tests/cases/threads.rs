@@ -182,3 +182,55 @@ fn every_thread_has_its_own_locals_and_drops_them() {
         assert_eq!(BARE.get(), 1);
     });
 }
+
+#[test]
+fn a_default_stack_has_room_for_large_values() {
+    check(|| {
+        let large = || std::hint::black_box(&mut [1_u8; 1900 << 10]).len();
+        assert_eq!(thread::spawn(large).join().unwrap(), large());
+    });
+}
+
+#[test]
+fn a_default_stack_has_room_for_a_large_message() {
+    check(|| {
+        let (tx, rx) = crossbeam_channel::unbounded();
+        assert!(tx.send([7_u8; 32 << 10]).is_ok());
+        assert_eq!(rx.len(), 1);
+    });
+}
+
+#[test]
+fn join_waits_for_the_destructors_of_locals() {
+    struct SendsName(mpsc::Sender<Option<String>>);
+
+    impl Drop for SendsName {
+        fn drop(&mut self) {
+            thread::sleep(SHORT);
+            self.0.send(thread::current().name().map(String::from)).unwrap();
+        }
+    }
+
+    check(|| {
+        thread_local!(static LAST: Cell<Option<SendsName>> = Cell::default());
+        let (tx, rx) = mpsc::channel();
+        let worker = Builder::new().name("worker".into()).spawn(|| LAST.set(Some(SendsName(tx))));
+        worker.unwrap().join().unwrap();
+        assert_eq!(rx.try_recv(), Ok(Some("worker".into())));
+    });
+}
+
+#[test]
+fn set_does_not_run_the_initializer_of_a_local() {
+    check(|| {
+        thread_local! {
+            static NUMBER: Cell<u8> = panic!("no number yet");
+            static LIST: RefCell<Vec<u8>> = panic!("no list yet");
+        }
+        for number in 1..=2 {
+            NUMBER.set(number);
+            LIST.set(vec![number]);
+            assert_eq!((NUMBER.get(), LIST.take()), (number, vec![number]));
+        }
+    });
+}

@@ -94,3 +94,20 @@ fn an_unwound_thread_poisons_no_lock() {
         assert_eq!(run.result, Ok(false));
     }
 }
+
+#[test]
+fn catch_unwind_does_not_catch_the_end_of_a_run() {
+    crate::check(|| {
+        let work = || thread::sleep(Duration::from_secs(60));
+        thread::spawn(move || std::panic::catch_unwind(work).expect("nothing panics"));
+        thread::sleep(Duration::from_secs(1));
+    });
+}
+
+#[test]
+fn a_failed_run_leaves_a_cell_to_the_next_run() {
+    static CELL: std::sync::OnceLock<u8> = std::sync::OnceLock::new();
+    let deadlock = || crossbeam_channel::never().recv().unwrap();
+    assert!(simulate(0, move || CELL.get_or_init(deadlock)).result.is_err());
+    assert_eq!(simulate(0, || CELL.get_or_init(|| 7)).result, Ok(&7));
+}

@@ -1,0 +1,26 @@
+//! Items that the std of the oldest supported Rust lacks.
+
+use std::sync::{LazyLock, RwLock, RwLockWriteGuard};
+
+use crate::check;
+
+#[test]
+fn a_writer_becomes_a_reader() {
+    check(|| {
+        let lock = RwLock::new(1);
+        let reader = RwLockWriteGuard::downgrade(lock.write().unwrap());
+        assert!(lock.try_write().is_err());
+        assert_eq!(*reader + *lock.read().unwrap(), 2);
+    });
+}
+
+#[test]
+fn the_owner_can_change_a_lazy_value() {
+    check(|| {
+        let mut lazy = LazyLock::new(|| 1);
+        assert_eq!(LazyLock::get_mut(&mut lazy), None);
+        *LazyLock::force_mut(&mut lazy) += 1;
+        *lazy += 1;
+        assert_eq!(LazyLock::get(&lazy), Some(&3));
+    });
+}
