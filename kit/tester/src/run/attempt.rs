@@ -49,13 +49,14 @@ pub(crate) fn attempt(
     let mut outcome = run_once(test, options, Arc::clone(lines), None, Some(on_stuck));
     if options.check && options.config.clock == Clock::Virtual {
         let again = |options| run_once(test, options, Arc::default(), None, None);
-        if !check::same(&outcome, &again(options)) {
+        let second = again(options);
+        if !check::same(&outcome, &second) {
             // Run the test twice more, and keep the events. The first two runs did not keep
             // them, because events need much memory.
             let mut options = options.clone();
             options.config.keep_events = true;
-            let [one, other] = [(); 2].map(|()| again(&options));
-            outcome.run.result = Err(check::difference(&one, &other));
+            let later = [(); 2].map(|()| again(&options));
+            outcome.run.result = Err(check::failure(&outcome, &second, &later));
             outcome.finding = Finding::new(FailureKind::NotDeterministic);
         }
     }

@@ -21,8 +21,25 @@ pub(crate) fn same(one: &Outcome, other: &Outcome) -> bool {
     one.run.stats.hash == other.run.stats.hash && one.run.result == other.run.result
 }
 
+/// Returns the failure of a seed whose first two runs differ. Only the later runs have events.
+pub(crate) fn failure(
+    first: &Outcome,
+    second: &Outcome,
+    [third, fourth]: &[Outcome; 2],
+) -> Failure {
+    if !same(third, fourth) {
+        difference(third, fourth, &first_difference(&third.run.events, &fourth.run.events))
+    } else if same(second, third) {
+        let reason = "  only the first run differs: two more were equal to the second\n  \
+            usual reason: it has filled a static, perhaps in another crate; do that before the run";
+        difference(first, second, reason)
+    } else {
+        difference(first, second, "  two more runs were equal: the difference is intermittent")
+    }
+}
+
 /// Returns a failure that describes how two runs differ.
-pub(crate) fn difference(one: &Outcome, other: &Outcome) -> Failure {
+fn difference(one: &Outcome, other: &Outcome, explanation: &str) -> Failure {
     let mut message = "two runs of one seed differ:\n".to_owned();
     for (name, outcome) in [("first", one), ("second", other)] {
         let stats = &outcome.run.stats;
@@ -34,7 +51,7 @@ pub(crate) fn difference(one: &Outcome, other: &Outcome) -> Failure {
             stats.hash, stats.events
         );
     }
-    message.push_str(&first_difference(&one.run.events, &other.run.events));
+    message.push_str(explanation);
     Failure {
         message,
         location: None,
@@ -48,9 +65,7 @@ pub(crate) fn difference(one: &Outcome, other: &Outcome) -> Failure {
 fn first_difference(one: &[Event], other: &[Event]) -> String {
     let equal = one.iter().zip(other).take_while(|(one, other)| one.same(other)).count();
     if equal == one.len() && equal == other.len() {
-        // The first two runs differed, but kept no events. These two runs kept their
-        // events, but do not differ.
-        return "  two more runs were equal: the difference is intermittent".to_owned();
+        return "  all events are equal: only the failures differ".to_owned();
     }
     let mut text = format!("  the first {equal} events are equal\n");
     for event in &one[equal.saturating_sub(BEFORE)..equal] {
@@ -103,7 +118,10 @@ mod tests {
         let mut other = one.clone();
         other.run.stats.hash = 5;
         assert!(!same(&one, &other));
-        let message = difference(&one, &other).message;
-        assert!(message.contains("second hash=0x0000000000000005"), "{message}");
+        for (later, reason) in [(&other, "only the first run differs"), (&one, "intermittent")] {
+            let message = failure(&one, &other, &[later.clone(), later.clone()]).message;
+            assert!(message.contains("second hash=0x0000000000000005"), "{message}");
+            assert!(message.contains(reason), "{message}");
+        }
     }
 }

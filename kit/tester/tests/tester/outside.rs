@@ -332,6 +332,17 @@ fn batch_stops_at_the_first_failure() {
 }
 
 #[test]
+fn lab_check_shows_a_first_run_that_differs() {
+    static SECONDS: AtomicU64 = AtomicU64::new(7);
+    let body = |_: &Context| sleep(Duration::from_secs(SECONDS.swap(1, Ordering::Relaxed)));
+    let Some(output) = ChildTest::new().env("LAB_CHECK", "1").run(|| test("Test", body)) else {
+        return;
+    };
+    assert!(!output.passed());
+    output.assert_contains(&["virtual_s=7.0", "virtual_s=1.0", "only the first run differs"]);
+}
+
+#[test]
 fn lab_check_detects_a_run_that_does_not_repeat() {
     static RUNS: AtomicU64 = AtomicU64::new(0);
     let body = |_: &Context| {
