@@ -77,6 +77,14 @@ class Item(NamedTuple):
         return self.items(ids), not is_partial and not self.has("non_exhaustive")
 
 
+def borrowed_type(bounds: Json) -> Json:
+    """Returns `T` for the bounds of `impl Borrow<T>`: such a parameter still accepts a `T`."""
+    match bounds:
+        case [{"trait_bound": {"trait": {"path": "Borrow", "args": arguments}}}]:
+            return arguments["angle_bracketed"]["args"][0]["type"]
+    return None
+
+
 class Api:
     """All items of a tree that a program can name."""
 
@@ -139,8 +147,11 @@ class Api:
             return value
         if value.get("generic") in known:
             return self.plain(item, known[value["generic"]], {})
+        if borrowed := borrowed_type(value.get("impl_trait", [])):
+            return self.plain(item, borrowed, known)
         if "params" in value:
-            value = {**value, "params": [p for p in value["params"] if p["name"] not in known]}
+            named = [p for p in value["params"] if not p["name"].startswith("impl Borrow<")]
+            value = {**value, "params": [p for p in named if p["name"] not in known]}
         if "is_c_variadic" in value:
             value = {**value, "inputs": [kind for _name, kind in value["inputs"]]}
         result = {k: self.plain(item, v, known) for k, v in value.items() if k not in IGNORED}

@@ -59,6 +59,7 @@ pub(crate) struct Snapshot {
     /// The name of the thread, as in [`Failure::thread`](crate::Failure::thread).
     pub(crate) thread: String,
     pub(crate) time: Duration,
+    /// All calls, in the format of std's backtraces.
     pub(crate) frames: String,
     /// What the thread does, if it is not simulated.
     pub(crate) activity: Activity,

@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use printing::Shell;
 
-use crate::backtrace::{self, Backtrace};
+use crate::backtrace::{self, Backtrace, origin};
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::observer::OnStuck;
@@ -58,20 +58,30 @@ enum Stuck {
 }
 
 impl Stuck {
-    fn text(self, limit: Duration) -> String {
-        const REMEDY: &str = "which stops all simulated threads: its crate needs the line \
-            `extern crate labstd as std;`, or must not wait";
+    fn text(self, limit: Duration, remedy: &str) -> String {
+        const EFFECT: &str = "which stops all simulated threads";
         match self {
-            Stuck::Sleeping => format!("sleeps in real time, {REMEDY}"),
+            Stuck::Sleeping => format!("sleeps in real time, {EFFECT}: {remedy}"),
             Stuck::Blocked => format!(
                 "has been blocked in the kernel for {limit:?} by a real sleep, lock, receive or \
-                 read, {REMEDY}"
+                 read, {EFFECT}: {remedy}"
             ),
             Stuck::Computing => format!(
                 "is computing in a loop without any lock, channel, sleep or clock of the \
                  simulator, for {limit:?} of CPU time"
             ),
         }
+    }
+}
+
+/// Says what to do about a real wait. `frames` are those of the program.
+fn remedy(library: Option<&str>, frames: &str) -> String {
+    if let Some(name) = library {
+        format!("it must not wait in the crate {name}, which the simulator cannot see")
+    } else if backtrace::innermost_place(frames).is_some_and(|place| !origin::has_line(place)) {
+        format!("its crate needs the line `{}`, or must not wait", origin::LINE)
+    } else {
+        "it must wait only for the simulator's threads, locks, channels and clock".to_owned()
     }
 }
 
@@ -104,7 +114,10 @@ pub fn describe_waiting_threads() -> Vec<String> {
     let others = OsThread::all().into_iter().filter(|&thread| thread != OsThread::current());
     let threads = others.filter(|thread| thread.is_waiting() == Some(true)).filter_map(|thread| {
         let Snapshot { activity, frames, .. } = platform::snapshot(thread, false);
-        Some(WaitingThread { activity, line: backtrace::waiting_line(&frames)? })
+        Some(WaitingThread {
+            activity,
+            line: backtrace::waiting_line(&backtrace::of_program(&frames))?,
+        })
     });
     waiting::describe(&Vec::from_iter(threads))
 }
@@ -174,7 +187,7 @@ fn watch_all() {
             // the overflowed thread may hold the allocator's lock.
             if let Some(overflow) = heartbeat.overflow.get() {
                 let on_stuck = stop_watching(heartbeat);
-                end_process(heartbeat, on_stuck, overflow.failure(), "  not known\n".into());
+                end_process(heartbeat, on_stuck, overflow.failure(), "  not known\n".into(), "");
                 continue;
             }
             let key = Arc::as_ptr(heartbeat);
@@ -220,17 +233,21 @@ fn report_stuck(heartbeat: &Heartbeat, how: Stuck) {
     let Heartbeat { test, seed, replay_vars, stuck_after, .. } = heartbeat;
     let Snapshot { description, thread, time, frames, .. } =
         request_report_with_line(heartbeat, how);
-    let message = format!("stuck: the thread {}", how.text(*stuck_after));
+    let library = origin::called_library(&frames);
+    let frames = backtrace::of_program(&frames);
+    let remedy = remedy(library.as_deref(), &frames);
+    let message = format!("stuck: the thread {}", how.text(*stuck_after, &remedy));
+    let call = library.map(|name| format!(", in a call of the crate {name}")).unwrap_or_default();
     if on_stuck.is_none() && !heartbeat.replay {
         let command = format!("cargo test {test} -- --exact --nocapture");
         let replay = Shell::HERE.line(replay_vars.split(' '), &command);
         printing::to_stderr(format!(
-            "\n{message}\nthe stuck thread is {description}; its backtrace:\n{frames}\
+            "\n{message}\nthe stuck thread is {description}{call}; its backtrace:\n{frames}\
              seed {seed:#x}; to run it again:\n    {replay}\n"
         ));
     }
     let failure = Failure { message, location: None, thread, time };
-    end_process(heartbeat, on_stuck, failure, frames);
+    end_process(heartbeat, on_stuck, failure, frames, &call);
 }
 
 /// Stops watching a simulation, so that its failure is reported only once,
@@ -242,12 +259,19 @@ fn stop_watching(heartbeat: &Heartbeat) -> Option<OnStuck> {
     on_stuck
 }
 
-/// Calls the observer's callback with the failure, and aborts the process.
-fn end_process(heartbeat: &Heartbeat, on_stuck: Option<OnStuck>, failure: Failure, frames: String) {
+/// Calls the observer's callback with the failure, and aborts the process. `call` follows the place
+/// in the report.
+fn end_process(
+    heartbeat: &Heartbeat,
+    on_stuck: Option<OnStuck>,
+    failure: Failure,
+    frames: String,
+    call: &str,
+) {
     let Some(report) = on_stuck else { std::process::abort() };
     // The place is not the location of the failure: if the run is repeated, the thread may
     // be at another line of the same loop.
-    let place = backtrace::innermost_place(&frames).map(|place| format!("at {place}"));
+    let place = backtrace::innermost_place(&frames).map(|place| format!("at {place}{call}"));
     let notes = place.into_iter().collect();
     let backtrace = Backtrace { thread: failure.thread.clone(), panicked: true, frames };
     let report_and_abort = move || {
@@ -272,9 +296,10 @@ fn request_report_with_line(heartbeat: &Heartbeat, how: Stuck) -> Snapshot {
         let thread = heartbeat.thread();
         let has_woken = matches!(how, Stuck::Sleeping) && !thread.is_in_sleep();
         report = platform::snapshot(thread, matches!(how, Stuck::Computing));
+        let frames = backtrace::of_program(&report.frames);
         if has_woken || beats != heartbeat.beats.load(Relaxed) {
             std::thread::sleep(CHECK_INTERVAL);
-        } else if backtrace::innermost_has_line(&report.frames) || report.description.is_empty() {
+        } else if backtrace::innermost_has_line(&frames) || report.description.is_empty() {
             break;
         }
     }

@@ -59,7 +59,7 @@ extern "C" fn answer(_: libc::c_int, _: *mut libc::siginfo_t, context: &libc::uc
     if IS_CAREFUL.load(Relaxed) && !os::is_in_program(context) {
         return HAS_ANSWERED.store(true, Relaxed);
     }
-    let mut snapshot = Snapshot { frames: backtrace::capture(), ..Snapshot::default() };
+    let mut snapshot = Snapshot { frames: backtrace::whole(), ..Snapshot::default() };
     if let Some(sim) = sim::current() {
         snapshot.description = sim.describe_current().unwrap_or_default();
         snapshot.thread = sim.label();

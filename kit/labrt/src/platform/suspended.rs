@@ -206,7 +206,7 @@ fn walk_stack(registers: &mut CONTEXT, calls: &mut Vec<u64>) {
     }
 }
 
-/// Returns the program's calls, in the format of [`crate::Backtrace::frames`].
+/// Returns the calls in the format of std's backtraces.
 fn frames(calls: &[u64]) -> String {
     let mut text = String::new();
     for &call in calls {
@@ -218,5 +218,5 @@ fn frames(calls: &[u64]) -> String {
             }
         });
     }
-    crate::backtrace::of_program(&text)
+    text
 }

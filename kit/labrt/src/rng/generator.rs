@@ -87,7 +87,7 @@ impl Generator {
     }
 }
 
-/// The four streams of one simulation.
+/// The streams of one simulation.
 #[derive(Debug)]
 pub(crate) struct Streams {
     /// Chooses the next thread, the preemptions, and which of several waiting
@@ -99,13 +99,22 @@ pub(crate) struct Streams {
     pub(crate) user: Generator,
     /// Keys of the hash maps in [`crate::collections`].
     pub(crate) hash_keys: Generator,
+    /// The bytes that other crates ask the operating system for.
+    #[allow(dead_code, reason = "only the hooks use it")]
+    pub(crate) foreign: Generator,
 }
 
 impl Streams {
     pub(crate) fn from_seed(seed: u64) -> Self {
         let mut root = Generator::from_seed(seed);
         let mut stream = || Generator::from_seed(root.next_u64());
-        Streams { schedule: stream(), network: stream(), user: stream(), hash_keys: stream() }
+        Streams {
+            schedule: stream(),
+            network: stream(),
+            user: stream(),
+            hash_keys: stream(),
+            foreign: stream(),
+        }
     }
 }
 

@@ -108,6 +108,7 @@ impl ThreadEngine {
 
 /// Runs a thread from its first resume to its end.
 fn thread_body(sim: &Sim, job: Job, first: Command) {
+    crate::hooks::draw_hash_keys();
     let end = catch_unwind(AssertUnwindSafe(|| {
         let _locals = DropLocals(|take| sim.with_locals(take).flatten());
         match first {

@@ -7,7 +7,7 @@
 use std::time::Duration as StdDuration;
 
 use labrt::time::Duration;
-use labrt::{Config, Engine, run, thread};
+use labrt::{Config, Engine, outside, run, thread};
 
 use crate::child::in_child;
 
@@ -42,7 +42,12 @@ fn is_reported(name: &str, action_name: &str, action: fn(), how: &str) {
 const SLEEPS: &str =
     "sleeps in real time, which stops all simulated threads: its crate needs the line";
 
-const BLOCKED: &str = "has been blocked in the kernel for 1s";
+fn blocked_in(library: &str) -> String {
+    format!(
+        "has been blocked in the kernel for 1s by a real sleep, lock, receive or read, which stops \
+         all simulated threads: it must not wait in the crate {library}, which"
+    )
+}
 
 #[inline(never)]
 fn sleeps_for_real() {
@@ -83,8 +88,8 @@ fn naps_for_real() {
 fn naps_and_works() {
     loop {
         naps_for_real();
-        let start = std::time::Instant::now();
-        while start.elapsed() < StdDuration::from_millis(60) {
+        let start = outside(std::time::Instant::now);
+        while outside(|| start.elapsed()) < StdDuration::from_millis(60) {
             thread::yield_now();
         }
     }
@@ -104,7 +109,12 @@ fn locks_for_real() {
 
 #[test]
 fn a_parking_lot_lock_is_reported() {
-    is_reported("a_parking_lot_lock_is_reported", "locks_for_real", locks_for_real, BLOCKED);
+    is_reported(
+        "a_parking_lot_lock_is_reported",
+        "locks_for_real",
+        locks_for_real,
+        &blocked_in("parking_lot"),
+    );
 }
 
 fn receives_for_real() {
@@ -114,7 +124,12 @@ fn receives_for_real() {
 
 #[test]
 fn a_crossbeam_receive_is_reported() {
-    is_reported("a_crossbeam_receive_is_reported", "receives_for_real", receives_for_real, BLOCKED);
+    is_reported(
+        "a_crossbeam_receive_is_reported",
+        "receives_for_real",
+        receives_for_real,
+        &blocked_in("crossbeam_channel"),
+    );
 }
 
 /// The blocks are too large for the cache of a thread, so the allocator takes its lock.
@@ -161,11 +176,11 @@ fn a_busy_simulation_is_not_reported() {
         let start = std::time::Instant::now();
         let busy = run(&config, move || {
             let other = thread::spawn(move || {
-                while start.elapsed() < StdDuration::from_secs(1) {
+                while outside(|| start.elapsed()) < StdDuration::from_secs(1) {
                     thread::yield_now();
                 }
             });
-            while start.elapsed() < StdDuration::from_secs(1) {
+            while outside(|| start.elapsed()) < StdDuration::from_secs(1) {
                 thread::sleep(Duration::from_millis(1));
             }
             other.join().unwrap();

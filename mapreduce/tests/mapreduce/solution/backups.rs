@@ -46,7 +46,7 @@ fn simulated_backups_shorten_the_tail() {
 
 /// Runs a job in the simulator. Returns its virtual time.
 fn simulated_job(ctx: &Context, backups: bool) -> Duration {
-    let folder = Arc::new(tempfile::tempdir().expect("a folder"));
+    let folder = Arc::new(labrt::outside(tempfile::tempdir).expect("a folder"));
     let inputs: Vec<String> = (0..TASKS).map(|number| format!("in-{number}")).collect();
     for name in inputs.iter().map(String::as_str).chain(["mr-worker-slow-0"]) {
         fs::write(folder.path().join(name), "").expect("there is room");

@@ -128,7 +128,7 @@ struct SimulatedJob {
 impl SimulatedJob {
     fn new(ctx: &Context, app: &str) -> Self {
         let mut rng = labrt::rng();
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = labrt::outside(tempfile::tempdir).expect("a folder");
         fs::create_dir(folder.path().join("reference")).expect("a folder");
         let inputs: Vec<String> =
             (0..rng.between(1, 6)).map(|number| format!("in-{number}.txt")).collect();

@@ -58,7 +58,7 @@ fn status_follows_tasks_and_workers() {
         let ledger = Ledger::observe(&mut options.observers);
         let status = || ledger.lock().status();
         let coordinator = Coordinator::with_options(vec!["a".into(), "b".into()], 2, options);
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = labrt::outside(tempfile::tempdir).expect("a folder");
         let sessions = [coordinator.session(), coordinator.session()];
         assert_eq!(status().maps.left_s, None);
         let join = |(session, worker): (&Arc<Session>, WorkerId)| {

@@ -43,7 +43,7 @@ impl Harness {
 
     /// Creates a job as [`new`](Self::new) does, with `count` numbers.
     pub(crate) fn of(ctx: &Context, count: usize, files: usize, n_reduce: usize) -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = labrt::outside(tempfile::tempdir).expect("a folder");
         let names: Vec<String> =
             (0..files).map(|number| format!("824-mrinput-{number}.txt")).collect();
         for (number, name) in names.iter().enumerate() {

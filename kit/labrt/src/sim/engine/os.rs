@@ -28,6 +28,7 @@ impl Baton {
         *self.owner.lock() = Some(thread::current());
         loop {
             if let Some(command) = self.handed.lock().take() {
+                crate::hooks::set_turn(true);
                 return command;
             }
             thread::park();
@@ -37,6 +38,7 @@ impl Baton {
     /// Hands the baton to the owner. Afterwards the caller must not touch the
     /// simulation.
     fn hand(&self, command: Command) {
+        crate::hooks::set_turn(false);
         *self.handed.lock() = Some(command);
         // If the owner is not waiting yet, the owner finds the command when it
         // starts to wait.

@@ -1,0 +1,68 @@
+//! The feature `hooks`: other crates get the run's random bytes and clocks.
+//!
+//! `glibc.rs` replaces the functions of the C library. This file exists without the feature too.
+//! No hook switches threads, because its caller may hold a real lock.
+
+#[cfg(all(
+    feature = "hooks",
+    target_os = "linux",
+    target_env = "gnu",
+    target_pointer_width = "64"
+))]
+#[cfg(not(target_feature = "crt-static"))]
+mod glibc;
+
+use std::cell::Cell;
+use std::hash::RandomState;
+use std::time::Duration;
+
+use crate::sim::{self, Sim};
+use crate::sync::peeking;
+
+thread_local! {
+    /// False while another OS thread may use or free the simulation of this one.
+    static HAS_TURN: Cell<bool> = const { Cell::new(true) };
+
+    /// The virtual time that a hook has last returned on this OS thread.
+    static LAST_READ: Cell<Option<Duration>> = const { Cell::new(None) };
+}
+
+/// Calls `work` as if the thread belonged to no simulation, so that it has the machine's clocks
+/// and random bytes even with the feature `hooks`. Use this for a real deadline or a temporary
+/// name. No other simulated thread runs meanwhile, so `work` must not use the run's locks or channels.
+pub fn outside<R>(work: impl FnOnce() -> R) -> R {
+    struct Return(*const Sim);
+
+    impl Drop for Return {
+        fn drop(&mut self) {
+            sim::CURRENT.set(self.0);
+        }
+    }
+
+    let _return = Return(sim::CURRENT.replace(std::ptr::null()));
+    work()
+}
+
+/// Tells whether the calling OS thread may touch its simulation. Locks and allocators also read
+/// the clock while their thread waits for its turn.
+pub(crate) fn set_turn(has_turn: bool) {
+    HAS_TURN.set(has_turn);
+}
+
+/// Makes std draw the hash keys of this OS thread now. It does so only once, and a view or a
+/// call of [`outside`] would give it the machine's bytes.
+pub(crate) fn draw_hash_keys() {
+    if cfg!(feature = "hooks") {
+        let _ = RandomState::new();
+    }
+}
+
+/// Returns the start of the run on std's clock, if a hook gives the caller the run's time.
+pub(crate) fn start_of_run() -> Option<std::time::Instant> {
+    if !cfg!(feature = "hooks") || (sim::current().is_none() && peeking::time().is_none()) {
+        return None;
+    }
+    LAST_READ.set(None);
+    let now = std::time::Instant::now();
+    Some(now - LAST_READ.get()?)
+}
