@@ -4,8 +4,9 @@
 use std::fs;
 use std::path::Path;
 
-use toml_edit::{DocumentMut, Item as Setting, Table};
+use toml_edit::{Array, DocumentMut, Item as Setting, Table, value};
 
+use crate::item::Item;
 use crate::manifest;
 
 /// The folder of labstd in a workspace.
@@ -66,6 +67,33 @@ pub(crate) fn add_other_spellings(dependencies: &mut Table) {
             dependencies.entry(&spelling).or_insert(source.clone());
         }
     }
+}
+
+/// Switches the simulated atomics on in the dependencies of a workspace.
+pub(crate) fn add_atomics(dependencies: &mut Table) {
+    if let Some(labstd) = dependencies.get_mut("labstd").and_then(Setting::as_table_like_mut) {
+        labstd.insert("features", value(Array::from_iter(["atomics"])));
+        labstd.fmt();
+    }
+}
+
+/// Returns whether a workspace was handed out with the simulated atomics.
+pub(crate) fn has_atomics(workspace: &Path) -> bool {
+    let file = manifest::read(&workspace.join("Cargo.toml")).unwrap_or_default();
+    let keys = ["workspace", "dependencies", "labstd", "features"];
+    keys.iter().try_fold(file.as_item(), |table, key| table.get(key)).is_some()
+}
+
+/// Gives a handout std's own atomics, which older code may hand to other crates.
+pub fn remove_atomics(items: &mut [Item]) -> Result<(), String> {
+    for item in items.iter_mut().filter(|item| item.path == Path::new("Cargo.toml")) {
+        let mut file = manifest::parse(&item.path, &String::from_utf8_lossy(&item.contents))?;
+        if let Some(labstd) = file["workspace"]["dependencies"]["labstd"].as_table_like_mut() {
+            labstd.remove("features");
+        }
+        item.contents = file.to_string().into_bytes();
+    }
+    Ok(())
 }
 
 /// Returns the name of the crate, if a dependency is a real crate that has a facade.

@@ -44,7 +44,10 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
     let (handout, unedited) = (record.handout()?, record.unedited(folder)?);
     let mut old = Old { folder, record, handout, unedited };
     let handout = old.extended(options)?;
-    let (items, mut text) = handout.published(kit)?;
+    let (mut items, mut text) = handout.published(kit)?;
+    if !facades::has_atomics(folder) {
+        facades::remove_atomics(&mut items)?;
+    }
     old.check_kit(&items)?;
     old.renew_labs(&handout, &items)?;
     let plan = old.plan(&handout, &items)?;

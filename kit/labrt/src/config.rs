@@ -36,7 +36,9 @@ pub struct Config {
     /// `LAB_LIMIT`: the virtual time after which a run fails.
     pub limit: Duration,
     /// `LAB_PREEMPT`: a number n. The scheduler preempts threads at random, on
-    /// average at every n-th lock or send. 0 disables preemption.
+    /// average at every n-th lock or send. Elsewhere, such as at atomics, the seed
+    /// chooses this rate or a lower one; 1 preempts everywhere. 0 disables preemption
+    /// and spurious wakeups.
     pub preempt: u32,
     /// `LAB_WATCHDOG`: the CPU time that a simulated thread may use without
     /// returning control to the scheduler. If a thread uses more, the watchdog

@@ -2,7 +2,8 @@
 //!
 //! A test sees the symptom of a mistake, often much later. A rule sees the step that makes it. For
 //! this a server shows a *view*: a small copy of its state. The tester reads the view whenever a
-//! thread of the server has released a lock, and calls the rules if the view has changed.
+//! thread of the server has released a lock, and calls the rules if the view has changed. A view
+//! that reads atomics counts as locked during an [update](labrt::steps) of them.
 //!
 //! ```
 //! # use tester::{Cluster, Node, rules::Rules};

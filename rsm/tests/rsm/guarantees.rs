@@ -52,6 +52,8 @@ fn a_peek_never_waits() {
         let end = Network::new().make_end("0");
         let rsm = Rsm::make(vec![end], 0, Arc::default(), None, Counter::default());
         wait_for("a leader", TIMEOUT, || rsm.submit(&Op::Inc).ok());
+        // The applier may still hold the lock when the reply arrives.
+        sleep(ms(1));
         let peek = || rsm.peek(Counter::get);
         ensure_eq!(
             [peek(), rsm.query(|_| peek())],

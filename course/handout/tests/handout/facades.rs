@@ -170,3 +170,16 @@ fn an_old_solution_stays_if_it_has_other_files_than_the_new_one() {
         assert_eq!(workspace.read("raft/src/lib.rs") == OLD, has_other_file);
     }
 }
+
+#[test]
+fn an_update_keeps_the_kind_of_atomics() {
+    let workspace = Workspace::new("--lab kvraft --with-solution raft");
+    let features = || cargo(&workspace, "tree --workspace -e features -i labstd");
+    workspace.update("");
+    assert!(features().contains("\"atomics\""));
+    age(&workspace, "Cargo.toml");
+    for _ in 0..2 {
+        workspace.update("");
+        assert!(!features().contains("\"atomics\""));
+    }
+}

@@ -390,7 +390,9 @@ impl<'a> SelectedOperation<'a> {
         match (self.complete(sender), &sender.flavor) {
             (Chosen::Real(operation), SenderFlavor::Real(tx)) => operation.send(tx, message),
             (Chosen::Sim(Reservation::Send(target), _), SenderFlavor::Sim(channel)) => {
-                channel.complete_send(target, message)
+                let sent = channel.complete_send(target, message);
+                crate::sim::gap(ThreadOperation::Send);
+                sent
             }
             _ => panic!("{OTHER_CHANNEL}"),
         }

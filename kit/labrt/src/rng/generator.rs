@@ -99,6 +99,8 @@ pub(crate) struct Streams {
     pub(crate) user: Generator,
     /// Keys of the hash maps in [`crate::collections`].
     pub(crate) hash_keys: Generator,
+    /// Preemptions in gaps, and spurious wakeups.
+    pub(crate) gaps: Generator,
     /// The bytes that other crates ask the operating system for.
     #[allow(dead_code, reason = "only the hooks use it")]
     pub(crate) foreign: Generator,
@@ -113,6 +115,7 @@ impl Streams {
             network: stream(),
             user: stream(),
             hash_keys: stream(),
+            gaps: stream(),
             foreign: stream(),
         }
     }

@@ -278,7 +278,7 @@ impl<T: ?Sized> Drop for RwLockReadGuard<'_, T> {
 impl<T: ?Sized> Drop for RwLockWriteGuard<'_, T> {
     fn drop(&mut self) {
         if self.inner.take().is_some() {
-            self.lock.state.release(true, LockState::wake_all);
+            self.lock.state.release_with_gap(true, LockState::wake_all);
         }
     }
 }

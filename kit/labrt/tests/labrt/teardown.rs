@@ -81,9 +81,11 @@ fn threads_that_never_started_drop_their_closures() {
     ends_with(2, 0, |counter| {
         let (tx, rx) = bounded::<()>(0);
         let wait = OnDrop(Arc::clone(&counter), move || _ = rx.recv());
-        thread::spawn(move || drop(wait));
         let send = OnDrop(counter, move || _ = tx.send(()));
-        thread::spawn(move || drop(send));
+        labrt::preemption::suspend(|| {
+            thread::spawn(move || drop(wait));
+            thread::spawn(move || drop(send));
+        });
     });
 }
 

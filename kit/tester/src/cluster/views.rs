@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use labrt::sync::peek_at;
-use labrt::time;
+use labrt::{steps, time};
 
 use super::Cluster;
 use super::node::Node;
@@ -52,7 +52,9 @@ impl<N: Node> Cluster<N> {
         M: Send + 'static,
     {
         let living = Vec::from_iter((0..self.n()).filter(|&i| self.is_alive(i)));
-        let watched = Watched::new(rules, read, self.server_id(0), self.n());
+        let first_id = self.server_id(0);
+        let settled = Box::new(move |i| steps::if_settled(first_id + i, || read(i))?);
+        let watched = Watched::new(rules, settled, first_id, self.n());
         verdict::add(self.context(), watched, living.iter().map(|&i| self.server_id(i)));
     }
 

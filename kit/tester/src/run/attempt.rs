@@ -140,6 +140,7 @@ fn simulation(test: &Test, seed: u64, context: &Context) -> impl FnOnce() + Send
     let (context, Test { name, body, has_own_processes, progress, trial }) =
         (context.clone(), test.clone());
     move || {
+        labrt::preemption::skip_reads();
         labrt::fork::set(&RunOptions::edits().forks);
         progress.follow(seed, &context);
         context.trial().with(|of_run| *of_run = trial);

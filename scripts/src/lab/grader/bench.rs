@@ -83,6 +83,14 @@ enum Stage {
     Hidden,
 }
 
+/// What `std::sync::atomic` means in the labs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Atomics {
+    Simulated,
+    /// For code from an older workspace that hands an atomic to another crate.
+    Real,
+}
+
 /// The programs and the sources of one submission, for the tests of one stage.
 #[derive(Debug)]
 pub(super) struct Built {
@@ -103,6 +111,11 @@ pub(super) struct Builds {
 }
 
 impl Built {
+    /// Returns whether the compiler has rejected a lab and has named an atomic.
+    fn may_need_real_atomics(&self) -> bool {
+        self.problems.values().any(|problem| problem.to_lowercase().contains("atomic"))
+    }
+
     /// Lets the user of the runs read the copy.
     pub(super) fn open(&self) -> Result<()> {
         let folder = self.copy.path();
@@ -143,7 +156,7 @@ impl Bench {
         fs::create_dir_all(bench.copies()).with_context(|| cannot("create", &bench.root))?;
         // Do not reuse the repository's build: it has the compiled reference solutions, and the
         // compiler can read this target folder.
-        bench.install(&bench.known_good, Stage::Hidden)?;
+        bench.install(&bench.known_good, Stage::Hidden, Atomics::Simulated)?;
         bench.packages = bench.workspace().labs()?;
         for lab in graded {
             let tests = bench.workspace().tests(&bench.package(lab));
@@ -192,7 +205,10 @@ impl Bench {
             return Ok(());
         }
         // Cargo may have other settings in the sandbox. The check of the grader reports problems.
-        graded.iter().try_for_each(|lab| self.compile(lab, &Stop::default()).map(drop))?;
+        for atomics in [Atomics::Real, Atomics::Simulated] {
+            self.install(&self.known_good, Stage::Hidden, atomics)?;
+            graded.iter().try_for_each(|lab| self.compile(lab, &Stop::default()).map(drop))?;
+        }
         let mut sources: Vec<PathBuf> = self.items.iter().map(|item| item.path.clone()).collect();
         sources.retain(|path| folders.iter().any(|folder| path.starts_with(folder)));
         for source in sources {
@@ -231,10 +247,14 @@ impl Bench {
         self.handout.labs.iter().copied().filter(move |lab| !is_solved(lab))
     }
 
-    fn install(&self, code: &Submission, stage: Stage) -> Result<Vec<Item>> {
+    fn install(&self, code: &Submission, stage: Stage, atomics: Atomics) -> Result<Vec<Item>> {
         let labs: Vec<String> = self.labs().map(|lab| self.name(lab.package)).collect();
-        let items = if stage == Stage::Hidden { &self.with_hidden } else { &self.items };
-        rules::write(&self.folder(), items, code, &labs)
+        let mut items =
+            if stage == Stage::Hidden { &self.with_hidden } else { &self.items }.clone();
+        if atomics == Atomics::Real {
+            facades::remove_atomics(&mut items).map_err(Error::msg)?;
+        }
+        rules::write(&self.folder(), &items, code, &labs)
     }
 
     /// Builds the tests of these labs with the code of a student.
@@ -245,7 +265,12 @@ impl Bench {
         stop: &Stop,
     ) -> Result<Builds, Fault> {
         self.labs().flat_map(|lab| self.programs(lab)).for_each(|old| _ = fs::remove_file(old));
-        let builds = self.build_stages(code, labs, stop);
+        let mut builds = self.build_stages(code, labs, Atomics::Simulated, stop);
+        if builds.as_ref().is_ok_and(|builds| builds.public.may_need_real_atomics()) {
+            // The student's code must not see what was built from the hidden tests.
+            self.clean()?;
+            builds = self.build_stages(code, labs, Atomics::Real, stop);
+        }
         let cleaned = self.clean();
         let mut builds = builds?;
         cleaned?;
@@ -263,8 +288,14 @@ impl Bench {
         Ok(builds)
     }
 
-    fn build_stages(&self, code: &Submission, labs: &[&Lab], stop: &Stop) -> Result<Builds, Fault> {
-        let items = self.install(code, Stage::Public)?;
+    fn build_stages(
+        &self,
+        code: &Submission,
+        labs: &[&Lab],
+        atomics: Atomics,
+        stop: &Stop,
+    ) -> Result<Builds, Fault> {
+        let items = self.install(code, Stage::Public, atomics)?;
         let mut public = self.copy(&items)?;
         for lab in labs {
             let is_used = |own: &&Lab| own == lab || lab.builds_on.contains(&own.package);
@@ -297,7 +328,7 @@ impl Bench {
             self.tests_of(lab).any(points::is_hidden) && !public.problems.contains_key(lab.package)
         };
         for lab in labs.iter().filter(is_due) {
-            self.install(code, Stage::Hidden)?;
+            self.install(code, Stage::Hidden, atomics)?;
             let Some(problem) = self.compile(lab, stop)? else {
                 self.keep_programs(lab, &hidden)?;
                 continue;
@@ -326,7 +357,7 @@ impl Bench {
 
     /// Puts the skeletons back, and removes all that was built from the labs of a student.
     fn clean(&self) -> Result<()> {
-        self.install(&Submission::default(), Stage::Public)?;
+        self.install(&Submission::default(), Stage::Public, Atomics::Simulated)?;
         let mut cargo = crate::cargo::command("clean");
         crate::cargo::build_in(cargo.args(["--offline", "--color=never"]), &self.target());
         cargo.args(self.labs().map(|lab| format!("--package={}", self.name(lab.package))));
@@ -366,7 +397,10 @@ impl Bench {
             sandbox::is_shortage(line) || OF_MACHINE.iter().any(|text| line.contains(text))
         });
         match (excess, of_machine) {
-            _ if status.success() => Ok(None),
+            _ if status.success() => {
+                self.tests_of(lab).try_for_each(|test| move_into_place(&test.binary))?;
+                Ok(None)
+            }
             _ if stop.requested() => bail!("the grader has stopped the compiler"),
             (Some(limit), _) => Ok(Some(format!("{name} does not compile; the compiler {limit}"))),
             (None, None) if messages.contains("could not compile") => {
@@ -457,6 +491,27 @@ fn with_earlier_solution(handout: &Handout, lab: &Lab, code: &Submission) -> Opt
         }
     }
     None
+}
+
+/// Gives a test program that was just linked the path from the list of tests. With
+/// [`Atomics::Real`], Cargo ends its name with another hash.
+fn move_into_place(listed: &Path) -> Result<()> {
+    fn target_of(program: &Path) -> Option<&str> {
+        Some(program.file_name()?.to_str()?.rsplit_once('-')?.0)
+    }
+
+    if listed.exists() {
+        return Ok(());
+    }
+    let folder = listed.parent().expect("a file is in a folder");
+    let entries = fs::read_dir(folder).with_context(|| cannot("read", folder))?;
+    let newest = (entries.flatten().map(|entry| entry.path()))
+        .filter(|path| {
+            target_of(path) == target_of(listed) && path.extension() == listed.extension()
+        })
+        .max_by_key(|path| path.metadata().and_then(|file| file.modified()).ok())
+        .with_context(|| cannot("find", listed))?;
+    fs::rename(newest, listed).with_context(|| cannot("write", listed))
 }
 
 /// Gives a program a second path, unless it has that path already.

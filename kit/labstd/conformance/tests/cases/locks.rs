@@ -83,8 +83,9 @@ fn a_timed_wait_ends_by_itself() {
     check(|| {
         let (mutex, never, start) = (Mutex::new(()), Condvar::new(), Instant::now());
         never.notify_one();
-        let (guard, result) = never.wait_timeout(mutex.lock().unwrap(), SHORT).unwrap();
-        assert!(result.timed_out());
+        // A wait may end without a reason, but not every time.
+        let mut waits = (0..10).map(|_| never.wait_timeout(mutex.lock().unwrap(), SHORT).unwrap());
+        let (guard, _) = waits.find(|(_, result)| result.timed_out()).unwrap();
         assert!(never.wait_timeout_while(guard, SHORT, |_| true).unwrap().1.timed_out());
         assert!(start.elapsed() >= 2 * SHORT);
     });

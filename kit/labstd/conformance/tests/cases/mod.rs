@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+mod atomics;
 mod channels;
 mod collections;
 mod guards;

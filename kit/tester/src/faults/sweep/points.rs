@@ -14,7 +14,7 @@ use crate::run::context::Context;
 /// A moment at which a fault can happen.
 #[derive(Clone, Copy)]
 pub(in crate::faults) enum Point<'a> {
-    /// A thread is about to lock, to send or to start.
+    /// A thread is about to lock, to use an atomic, to send or to start.
     Stop(&'a Stop),
     /// A request or a reply is about to leave `from`. `None` stands for a client.
     Message { is_request: bool, method: &'a str, bytes: u64, from: Party, to: Party },

@@ -1,0 +1,227 @@
+//! std's atomics, at which the simulator may switch threads. In a simulation every ordering acts
+//! as `SeqCst`.
+//!
+//! Each type dereferences and converts to std's. If another crate wants std's type in an `Arc`,
+//! take it from `core::sync::atomic`. So must an allocator or a signal handler, where no thread
+//! may be switched.
+
+use std::fmt;
+use std::ops::Deref;
+use std::sync::atomic as real;
+#[doc(no_inline)]
+pub use std::sync::atomic::{Ordering, compiler_fence, fence};
+
+use labrt::preemption::{self, Access};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+/// Defines methods that may change the value.
+macro_rules! writes {
+    ($($method:ident($($argument:ident: $type:ty),*) -> $result:ty;)+) => {$(
+        #[doc = concat!("Like std's `", stringify!($method), "`.")]
+        #[inline]
+        #[track_caller]
+        pub fn $method(&self, $($argument: $type,)* order: Ordering) -> $result {
+            preemption::before(Access::Write);
+            let result = self.0.$method($($argument,)* order);
+            preemption::after_write();
+            result
+        }
+    )+};
+}
+
+/// Defines a type with what all atomics have. `unset` is the value of a flag that is not set.
+macro_rules! atomic {
+    ($name:ident $(<$t:ident>)?, $value:ty $(, unset = $unset:literal)?) => {
+        #[doc = concat!("A `", stringify!($value), "` that threads share.")]
+        #[repr(transparent)]
+        pub struct $name$(<$t>)?(real::$name$(<$t>)?);
+
+        impl$(<$t>)? $name$(<$t>)? {
+            /// Creates an atomic.
+            #[inline]
+            pub const fn new(value: $value) -> Self {
+                Self(real::$name::new(value))
+            }
+
+            /// Consumes the atomic and returns its value.
+            #[inline]
+            pub const fn into_inner(self) -> $value {
+                self.0.into_inner()
+            }
+
+            /// Returns the value, to which the caller has exclusive access.
+            #[inline]
+            pub fn get_mut(&mut self) -> &mut $value {
+                self.0.get_mut()
+            }
+
+            /// Reads the value.
+            #[inline]
+            #[track_caller]
+            pub fn load(&self, order: Ordering) -> $value {
+                let access = Access::Read;
+                $(let access = if self.0.load(order) == $unset { Access::Poll } else { access };)?
+                preemption::before(access);
+                self.0.load(order)
+            }
+
+            writes! {
+                store(value: $value) -> ();
+                swap(value: $value) -> $value;
+                compare_exchange(current: $value, new: $value, success: Ordering)
+                    -> Result<$value, $value>;
+            }
+
+            /// Like `compare_exchange`, but may fail although the value is `current`.
+            #[inline]
+            #[track_caller]
+            pub fn compare_exchange_weak(
+                &self,
+                current: $value,
+                new: $value,
+                success: Ordering,
+                failure: Ordering,
+            ) -> Result<$value, $value> {
+                if preemption::is_spurious() {
+                    return Err(self.load(failure));
+                }
+                self.compare_exchange(current, new, success, failure)
+            }
+
+            /// Stores the result of `change`, if it has one, and returns the previous value. Calls
+            /// it again if another thread has changed the value meanwhile.
+            #[track_caller]
+            pub fn fetch_update<F: FnMut($value) -> Option<$value>>(
+                &self,
+                set: Ordering,
+                fetch: Ordering,
+                mut change: F,
+            ) -> Result<$value, $value> {
+                let mut previous = self.load(fetch);
+                while let Some(next) = change(previous) {
+                    match self.compare_exchange(previous, next, set, fetch) {
+                        Ok(_) => return Ok(previous),
+                        Err(found) => previous = found,
+                    }
+                }
+                Err(previous)
+            }
+
+            /// The newer name of `fetch_update`.
+            #[track_caller]
+            pub fn try_update(
+                &self,
+                set: Ordering,
+                fetch: Ordering,
+                change: impl FnMut($value) -> Option<$value>,
+            ) -> Result<$value, $value> {
+                self.fetch_update(set, fetch, change)
+            }
+
+            /// Like `fetch_update`, with a function that always has a result.
+            #[track_caller]
+            pub fn update(
+                &self,
+                set: Ordering,
+                fetch: Ordering,
+                mut change: impl FnMut($value) -> $value,
+            ) -> $value {
+                self.fetch_update(set, fetch, |old| Some(change(old))).expect("there is a result")
+            }
+        }
+
+        impl$(<$t>)? Deref for $name$(<$t>)? {
+            type Target = real::$name$(<$t>)?;
+
+            #[inline]
+            #[track_caller]
+            fn deref(&self) -> &Self::Target {
+                preemption::before(Access::Read);
+                &self.0
+            }
+        }
+
+        impl$(<$t>)? Default for $name$(<$t>)? {
+            #[inline]
+            fn default() -> Self {
+                Self(Default::default())
+            }
+        }
+
+        impl$(<$t>)? From<$value> for $name$(<$t>)? {
+            #[inline]
+            fn from(value: $value) -> Self {
+                Self::new(value)
+            }
+        }
+
+        impl$(<$t>)? From<$name$(<$t>)?> for real::$name$(<$t>)? {
+            #[inline]
+            fn from(atomic: $name$(<$t>)?) -> Self {
+                atomic.0
+            }
+        }
+
+        impl$(<$t>)? fmt::Debug for $name$(<$t>)? {
+            #[inline]
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                // Printing must not change a run, but a view may consist of this text.
+                preemption::suspend(|| self.load(Ordering::Relaxed)).fmt(f)
+            }
+        }
+    };
+}
+
+/// Adds what flags and integers have in common.
+macro_rules! bits {
+    ($name:ident, $value:ty) => {
+        impl $name {
+            writes! {
+                fetch_and(value: $value) -> $value;
+                fetch_nand(value: $value) -> $value;
+                fetch_or(value: $value) -> $value;
+                fetch_xor(value: $value) -> $value;
+            }
+        }
+
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                self.0.load(Ordering::Relaxed).serialize(serializer)
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                <$value>::deserialize(deserializer).map(Self::new)
+            }
+        }
+    };
+}
+
+macro_rules! integers {
+    ($($name:ident($value:ty)),+) => {$(
+        atomic!($name, $value);
+        bits!($name, $value);
+
+        impl $name {
+            writes! {
+                fetch_add(value: $value) -> $value;
+                fetch_sub(value: $value) -> $value;
+                fetch_max(value: $value) -> $value;
+                fetch_min(value: $value) -> $value;
+            }
+        }
+    )+};
+}
+
+integers!(AtomicI8(i8), AtomicI16(i16), AtomicI32(i32), AtomicI64(i64), AtomicIsize(isize));
+integers!(AtomicU8(u8), AtomicU16(u16), AtomicU32(u32), AtomicU64(u64), AtomicUsize(usize));
+atomic!(AtomicPtr<T>, *mut T);
+atomic!(AtomicBool, bool, unset = false);
+bits!(AtomicBool, bool);
+
+impl AtomicBool {
+    writes! {
+        fetch_not() -> bool;
+    }
+}
