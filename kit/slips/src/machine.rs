@@ -33,12 +33,13 @@ const THREAD_LOCAL: [&str; 2] = ["std::thread_local", "thread_local"];
 const REPLACED: [&str; 4] = ["crossbeam-channel", "lazy_static", "parking_lot", "rand"];
 
 /// Packages that have no replacement, and what a lab uses instead.
-const OTHERS: [(&str, &str); 7] = [
+const OTHERS: [(&str, &str); 8] = [
     ("async-std", "std::thread"),
     ("crossbeam", "crossbeam-channel and std::thread"),
     ("fastrand", "rand"),
     ("flume", "crossbeam-channel"),
     ("rayon", "std::thread"),
+    ("rayon-core", "std::thread"),
     ("threadpool", "std::thread"),
     ("tokio", "std::thread"),
 ];
