@@ -61,7 +61,8 @@ pub(crate) fn without_views(findings: &[(&Bug, Finding)]) -> String {
 /// Returns the cells of a bug's row.
 fn cells(bug: &Bug, finding: &Finding) -> [String; 6] {
     let [course, torture, message] = match finding {
-        Finding::Tested(both @ [course, torture]) => {
+        Finding::Tested(both) => {
+            let [course, torture] = &**both;
             let caught = torture.caught.as_ref().or(course.caught.as_ref());
             let message = caught.map(|caught| shortened(&caught.message));
             let [course, torture] = verdicts(both);
