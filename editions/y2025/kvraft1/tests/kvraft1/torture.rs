@@ -1,9 +1,12 @@
 //! Torture tests: hard tests beyond the course's, for any implementation.
 
+use std::sync::Arc;
+
+use labrt::thread::sleep;
 use tester::clients::{ShortLogs, check_reads_at_old_leaders};
 use tester::faults::{Crashes, Faults};
 use tester::versioned::{check_unusual_arguments, random_walk};
-use tester::{Amount, Context, Net};
+use tester::{Amount, Context, Net, ms};
 
 use crate::harness::{MakeServer, clerk, harness, reference};
 
@@ -35,6 +38,27 @@ fn stale_reads(ctx: &Context, make: MakeServer) {
     Faults::new(ctx);
     let h = harness(ctx, make, 3, Net::Reliable, None);
     check_reads_at_old_leaders(h.cluster(), || h.make_clerk(h.all()));
+}
+
+/// A replaced leader has an old version of a key, and gets a put with the new one.
+fn stale_refusals(ctx: &Context, make: MakeServer) {
+    Amount::Servers.need(3);
+    let h = harness(ctx, make, 3, Net::Reliable, None);
+    let version = h.make_clerk(h.all()).put_at_least_once("k", "first", 0);
+    let (majority, minority) = h.partition_from_leader();
+    h.cluster().partition(&[&majority, &minority]);
+    let version = h.make_clerk(majority).put_at_least_once("k", "second", version);
+
+    let client = Arc::new(h.make_clerk(minority));
+    let writer = Arc::clone(&client);
+    // The result may be `Maybe`. But nobody else writes, so the put must take effect.
+    let put = ctx.spawn("writer", move || _ = writer.put("k", "third", version));
+    sleep(ms(2000));
+    h.cluster().connect_living();
+    client.connect(h.all());
+    put.join();
+    ctx.explain("the last put had the right version, and at first reached only a replaced leader");
+    client.check("k", "third", version + 1);
 }
 
 tester::lab_test!(
@@ -91,5 +115,12 @@ tester::lab_test!(
     rules = "kvraft1:14",
     "Test: reads at leaders that have been replaced",
     stale_reads,
+    reference()
+);
+tester::lab_test!(
+    stale_refusals_X,
+    rules = "kvraft1:1",
+    "Test: a put at a leader that has been replaced",
+    stale_refusals,
     reference()
 );
