@@ -149,11 +149,13 @@ fn write(
         text.push_str(&failure_report::calls(backtrace));
     }
     if let Some(failure) = first.failure() {
-        draft.write(FAILURE, failure_report::text(first, failure) + &calls)?;
+        let report = failure_report::text(first, failure) + &calls;
+        draft.write(FAILURE, bundle::bounded(&report))?;
         draft.write(FINDING, first.finding.file())?;
     }
     let descriptions = again.details.iter().chain(&again.descriptions);
-    draft.write(SERVERS, String::from_iter(descriptions.map(|text| format!("{text}\n"))))?;
+    let servers = String::from_iter(descriptions.map(|text| format!("{text}\n")));
+    draft.write(SERVERS, bundle::bounded(&servers))?;
     if let Some(told) = &first.story {
         draft.write(STORY, told.story.file())?;
         draft.write(STEPS, told.all_steps())?;

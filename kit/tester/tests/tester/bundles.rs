@@ -419,6 +419,25 @@ fn long_run_stays_within_the_limit_and_keeps_its_early_faults() {
 }
 
 #[test]
+fn huge_message_and_description_keep_only_their_ends() {
+    let body = |ctx: &Context| {
+        let lines = "a line of a log that is printed whole\n".repeat(50_000);
+        let text = format!("the begin\n{lines}the end");
+        let description = text.clone();
+        ctx.describe(move || description.clone());
+        panic!("{text}");
+    };
+    let folder = Folder::new();
+    let Some(output) = folder.child_test().run(|| test("Test: huge", body)) else { return };
+    assert_failed(&output, &["the begin"]);
+    for name in ["failure.txt", "servers.txt", "bundle.json"] {
+        let text = folder.read(name);
+        assert!(text.len() < 1 << 20, "{name} has {} bytes", text.len());
+        assert!(["the begin", "[...]", "the end"].iter().all(|part| text.contains(part)), "{name}");
+    }
+}
+
+#[test]
 fn next_run_removes_only_the_drafts_of_ended_processes() {
     let body = |ctx: &Context| {
         ctx.attach("never", || std::process::exit(9));
