@@ -86,7 +86,9 @@ impl LatestRun {
         let mut line = format!("seed {seed:#x}, virtual time {time:.1} s, {ops} operations");
         // A run that is slower than real time mostly retries without a pause, and may need an
         // hour to fail.
-        if self.shown.replace(now).is_some_and(|before| now < before + interval) {
+        let is_slow = self.shown.replace(now).is_some_and(|before| now < before + interval);
+        // `LAB_LIMIT` refuses 0.000.
+        if is_slow && now >= Duration::from_millis(1) {
             line += &format!("; to stop here and see what repeats: LAB_SEED={seed:#x}");
             line += &format!(" LAB_LIMIT={time:.3}");
             line.extend(self.edits.as_ref().map(|edits| format!(" LAB_EDITS={edits}")));
@@ -120,5 +122,18 @@ mod tests {
         drop(showing);
         // This loop ends when the thread has ended.
         lines.iter().for_each(drop);
+    }
+
+    #[test]
+    fn no_line_advises_a_limit_of_zero() {
+        let progress = Progress::default();
+        let followed = progress.clone();
+        let body = move || followed.follow(42, &Context::new(Arc::default()));
+        assert_eq!(labrt::run(&labrt::Config::default(), body).result, Ok(()));
+        let mut run = progress.0.with(Option::take).expect("the run has begun");
+        for _ in 0..2 {
+            let line = run.state(Duration::from_secs(1));
+            assert_eq!(line, "seed 0x2a, virtual time 0.0 s, 0 operations");
+        }
     }
 }
