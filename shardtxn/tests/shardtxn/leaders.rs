@@ -26,12 +26,14 @@ fn leader_again(ctx: &Context, make: MakeServer) {
     let h = Harness::joined(ctx, make, Net::Reliable, shape);
     let [one, two] = h.shards_of_two_groups();
     let owner = usize::from(h.config().shards[one] == gid(1));
-    let (from, to) = (key(one, "from"), key(two, "to"));
+    let from = key(one, "from");
+    let to = key(two, "to");
     h.client().multi_put(&[(&from, "1000"), (&to, "0")]);
     for round in 1..=shape.servers {
         // The groups cannot reach each other, so the transfer stays open.
         (0..2).for_each(|g| h.open_links(g, false));
-        let (a, b) = (from.clone(), to.clone());
+        let a = from.clone();
+        let b = to.clone();
         let payer = h.client();
         let transfer = ctx.spawn("payer", move || payer.transfer(&a, &b, 1));
         sleep(ms(300));
@@ -39,7 +41,8 @@ fn leader_again(ctx: &Context, make: MakeServer) {
         (0..2).for_each(|g| h.open_links(g, true));
         transfer.join();
 
-        let (left, moved) = ((1000 - round).to_string(), round.to_string());
+        let left = (1000 - round).to_string();
+        let moved = round.to_string();
         for g in [1 - owner, owner] {
             h.move_shard(one, g);
             // Only a new clerk is sure to ask the new owner.
