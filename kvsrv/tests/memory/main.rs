@@ -11,6 +11,8 @@
 mod broken;
 #[cfg(feature = "fixtures")]
 mod detection;
+#[cfg(feature = "fixtures")]
+mod fairness;
 #[path = "../kvsrv/harness.rs"]
 mod harness;
 mod many;

@@ -3,7 +3,7 @@
 //! Ported from `kvsrv/test_test.go` of MIT 6.5840, 2024, the revision of 2
 //! April. What differs, here and in `many.rs`:
 //!
-//! 1. The tests measure how many bytes the whole process has allocated and not
+//! 1. The tests measure how many bytes the whole run has allocated and not
 //!    freed. Before it measures, a Go test runs the garbage collector. A Rust
 //!    test drops its own values instead.
 //! 2. In the tests with 100,000 sequential calls, the network has a fifth of

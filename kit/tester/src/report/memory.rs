@@ -1,17 +1,30 @@
-//! The memory of a test, without what the tester keeps for its report.
+//! The memory of a run, without its output and without what earlier runs have left.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
 
-use crate::report::logging::kept_log_bytes;
-use crate::run::allocator::{CountingAllocator, live_bytes};
+use crate::report::logging::is_uncaptured;
+use crate::run::allocator::{self, CountingAllocator};
+
+/// Begins to measure a run that has the process to itself.
+#[expect(clippy::print_stderr, reason = "only the macros of std write into libtest's buffer")]
+pub(crate) fn begin() {
+    allocator::begin_run();
+    let has_allocator = allocator::live_bytes() > 0;
+    if has_allocator && !is_uncaptured() {
+        // The first byte allocates the buffer for the test's output. If that happens outside the
+        // run, the buffer never counts, however much it grows.
+        eprintln!();
+    }
+}
 
 impl CountingAllocator {
     /// Gives the threads of finished calls some time to end. Then returns the number
     /// of bytes that the process and those of its servers use, not counting the debug lines
-    /// that it keeps.
+    /// that it keeps. In [`test_alone`](crate::test_alone), neither the output of `println!` nor
+    /// what was allocated before the run counts.
     pub fn settled_bytes(&self) -> usize {
         sleep(Duration::from_millis(500));
-        crate::processes::live_bytes() + live_bytes() - kept_log_bytes()
+        crate::processes::live_bytes() + allocator::bytes_of_run()
     }
 }

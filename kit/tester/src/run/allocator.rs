@@ -1,11 +1,51 @@
 //! A counting allocator, for tests that measure memory.
+//!
+//! A failed run never frees its servers, and libtest copies and frees the output of one test during
+//! the next. So the heap's size says little about a run. Instead, each block has a header with its
+//! owner: the number of the run that has allocated it.
 
 use std::alloc::{GlobalAlloc, Layout, System};
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::cell::Cell;
+use std::ptr::null_mut;
+use std::sync::atomic::{AtomicIsize, AtomicUsize, Ordering::Relaxed};
 
 /// The number of bytes allocated and not freed. A server's process reports it to the test, and
 /// does not know the name of its allocator.
 static LIVE: AtomicUsize = AtomicUsize::new(0);
+
+/// The owner of the blocks that belong to no run.
+const NOBODY: usize = 0;
+
+/// The number of the current run.
+static RUN: AtomicUsize = AtomicUsize::new(NOBODY + 1);
+
+/// The part of [`LIVE`] that this run owns. It is signed, because a thread of the previous run may
+/// free a block just as this one begins.
+static OF_RUN: AtomicIsize = AtomicIsize::new(0);
+
+thread_local! {
+    /// Whether the new blocks of this thread belong to no run.
+    static IS_OUTSIDE: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Begins to count a new run. A run has its own threads, so the calling thread stays outside.
+pub(crate) fn begin_run() {
+    IS_OUTSIDE.set(true);
+    RUN.fetch_add(1, Relaxed);
+    OF_RUN.store(0, Relaxed);
+}
+
+/// Calls `work`, whose new blocks belong to no run. It must make no labrt operation.
+pub(crate) fn outside_run(work: impl FnOnce()) {
+    let was_outside = IS_OUTSIDE.replace(true);
+    work();
+    IS_OUTSIDE.set(was_outside);
+}
+
+/// Returns the number of bytes that the current run has allocated and not freed.
+pub(crate) fn bytes_of_run() -> usize {
+    OF_RUN.load(Relaxed).max(0).cast_unsigned()
+}
 
 /// Returns the number of bytes on the heap, if the program has a [`CountingAllocator`].
 pub(crate) fn live_bytes() -> usize {
@@ -47,44 +87,73 @@ impl CountingAllocator {
         self.peak.load(Relaxed)
     }
 
-    fn add(&self, bytes: usize) {
+    fn add(&self, owner: usize, bytes: usize) {
         let live = LIVE.fetch_add(bytes, Relaxed) + bytes;
         self.peak.fetch_max(live, Relaxed);
+        if owner == RUN.load(Relaxed) {
+            OF_RUN.fetch_add(bytes.cast_signed(), Relaxed);
+        }
     }
 
-    fn subtract(&self, bytes: usize) {
+    fn subtract(&self, owner: usize, bytes: usize) {
         LIVE.fetch_sub(bytes, Relaxed);
+        if owner == RUN.load(Relaxed) {
+            OF_RUN.fetch_sub(bytes.cast_signed(), Relaxed);
+        }
     }
 }
 
-// SAFETY: every method calls the same method of the system's allocator with the
-// same arguments. Counting does not allocate and cannot panic.
+/// Returns the layout of a block with its header, and the offset of the contents. The offset
+/// depends only on the alignment.
+fn with_header(size: usize, align: usize) -> Option<(Layout, usize)> {
+    Layout::new::<usize>().extend(Layout::from_size_align(size, align).ok()?).ok()
+}
+
+// SAFETY: the system's allocator makes each block, and gets it back with the same layout. The
+// contents are aligned and lie behind the header. Counting does not allocate and cannot panic.
 unsafe impl GlobalAlloc for CountingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        self.add(layout.size());
-        // SAFETY: the caller upholds the contract of this method, and `System::alloc` has
-        // the same contract.
-        unsafe { System.alloc(layout) }
-    }
-
-    unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
-        self.add(layout.size());
-        // SAFETY: as in `alloc`.
-        unsafe { System.alloc_zeroed(layout) }
+        let Some((whole, offset)) = with_header(layout.size(), layout.align()) else {
+            return null_mut();
+        };
+        let owner = if IS_OUTSIDE.get() { NOBODY } else { RUN.load(Relaxed) };
+        // SAFETY: `whole` is not empty, begins with a `usize`, and contains `offset`.
+        unsafe {
+            let block = System.alloc(whole);
+            if block.is_null() {
+                return block;
+            }
+            block.cast::<usize>().write(owner);
+            self.add(owner, layout.size());
+            block.add(offset)
+        }
     }
 
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
-        self.subtract(layout.size());
-        // SAFETY: as in `alloc`.
-        unsafe { System.dealloc(pointer, layout) }
+        // SAFETY: this allocator has returned the pointer for this layout, so it has a header.
+        unsafe {
+            let (whole, offset) = with_header(layout.size(), layout.align()).unwrap_unchecked();
+            let block = pointer.sub(offset);
+            self.subtract(block.cast::<usize>().read(), layout.size());
+            System.dealloc(block, whole);
+        }
     }
 
     unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, new_size: usize) -> *mut u8 {
-        // Both copies of the block can exist at the same time. To count both in the
-        // peak, add the new size before subtracting the old one.
-        self.add(new_size);
-        self.subtract(layout.size());
-        // SAFETY: as in `alloc`.
-        unsafe { System.realloc(pointer, layout, new_size) }
+        let Some((new, offset)) = with_header(new_size, layout.align()) else { return null_mut() };
+        // SAFETY: as in `dealloc`. `new` is a valid layout with the same alignment.
+        unsafe {
+            let (old, _) = with_header(layout.size(), layout.align()).unwrap_unchecked();
+            let block = System.realloc(pointer.sub(offset), old, new.size());
+            if block.is_null() {
+                return block;
+            }
+            let owner = block.cast::<usize>().read();
+            // Both copies of the block can exist at the same time. To count both in the
+            // peak, add the new size before subtracting the old one.
+            self.add(owner, new_size);
+            self.subtract(owner, layout.size());
+            block.add(offset)
+        }
     }
 }
