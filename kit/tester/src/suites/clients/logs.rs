@@ -62,7 +62,7 @@ impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
         let down = labrt::rng().below(group.n() as u64) as usize;
         group.crash(down);
 
-        let writes = self.clients.iter().cloned().map(|client| move || write(&*client));
+        let writes = self.clients.clone().into_iter().map(|client| move || write(&*client));
         let load = SteadyLoad::start(group.context(), Amount::Operations.up_to(CALLS), writes);
         (0..group.n()).filter(|&i| i != down).for_each(|i| self.check_under_load(i));
         load.stop();
