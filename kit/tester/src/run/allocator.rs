@@ -17,7 +17,7 @@ static LIVE: AtomicUsize = AtomicUsize::new(0);
 const NOBODY: usize = 0;
 
 /// The number of the current run.
-static RUN: AtomicUsize = AtomicUsize::new(NOBODY + 1);
+static RUN: AtomicUsize = AtomicUsize::new(NOBODY);
 
 /// The part of [`LIVE`] that this run owns. It is signed, because a thread of the previous run may
 /// free a block just as this one begins.
@@ -42,9 +42,10 @@ pub(crate) fn outside_run(work: impl FnOnce()) {
     IS_OUTSIDE.set(was_outside);
 }
 
-/// Returns the number of bytes that the current run has allocated and not freed.
-pub(crate) fn bytes_of_run() -> usize {
-    OF_RUN.load(Relaxed).max(0).cast_unsigned()
+/// Returns the number of bytes that the current run has allocated and not freed, if one has begun.
+pub(crate) fn bytes_of_run() -> Option<usize> {
+    let bytes = OF_RUN.load(Relaxed).max(0).cast_unsigned();
+    (RUN.load(Relaxed) != NOBODY).then_some(bytes)
 }
 
 /// Returns the number of bytes on the heap, if the program has a [`CountingAllocator`].
@@ -116,6 +117,10 @@ unsafe impl GlobalAlloc for CountingAllocator {
         let Some((whole, offset)) = with_header(layout.size(), layout.align()) else {
             return null_mut();
         };
+        // Only the main thread can find the heap empty. There libtest collects the results.
+        if live_bytes() == 0 {
+            IS_OUTSIDE.set(true);
+        }
         let owner = if IS_OUTSIDE.get() { NOBODY } else { RUN.load(Relaxed) };
         // SAFETY: `whole` is not empty, begins with a `usize`, and contains `offset`.
         unsafe {
