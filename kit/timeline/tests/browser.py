@@ -442,7 +442,13 @@ def check_states(browser, dslogs, folder):
     ]
     texts = open_run(browser, dslogs, folder, steps, {"verdict": "passed", "time_s": None}, {})
     assert "fails" not in texts("#facts")[0] and browser.run("return view.from <= 0 && byId('to-failure').hidden")
-    for t, head in [(1, ["follower T1"]), (6, ["leader T3", "as read at 0.001 s:"]), (10, ["follower T4"])]:
+    for t, head in [
+        (1, ["follower T1"]),
+        (6, ["leader T3", "as read at 0.001 s:"]),
+        (9, ["follower T4"]),
+        # Without a story, nothing says how long the last reading holds.
+        (10, ["follower T4", "as read at 0.009 s:"]),
+    ]:
         browser.run(f"moveTo({t}e6)")
         assert texts("#states th:nth-child(3) small") == head, (t, texts("#states small"))
     assert texts("#logs h2") == ["Logs as read at 0.005 s"]
