@@ -1,10 +1,14 @@
-//! How much a student reads before the first line of Raft.
+//! What a student reads in the chapters, and how much of it comes before the first line of code.
 
-use crate::support::Workspace;
+use std::fs;
+
+use crate::support::{Workspace, kit};
 
 const MOST_WORDS: usize = 3500;
 
-/// The files that a student reads whole. The chapter's first section leads to `from-go.md`.
+const MOST_WORDS_BEFORE_THE_PLAN: usize = 330;
+
+/// The files that a student reads whole. The chapter's table of Go names leads to `from-go.md`.
 const WHOLE: [&str; 5] = [
     "README.md",
     "book/src/introduction.md",
@@ -24,7 +28,61 @@ fn few_words_come_before_the_first_line_of_raft() {
         let chapter = workspace.read("book/src/labs/raft-2a.md");
         let (through_step_1, _) = chapter.split_once("**Step 2").expect("the plan has a step 2");
         let in_files: usize = WHOLE.iter().map(|file| words(&workspace.read(file))).sum();
-        let total = words(through_step_1) + in_files;
+        let (_, rules) = chapter.split_once("\n## The rules").expect("the chapter has rules");
+        let (rules, _) = rules.split_once("\n#").expect("a heading follows the rules");
+        let total = words(through_step_1) + words(rules) + in_files;
         assert!(total <= MOST_WORDS, "{year}: {total} words; move some to a later step");
     }
+}
+
+/// Returns the name and the text of each lab's chapter.
+fn chapters() -> Vec<(String, String)> {
+    let mut chapters = Vec::new();
+    for entry in fs::read_dir(kit().join("book/src/labs")).unwrap().map(Result::unwrap) {
+        if let Some(name) = entry.file_name().to_str().unwrap().strip_suffix(".md") {
+            chapters.push((name.to_owned(), fs::read_to_string(entry.path()).unwrap()));
+        }
+    }
+    assert!(!chapters.is_empty());
+    chapters
+}
+
+#[test]
+fn a_chapter_opens_with_a_picture_and_a_command_and_soon_has_its_plan() {
+    for (name, text) in chapters() {
+        let (opening, _) = text.split_once("\n## ").expect("the chapter has sections");
+        assert!(opening.contains(&format!("]({name}.svg)")), "{name} opens without its picture");
+        assert!(opening.contains("cargo test -p "), "{name} opens without a command");
+        let (before, _) = text.split_once("\n## A plan").expect("the chapter has a plan");
+        let count = words(before);
+        assert!(count <= MOST_WORDS_BEFORE_THE_PLAN, "{name}: {count} words before the plan");
+    }
+}
+
+/// Markdown shows only the first number of a list as it is written, and counts on from there.
+#[test]
+fn a_page_shows_each_rule_with_its_own_number() {
+    for (name, text) in chapters() {
+        let section = text.lines().skip_while(|line| *line != "## The rules").skip(1);
+        let mut next = None;
+        for line in section.take_while(|line| !line.starts_with("## ")) {
+            if line.is_empty() || line.starts_with(' ') {
+                continue;
+            }
+            let number = line.split_once(". ").and_then(|(number, _)| number.parse::<u32>().ok());
+            if let Some((written, shown)) = number.zip(next) {
+                assert_eq!(written, shown, "{name}: put a line `<!---->` before rule {written}");
+            }
+            next = number.map(|number| number + 1);
+        }
+    }
+}
+
+#[test]
+fn pictures_have_the_words_of_their_year() {
+    let workspace = Workspace::new("--year 2020");
+    let picture = workspace.read("book/src/labs/mapreduce.svg");
+    assert!(picture.contains(">master<") && !picture.contains("coordinator"));
+    assert!(workspace.read("book/src/labs/shardmaster.md").contains("](shardmaster.svg)"));
+    assert!(workspace.has("book/src/labs/shardmaster.svg"));
 }

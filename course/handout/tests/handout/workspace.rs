@@ -91,7 +91,8 @@ fn a_workspace_has_only_what_its_student_needs() {
     let links = summary.split("](labs/").skip(1).filter_map(|rest| rest.split(".md").next());
     let chapters = "mapreduce kvsrv1 raft-2a raft-2b raft-2c raft-2d rsm kvraft1 shardkv1";
     assert_eq!(links.collect::<Vec<_>>().join(" "), chapters);
-    assert_eq!(workspace.git("ls-files book/src/labs").lines().count(), 9);
+    assert_eq!(workspace.git("ls-files book/src/labs/*.md").lines().count(), 9);
+    assert_eq!(workspace.git("ls-files book/src/labs/*.svg").lines().count(), 9);
     assert!(
         summary.contains("[Raft, part 3A: ") && summary.contains("](../../kit/docs/dstest.md)")
     );
