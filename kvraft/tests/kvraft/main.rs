@@ -2,8 +2,8 @@
 //!
 //! `cargo test -p kvraft 3A` runs exactly the tests of part A.
 //!
-//! Every test is a function that takes a test context and a factory of servers,
-//! so that it can also run with a broken server.
+//! Most tests are Go's `GenericTest` with different parameters. Its steps are in
+//! `kit/tester/src/suites/kv/generic.rs`.
 //!
 //! The course's tests need only the methods listed in `harness.rs`. The feature
 //! `fixtures` adds the tests that need the source files of this crate.

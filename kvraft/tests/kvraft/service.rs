@@ -1,12 +1,8 @@
 //! Part 3A: the service without snapshots.
 //!
-//! Ported from `kvraft/test_test.go` of MIT 6.824, 2021 to 2023. What differs:
-//!
-//! 1. The body of each test is a function that takes the servers under test as
-//!    an argument.
-//! 2. After the partition has healed, the read of the minority's client has to
-//!    return. The Go test checks only once whether the read has returned, so it
-//!    does not notice a read that hangs.
+//! Ported from `kvraft/test_test.go` of MIT 6.824, 2021 to 2023. What differs: after the
+//! partition has healed, the read of the minority's client has to return. The Go test checks only
+//! once whether the read has returned, so it does not notice a read that hangs.
 
 use std::sync::Arc;
 
@@ -28,7 +24,8 @@ const HEAL_TIMEOUT: Duration = Duration::from_secs(3);
 pub(crate) const PART_A: Generic =
     Generic { part: Some("3A"), clients: 5, servers: 5, ..Generic::DEFAULT };
 
-/// Defines a generic test with these parameters.
+/// Defines a generic test with these parameters. Its body, Go's `GenericTest`, is [`Generic::run`]
+/// in `kit/tester/src/suites/kv/generic.rs`.
 macro_rules! generic_test {
     ($(#[$attribute:meta])* $name:ident, $parameters:expr) => {
         tester::lab_test!(
@@ -56,27 +53,27 @@ pub(crate) const LINEARIZABLE: Generic = Generic {
 
 generic_test!(basic_3A, Generic { clients: 1, ..PART_A });
 
-tester::lab_test!(
-    speed_3A,
-    "Test: ops complete fast enough (3A)",
-    |ctx, make| speed(&harness(ctx, make, 3, Net::Reliable, None)),
-    reference()
-);
+#[test]
+fn speed_3A() {
+    tester::test("Test: ops complete fast enough (3A)", |ctx| {
+        speed(&harness(ctx, reference(), 3, Net::Reliable, None))
+    });
+}
 
 generic_test!(concurrent_3A, PART_A);
 generic_test!(unreliable_3A, Generic { net: Net::Unreliable, ..PART_A });
 
 /// Appends to one key from several clients.
+#[test]
+fn unreliable_one_key_3A() {
+    tester::test("Test: concurrent append to same key, unreliable (3A)", |ctx| {
+        one_key(ctx, reference())
+    });
+}
+
 pub(crate) fn one_key(ctx: &Context, make: MakeServer) {
     append_to_one_key(&harness(ctx, make, 3, Net::Unreliable, None));
 }
-
-tester::lab_test!(
-    unreliable_one_key_3A,
-    "Test: concurrent append to same key, unreliable (3A)",
-    one_key,
-    reference()
-);
 
 /// Runs `work` on a client in the background. Returns a channel with its
 /// result.
@@ -97,6 +94,11 @@ fn in_background<T: Send + 'static>(
 
 /// The majority makes progress without the old leader. The minority makes no
 /// progress until it is connected again.
+#[test]
+fn one_partition_3A() {
+    tester::test("Test: progress in majority (3A)", |ctx| one_partition(ctx, reference()));
+}
+
 pub(crate) fn one_partition(ctx: &Context, make: MakeServer) {
     let h = harness(ctx, make, 5, Net::Reliable, None);
     let client = h.make_clerk(h.all());
@@ -138,8 +140,6 @@ pub(crate) fn one_partition(ctx: &Context, make: MakeServer) {
     );
     client.check("1", "15");
 }
-
-tester::lab_test!(one_partition_3A, "Test: progress in majority (3A)", one_partition, reference());
 
 generic_test!(many_partitions_one_client_3A, Generic { clients: 1, partitions: true, ..PART_A });
 generic_test!(many_partitions_many_clients_3A, Generic { partitions: true, ..PART_A });

@@ -1,8 +1,6 @@
 //! Part 3B: the service with snapshots.
 //!
-//! Ported from `kvraft/test_test.go` of MIT 6.824, 2021 to 2023. What differs:
-//! the body of each test is a function that takes the servers under test as an
-//! argument.
+//! Ported from `kvraft/test_test.go` of MIT 6.824, 2021 to 2023.
 //!
 //! From 2016 to 2018, the same tests required shorter logs.
 
@@ -39,6 +37,20 @@ pub(crate) fn three_servers_2018(ctx: &Context, make: MakeServer) -> Harness {
     until_2018(ctx, make, 3, Net::Reliable, MAX_RAFT_STATE)
 }
 
+#[test]
+fn snapshot_rpc_3B() {
+    tester::test("Test: InstallSnapshot RPC (3B)", |ctx| {
+        snapshot_rpc(&three_servers(ctx, reference()))
+    });
+}
+
+#[test]
+fn snapshot_rpc_2018() {
+    tester::test("Test: InstallSnapshot RPC (3B)", |ctx| {
+        snapshot_rpc(&three_servers_2018(ctx, reference()))
+    });
+}
+
 /// A server that was disconnected needs a snapshot, and can then serve the keys
 /// in the snapshot.
 fn snapshot_rpc(h: &Harness) {
@@ -72,18 +84,19 @@ fn snapshot_rpc(h: &Harness) {
     }
 }
 
-tester::lab_test!(
-    snapshot_rpc_3B,
-    "Test: InstallSnapshot RPC (3B)",
-    |ctx, make| snapshot_rpc(&three_servers(ctx, make)),
-    reference()
-);
-tester::lab_test!(
-    snapshot_rpc_2018,
-    "Test: InstallSnapshot RPC (3B)",
-    |ctx, make| snapshot_rpc(&three_servers_2018(ctx, make)),
-    reference()
-);
+#[test]
+fn snapshot_size_3B() {
+    tester::test("Test: snapshot size is reasonable (3B)", |ctx| {
+        snapshot_size(&three_servers(ctx, reference()))
+    });
+}
+
+#[test]
+fn snapshot_size_2018() {
+    tester::test("Test: snapshot size is reasonable (3B)", |ctx| {
+        snapshot_size(&three_servers_2018(ctx, reference()))
+    });
+}
 
 /// Snapshots hold only current values, not old ones.
 pub(crate) fn snapshot_size(h: &Harness) {
@@ -98,24 +111,12 @@ pub(crate) fn snapshot_size(h: &Harness) {
     h.check_snapshot_size(MAX_SNAPSHOT);
 }
 
-tester::lab_test!(
-    snapshot_size_3B,
-    "Test: snapshot size is reasonable (3B)",
-    |ctx, make| snapshot_size(&three_servers(ctx, make)),
-    reference()
-);
-tester::lab_test!(
-    snapshot_size_2018,
-    "Test: snapshot size is reasonable (3B)",
-    |ctx, make| snapshot_size(&three_servers_2018(ctx, make)),
-    reference()
-);
-tester::lab_test!(
-    speed_3B,
-    "Test: ops complete fast enough (3B)",
-    |ctx, make| speed(&three_servers(ctx, make)),
-    reference()
-);
+#[test]
+fn speed_3B() {
+    tester::test("Test: ops complete fast enough (3B)", |ctx| {
+        speed(&three_servers(ctx, reference()))
+    });
+}
 
 /// Defines a generic test of part B, and its form of 2016 to 2018.
 macro_rules! generic_tests {

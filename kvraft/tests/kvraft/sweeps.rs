@@ -10,17 +10,18 @@ fn three(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>) -> Harn
     harness(ctx, make, 3, Net::Reliable, max_raft_state)
 }
 
-tester::lab_test!(
-    sweep_new_leader_X,
-    rules = "kvraft:3,4,7,9,13",
-    "Test: a sweep of a read during a change of leader",
-    |ctx, make| three(ctx, make, None).sweep_new_leader(115),
-    reference()
-);
-tester::lab_test!(
-    sweep_snapshots_X,
-    rules = "kvraft:6,3,9,13",
-    "Test: a sweep of catching up by a snapshot",
-    |ctx, make| three(ctx, make, Some(1)).sweep_snapshots(60),
-    reference()
-);
+#[test]
+fn sweep_new_leader_X() {
+    tester::test("Test: a sweep of a read during a change of leader", |ctx| {
+        ctx.checks_rules("kvraft:3,4,7,9,13");
+        three(ctx, reference(), None).sweep_new_leader(115);
+    });
+}
+
+#[test]
+fn sweep_snapshots_X() {
+    tester::test("Test: a sweep of catching up by a snapshot", |ctx| {
+        ctx.checks_rules("kvraft:6,3,9,13");
+        three(ctx, reference(), Some(1)).sweep_snapshots(60);
+    });
+}

@@ -1,7 +1,4 @@
 //! The course's tests of lab 2 of 2024, except those that measure memory.
-//!
-//! The body of each test takes a context and a server factory, so that it can
-//! also run with a broken server.
 
 // A test's name ends in the tag of its part, in capitals.
 #![allow(non_snake_case)]

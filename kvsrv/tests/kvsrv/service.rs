@@ -14,14 +14,9 @@ pub(crate) fn load(clients: usize, net: Net) -> Generic {
     Generic { clients, net, iteration: Duration::from_secs(1), ..Generic::default() }
 }
 
-/// The body of the generic tests.
+/// The body of the generic tests. Go's `GenericTest` is in `kit/tester/src/suites/kv/generic.rs`.
 pub(crate) fn generic(ctx: &Context, make: MakeServer, load: &Generic) {
     load.run(&harness(ctx, make, load.net));
-}
-
-/// Five clients append to one key over an unreliable network.
-pub(crate) fn unreliable_one_key(ctx: &Context, make: MakeServer) {
-    append_to_one_key(&harness(ctx, make, Net::Unreliable));
 }
 
 /// Defines a generic test with this load.
@@ -40,9 +35,14 @@ generic_test!(basic_2, load(1, Net::Reliable));
 generic_test!(concurrent_2, load(5, Net::Reliable));
 generic_test!(unreliable_2, load(5, Net::Unreliable));
 
-tester::lab_test!(
-    unreliable_one_key_2,
-    "Test: concurrent append to same key, unreliable",
-    unreliable_one_key,
-    reference()
-);
+/// Five clients append to one key over an unreliable network.
+#[test]
+fn unreliable_one_key_2() {
+    tester::test("Test: concurrent append to same key, unreliable", |ctx| {
+        unreliable_one_key(ctx, reference())
+    });
+}
+
+pub(crate) fn unreliable_one_key(ctx: &Context, make: MakeServer) {
+    append_to_one_key(&harness(ctx, make, Net::Unreliable));
+}

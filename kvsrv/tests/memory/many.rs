@@ -51,49 +51,60 @@ fn per_client(before: usize, after: usize) -> f64 {
     (after as f64 - before as f64) / CLIENTS as f64
 }
 
-fn mem_put_many_clients(ctx: &Context, make: MakeServer) {
-    let h = fast(ctx, make);
-    let value = rand_value(SHORT);
-    let clients = make_clients(&h);
-    ctx.count_from_here();
+#[test]
+fn mem_put_many_clients_2() {
+    tester::test_alone("Test: memory use many put clients", |ctx| {
+        let h = fast(ctx, reference());
+        let value = rand_value(SHORT);
+        let clients = make_clients(&h);
+        ctx.count_from_here();
 
-    let before = ALLOCATOR.settled_bytes();
-    for client in &clients {
-        client.clerk().put("k", &value);
-    }
-    sleep(SETTLE_TIME);
-    let after = ALLOCATOR.settled_bytes();
+        let before = ALLOCATOR.settled_bytes();
+        for client in &clients {
+            client.clerk().put("k", &value);
+        }
+        sleep(SETTLE_TIME);
+        let after = ALLOCATOR.settled_bytes();
 
-    let each = per_client(before, after);
-    ensure!(
-        after <= before + CLIENTS * PER_PUT,
-        TooCostly { expected: before + CLIENTS * PER_PUT, found: after },
-        "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client)"
-    );
-    clients.into_iter().for_each(Client::delete);
+        let each = per_client(before, after);
+        ensure!(
+            after <= before + CLIENTS * PER_PUT,
+            TooCostly { expected: before + CLIENTS * PER_PUT, found: after },
+            "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client)"
+        );
+        clients.into_iter().for_each(Client::delete);
+    });
 }
 
-fn mem_get_many_clients(ctx: &Context, make: MakeServer) {
-    let h = fast(ctx, make);
-    let first = h.make_clerk([0]);
-    first.clerk().put("0", "");
-    first.delete();
-    let clients = make_clients(&h);
+#[test]
+fn mem_get_many_clients_2() {
+    tester::test_alone("Test: memory use many get client", |ctx| {
+        let h = fast(ctx, reference());
+        let first = h.make_clerk([0]);
+        first.clerk().put("0", "");
+        first.delete();
+        let clients = make_clients(&h);
 
-    let before = ALLOCATOR.settled_bytes();
-    for client in &clients {
-        client.clerk().get("0");
-    }
-    sleep(SETTLE_TIME);
-    let after = ALLOCATOR.settled_bytes();
+        let before = ALLOCATOR.settled_bytes();
+        for client in &clients {
+            client.clerk().get("0");
+        }
+        sleep(SETTLE_TIME);
+        let after = ALLOCATOR.settled_bytes();
 
-    let each = per_client(before, after);
-    ensure!(
-        after < before + CLIENTS * PER_GET,
-        TooCostly { expected: before + CLIENTS * PER_GET, found: after },
-        "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client)"
-    );
-    clients.into_iter().for_each(Client::delete);
+        let each = per_client(before, after);
+        ensure!(
+            after < before + CLIENTS * PER_GET,
+            TooCostly { expected: before + CLIENTS * PER_GET, found: after },
+            "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client)"
+        );
+        clients.into_iter().for_each(Client::delete);
+    });
+}
+
+#[test]
+fn mem_many_appends_2() {
+    tester::test_alone("Test: memory use many appends", |ctx| mem_many_appends(ctx, reference()));
 }
 
 pub(crate) fn mem_many_appends(ctx: &Context, make: MakeServer) {
@@ -117,25 +128,3 @@ pub(crate) fn mem_many_appends(ctx: &Context, make: MakeServer) {
     );
     client.delete();
 }
-
-tester::lab_test!(
-    mem_put_many_clients_2,
-    "Test: memory use many put clients",
-    mem_put_many_clients,
-    reference(),
-    tester::test_alone
-);
-tester::lab_test!(
-    mem_get_many_clients_2,
-    "Test: memory use many get client",
-    mem_get_many_clients,
-    reference(),
-    tester::test_alone
-);
-tester::lab_test!(
-    mem_many_appends_2,
-    "Test: memory use many appends",
-    mem_many_appends,
-    reference(),
-    tester::test_alone
-);

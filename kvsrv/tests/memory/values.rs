@@ -24,6 +24,11 @@ const MIB: usize = 1 << 20;
 /// The length of a long value in bytes.
 const LONG: usize = 10 * MIB;
 
+#[test]
+fn mem_get_2() {
+    tester::test_alone("Test: memory use get", |ctx| mem_get(ctx, reference()));
+}
+
 pub(crate) fn mem_get(ctx: &Context, make: MakeServer) {
     let h = harness(ctx, make, Net::Unreliable);
     let clients = [h.make_clerk([0]), h.make_clerk([0])];
@@ -42,6 +47,11 @@ pub(crate) fn mem_get(ctx: &Context, make: MakeServer) {
     );
 }
 
+#[test]
+fn mem_put_2() {
+    tester::test_alone("Test: memory use put", |ctx| mem_put(ctx, reference()));
+}
+
 pub(crate) fn mem_put(ctx: &Context, make: MakeServer) {
     let h = harness(ctx, make, Net::Reliable);
     let clients = [h.make_clerk([0]), h.make_clerk([0])];
@@ -56,27 +66,20 @@ pub(crate) fn mem_put(ctx: &Context, make: MakeServer) {
     );
 }
 
-fn mem_append(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, Net::Reliable);
-    let clients = [h.make_clerk([0]), h.make_clerk([0])];
-    for client in &clients {
-        client.clerk().append("k", &rand_value(LONG));
-    }
+#[test]
+fn mem_append_2() {
+    tester::test_alone("Test: memory use append", |ctx| {
+        let h = harness(ctx, reference(), Net::Reliable);
+        let clients = [h.make_clerk([0]), h.make_clerk([0])];
+        for client in &clients {
+            client.clerk().append("k", &rand_value(LONG));
+        }
 
-    let mib = ALLOCATOR.settled_bytes() / MIB;
-    ensure!(
-        mib <= 30,
-        TooCostly { expected: 30, found: mib },
-        "the server uses too much memory: {mib} MiB"
-    );
+        let mib = ALLOCATOR.settled_bytes() / MIB;
+        ensure!(
+            mib <= 30,
+            TooCostly { expected: 30, found: mib },
+            "the server uses too much memory: {mib} MiB"
+        );
+    });
 }
-
-tester::lab_test!(mem_get_2, "Test: memory use get", mem_get, reference(), tester::test_alone);
-tester::lab_test!(mem_put_2, "Test: memory use put", mem_put, reference(), tester::test_alone);
-tester::lab_test!(
-    mem_append_2,
-    "Test: memory use append",
-    mem_append,
-    reference(),
-    tester::test_alone
-);

@@ -1,11 +1,8 @@
 //! Part 2B: the log.
 //!
-//! Ported from `raft/test_test.go` of MIT 6.824, 2023. What differs:
-//!
-//! 1. The body of each test is a function of the Raft under test.
-//! 2. Some tests must repeat an attempt if the term has changed. Here each
-//!    attempt is a function that returns false in that case. Go uses `continue
-//!    loop`.
+//! Ported from `raft/test_test.go` of MIT 6.824, 2023. What differs: some tests must repeat an
+//! attempt if the term has changed. Here each attempt is a function that returns false in that
+//! case. Go uses `continue loop`.
 
 use labrt::thread::sleep;
 use tester::{Context, Net, fail, randstring};
@@ -21,8 +18,18 @@ const ATTEMPTS: usize = 5;
 /// How long a test waits before the next attempt.
 const SETTLE: labrt::time::Duration = ms(3000);
 
+#[test]
+fn basic_agree_2B() {
+    tester::test("Test (2B): basic agreement", |ctx| basic_agree(ctx, reference()));
+}
+
 pub(crate) fn basic_agree(ctx: &Context, make: MakeRaft) {
     basic_agree_of(ctx, make, 3);
+}
+
+#[test]
+fn basic_agree_2018() {
+    tester::test("Test (2B): basic agreement", |ctx| basic_agree_of(ctx, reference(), 5));
 }
 
 /// The course had five servers until 2018, and has three since then.
@@ -44,157 +51,177 @@ fn basic_agree_of(ctx: &Context, make: MakeRaft, servers: usize) {
 
 /// Counts the bytes of all RPCs: the leader should send each command to each
 /// peer only once.
-fn rpc_bytes(ctx: &Context, make: MakeRaft) {
-    let servers = 3;
-    let h = Harness::new(ctx, make, servers, Net::Reliable);
-    h.one(99, servers, false);
-    let bytes0 = h.cluster().total_bytes();
+#[test]
+fn rpc_bytes_2B() {
+    tester::test("Test (2B): RPC byte count", |ctx| {
+        let servers = 3;
+        let h = Harness::new(ctx, reference(), servers, Net::Reliable);
+        h.one(99, servers, false);
+        let bytes0 = h.cluster().total_bytes();
 
-    let mut sent = 0;
-    for index in 2..12 {
-        let command = randstring(5000);
-        sent += command.len() as u64;
-        let got = h.one(command, servers, false);
-        if got != index {
+        let mut sent = 0;
+        for index in 2..12 {
+            let command = randstring(5000);
+            sent += command.len() as u64;
+            let got = h.one(command, servers, false);
+            if got != index {
+                fail!(
+                    WrongResult { expected: index, found: got, timed: true },
+                    "got index {got} but expected {index}"
+                );
+            }
+        }
+
+        let got = h.cluster().total_bytes() - bytes0;
+        let expected = servers as u64 * sent;
+        if got > expected + 50_000 {
             fail!(
-                WrongResult { expected: index, found: got, timed: true },
-                "got index {got} but expected {index}"
+                TooCostly { expected, found: got },
+                "too many RPC bytes; got {got}, expected {expected}"
             );
         }
-    }
-
-    let got = h.cluster().total_bytes() - bytes0;
-    let expected = servers as u64 * sent;
-    if got > expected + 50_000 {
-        fail!(
-            TooCostly { expected, found: got },
-            "too many RPC bytes; got {got}, expected {expected}"
-        );
-    }
+    });
 }
 
-fn follower_failure(ctx: &Context, make: MakeRaft) {
-    let servers = 3;
-    let h = Harness::new(ctx, make, servers, Net::Reliable);
-    h.one(101, servers, false);
+#[test]
+fn follower_failure_2B() {
+    tester::test("Test (2B): test progressive failure of followers", |ctx| {
+        let servers = 3;
+        let h = Harness::new(ctx, reference(), servers, Net::Reliable);
+        h.one(101, servers, false);
 
-    // Cut off one follower. The leader and the other follower agree.
-    let leader1 = h.check_one_leader();
-    h.cluster().disconnect((leader1 + 1) % servers);
-    h.one(102, servers - 1, false);
-    sleep(RAFT_ELECTION_TIMEOUT);
-    h.one(103, servers - 1, false);
+        // Cut off one follower. The leader and the other follower agree.
+        let leader1 = h.check_one_leader();
+        h.cluster().disconnect((leader1 + 1) % servers);
+        h.one(102, servers - 1, false);
+        sleep(RAFT_ELECTION_TIMEOUT);
+        h.one(103, servers - 1, false);
 
-    // Cut off the other follower.
-    let leader2 = h.check_one_leader();
-    h.cluster().disconnect((leader2 + 1) % servers);
-    h.cluster().disconnect((leader2 + 2) % servers);
+        // Cut off the other follower.
+        let leader2 = h.check_one_leader();
+        h.cluster().disconnect((leader2 + 1) % servers);
+        h.cluster().disconnect((leader2 + 2) % servers);
 
-    match h.submit(leader2, &Proposal::Int(104)) {
-        None => fail!(
-            NoProgress { waiting: "a leader that takes a command" },
-            "leader rejected Start()"
-        ),
-        Some((4, _)) => {}
-        Some((index, _)) => {
-            fail!(
-                WrongResult { expected: 4, found: index, timed: true },
-                "expected index 4, got {index}"
-            )
+        match h.submit(leader2, &Proposal::Int(104)) {
+            None => fail!(
+                NoProgress { waiting: "a leader that takes a command" },
+                "leader rejected Start()"
+            ),
+            Some((4, _)) => {}
+            Some((index, _)) => {
+                fail!(
+                    WrongResult { expected: 4, found: index, timed: true },
+                    "expected index 4, got {index}"
+                )
+            }
         }
-    }
-    sleep(2 * RAFT_ELECTION_TIMEOUT);
-    h.check_no_agreement(4);
+        sleep(2 * RAFT_ELECTION_TIMEOUT);
+        h.check_no_agreement(4);
+    });
 }
 
-fn leader_failure(ctx: &Context, make: MakeRaft) {
-    let servers = 3;
-    let h = Harness::new(ctx, make, servers, Net::Reliable);
-    h.one(101, servers, false);
+#[test]
+fn leader_failure_2B() {
+    tester::test("Test (2B): test failure of leaders", |ctx| {
+        let servers = 3;
+        let h = Harness::new(ctx, reference(), servers, Net::Reliable);
+        h.one(101, servers, false);
 
-    // Cut off the leader; the others elect a new one.
-    h.cluster().disconnect(h.check_one_leader());
-    h.one(102, servers - 1, false);
-    sleep(RAFT_ELECTION_TIMEOUT);
-    h.one(103, servers - 1, false);
+        // Cut off the leader; the others elect a new one.
+        h.cluster().disconnect(h.check_one_leader());
+        h.one(102, servers - 1, false);
+        sleep(RAFT_ELECTION_TIMEOUT);
+        h.one(103, servers - 1, false);
 
-    // Cut off the new leader too.
-    h.cluster().disconnect(h.check_one_leader());
-    for i in 0..servers {
-        h.submit(i, &Proposal::Int(104));
-    }
-    sleep(2 * RAFT_ELECTION_TIMEOUT);
-    h.check_no_agreement(4);
-}
-
-fn fail_agree(ctx: &Context, make: MakeRaft) {
-    let servers = 3;
-    let h = Harness::new(ctx, make, servers, Net::Reliable);
-    h.one(101, servers, false);
-
-    // Cut off one follower. The leader and the other follower agree.
-    let leader = h.check_one_leader();
-    h.cluster().disconnect((leader + 1) % servers);
-    h.one(102, servers - 1, false);
-    h.one(103, servers - 1, false);
-    sleep(RAFT_ELECTION_TIMEOUT);
-    h.one(104, servers - 1, false);
-    h.one(105, servers - 1, false);
-
-    // Connect the follower again. All servers agree on the earlier commands and on
-    // new ones.
-    h.cluster().connect((leader + 1) % servers);
-    h.one(106, servers, true);
-    sleep(RAFT_ELECTION_TIMEOUT);
-    h.one(107, servers, true);
-}
-
-fn fail_no_agree(ctx: &Context, make: MakeRaft) {
-    let servers = 5;
-    let h = Harness::new(ctx, make, servers, Net::Reliable);
-    h.one(10, servers, false);
-
-    // Cut off three of the followers.
-    let leader = h.check_one_leader();
-    for k in 1..=3 {
-        h.cluster().disconnect((leader + k) % servers);
-    }
-    match h.submit(leader, &Proposal::Int(20)) {
-        None => fail!(
-            NoProgress { servers: [leader], waiting: "a leader that takes a command" },
-            "leader rejected Start()"
-        ),
-        Some((2, _)) => {}
-        Some((index, _)) => {
-            fail!(
-                WrongResult { expected: 2, found: index, timed: true },
-                "expected index 2, got {index}"
-            )
+        // Cut off the new leader too.
+        h.cluster().disconnect(h.check_one_leader());
+        for i in 0..servers {
+            h.submit(i, &Proposal::Int(104));
         }
-    }
-    sleep(2 * RAFT_ELECTION_TIMEOUT);
-    h.check_no_agreement(2);
+        sleep(2 * RAFT_ELECTION_TIMEOUT);
+        h.check_no_agreement(4);
+    });
+}
 
-    // Connect the three followers again. They may have elected a leader whose log
-    // has no entry at index 2.
-    for k in 1..=3 {
-        h.cluster().connect((leader + k) % servers);
-    }
-    let leader2 = h.check_one_leader();
-    match h.submit(leader2, &Proposal::Int(30)) {
-        None => fail!(
-            NoProgress { servers: [leader2], waiting: "a leader that takes a command" },
-            "leader2 rejected Start()"
-        ),
-        Some((2..=3, _)) => {}
-        Some((index, _)) => {
-            fail!(
-                WrongResult { expected: 2..=3, found: index, timed: true },
-                "unexpected index {index}"
-            )
+#[test]
+fn fail_agree_2B() {
+    tester::test("Test (2B): agreement after follower reconnects", |ctx| {
+        let servers = 3;
+        let h = Harness::new(ctx, reference(), servers, Net::Reliable);
+        h.one(101, servers, false);
+
+        // Cut off one follower. The leader and the other follower agree.
+        let leader = h.check_one_leader();
+        h.cluster().disconnect((leader + 1) % servers);
+        h.one(102, servers - 1, false);
+        h.one(103, servers - 1, false);
+        sleep(RAFT_ELECTION_TIMEOUT);
+        h.one(104, servers - 1, false);
+        h.one(105, servers - 1, false);
+
+        // Connect the follower again. All servers agree on the earlier commands and on
+        // new ones.
+        h.cluster().connect((leader + 1) % servers);
+        h.one(106, servers, true);
+        sleep(RAFT_ELECTION_TIMEOUT);
+        h.one(107, servers, true);
+    });
+}
+
+#[test]
+fn fail_no_agree_2B() {
+    tester::test("Test (2B): no agreement if too many followers disconnect", |ctx| {
+        let servers = 5;
+        let h = Harness::new(ctx, reference(), servers, Net::Reliable);
+        h.one(10, servers, false);
+
+        // Cut off three of the followers.
+        let leader = h.check_one_leader();
+        for k in 1..=3 {
+            h.cluster().disconnect((leader + k) % servers);
         }
-    }
-    h.one(1000, servers, true);
+        match h.submit(leader, &Proposal::Int(20)) {
+            None => fail!(
+                NoProgress { servers: [leader], waiting: "a leader that takes a command" },
+                "leader rejected Start()"
+            ),
+            Some((2, _)) => {}
+            Some((index, _)) => {
+                fail!(
+                    WrongResult { expected: 2, found: index, timed: true },
+                    "expected index 2, got {index}"
+                )
+            }
+        }
+        sleep(2 * RAFT_ELECTION_TIMEOUT);
+        h.check_no_agreement(2);
+
+        // Connect the three followers again. They may have elected a leader whose log
+        // has no entry at index 2.
+        for k in 1..=3 {
+            h.cluster().connect((leader + k) % servers);
+        }
+        let leader2 = h.check_one_leader();
+        match h.submit(leader2, &Proposal::Int(30)) {
+            None => fail!(
+                NoProgress { servers: [leader2], waiting: "a leader that takes a command" },
+                "leader2 rejected Start()"
+            ),
+            Some((2..=3, _)) => {}
+            Some((index, _)) => {
+                fail!(
+                    WrongResult { expected: 2..=3, found: index, timed: true },
+                    "unexpected index {index}"
+                )
+            }
+        }
+        h.one(1000, servers, true);
+    });
+}
+
+#[test]
+fn concurrent_starts_2B() {
+    tester::test("Test (2B): concurrent Start()s", |ctx| concurrent_starts(ctx, reference()));
 }
 
 pub(crate) fn concurrent_starts(ctx: &Context, make: MakeRaft) {
@@ -249,66 +276,72 @@ fn concurrent_starts_in_one_term(ctx: &Context, h: &Harness) -> bool {
     true
 }
 
-fn rejoin(ctx: &Context, make: MakeRaft) {
-    let servers = 3;
-    let h = Harness::new(ctx, make, servers, Net::Reliable);
-    h.one(101, servers, true);
+#[test]
+fn rejoin_2B() {
+    tester::test("Test (2B): rejoin of partitioned leader", |ctx| {
+        let servers = 3;
+        let h = Harness::new(ctx, reference(), servers, Net::Reliable);
+        h.one(101, servers, true);
 
-    // Cut off the leader, and submit commands that it cannot commit.
-    let leader1 = h.check_one_leader();
-    h.cluster().disconnect(leader1);
-    for value in 102..=104 {
-        h.submit(leader1, &Proposal::Int(value));
-    }
-    // The new leader commits an entry at index 2 too.
-    h.one(103, 2, true);
+        // Cut off the leader, and submit commands that it cannot commit.
+        let leader1 = h.check_one_leader();
+        h.cluster().disconnect(leader1);
+        for value in 102..=104 {
+            h.submit(leader1, &Proposal::Int(value));
+        }
+        // The new leader commits an entry at index 2 too.
+        h.one(103, 2, true);
 
-    // Cut off the new leader, and connect the old one.
-    let leader2 = h.check_one_leader();
-    h.cluster().disconnect(leader2);
-    h.cluster().connect(leader1);
-    h.one(104, 2, true);
+        // Cut off the new leader, and connect the old one.
+        let leader2 = h.check_one_leader();
+        h.cluster().disconnect(leader2);
+        h.cluster().connect(leader1);
+        h.one(104, 2, true);
 
-    // Connect all servers.
-    h.cluster().connect(leader2);
-    h.one(105, servers, true);
+        // Connect all servers.
+        h.cluster().connect(leader2);
+        h.one(105, servers, true);
+    });
 }
 
-fn backup(ctx: &Context, make: MakeRaft) {
-    let servers = 5;
-    let h = Harness::new(ctx, make, servers, Net::Reliable);
-    h.one(random(), servers, true);
+#[test]
+fn backup_2B() {
+    tester::test("Test (2B): leader backs up quickly over incorrect follower logs", |ctx| {
+        let servers = 5;
+        let h = Harness::new(ctx, reference(), servers, Net::Reliable);
+        h.one(random(), servers, true);
 
-    // Connect the leader to only one follower, and submit many commands that it
-    // cannot commit.
-    let leader1 = h.check_one_leader();
-    let [follower, others @ ..] = [1, 2, 3, 4].map(|k| (leader1 + k) % servers);
-    disconnect_all(&h, others);
-    submit_uncommittable(&h, leader1);
-    disconnect_all(&h, [leader1, follower]);
+        // Connect the leader to only one follower, and submit many commands that it
+        // cannot commit.
+        let leader1 = h.check_one_leader();
+        let [follower, others @ ..] = [1, 2, 3, 4].map(|k| (leader1 + k) % servers);
+        disconnect_all(&h, others);
+        submit_uncommittable(&h, leader1);
+        disconnect_all(&h, [leader1, follower]);
 
-    // Connect the other three servers. They agree on many commands.
-    connect_all(&h, others);
-    agree_on_many(&h);
+        // Connect the other three servers. They agree on many commands.
+        connect_all(&h, others);
+        agree_on_many(&h);
 
-    // Connect their leader to only one follower, and submit many commands that it
-    // cannot commit.
-    let leader2 = h.check_one_leader();
-    let mut other = others[0];
-    if leader2 == other {
-        other = (leader2 + 1) % servers;
-    }
-    h.cluster().disconnect(other);
-    submit_uncommittable(&h, leader2);
+        // Connect their leader to only one follower, and submit many commands that it
+        // cannot commit.
+        let leader2 = h.check_one_leader();
+        let mut other = others[0];
+        if leader2 == other {
+            other = (leader2 + 1) % servers;
+        }
+        h.cluster().disconnect(other);
+        submit_uncommittable(&h, leader2);
 
-    // Connect the first leader, its follower and `other`. They agree on many commands.
-    disconnect_all(&h, 0..servers);
-    connect_all(&h, [leader1, follower, other]);
-    agree_on_many(&h);
+        // Connect the first leader, its follower and `other`. They agree on many commands.
+        disconnect_all(&h, 0..servers);
+        connect_all(&h, [leader1, follower, other]);
+        agree_on_many(&h);
 
-    // Connect all servers.
-    connect_all(&h, 0..servers);
-    h.one(random(), servers, true);
+        // Connect all servers.
+        connect_all(&h, 0..servers);
+        h.one(random(), servers, true);
+    });
 }
 
 /// Submits many commands to a leader without a majority.
@@ -335,37 +368,40 @@ fn disconnect_all(h: &Harness, servers: impl IntoIterator<Item = usize>) {
     servers.into_iter().for_each(|i| h.cluster().disconnect(i));
 }
 
-fn count(ctx: &Context, make: MakeRaft) {
-    let h = Harness::new(ctx, make, 3, Net::Reliable);
-    let rpcs = || (0..h.cluster().n()).map(|i| h.cluster().rpc_count(i)).sum::<u64>();
-    h.check_one_leader();
-    let total1 = rpcs();
-    if !(1..=30).contains(&total1) {
-        fail!(
-            TooCostly { found: total1 },
-            "too many or few RPCs ({total1}) to elect initial leader"
-        );
-    }
-
-    let mut settled = None;
-    for attempt in 0..ATTEMPTS {
-        if attempt > 0 {
-            sleep(SETTLE);
+#[test]
+fn count_2B() {
+    tester::test("Test (2B): RPC counts aren't too high", |ctx| {
+        let h = Harness::new(ctx, reference(), 3, Net::Reliable);
+        let rpcs = || (0..h.cluster().n()).map(|i| h.cluster().rpc_count(i)).sum::<u64>();
+        h.check_one_leader();
+        let total1 = rpcs();
+        if !(1..=30).contains(&total1) {
+            fail!(
+                TooCostly { found: total1 },
+                "too many or few RPCs ({total1}) to elect initial leader"
+            );
         }
-        settled = count_in_one_term(&h, &rpcs);
-        if settled.is_some() {
-            break;
-        }
-    }
-    let Some(total2) = settled else {
-        fail!(NoProgress { waiting: "a stable term" }, "term changed too often")
-    };
 
-    sleep(RAFT_ELECTION_TIMEOUT);
-    let idle = rpcs() - total2;
-    if idle > 3 * 20 {
-        fail!(TooCostly { found: idle }, "too many RPCs ({idle}) for 1 second of idleness");
-    }
+        let mut settled = None;
+        for attempt in 0..ATTEMPTS {
+            if attempt > 0 {
+                sleep(SETTLE);
+            }
+            settled = count_in_one_term(&h, &rpcs);
+            if settled.is_some() {
+                break;
+            }
+        }
+        let Some(total2) = settled else {
+            fail!(NoProgress { waiting: "a stable term" }, "term changed too often")
+        };
+
+        sleep(RAFT_ELECTION_TIMEOUT);
+        let idle = rpcs() - total2;
+        if idle > 3 * 20 {
+            fail!(TooCostly { found: idle }, "too many RPCs ({idle}) for 1 second of idleness");
+        }
+    });
 }
 
 /// Counts the RPCs for twelve entries. Returns the total afterwards, or `None`
@@ -411,50 +447,3 @@ fn count_in_one_term(h: &Harness, rpcs: &impl Fn() -> u64) -> Option<u64> {
     }
     Some(total2)
 }
-
-tester::lab_test!(basic_agree_2B, "Test (2B): basic agreement", basic_agree, reference());
-tester::lab_test!(
-    basic_agree_2018,
-    "Test (2B): basic agreement",
-    |ctx, make| basic_agree_of(ctx, make, 5),
-    reference()
-);
-tester::lab_test!(rpc_bytes_2B, "Test (2B): RPC byte count", rpc_bytes, reference());
-tester::lab_test!(
-    follower_failure_2B,
-    "Test (2B): test progressive failure of followers",
-    follower_failure,
-    reference()
-);
-tester::lab_test!(
-    leader_failure_2B,
-    "Test (2B): test failure of leaders",
-    leader_failure,
-    reference()
-);
-tester::lab_test!(
-    fail_agree_2B,
-    "Test (2B): agreement after follower reconnects",
-    fail_agree,
-    reference()
-);
-tester::lab_test!(
-    fail_no_agree_2B,
-    "Test (2B): no agreement if too many followers disconnect",
-    fail_no_agree,
-    reference()
-);
-tester::lab_test!(
-    concurrent_starts_2B,
-    "Test (2B): concurrent Start()s",
-    concurrent_starts,
-    reference()
-);
-tester::lab_test!(rejoin_2B, "Test (2B): rejoin of partitioned leader", rejoin, reference());
-tester::lab_test!(
-    backup_2B,
-    "Test (2B): leader backs up quickly over incorrect follower logs",
-    backup,
-    reference()
-);
-tester::lab_test!(count_2B, "Test (2B): RPC counts aren't too high", count, reference());

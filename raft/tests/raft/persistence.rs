@@ -2,8 +2,7 @@
 //!
 //! Ported from `raft/test_test.go` of MIT 6.824, 2018 to 2023. What differs:
 //!
-//! 1. The body of each test is a function of the Raft under test. The function
-//!    also takes the edition of the course if the test of 2025 restarts servers
+//! 1. A function takes the edition of the course if the test of 2025 restarts servers
 //!    differently.
 //! 2. The churn tests wait until the threads of their clients end. The tests in
 //!    Go collect the values from channels, and report a missing value as a
@@ -21,6 +20,11 @@ use crate::harness::{
     Edition, Harness, MakeRaft, Proposal, RAFT_ELECTION_TIMEOUT, Snapshots, Waited, ms, random,
     reference, show,
 };
+
+#[test]
+fn persist_1_2C() {
+    tester::test("Test (2C): basic persistence", |ctx| persist_1(ctx, reference(), Edition::Y2024));
+}
 
 pub(crate) fn persist_1(ctx: &Context, make: MakeRaft, edition: Edition) {
     let servers = 3;
@@ -47,6 +51,11 @@ pub(crate) fn persist_1(ctx: &Context, make: MakeRaft, edition: Edition) {
     h.one(15, servers - 1, true);
     h.revive(&[i3]);
     h.one(16, servers, true);
+}
+
+#[test]
+fn persist_2_2C() {
+    tester::test("Test (2C): more persistence", |ctx| persist_2(ctx, reference(), Edition::Y2024));
 }
 
 pub(crate) fn persist_2(ctx: &Context, make: MakeRaft, edition: Edition) {
@@ -78,6 +87,13 @@ pub(crate) fn persist_2(ctx: &Context, make: MakeRaft, edition: Edition) {
     h.one(1000, servers, true);
 }
 
+#[test]
+fn persist_3_2C() {
+    tester::test("Test (2C): partitioned leader and one follower crash, leader restarts", |ctx| {
+        persist_3(ctx, reference(), Edition::Y2024)
+    });
+}
+
 pub(crate) fn persist_3(ctx: &Context, make: MakeRaft, edition: Edition) {
     let servers = 3;
     let h = Harness::with(ctx, make, servers, Net::Reliable, Snapshots::Off, edition);
@@ -96,6 +112,11 @@ pub(crate) fn persist_3(ctx: &Context, make: MakeRaft, edition: Edition) {
 
     h.revive(&[at(1)]);
     h.one(104, servers, true);
+}
+
+#[test]
+fn figure_8_2C() {
+    tester::test("Test (2C): Figure 8", |ctx| figure_8(ctx, reference(), Edition::Y2024));
 }
 
 /// Repeats the scenario of Figure 8 of the paper. Each leader takes a command
@@ -148,59 +169,77 @@ fn figure_8_pause() -> Duration {
     if rng.chance(100, 1000) { ms(rng.below(500)) } else { ms(rng.below(13)) }
 }
 
-fn unreliable_agree(ctx: &Context, make: MakeRaft) {
-    let servers = 5;
-    let h = Arc::new(Harness::new(ctx, make, servers, Net::Unreliable));
-    let mut helpers = Vec::new();
-    for iteration in 1..50 {
-        for j in 0..4 {
-            let h = Arc::clone(&h);
-            let value = 100 * iteration + j;
-            helpers.push(ctx.spawn(format!("one {value}"), move || h.one(value, 1, true)));
+#[test]
+fn unreliable_agree_2C() {
+    tester::test("Test (2C): unreliable agreement", |ctx| {
+        let servers = 5;
+        let h = Arc::new(Harness::new(ctx, reference(), servers, Net::Unreliable));
+        let mut helpers = Vec::new();
+        for iteration in 1..50 {
+            for j in 0..4 {
+                let h = Arc::clone(&h);
+                let value = 100 * iteration + j;
+                helpers.push(ctx.spawn(format!("one {value}"), move || h.one(value, 1, true)));
+            }
+            h.one(iteration, 1, true);
         }
-        h.one(iteration, 1, true);
-    }
-    h.cluster().set_reliable(true);
-    for helper in helpers {
-        helper.join();
-    }
-    h.one(100, servers, true);
+        h.cluster().set_reliable(true);
+        for helper in helpers {
+            helper.join();
+        }
+        h.one(100, servers, true);
+    });
 }
 
-fn figure_8_unreliable(ctx: &Context, make: MakeRaft) {
-    let servers = 5;
-    let h = Harness::new(ctx, make, servers, Net::Unreliable);
-    let small = || Proposal::Int(labrt::rng().below(10_000).cast_signed());
-    h.one(small(), 1, true);
+#[test]
+fn figure_8_unreliable_2C() {
+    tester::test("Test (2C): Figure 8 (unreliable)", |ctx| {
+        let servers = 5;
+        let h = Harness::new(ctx, reference(), servers, Net::Unreliable);
+        let small = || Proposal::Int(labrt::rng().below(10_000).cast_signed());
+        h.one(small(), 1, true);
 
-    let mut up = servers;
-    for iteration in 0..1000 {
-        if iteration == 200 {
-            h.cluster().set_long_reordering(true);
-        }
-        let leader = h.submit_to_all(small).into_iter().rfind(|&i| h.cluster().is_connected(i));
-        sleep(figure_8_pause());
-        if let Some(leader) = leader
-            && labrt::rng().chance(500, 1000)
-        {
-            h.cluster().disconnect(leader);
-            up -= 1;
-        }
-        if up < 3 {
-            let s = any_server(&h);
-            if !h.cluster().is_connected(s) {
-                h.cluster().connect(s);
-                up += 1;
+        let mut up = servers;
+        for iteration in 0..1000 {
+            if iteration == 200 {
+                h.cluster().set_long_reordering(true);
+            }
+            let leader = h.submit_to_all(small).into_iter().rfind(|&i| h.cluster().is_connected(i));
+            sleep(figure_8_pause());
+            if let Some(leader) = leader
+                && labrt::rng().chance(500, 1000)
+            {
+                h.cluster().disconnect(leader);
+                up -= 1;
+            }
+            if up < 3 {
+                let s = any_server(&h);
+                if !h.cluster().is_connected(s) {
+                    h.cluster().connect(s);
+                    up += 1;
+                }
             }
         }
-    }
 
-    for i in 0..servers {
-        if !h.cluster().is_connected(i) {
-            h.cluster().connect(i);
+        for i in 0..servers {
+            if !h.cluster().is_connected(i) {
+                h.cluster().connect(i);
+            }
         }
-    }
-    h.one(small(), servers, true);
+        h.one(small(), servers, true);
+    });
+}
+
+#[test]
+fn reliable_churn_2C() {
+    tester::test("Test (2C): churn", |ctx| churn(ctx, reference(), Net::Reliable, Edition::Y2024));
+}
+
+#[test]
+fn unreliable_churn_2C() {
+    tester::test("Test (2C): unreliable churn", |ctx| {
+        churn(ctx, reference(), Net::Unreliable, Edition::Y2024)
+    });
 }
 
 /// Servers crash, restart and are disconnected while clients submit commands.
@@ -303,52 +342,3 @@ fn check_churn(h: &Harness, seen: &[i64]) {
         fail!(WrongResult { expected: value }, "didn't find a value: {value}");
     }
 }
-
-tester::lab_test!(
-    persist_1_2C,
-    "Test (2C): basic persistence",
-    |ctx, make| persist_1(ctx, make, Edition::Y2024),
-    reference()
-);
-tester::lab_test!(
-    persist_2_2C,
-    "Test (2C): more persistence",
-    |ctx, make| persist_2(ctx, make, Edition::Y2024),
-    reference()
-);
-tester::lab_test!(
-    persist_3_2C,
-    "Test (2C): partitioned leader and one follower crash, leader restarts",
-    |ctx, make| persist_3(ctx, make, Edition::Y2024),
-    reference()
-);
-tester::lab_test!(
-    figure_8_2C,
-    "Test (2C): Figure 8",
-    |ctx, make| figure_8(ctx, make, Edition::Y2024),
-    reference()
-);
-tester::lab_test!(
-    unreliable_agree_2C,
-    "Test (2C): unreliable agreement",
-    unreliable_agree,
-    reference()
-);
-tester::lab_test!(
-    figure_8_unreliable_2C,
-    "Test (2C): Figure 8 (unreliable)",
-    figure_8_unreliable,
-    reference()
-);
-tester::lab_test!(
-    reliable_churn_2C,
-    "Test (2C): churn",
-    |ctx, make| churn(ctx, make, Net::Reliable, Edition::Y2024),
-    reference()
-);
-tester::lab_test!(
-    unreliable_churn_2C,
-    "Test (2C): unreliable churn",
-    |ctx, make| churn(ctx, make, Net::Unreliable, Edition::Y2024),
-    reference()
-);

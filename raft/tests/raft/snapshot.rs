@@ -2,9 +2,8 @@
 //!
 //! Ported from `raft/test_test.go` of MIT 6.824, 2022 and 2023. What differs:
 //!
-//! 1. The body of each test is a function of the Raft under test. The function
-//!    also takes the network and the edition of the course if the test of 2025
-//!    uses another network or restarts servers differently.
+//! 1. A function takes the edition of the course if the test of 2025 uses another network or
+//!    restarts servers differently.
 //! 2. One `Fault` value says what happens to a server in each round. The Go
 //!    test has two flags for this.
 
@@ -26,6 +25,41 @@ pub(crate) enum Fault {
     Disconnect,
     /// The server crashes.
     Crash,
+}
+
+#[test]
+fn snapshot_basic_2D() {
+    tester::test("Test (2D): snapshots basic", |ctx| {
+        snap_common(ctx, reference(), Fault::None, Net::Reliable, Edition::Y2024)
+    });
+}
+
+#[test]
+fn snapshot_install_2D() {
+    tester::test("Test (2D): install snapshots (disconnect)", |ctx| {
+        snap_common(ctx, reference(), Fault::Disconnect, Net::Reliable, Edition::Y2024)
+    });
+}
+
+#[test]
+fn snapshot_install_unreliable_2D() {
+    tester::test("Test (2D): install snapshots (disconnect+unreliable)", |ctx| {
+        snap_common(ctx, reference(), Fault::Disconnect, Net::Unreliable, Edition::Y2024)
+    });
+}
+
+#[test]
+fn snapshot_install_crash_2D() {
+    tester::test("Test (2D): install snapshots (crash)", |ctx| {
+        snap_common(ctx, reference(), Fault::Crash, Net::Reliable, Edition::Y2024)
+    });
+}
+
+#[test]
+fn snapshot_install_un_crash_2D() {
+    tester::test("Test (2D): install snapshots (unreliable+crash)", |ctx| {
+        snap_common(ctx, reference(), Fault::Crash, Net::Unreliable, Edition::Y2024)
+    });
 }
 
 /// Runs rounds of agreement. A server that misses a round may need entries that
@@ -92,6 +126,13 @@ fn crash_all(h: &Harness) {
     }
 }
 
+#[test]
+fn snapshot_all_crash_2D() {
+    tester::test("Test (2D): crash and restart all servers", |ctx| {
+        snapshot_all_crash(ctx, reference(), Net::Reliable, Edition::Y2024)
+    });
+}
+
 /// Checks that servers persist snapshots, and continue from their snapshots
 /// after all servers have crashed.
 pub(crate) fn snapshot_all_crash(ctx: &Context, make: MakeRaft, net: Net, edition: Edition) {
@@ -116,6 +157,13 @@ pub(crate) fn snapshot_all_crash(ctx: &Context, make: MakeRaft, net: Net, editio
     }
 }
 
+#[test]
+fn snapshot_init_2D() {
+    tester::test("Test (2D): snapshot initialization after crash", |ctx| {
+        snapshot_init(ctx, reference(), Net::Reliable, Edition::Y2024)
+    });
+}
+
 /// Checks that a restarted server does not lose its snapshot when it persists
 /// something else.
 pub(crate) fn snapshot_init(ctx: &Context, make: MakeRaft, net: Net, edition: Edition) {
@@ -134,46 +182,3 @@ pub(crate) fn snapshot_init(ctx: &Context, make: MakeRaft, net: Net, edition: Ed
     // If the snapshot was lost, this operation fails.
     h.one(random(), servers, true);
 }
-
-tester::lab_test!(
-    snapshot_basic_2D,
-    "Test (2D): snapshots basic",
-    |ctx, make| snap_common(ctx, make, Fault::None, Net::Reliable, Edition::Y2024),
-    reference()
-);
-tester::lab_test!(
-    snapshot_install_2D,
-    "Test (2D): install snapshots (disconnect)",
-    |ctx, make| snap_common(ctx, make, Fault::Disconnect, Net::Reliable, Edition::Y2024),
-    reference()
-);
-tester::lab_test!(
-    snapshot_install_unreliable_2D,
-    "Test (2D): install snapshots (disconnect+unreliable)",
-    |ctx, make| snap_common(ctx, make, Fault::Disconnect, Net::Unreliable, Edition::Y2024),
-    reference()
-);
-tester::lab_test!(
-    snapshot_install_crash_2D,
-    "Test (2D): install snapshots (crash)",
-    |ctx, make| snap_common(ctx, make, Fault::Crash, Net::Reliable, Edition::Y2024),
-    reference()
-);
-tester::lab_test!(
-    snapshot_install_un_crash_2D,
-    "Test (2D): install snapshots (unreliable+crash)",
-    |ctx, make| snap_common(ctx, make, Fault::Crash, Net::Unreliable, Edition::Y2024),
-    reference()
-);
-tester::lab_test!(
-    snapshot_all_crash_2D,
-    "Test (2D): crash and restart all servers",
-    |ctx, make| snapshot_all_crash(ctx, make, Net::Reliable, Edition::Y2024),
-    reference()
-);
-tester::lab_test!(
-    snapshot_init_2D,
-    "Test (2D): snapshot initialization after crash",
-    |ctx, make| snapshot_init(ctx, make, Net::Reliable, Edition::Y2024),
-    reference()
-);

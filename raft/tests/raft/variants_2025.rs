@@ -22,63 +22,73 @@ use crate::harness::{Edition, reference};
 use crate::persistence::{churn, figure_8, persist_1, persist_2, persist_3};
 use crate::snapshot::{Fault, snap_common, snapshot_all_crash, snapshot_init};
 
-tester::lab_test!(
-    persist_1_2025,
-    "Test (3C): basic persistence (reliable network)",
-    |ctx, make| persist_1(ctx, make, Edition::Y2025),
-    reference()
-);
-tester::lab_test!(
-    persist_2_2025,
-    "Test (3C): more persistence (reliable network)",
-    |ctx, make| persist_2(ctx, make, Edition::Y2025),
-    reference()
-);
-tester::lab_test!(
-    persist_3_2025,
-    "Test (3C): partitioned leader and one follower crash, leader restarts (reliable network)",
-    |ctx, make| persist_3(ctx, make, Edition::Y2025),
-    reference()
-);
-tester::lab_test!(
-    figure_8_2025,
-    "Test (3C): Figure 8 (reliable network)",
-    |ctx, make| figure_8(ctx, make, Edition::Y2025),
-    reference()
-);
-tester::lab_test!(
-    reliable_churn_2025,
-    "Test (3C): churn (reliable network)",
-    |ctx, make| churn(ctx, make, Net::Reliable, Edition::Y2025),
-    reference()
-);
-tester::lab_test!(
-    unreliable_churn_2025,
-    "Test (3C): unreliable churn (unreliable network)",
-    |ctx, make| churn(ctx, make, Net::Unreliable, Edition::Y2025),
-    reference()
-);
-tester::lab_test!(
-    snapshot_install_crash_2025,
-    "Test (3D): install snapshots (crash) (reliable network)",
-    |ctx, make| snap_common(ctx, make, Fault::Crash, Net::Reliable, Edition::Y2025),
-    reference()
-);
-tester::lab_test!(
-    snapshot_install_un_crash_2025,
-    "Test (3D): install snapshots (crash) (unreliable network)",
-    |ctx, make| snap_common(ctx, make, Fault::Crash, Net::Unreliable, Edition::Y2025),
-    reference()
-);
-tester::lab_test!(
-    snapshot_all_crash_2025,
-    "Test (3D): crash and restart all servers (unreliable network)",
-    |ctx, make| snapshot_all_crash(ctx, make, Net::Unreliable, Edition::Y2025),
-    reference()
-);
-tester::lab_test!(
-    snapshot_init_2025,
-    "Test (3D): snapshot initialization after crash (unreliable network)",
-    |ctx, make| snapshot_init(ctx, make, Net::Unreliable, Edition::Y2025),
-    reference()
-);
+#[test]
+fn persist_1_2025() {
+    tester::test("Test (3C): basic persistence (reliable network)", |ctx| {
+        persist_1(ctx, reference(), Edition::Y2025)
+    });
+}
+
+#[test]
+fn persist_2_2025() {
+    tester::test("Test (3C): more persistence (reliable network)", |ctx| {
+        persist_2(ctx, reference(), Edition::Y2025)
+    });
+}
+
+#[test]
+fn persist_3_2025() {
+    tester::test(
+        "Test (3C): partitioned leader and one follower crash, leader restarts (reliable network)",
+        |ctx| persist_3(ctx, reference(), Edition::Y2025),
+    );
+}
+
+#[test]
+fn figure_8_2025() {
+    tester::test("Test (3C): Figure 8 (reliable network)", |ctx| {
+        figure_8(ctx, reference(), Edition::Y2025)
+    });
+}
+
+#[test]
+fn reliable_churn_2025() {
+    tester::test("Test (3C): churn (reliable network)", |ctx| {
+        churn(ctx, reference(), Net::Reliable, Edition::Y2025)
+    });
+}
+
+#[test]
+fn unreliable_churn_2025() {
+    tester::test("Test (3C): unreliable churn (unreliable network)", |ctx| {
+        churn(ctx, reference(), Net::Unreliable, Edition::Y2025)
+    });
+}
+
+#[test]
+fn snapshot_install_crash_2025() {
+    tester::test("Test (3D): install snapshots (crash) (reliable network)", |ctx| {
+        snap_common(ctx, reference(), Fault::Crash, Net::Reliable, Edition::Y2025)
+    });
+}
+
+#[test]
+fn snapshot_install_un_crash_2025() {
+    tester::test("Test (3D): install snapshots (crash) (unreliable network)", |ctx| {
+        snap_common(ctx, reference(), Fault::Crash, Net::Unreliable, Edition::Y2025)
+    });
+}
+
+#[test]
+fn snapshot_all_crash_2025() {
+    tester::test("Test (3D): crash and restart all servers (unreliable network)", |ctx| {
+        snapshot_all_crash(ctx, reference(), Net::Unreliable, Edition::Y2025)
+    });
+}
+
+#[test]
+fn snapshot_init_2025() {
+    tester::test("Test (3D): snapshot initialization after crash (unreliable network)", |ctx| {
+        snapshot_init(ctx, reference(), Net::Unreliable, Edition::Y2025)
+    });
+}

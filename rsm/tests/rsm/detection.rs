@@ -41,12 +41,14 @@ caught!(
     SEEDS,
     "of 100 callers in the minority have not waited"
 );
-tester::lab_test!(
-    course_allows_to_reject_some,
-    "Test: some callers are rejected early",
-    leader_partition,
-    broken(Mistake::RejectsSome)
-);
+
+#[test]
+fn course_allows_to_reject_some() {
+    tester::test("Test: some callers are rejected early", |ctx| {
+        leader_partition(ctx, broken(Mistake::RejectsSome))
+    });
+}
+
 caught!(never_snapshots, snapshot, broken(Mistake::NeverSnapshots), SEEDS, "logs were not trimmed");
 
 // `leader_partition` relies on this failure.

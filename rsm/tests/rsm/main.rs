@@ -4,9 +4,6 @@
 //! `cargo test -p rsm 4A` runs exactly the tests of part A. `cargo test -p rsm _X`
 //! runs our own, harder tests.
 //!
-//! Every course test is a function that takes a test context and a factory of
-//! servers, so that it can also run with broken servers.
-//!
 //! The tests work with any crate that has the items listed in `harness.rs`. The
 //! feature `fixtures` adds the tests that need the source files of this crate.
 

@@ -15,27 +15,30 @@ const SECOND: Duration = Duration::from_secs(1);
 /// The number of callers of a leader without a majority.
 const CALLERS: usize = 100;
 
-fn leader_failure(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make, None);
-    h.check_count(h.inc(), SERVERS);
+#[test]
+fn leader_failure_4A() {
+    tester::test("Test Leader Failure (reliable network)", |ctx| {
+        let h = Harness::new(ctx, reference(), None);
+        h.check_count(h.inc(), SERVERS);
 
-    let leader = h.leader();
-    h.cluster().disconnect(leader);
-    let count = h.inc();
-    h.check_count(count, SERVERS - 1);
+        let leader = h.leader();
+        h.cluster().disconnect(leader);
+        let count = h.inc();
+        h.check_count(count, SERVERS - 1);
 
-    h.cluster().connect(leader);
-    h.check_count(count, SERVERS);
+        h.cluster().connect(leader);
+        h.check_count(count, SERVERS);
+    });
 }
 
-tester::lab_test!(
-    leader_failure_4A,
-    "Test Leader Failure (reliable network)",
-    leader_failure,
-    reference()
-);
-
 /// As in the course, it is enough if one caller waits.
+#[test]
+fn leader_partition_4A() {
+    tester::test("Test Leader Partition (reliable network)", |ctx| {
+        leader_partition(ctx, reference())
+    });
+}
+
 pub(crate) fn leader_partition(ctx: &Context, make: MakeServer) {
     cut_off_leader(ctx, make, None, 1);
 }
@@ -81,23 +84,16 @@ fn cut_off_leader(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>
     h.check_count(count, SERVERS);
 }
 
-tester::lab_test!(
-    leader_partition_4A,
-    "Test Leader Partition (reliable network)",
-    leader_partition,
-    reference()
-);
-
 /// The servers take a snapshot after each operation. So after the partition, the old
 /// leader gets a snapshot, and no entry that replaces the entries of its callers.
+#[test]
+fn leader_partition_with_snapshots_X() {
+    tester::test("Test: a leader without a majority, with snapshots", |ctx| {
+        ctx.checks_rules("rsm:4,5");
+        leader_partition_with_snapshots(ctx, reference());
+    });
+}
+
 pub(crate) fn leader_partition_with_snapshots(ctx: &Context, make: MakeServer) {
     cut_off_leader(ctx, make, Some(1), CALLERS);
 }
-
-tester::lab_test!(
-    leader_partition_with_snapshots_X,
-    rules = "rsm:4,5",
-    "Test: a leader without a majority, with snapshots",
-    leader_partition_with_snapshots,
-    reference()
-);

@@ -21,6 +21,13 @@ const CALLERS: usize = 100;
 /// for ten seconds.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(11);
 
+#[test]
+fn restart_replay_4A() {
+    tester::test("Test Restart (reliable network)", |ctx| {
+        replay(&Harness::new(ctx, reference(), None))
+    });
+}
+
 /// The servers execute the whole log again after a restart.
 fn replay(h: &Harness) {
     for count in 1..=INCS {
@@ -34,6 +41,13 @@ fn replay(h: &Harness) {
     h.check_count(INCS + 1, SERVERS);
 }
 
+#[test]
+fn shutdown_4A() {
+    tester::test("Test Shutdown (reliable network)", |ctx| {
+        shut_down_under_load(ctx, &Harness::new(ctx, reference(), None))
+    });
+}
+
 /// Crashes all servers while clients submit operations.
 fn shut_down_under_load(ctx: &Context, h: &Harness) {
     let (client, servers) = (h.client().clone(), h.all());
@@ -43,37 +57,28 @@ fn shut_down_under_load(ctx: &Context, h: &Harness) {
     nulls.all(SHUTDOWN_TIMEOUT);
 }
 
-tester::lab_test!(
-    restart_replay_4A,
-    "Test Restart (reliable network)",
-    |ctx, make| replay(&Harness::new(ctx, make, None)),
-    reference()
-);
-
-tester::lab_test!(
-    shutdown_4A,
-    "Test Shutdown (reliable network)",
-    |ctx, make| shut_down_under_load(ctx, &Harness::new(ctx, make, None)),
-    reference()
-);
-
-fn restart_submit(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make, None);
-    replay(&h);
-    shut_down_under_load(ctx, &h);
-    h.start();
-    h.check_count(h.inc(), SERVERS);
+#[test]
+fn restart_submit_4A() {
+    tester::test("Test Restart and submit (reliable network)", |ctx| {
+        let h = Harness::new(ctx, reference(), None);
+        replay(&h);
+        shut_down_under_load(ctx, &h);
+        h.start();
+        h.check_count(h.inc(), SERVERS);
+    });
 }
-
-tester::lab_test!(
-    restart_submit_4A,
-    "Test Restart and submit (reliable network)",
-    restart_submit,
-    reference()
-);
 
 /// In the course's test of a shutdown, the servers have no leader yet, so no caller
 /// waits for a reply. Here all callers wait, because their leader has no majority.
+#[test]
+fn shutdown_ends_submissions_X() {
+    tester::test("Test: shutdown while callers wait", |ctx| {
+        ctx.checks_rules("rsm:6,9");
+        ctx.forbid_leaks();
+        shutdown_ends_submissions(ctx, reference());
+    });
+}
+
 pub(crate) fn shutdown_ends_submissions(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Some(MAX_RAFT_STATE));
     // Some threads start only when a server takes or gets a snapshot.
@@ -106,37 +111,22 @@ pub(crate) fn shutdown_ends_submissions(ctx: &Context, make: MakeServer) {
     );
 }
 
-tester::lab_test!(
-    shutdown_ends_submissions_X,
-    rules = "rsm:6,9",
-    "Test: shutdown while callers wait",
-    |ctx, make| {
-        ctx.forbid_leaks();
-        shutdown_ends_submissions(ctx, make);
-    },
-    reference()
-);
-
 /// The test kills the leader while callers submit. So Raft may accept an
 /// operation and close its channel before the caller has begun to wait.
-fn shutdown_overtakes_callers(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make, None);
-    for _ in 0..5 {
-        let leader = h.server(h.leader());
-        let server = Arc::clone(&leader);
-        let nulls = Callers::spawn(ctx, 10, move || server.submit(Op::Null));
-        yield_now();
-        leader.kill();
-        nulls.all(SHUTDOWN_TIMEOUT);
-        h.shut_down();
-        h.start();
-    }
+#[test]
+fn shutdown_overtakes_callers_X() {
+    tester::test("Test: shutdown while callers arrive", |ctx| {
+        ctx.checks_rules("rsm:6");
+        let h = Harness::new(ctx, reference(), None);
+        for _ in 0..5 {
+            let leader = h.server(h.leader());
+            let server = Arc::clone(&leader);
+            let nulls = Callers::spawn(ctx, 10, move || server.submit(Op::Null));
+            yield_now();
+            leader.kill();
+            nulls.all(SHUTDOWN_TIMEOUT);
+            h.shut_down();
+            h.start();
+        }
+    });
 }
-
-tester::lab_test!(
-    shutdown_overtakes_callers_X,
-    rules = "rsm:6",
-    "Test: shutdown while callers arrive",
-    shutdown_overtakes_callers,
-    reference()
-);

@@ -22,6 +22,13 @@ fn check_log_size(h: &Harness, factor: usize) {
     }
 }
 
+#[test]
+fn snapshot_4C() {
+    tester::test("Test creating and restoring snapshot (reliable network)", |ctx| {
+        snapshot(ctx, reference())
+    });
+}
+
 pub(crate) fn snapshot(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Some(MAX_RAFT_STATE));
     (0..100).for_each(|_| _ = h.inc());
@@ -33,107 +40,87 @@ pub(crate) fn snapshot(ctx: &Context, make: MakeServer) {
     h.check_count(101, SERVERS);
 }
 
-tester::lab_test!(
-    snapshot_4C,
-    "Test creating and restoring snapshot (reliable network)",
-    snapshot,
-    reference()
-);
-
-fn the_log_stays_short_and_nothing_is_lost(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make, Some(MAX_RAFT_STATE));
-    let mut count = 0;
-    for _ in 0..3 {
-        for _ in 0..100 {
-            let new = h.inc();
-            ensure!(
-                new > count,
-                WrongResult { found: (count, new) },
-                "the count changes from {count} to {new}"
-            );
-            count = new;
+#[test]
+fn the_log_stays_short_and_nothing_is_lost_X() {
+    tester::test("Test: snapshots and restarts", |ctx| {
+        ctx.checks_rules("rsm:7,11");
+        let h = Harness::new(ctx, reference(), Some(MAX_RAFT_STATE));
+        let mut count = 0;
+        for _ in 0..3 {
+            for _ in 0..100 {
+                let new = h.inc();
+                ensure!(
+                    new > count,
+                    WrongResult { found: (count, new) },
+                    "the count changes from {count} to {new}"
+                );
+                count = new;
+            }
+            check_log_size(&h, 8);
+            h.shut_down();
+            h.start();
         }
-        check_log_size(&h, 8);
-        h.shut_down();
-        h.start();
-    }
-    // The new leader may be unable to commit the old operations until it adds an
-    // operation in its own term.
-    let new = h.inc();
-    ensure!(
-        new > count,
-        WrongResult { found: (count, new) },
-        "the count changes from {count} to {new}"
-    );
-    h.check_count(new, SERVERS);
+        // The new leader may be unable to commit the old operations until it adds an
+        // operation in its own term.
+        let new = h.inc();
+        ensure!(
+            new > count,
+            WrongResult { found: (count, new) },
+            "the count changes from {count} to {new}"
+        );
+        h.check_count(new, SERVERS);
+    });
 }
-
-tester::lab_test!(
-    the_log_stays_short_and_nothing_is_lost_X,
-    rules = "rsm:7,11",
-    "Test: snapshots and restarts",
-    the_log_stays_short_and_nothing_is_lost,
-    reference()
-);
 
 /// Many callers arrive at once. So the log grows far beyond the limit before the servers
 /// can execute the operations.
-fn the_log_shrinks_after_a_burst(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make, Some(MAX_RAFT_STATE));
-    h.inc();
-    let (client, servers) = (h.client().clone(), h.all());
-    Callers::spawn(ctx, 150, move || client.submit(Op::Null, &servers)).all(TIMEOUT);
-    wait_for_ok("the servers to trim their logs", TIMEOUT, || {
+#[test]
+fn the_log_shrinks_after_a_burst_X() {
+    tester::test("Test: snapshots after a burst", |ctx| {
+        ctx.checks_rules("rsm:11,12");
+        let h = Harness::new(ctx, reference(), Some(MAX_RAFT_STATE));
         h.inc();
-        let size = h.cluster().log_size();
-        (size <= 2 * MAX_RAFT_STATE).then_some(()).ok_or_else(|| format!("a log has {size} bytes"))
+        let (client, servers) = (h.client().clone(), h.all());
+        Callers::spawn(ctx, 150, move || client.submit(Op::Null, &servers)).all(TIMEOUT);
+        wait_for_ok("the servers to trim their logs", TIMEOUT, || {
+            h.inc();
+            let size = h.cluster().log_size();
+            (size <= 2 * MAX_RAFT_STATE)
+                .then_some(())
+                .ok_or_else(|| format!("a log has {size} bytes"))
+        });
     });
 }
 
-tester::lab_test!(
-    the_log_shrinks_after_a_burst_X,
-    rules = "rsm:11,12",
-    "Test: snapshots after a burst",
-    the_log_shrinks_after_a_burst,
-    reference()
-);
-
-fn without_a_limit_no_snapshot_is_taken(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make, None);
-    (0..100).for_each(|_| _ = h.inc());
-    ensure_eq!(h.cluster().snapshot_size(), 0, Violation, "the size of the snapshot");
-}
-
-tester::lab_test!(
-    without_a_limit_no_snapshot_is_taken_X,
-    rules = "rsm:11",
-    "Test: no snapshots",
-    without_a_limit_no_snapshot_is_taken,
-    reference()
-);
-
-fn a_server_that_was_disconnected_catches_up_from_a_snapshot(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make, Some(MAX_RAFT_STATE));
-    let away = (h.leader() + 1) % SERVERS;
-    h.cluster().disconnect(away);
-    (0..200).for_each(|_| _ = h.inc());
-    h.cluster().connect(away);
-    // The returning server may depose the leader. The next leader may be unable to commit
-    // the old operations until it adds an operation in its own term, so submit more.
-    let count = h.inc();
-    let what = format!("server {away}, which is connected again, to count to more than {count}");
-    wait_for_ok(&what, TIMEOUT, || {
-        h.inc();
-        let found = h.server(away).count();
-        (found > count).then_some(()).ok_or_else(|| format!("its count is {found}"))
+#[test]
+fn without_a_limit_no_snapshot_is_taken_X() {
+    tester::test("Test: no snapshots", |ctx| {
+        ctx.checks_rules("rsm:11");
+        let h = Harness::new(ctx, reference(), None);
+        (0..100).for_each(|_| _ = h.inc());
+        ensure_eq!(h.cluster().snapshot_size(), 0, Violation, "the size of the snapshot");
     });
-    h.check_count(h.inc(), SERVERS);
 }
 
-tester::lab_test!(
-    a_server_that_was_disconnected_catches_up_from_a_snapshot_X,
-    rules = "rsm:7,1,12",
-    "Test: a snapshot for a peer",
-    a_server_that_was_disconnected_catches_up_from_a_snapshot,
-    reference()
-);
+#[test]
+fn a_server_that_was_disconnected_catches_up_from_a_snapshot_X() {
+    tester::test("Test: a snapshot for a peer", |ctx| {
+        ctx.checks_rules("rsm:7,1,12");
+        let h = Harness::new(ctx, reference(), Some(MAX_RAFT_STATE));
+        let away = (h.leader() + 1) % SERVERS;
+        h.cluster().disconnect(away);
+        (0..200).for_each(|_| _ = h.inc());
+        h.cluster().connect(away);
+        // The returning server may depose the leader. The next leader may be unable to commit
+        // the old operations until it adds an operation in its own term, so submit more.
+        let count = h.inc();
+        let what =
+            format!("server {away}, which is connected again, to count to more than {count}");
+        wait_for_ok(&what, TIMEOUT, || {
+            h.inc();
+            let found = h.server(away).count();
+            (found > count).then_some(()).ok_or_else(|| format!("its count is {found}"))
+        });
+        h.check_count(h.inc(), SERVERS);
+    });
+}

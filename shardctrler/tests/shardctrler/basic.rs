@@ -8,6 +8,16 @@ use crate::harness::{
     controller, groups, make_clerk, reference, ten_clerks,
 };
 
+#[test]
+fn basic_4A() {
+    tester::test("Test (4A): Basic leave/join", |ctx| basic(ctx, reference(), 2023));
+}
+
+#[test]
+fn basic_2017() {
+    tester::test("Test (4A): Basic leave/join", |ctx| basic(ctx, reference(), 2017));
+}
+
 /// Until 2017, the test also repeats a Join and a Leave, which must change no group.
 pub(crate) fn basic(ctx: &Context, make: MakeServer, year: u16) {
     let cluster = controller(ctx, make, Net::Reliable);
@@ -129,6 +139,11 @@ fn move_shards(clerk: &Clerk) {
     clerk.leave(&[504]);
 }
 
+#[test]
+fn minimal_again_4A() {
+    tester::test("Test (4A): Minimal transfers again", |ctx| minimal_again(ctx, reference()));
+}
+
 pub(crate) fn minimal_again(ctx: &Context, make: MakeServer) {
     /// The largest number of shards that may move when a third group joins, or when
     /// one of three groups leaves.
@@ -170,22 +185,3 @@ pub(crate) fn minimal_again(ctx: &Context, make: MakeServer) {
         "too many shards moved: {moved:?}"
     );
 }
-
-tester::lab_test!(
-    basic_4A,
-    "Test (4A): Basic leave/join",
-    |ctx, make| basic(ctx, make, 2023),
-    reference()
-);
-tester::lab_test!(
-    basic_2017,
-    "Test (4A): Basic leave/join",
-    |ctx, make| basic(ctx, make, 2017),
-    reference()
-);
-tester::lab_test!(
-    minimal_again_4A,
-    "Test (4A): Minimal transfers again",
-    minimal_again,
-    reference()
-);

@@ -4,11 +4,10 @@
 //! Ported from `shardctrler/test_test.go` of MIT 6.824, 2021 to 2023, and of
 //! 6.5840, 2024. What differs:
 //!
-//! 1. The body of each test is a function of the controller under test.
-//! 2. The tests of minimal transfers check the shards of the groups that are
+//! 1. The tests of minimal transfers check the shards of the groups that are
 //!    present, as the course did up to 2017. Since 2018 the course checks
 //!    groups that have already left, which own no shards.
-//! 3. One test checks that all servers have the same list. It shuts the leader
+//! 2. One test checks that all servers have the same list. It shuts the leader
 //!    down and waits for the next leader. The Go test does not wait, and checks
 //!    only once.
 //!

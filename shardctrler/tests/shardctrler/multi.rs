@@ -7,6 +7,21 @@ use crate::harness::{
     groups, make_clerk, reference, ten_clerks,
 };
 
+#[test]
+fn multi_4A() {
+    tester::test("Test (4A): Multi-group join/leave", |ctx| multi(ctx, reference(), 2023));
+}
+
+#[test]
+fn multi_2020() {
+    tester::test("Test (4A): Multi-group join/leave", |ctx| multi(ctx, reference(), 2020));
+}
+
+#[test]
+fn multi_2017() {
+    tester::test("Test (4A): Multi-group join/leave", |ctx| multi(ctx, reference(), 2017));
+}
+
 /// Until 2017, the test also repeats a Join. Since 2021, it also crashes the leader.
 fn multi(ctx: &Context, make: MakeServer, year: u16) {
     let cluster = controller(ctx, make, Net::Reliable);
@@ -79,22 +94,3 @@ fn same_config(cluster: &Controllers, clerk: &Clerk) {
     wait_for("another leader", TIMEOUT, || cluster.leader());
     ensure_eq!(clerk.query(None), before, Disagreement, "config of another server differs");
 }
-
-tester::lab_test!(
-    multi_4A,
-    "Test (4A): Multi-group join/leave",
-    |ctx, make| multi(ctx, make, 2023),
-    reference()
-);
-tester::lab_test!(
-    multi_2020,
-    "Test (4A): Multi-group join/leave",
-    |ctx, make| multi(ctx, make, 2020),
-    reference()
-);
-tester::lab_test!(
-    multi_2017,
-    "Test (4A): Multi-group join/leave",
-    |ctx, make| multi(ctx, make, 2017),
-    reference()
-);

@@ -1,10 +1,10 @@
 //! A leader that has lost its majority must not answer from memory.
 
+use tester::Net;
 use tester::clients::{Store, check_reads_at_old_leaders};
 use tester::faults::Faults;
-use tester::{Context, Net};
 
-use crate::harness::{Clerk, Gid, MakeServer, controller, groups, make_clerk, reference};
+use crate::harness::{Clerk, Gid, controller, groups, make_clerk, reference};
 
 /// A key is a gid, and its value is the name of the group's only server.
 impl Store for Clerk {
@@ -21,16 +21,12 @@ fn gid(key: &str) -> Gid {
     key.parse().expect("the scene's keys are numbers")
 }
 
-fn stale_reads(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let cluster = controller(ctx, make, Net::Reliable);
-    check_reads_at_old_leaders(&cluster, || make_clerk(&cluster));
+#[test]
+fn stale_reads_X() {
+    tester::test("Test: queries at leaders that have been replaced", |ctx| {
+        ctx.checks_rules("shardctrler:9");
+        Faults::new(ctx);
+        let cluster = controller(ctx, reference(), Net::Reliable);
+        check_reads_at_old_leaders(&cluster, || make_clerk(&cluster));
+    });
 }
-
-tester::lab_test!(
-    stale_reads_X,
-    rules = "shardctrler:9",
-    "Test: queries at leaders that have been replaced",
-    stale_reads,
-    reference()
-);

@@ -105,14 +105,18 @@ fn uneven_changes(client: &mut Client) {
 
 /// A single client makes changes without faults. After each change the shards
 /// must be spread evenly, and as few shards as possible may move.
-fn balance(ctx: &Context, make: MakeServer) {
-    let cluster = controllers(ctx, make, Net::Reliable, 1);
-    let mut walker = Walker::new(ctx, 0, crate::harness::make_clerk(&cluster));
-    uneven_changes(&mut walker.client);
-    // More groups than shards.
-    (0..N_SHARDS).for_each(|gid| walker.absent.push(gid as Gid + 1));
-    (0..60).take_while(|_| !ctx.ends_early()).for_each(|_| walker.step());
-    check_history(ctx, &cluster, walker.client.into_history());
+#[test]
+fn balance_X() {
+    tester::test("Test: many groups, without faults", |ctx| {
+        ctx.checks_rules("shardctrler:3,4,6,11");
+        let cluster = controllers(ctx, reference(), Net::Reliable, 1);
+        let mut walker = Walker::new(ctx, 0, crate::harness::make_clerk(&cluster));
+        uneven_changes(&mut walker.client);
+        // More groups than shards.
+        (0..N_SHARDS).for_each(|gid| walker.absent.push(gid as Gid + 1));
+        (0..60).take_while(|_| !ctx.ends_early()).for_each(|_| walker.step());
+        check_history(ctx, &cluster, walker.client.into_history());
+    });
 }
 
 /// Starts the clients. Some of their requests arrive a second time, much later.
@@ -142,6 +146,15 @@ fn start_clients(
 }
 
 /// All kinds of faults happen while clients make calls.
+#[test]
+fn random_walk_X() {
+    tester::test("Test: random changes and faults", |ctx| {
+        ctx.checks_rules("shardctrler:7,9,10,14,12");
+        ctx.forbid_leaks();
+        random_walk(ctx, reference());
+    });
+}
+
 pub(crate) fn random_walk(ctx: &Context, make: MakeServer) {
     Faults::new(ctx);
     let cluster = controllers(ctx, make, Net::Reliable, labrt::rng().between(2, 5) as usize);
@@ -157,50 +170,30 @@ pub(crate) fn random_walk(ctx: &Context, make: MakeServer) {
 }
 
 /// New clients of two leaders make their first calls at the same time.
-fn two_leaders(ctx: &Context, make: MakeServer) {
-    let cluster = controllers(ctx, make, Net::Reliable, 3);
-    let (mut history, mut numbers) = (History::new(), 0..);
-    for _ in 0..ROUNDS {
-        let clients = twins(&cluster, |leader| {
-            let (ends, number) = (cluster.clerk_ends(), numbers.next().expect("there is no end"));
-            ends.connect(0..cluster.n());
-            let mut client = Client::new(ctx, number, Clerk::new(ends.ends()));
-            ends.disconnect((0..cluster.n()).filter(|&i| i != leader));
-            let call = move || {
-                client.call(Call::Join([(number as Gid + 1, vec!["x".to_owned()])].into()));
-                client.into_history()
-            };
-            (ends, ctx.spawn(format!("client {number}"), call))
-        });
-        for (ends, client) in clients {
-            ends.connect(0..cluster.n());
-            history.extend(client.join());
+#[test]
+fn twins_X() {
+    tester::test("Test: new clients of two leaders", |ctx| {
+        ctx.checks_rules("shardctrler:1 kvraft:4");
+        let cluster = controllers(ctx, reference(), Net::Reliable, 3);
+        let (mut history, mut numbers) = (History::new(), 0..);
+        for _ in 0..ROUNDS {
+            let clients = twins(&cluster, |leader| {
+                let (ends, number) =
+                    (cluster.clerk_ends(), numbers.next().expect("there is no end"));
+                ends.connect(0..cluster.n());
+                let mut client = Client::new(ctx, number, Clerk::new(ends.ends()));
+                ends.disconnect((0..cluster.n()).filter(|&i| i != leader));
+                let call = move || {
+                    client.call(Call::Join([(number as Gid + 1, vec!["x".to_owned()])].into()));
+                    client.into_history()
+                };
+                (ends, ctx.spawn(format!("client {number}"), call))
+            });
+            for (ends, client) in clients {
+                ends.connect(0..cluster.n());
+                history.extend(client.join());
+            }
         }
-    }
-    check_history(ctx, &cluster, history);
+        check_history(ctx, &cluster, history);
+    });
 }
-
-tester::lab_test!(
-    twins_X,
-    rules = "shardctrler:1 kvraft:4",
-    "Test: new clients of two leaders",
-    two_leaders,
-    reference()
-);
-tester::lab_test!(
-    balance_X,
-    rules = "shardctrler:3,4,6,11",
-    "Test: many groups, without faults",
-    balance,
-    reference()
-);
-tester::lab_test!(
-    random_walk_X,
-    rules = "shardctrler:7,9,10,14,12",
-    "Test: random changes and faults",
-    |ctx, make| {
-        ctx.forbid_leaks();
-        random_walk(ctx, make);
-    },
-    reference()
-);

@@ -9,21 +9,32 @@ use crate::harness::{Harness, KEYS, KvClerk, MakeServer, Table, ms, reference, s
 
 /// Groups delete the shards that they hand over, and delete them from the saved
 /// state too.
+#[test]
+fn challenge_1_delete_4B() {
+    tester::test("Test (4B): shard deletion (challenge 1)", |ctx| {
+        challenge_1_delete(ctx, reference())
+    });
+}
+
 pub(crate) fn challenge_1_delete(ctx: &Context, make: MakeServer) {
     delete_while(ctx, make, |_| {});
 }
 
 /// Groups delete the shards that they hand over, even if groups crash during
 /// the changes.
-fn deletion_with_crashes(ctx: &Context, make: MakeServer) {
-    let saves = SaveAlarm::new();
-    delete_while(ctx, saves.watch(make), |h| {
-        for _ in 0..2 {
-            saves.wait_for_save(labrt::rng().between(1, 40), ms(300));
-            let g = labrt::rng().below(3) as usize;
-            h.shutdown_group(g);
-            h.start_group(g);
-        }
+#[test]
+fn deletion_with_crashes_X() {
+    tester::test("Test: shard deletion with crashes", |ctx| {
+        ctx.checks_rules("shardkv:9,8");
+        let saves = SaveAlarm::new();
+        delete_while(ctx, saves.watch(reference()), |h| {
+            for _ in 0..2 {
+                saves.wait_for_save(labrt::rng().between(1, 40), ms(300));
+                let g = labrt::rng().below(3) as usize;
+                h.shutdown_group(g);
+                h.start_group(g);
+            }
+        });
     });
 }
 
@@ -90,6 +101,13 @@ fn check_and_replace(client: &Client<KvClerk>, keys: &[String], value: &str, new
 
 /// Shards that a change does not affect are served, even if the change cannot
 /// be completed.
+#[test]
+fn challenge_2_unaffected_4B() {
+    tester::test("Test (4B): unaffected shard access (challenge 2)", |ctx| {
+        challenge_2_unaffected(ctx, reference())
+    });
+}
+
 pub(crate) fn challenge_2_unaffected(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Net::Unreliable, Some(100));
     let client = h.ctrler().make_clerk();
@@ -110,6 +128,13 @@ pub(crate) fn challenge_2_unaffected(ctx: &Context, make: MakeServer) {
 
 /// A group serves a shard that has arrived, although other shards of the same
 /// change have not arrived.
+#[test]
+fn challenge_2_partial_4B() {
+    tester::test("Test (4B): partial migration shard access (challenge 2)", |ctx| {
+        challenge_2_partial(ctx, reference())
+    });
+}
+
 pub(crate) fn challenge_2_partial(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Net::Unreliable, Some(100));
     let client = h.ctrler().make_clerk();
@@ -124,29 +149,3 @@ pub(crate) fn challenge_2_partial(ctx: &Context, make: MakeServer) {
     sleep(ms(1000));
     check_and_replace(&client, &moved, "100", "100-2");
 }
-
-tester::lab_test!(
-    challenge_1_delete_4B,
-    "Test (4B): shard deletion (challenge 1)",
-    challenge_1_delete,
-    reference()
-);
-tester::lab_test!(
-    deletion_with_crashes_X,
-    rules = "shardkv:9,8",
-    "Test: shard deletion with crashes",
-    deletion_with_crashes,
-    reference()
-);
-tester::lab_test!(
-    challenge_2_unaffected_4B,
-    "Test (4B): unaffected shard access (challenge 2)",
-    challenge_2_unaffected,
-    reference()
-);
-tester::lab_test!(
-    challenge_2_partial_4B,
-    "Test (4B): partial migration shard access (challenge 2)",
-    challenge_2_partial,
-    reference()
-);

@@ -17,6 +17,13 @@ pub(crate) fn begin_changes(h: &Harness) {
     h.ctrler().leave(&[0]);
 }
 
+#[test]
+fn concurrent_1_4B() {
+    tester::test("Test (4B): concurrent puts and configuration changes", |ctx| {
+        concurrent_1(ctx, reference())
+    });
+}
+
 pub(crate) fn concurrent_1(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Net::Reliable, Some(100));
     let client = h.ctrler().make_clerk();
@@ -45,6 +52,13 @@ pub(crate) fn concurrent_1(ctx: &Context, make: MakeServer) {
 }
 
 /// Groups restart while they receive shards and while they hand shards over.
+#[test]
+fn concurrent_2_4B() {
+    tester::test("Test (4B): more concurrent puts and configuration changes", |ctx| {
+        concurrent_2(ctx, reference())
+    });
+}
+
 pub(crate) fn concurrent_2(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Net::Reliable, None);
     let client = h.ctrler().make_clerk();
@@ -76,6 +90,13 @@ pub(crate) fn concurrent_2(ctx: &Context, make: MakeServer) {
 }
 
 /// Repeated changes and restarts of all groups.
+#[test]
+fn concurrent_3_4B() {
+    tester::test("Test (4B): concurrent configuration change and restart", |ctx| {
+        concurrent_3(ctx, reference())
+    });
+}
+
 pub(crate) fn concurrent_3(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Net::Reliable, Some(300));
     let client = h.ctrler().make_clerk();
@@ -98,22 +119,3 @@ pub(crate) fn concurrent_3(ctx: &Context, make: MakeServer) {
     sleep(ms(2000));
     appenders.join().check(&client);
 }
-
-tester::lab_test!(
-    concurrent_1_4B,
-    "Test (4B): concurrent puts and configuration changes",
-    concurrent_1,
-    reference()
-);
-tester::lab_test!(
-    concurrent_2_4B,
-    "Test (4B): more concurrent puts and configuration changes",
-    concurrent_2,
-    reference()
-);
-tester::lab_test!(
-    concurrent_3_4B,
-    "Test (4B): concurrent configuration change and restart",
-    concurrent_3,
-    reference()
-);

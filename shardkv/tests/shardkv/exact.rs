@@ -6,10 +6,10 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use rsm::StateMachine;
 use shardkv::{Contents, Group, Shard};
-use tester::{Context, ensure, ensure_eq};
+use tester::{ensure, ensure_eq};
 
 use crate::groups::{group_server, groups_of};
-use crate::harness::{Harness, MakeServer, gid, ms, servers};
+use crate::harness::{Harness, gid, ms, servers};
 use crate::walk::{CLIENTS, GROUPS, walk};
 
 /// How long the groups may take to settle after the last fault.
@@ -131,33 +131,29 @@ fn check_quiet(h: &Harness) {
     ensure_eq!(saved(), bytes, TooCostly, "servers still save something");
 }
 
-fn exact_state(ctx: &Context, make: MakeServer) {
-    let max_raft_state = [1, 100, 1000][labrt::rng().below(3) as usize];
-    let h = walk(ctx, make, Some(max_raft_state));
-    // From now on the network must not repeat requests, because late requests would
-    // wake up the servers.
-    h.late().set(0);
-    sleep(ms(3000));
-    h.wait_until_settled(TIMEOUT);
+#[test]
+fn exact_state_after_a_walk() {
+    tester::test("Test: exact state after a random walk", |ctx| {
+        let max_raft_state = [1, 100, 1000][labrt::rng().below(3) as usize];
+        let h = walk(ctx, groups_of(Group::new), Some(max_raft_state));
+        // From now on the network must not repeat requests, because late requests would
+        // wake up the servers.
+        h.late().set(0);
+        sleep(ms(3000));
+        h.wait_until_settled(TIMEOUT);
 
-    // The server that was started last may have to catch up on many entries.
-    sleep(CATCH_UP);
-    check_shards(&h);
-    if max_raft_state > 1 {
-        h.check_logs();
-        restart_without_logs(&h);
+        // The server that was started last may have to catch up on many entries.
+        sleep(CATCH_UP);
         check_shards(&h);
-    }
-    check_bytes(&h);
-    check_values(&h);
-    // The reads of `check_values` were log entries too. Wait until all servers have saved them.
-    sleep(CATCH_UP);
-    check_quiet(&h);
+        if max_raft_state > 1 {
+            h.check_logs();
+            restart_without_logs(&h);
+            check_shards(&h);
+        }
+        check_bytes(&h);
+        check_values(&h);
+        // The reads of `check_values` were log entries too. Wait until all servers have saved them.
+        sleep(CATCH_UP);
+        check_quiet(&h);
+    });
 }
-
-tester::lab_test!(
-    exact_state_after_a_walk,
-    "Test: exact state after a random walk",
-    exact_state,
-    groups_of(Group::new)
-);

@@ -44,6 +44,11 @@ fn two_groups(ctx: &Context, make: MakeServer) -> (Harness, Client<KvClerk>, Tab
     (h, client, table)
 }
 
+#[test]
+fn static_shards_4B() {
+    tester::test("Test (4B): static shards", |ctx| static_shards(ctx, reference()));
+}
+
 pub(crate) fn static_shards(ctx: &Context, make: MakeServer) {
     let (h, client, table) = two_groups(ctx, make);
 
@@ -57,6 +62,11 @@ pub(crate) fn static_shards(ctx: &Context, make: MakeServer) {
     table.check(&client);
 }
 
+#[test]
+fn rejection_4B() {
+    tester::test("Test (4B): rejection", |ctx| rejection(ctx, reference()));
+}
+
 pub(crate) fn rejection(ctx: &Context, make: MakeServer) {
     let (h, _, table) = two_groups(ctx, make);
 
@@ -65,6 +75,11 @@ pub(crate) fn rejection(ctx: &Context, make: MakeServer) {
     let wrong = h.another_controller();
     wrong.join(&[0]);
     check_served(&wrong, &table, &h.ctrler().keys_of(0));
+}
+
+#[test]
+fn join_leave_4B() {
+    tester::test("Test (4B): join then leave", |ctx| join_leave(ctx, reference()));
 }
 
 pub(crate) fn join_leave(ctx: &Context, make: MakeServer) {
@@ -84,6 +99,16 @@ pub(crate) fn join_leave(ctx: &Context, make: MakeServer) {
     h.check_logs();
     h.shutdown_group(0);
     table.check(&client);
+}
+
+#[test]
+fn snapshot_4B() {
+    tester::test("Test (4B): snapshots, join, and leave", |ctx| snapshot(ctx, reference(), 8));
+}
+
+#[test]
+fn snapshot_2018() {
+    tester::test("Test (4B): snapshots, join, and leave", |ctx| snapshot(ctx, reference(), 2));
 }
 
 /// A log may be `log_factor` times as long as the limit: 2 until 2018, and 8 since 2020.
@@ -109,6 +134,13 @@ fn snapshot(ctx: &Context, make: MakeServer, log_factor: usize) {
 
     h.restart_all();
     table.check(&client);
+}
+
+#[test]
+fn miss_change_4B() {
+    tester::test("Test (4B): servers miss configuration changes", |ctx| {
+        miss_change(ctx, reference())
+    });
 }
 
 pub(crate) fn miss_change(ctx: &Context, make: MakeServer) {
@@ -138,25 +170,3 @@ pub(crate) fn miss_change(ctx: &Context, make: MakeServer) {
     (0..3).for_each(|g| h.start_server(g, 1));
     table.check(&client);
 }
-
-tester::lab_test!(static_shards_4B, "Test (4B): static shards", static_shards, reference());
-tester::lab_test!(rejection_4B, "Test (4B): rejection", rejection, reference());
-tester::lab_test!(join_leave_4B, "Test (4B): join then leave", join_leave, reference());
-tester::lab_test!(
-    snapshot_4B,
-    "Test (4B): snapshots, join, and leave",
-    |ctx, make| snapshot(ctx, make, 8),
-    reference()
-);
-tester::lab_test!(
-    snapshot_2018,
-    "Test (4B): snapshots, join, and leave",
-    |ctx, make| snapshot(ctx, make, 2),
-    reference()
-);
-tester::lab_test!(
-    miss_change_4B,
-    "Test (4B): servers miss configuration changes",
-    miss_change,
-    reference()
-);

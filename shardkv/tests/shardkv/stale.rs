@@ -5,9 +5,9 @@ use labrt::time::Duration;
 use shardkv::Clerk;
 use tester::clients::check_reads_at_old_leaders;
 use tester::faults::{Faults, twins};
-use tester::{Amount, Context, Net, SaveAlarm, wait_for};
+use tester::{Amount, Net, SaveAlarm, wait_for};
 
-use crate::harness::{Harness, KEYS, MakeServer, ms, reference, servers, shard_of};
+use crate::harness::{Harness, KEYS, ms, reference, servers, shard_of};
 
 /// How long the test waits for the leader of a group that has just replied.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -15,128 +15,117 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// The leader of a group is cut off from the other servers, but not from the
 /// clients. Meanwhile the others hand the shards over, and the next owner executes
 /// writes.
-fn deposed_leader(ctx: &Context, make: MakeServer) {
-    Amount::Servers.need(3);
-    let h = Harness::new(ctx, make, Net::Reliable, Some(1000));
-    h.ctrler().join(&[0]);
-    // Each reader first writes a value, because the reply shows it which server is the
-    // leader.
-    let mut readers = Vec::from_iter((0..KEYS).map(|_| h.ctrler().make_clerk()));
-    for (i, reader) in readers.iter_mut().enumerate() {
-        reader.record_as(i);
-        reader.put(&i.to_string(), "old");
-    }
-    let leader = wait_for("a leader of group 0", TIMEOUT, || h.group(0).leader());
-    h.group(0).disconnect(leader);
-    h.ctrler().join(&[1]);
-    h.ctrler().leave(&[0]);
-    let mut writer = h.ctrler().make_clerk();
-    writer.record_as(KEYS);
-    (0..KEYS).for_each(|key| writer.put(&key.to_string(), "new"));
+#[test]
+fn deposed_leader_X() {
+    tester::test("Test: a deposed leader talks to clients", |ctx| {
+        ctx.checks_rules("shardkv:1 kvraft:7");
+        Amount::Servers.need(3);
+        let h = Harness::new(ctx, reference(), Net::Reliable, Some(1000));
+        h.ctrler().join(&[0]);
+        // Each reader first writes a value, because the reply shows it which server is the
+        // leader.
+        let mut readers = Vec::from_iter((0..KEYS).map(|_| h.ctrler().make_clerk()));
+        for (i, reader) in readers.iter_mut().enumerate() {
+            reader.record_as(i);
+            reader.put(&i.to_string(), "old");
+        }
+        let leader = wait_for("a leader of group 0", TIMEOUT, || h.group(0).leader());
+        h.group(0).disconnect(leader);
+        h.ctrler().join(&[1]);
+        h.ctrler().leave(&[0]);
+        let mut writer = h.ctrler().make_clerk();
+        writer.record_as(KEYS);
+        (0..KEYS).for_each(|key| writer.put(&key.to_string(), "new"));
 
-    let read = |(i, reader): (usize, tester::kv::Client<_>)| {
-        ctx.spawn(format!("reader {i}"), move || {
-            reader.get(&i.to_string());
-            reader.append(&i.to_string(), "er");
-        })
-    };
-    let readers: Vec<_> = readers.into_iter().enumerate().map(read).collect();
-    sleep(ms(2000));
-    h.group(0).connect(leader);
-    readers.into_iter().for_each(tester::Helper::join);
-    (0..KEYS).for_each(|key| drop(writer.get(&key.to_string())));
+        let read = |(i, reader): (usize, tester::kv::Client<_>)| {
+            ctx.spawn(format!("reader {i}"), move || {
+                reader.get(&i.to_string());
+                reader.append(&i.to_string(), "er");
+            })
+        };
+        let readers: Vec<_> = readers.into_iter().enumerate().map(read).collect();
+        sleep(ms(2000));
+        h.group(0).connect(leader);
+        readers.into_iter().for_each(tester::Helper::join);
+        (0..KEYS).for_each(|key| drop(writer.get(&key.to_string())));
+    });
 }
 
 /// The groups lose contact during a handover: at its first save, in the next
 /// round at its second save, and so on. In some rounds both groups then have
 /// the shard. One client writes at the new owner, and another one asks the old.
-fn interrupted_handovers(ctx: &Context, make: MakeServer) {
-    /// Four commands, which each of a group's three servers saves: the configuration in
-    /// both groups, the arrival of the shard, and its deletion.
-    const SAVES: usize = 4 * 3;
-    let saves = SaveAlarm::new();
-    let h = Harness::with(ctx, saves.watch(make), Net::Reliable, None, 2);
-    h.ctrler().join(&[0, 1]);
-    h.ctrler().move_shard(shard_of("2"), 0);
-    let open_links =
-        |open| (0..2).for_each(|g| (0..servers()).for_each(|i| h.open_links(g, i, open)));
-    for round in 1..=SAVES {
-        let [mut reader, mut writer] = [(); 2].map(|()| h.ctrler().make_clerk());
-        reader.record_as(0);
-        writer.record_as(1);
-        // From this call on, the reader knows the old owner.
-        reader.get("2");
-        sleep(ms(200));
-        h.ctrler().move_shard(shard_of("2"), round % 2);
-        saves.wait_for_save(round as u64, ms(500));
-        open_links(false);
-        let writer = ctx.spawn("writer", move || writer.put("2", &round.to_string()));
-        sleep(ms(300));
-        let reader = ctx.spawn("reader", move || reader.get("2"));
-        sleep(ms(100));
-        open_links(true);
-        writer.join();
-        reader.join();
-    }
+#[test]
+fn interrupted_handovers_X() {
+    tester::test("Test: groups lose contact in each step", |ctx| {
+        ctx.checks_rules("shardkv:1,2");
+        /// Four commands, which each of a group's three servers saves: the configuration in
+        /// both groups, the arrival of the shard, and its deletion.
+        const SAVES: usize = 4 * 3;
+        let saves = SaveAlarm::new();
+        let h = Harness::with(ctx, saves.watch(reference()), Net::Reliable, None, 2);
+        h.ctrler().join(&[0, 1]);
+        h.ctrler().move_shard(shard_of("2"), 0);
+        let open_links =
+            |open| (0..2).for_each(|g| (0..servers()).for_each(|i| h.open_links(g, i, open)));
+        for round in 1..=SAVES {
+            let [mut reader, mut writer] = [(); 2].map(|()| h.ctrler().make_clerk());
+            reader.record_as(0);
+            writer.record_as(1);
+            // From this call on, the reader knows the old owner.
+            reader.get("2");
+            sleep(ms(200));
+            h.ctrler().move_shard(shard_of("2"), round % 2);
+            saves.wait_for_save(round as u64, ms(500));
+            open_links(false);
+            let writer = ctx.spawn("writer", move || writer.put("2", &round.to_string()));
+            sleep(ms(300));
+            let reader = ctx.spawn("reader", move || reader.get("2"));
+            sleep(ms(100));
+            open_links(true);
+            writer.join();
+            reader.join();
+        }
+    });
 }
 
 /// New clients of two leaders make their first calls at the same time. Each append must take
 /// effect, although the old leader sees a similar request at its index.
-fn two_leaders(ctx: &Context, make: MakeServer) {
-    Amount::Servers.need(3);
-    let h = Harness::with(ctx, make, Net::Reliable, None, 1);
-    h.ctrler().join(&[0]);
-    let (checker, mut keys) = (h.ctrler().make_clerk(), 0..);
-    checker.put("k", "");
-    for _ in 0..5 {
-        let clients = twins(h.group(0), |leader| {
-            let (links, key) = (h.links(), format!("k{}", keys.next().expect("there is no end")));
-            let clerk = Clerk::new(links.to_all(h.ctrler().cluster().names()), links.make_end());
-            let others = h.group(0).names().iter().enumerate().filter(|(i, _)| *i != leader);
-            others.for_each(|(_, name)| links.open(name.as_str(), false));
-            let own = key.clone();
-            (links, key, ctx.spawn("client", move || clerk.append(&own, "x")))
-        });
-        for (links, key, client) in clients {
-            links.open_all(true);
-            client.join();
-            checker.check(&key, "x");
+#[test]
+fn twins_X() {
+    tester::test("Test: new clients of two leaders", |ctx| {
+        ctx.checks_rules("shardkv:6 kvraft:4");
+        Amount::Servers.need(3);
+        let h = Harness::with(ctx, reference(), Net::Reliable, None, 1);
+        h.ctrler().join(&[0]);
+        let (checker, mut keys) = (h.ctrler().make_clerk(), 0..);
+        checker.put("k", "");
+        for _ in 0..5 {
+            let clients = twins(h.group(0), |leader| {
+                let (links, key) =
+                    (h.links(), format!("k{}", keys.next().expect("there is no end")));
+                let clerk =
+                    Clerk::new(links.to_all(h.ctrler().cluster().names()), links.make_end());
+                let others = h.group(0).names().iter().enumerate().filter(|(i, _)| *i != leader);
+                others.for_each(|(_, name)| links.open(name.as_str(), false));
+                let own = key.clone();
+                (links, key, ctx.spawn("client", move || clerk.append(&own, "x")))
+            });
+            for (links, key, client) in clients {
+                links.open_all(true);
+                client.join();
+                checker.check(&key, "x");
+            }
         }
-    }
+    });
 }
 
-fn stale_reads(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let h = Harness::with(ctx, make, Net::Reliable, None, 1);
-    h.ctrler().join(&[0]);
-    check_reads_at_old_leaders(h.group(0), || h.ctrler().make_clerk());
+#[test]
+fn stale_reads_X() {
+    tester::test("Test: reads at leaders that have been replaced", |ctx| {
+        ctx.checks_rules("shardkv:22");
+        Faults::new(ctx);
+        let h = Harness::with(ctx, reference(), Net::Reliable, None, 1);
+        h.ctrler().join(&[0]);
+        check_reads_at_old_leaders(h.group(0), || h.ctrler().make_clerk());
+    });
 }
-
-tester::lab_test!(
-    twins_X,
-    rules = "shardkv:6 kvraft:4",
-    "Test: new clients of two leaders",
-    two_leaders,
-    reference()
-);
-tester::lab_test!(
-    interrupted_handovers_X,
-    rules = "shardkv:1,2",
-    "Test: groups lose contact in each step",
-    interrupted_handovers,
-    reference()
-);
-tester::lab_test!(
-    deposed_leader_X,
-    rules = "shardkv:1 kvraft:7",
-    "Test: a deposed leader talks to clients",
-    deposed_leader,
-    reference()
-);
-tester::lab_test!(
-    stale_reads_X,
-    rules = "shardkv:22",
-    "Test: reads at leaders that have been replaced",
-    stale_reads,
-    reference()
-);

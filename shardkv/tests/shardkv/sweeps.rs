@@ -1,9 +1,9 @@
 //! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
 
 use tester::faults::{Crashes, Faults, Walk, one_of};
-use tester::{Context, Helper, Net};
+use tester::{Helper, Net};
 
-use crate::harness::{Harness, MakeServer, Mix, ms, reference};
+use crate::harness::{Harness, Mix, ms, reference};
 use crate::walk::repetitive_call;
 
 /// How many clients there are, and how many keys.
@@ -11,40 +11,38 @@ const CLIENTS: usize = 3;
 
 /// All shards go to another group and come back, while clients read and write. The controller
 /// has no faults.
-fn handover(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let h = Harness::with(ctx, make, Net::Reliable, one_of(&[None, Some(1), Some(300)]), 2);
-    h.ctrler().join(&[0]);
-    let mut checker = h.ctrler().make_clerk();
-    checker.record_as(CLIENTS);
-    let keys = (0..CLIENTS).map(|key| key.to_string());
-    keys.clone().for_each(|key| checker.put(&key, "first"));
-    let mix = Mix::start(&h, CLIENTS, ms(200), repetitive_call);
-    let walk = Walk::new(ctx).over(h.group(0), Crashes::Restart).over(h.group(1), Crashes::Restart);
-    let mut readers = Vec::new();
-    // The test's own thread calls the controller, which no fault of this walk can delay.
-    walk.sweep(35, |scene| {
-        for (old, new, state) in [(0, 1, "a shard has left"), (1, 0, "this shard is back")] {
-            h.ctrler().join(&[new]);
-            h.ctrler().leave(&[old]);
-            // A new clerk knows only the new owner, so its reply proves the handover.
-            readers.extend(h.ctrler().clerks().spawn_clients(1, move |_, client| {
-                client.record_as(CLIENTS + 1 + new);
-                client.get("0");
-            }));
-            scene.run(ms(500));
-            scene.reach(state, ms(500), || readers.iter().all(Helper::is_finished));
-        }
+#[test]
+fn sweep_handover_X() {
+    tester::test("Test: a sweep of a handover", |ctx| {
+        ctx.checks_rules("shardkv:1,6,8,14,18");
+        Faults::new(ctx);
+        let h =
+            Harness::with(ctx, reference(), Net::Reliable, one_of(&[None, Some(1), Some(300)]), 2);
+        h.ctrler().join(&[0]);
+        let mut checker = h.ctrler().make_clerk();
+        checker.record_as(CLIENTS);
+        let keys = (0..CLIENTS).map(|key| key.to_string());
+        keys.clone().for_each(|key| checker.put(&key, "first"));
+        let mix = Mix::start(&h, CLIENTS, ms(200), repetitive_call);
+        let walk =
+            Walk::new(ctx).over(h.group(0), Crashes::Restart).over(h.group(1), Crashes::Restart);
+        let mut readers = Vec::new();
+        // The test's own thread calls the controller, which no fault of this walk can delay.
+        walk.sweep(35, |scene| {
+            for (old, new, state) in [(0, 1, "a shard has left"), (1, 0, "this shard is back")] {
+                h.ctrler().join(&[new]);
+                h.ctrler().leave(&[old]);
+                // A new clerk knows only the new owner, so its reply proves the handover.
+                readers.extend(h.ctrler().clerks().spawn_clients(1, move |_, client| {
+                    client.record_as(CLIENTS + 1 + new);
+                    client.get("0");
+                }));
+                scene.run(ms(500));
+                scene.reach(state, ms(500), || readers.iter().all(Helper::is_finished));
+            }
+        });
+        mix.join();
+        readers.into_iter().for_each(Helper::join);
+        keys.for_each(|key| drop(checker.get(&key)));
     });
-    mix.join();
-    readers.into_iter().for_each(Helper::join);
-    keys.for_each(|key| drop(checker.get(&key)));
 }
-
-tester::lab_test!(
-    sweep_handover_X,
-    rules = "shardkv:1,6,8,14,18",
-    "Test: a sweep of a handover",
-    handover,
-    reference()
-);

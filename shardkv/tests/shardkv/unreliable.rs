@@ -9,6 +9,11 @@ use crate::harness::{
     Appenders, Harness, KEYS, MakeServer, Mix, Table, call_at_random, ms, reference,
 };
 
+#[test]
+fn unreliable_1_4B() {
+    tester::test("Test (4B): unreliable 1", |ctx| unreliable_1(ctx, reference()));
+}
+
 pub(crate) fn unreliable_1(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Net::Unreliable, Some(100));
     let client = h.ctrler().make_clerk();
@@ -39,6 +44,11 @@ fn changes(h: &Harness) {
     sleep(ms(2000));
 }
 
+#[test]
+fn unreliable_2_4B() {
+    tester::test("Test (4B): unreliable 2", |ctx| unreliable_2(ctx, reference()));
+}
+
 pub(crate) fn unreliable_2(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Net::Unreliable, Some(100));
     let client = h.ctrler().make_clerk();
@@ -53,6 +63,11 @@ pub(crate) fn unreliable_2(ctx: &Context, make: MakeServer) {
 
 /// Like `unreliable_2`, but also checks that the history of all calls is
 /// linearizable.
+#[test]
+fn unreliable_3_4B() {
+    tester::test("Test (4B): unreliable 3", |ctx| unreliable_3(ctx, reference()));
+}
+
 pub(crate) fn unreliable_3(ctx: &Context, make: MakeServer) {
     let h = Harness::new(ctx, make, Net::Unreliable, Some(100));
     let mut client = h.ctrler().make_clerk();
@@ -66,7 +81,3 @@ pub(crate) fn unreliable_3(ctx: &Context, make: MakeServer) {
     h.network().set_reliable(true);
     mix.join();
 }
-
-tester::lab_test!(unreliable_1_4B, "Test (4B): unreliable 1", unreliable_1, reference());
-tester::lab_test!(unreliable_2_4B, "Test (4B): unreliable 2", unreliable_2, reference());
-tester::lab_test!(unreliable_3_4B, "Test (4B): unreliable 3", unreliable_3, reference());

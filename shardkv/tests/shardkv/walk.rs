@@ -42,17 +42,17 @@ pub(crate) fn walk(ctx: &Context, make: MakeServer, max_raft_state: Option<usize
     h
 }
 
+#[test]
+fn random_walk_X() {
+    tester::test("Test: random changes and faults", |ctx| {
+        ctx.checks_rules("shardkv:1,6,14,18");
+        random_walk(ctx, reference());
+    });
+}
+
 pub(crate) fn random_walk(ctx: &Context, make: MakeServer) {
     let h = walk(ctx, make, one_of(&[None, Some(1), Some(100), Some(1000)]));
     let mut client = h.ctrler().make_clerk();
     client.record_as(CLIENTS);
     (0..CLIENTS).for_each(|key| drop(client.get(&key.to_string())));
 }
-
-tester::lab_test!(
-    random_walk_X,
-    rules = "shardkv:1,6,14,18",
-    "Test: random changes and faults",
-    random_walk,
-    reference()
-);

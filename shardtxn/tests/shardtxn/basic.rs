@@ -6,6 +6,20 @@ use tester::{Context, Net, ensure, ensure_eq};
 
 use crate::harness::{Calls, Harness, MakeServer, Shape, key, reference};
 
+#[test]
+fn single_basic_T() {
+    tester::test("Test (T): one group, simple transactions", |ctx| {
+        simple_calls(ctx, reference(), 1)
+    });
+}
+
+#[test]
+fn multi_basic_T() {
+    tester::test("Test (T): two groups, simple transactions", |ctx| {
+        simple_calls(ctx, reference(), 2)
+    });
+}
+
 /// A client makes each kind of call once or twice.
 fn simple_calls(ctx: &Context, make: MakeServer, groups: usize) {
     let h = Harness::joined(ctx, make, Net::Reliable, Shape::groups(groups));
@@ -36,78 +50,59 @@ fn simple_calls(ctx: &Context, make: MakeServer, groups: usize) {
 
 /// If two groups cannot reach each other, both still execute the transactions that
 /// need only one of them. A transaction that needs both must not return.
-fn no_progress(ctx: &Context, make: MakeServer) {
-    let h = Harness::joined(ctx, make, Net::Reliable, Shape::groups(2));
-    let client = h.client();
-    let [one, two] = h.shards_of_two_groups();
-    let pair = |shard| [key(shard, "1"), key(shard, "2")];
-    client.multi_put(&[(&key(one, "1"), "before"), (&key(two, "1"), "before")]);
-    sleep(Duration::from_secs(1));
+#[test]
+fn no_progress_T() {
+    tester::test("Test (T): no progress when groups cannot communicate", |ctx| {
+        let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(2));
+        let client = h.client();
+        let [one, two] = h.shards_of_two_groups();
+        let pair = |shard| [key(shard, "1"), key(shard, "2")];
+        client.multi_put(&[(&key(one, "1"), "before"), (&key(two, "1"), "before")]);
+        sleep(Duration::from_secs(1));
 
-    (0..2).for_each(|g| h.open_links(g, false));
-    client.disconnect(0..h.ctrler().n());
-    for [a, b] in [one, two].map(pair) {
-        client.multi_put(&[(&a, "during"), (&b, "during")]);
-    }
-    let across = ctx.spawn("client of both groups", move || {
-        client.multi_put(&[(&key(one, "1"), "across"), (&key(two, "1"), "across")]);
+        (0..2).for_each(|g| h.open_links(g, false));
+        client.disconnect(0..h.ctrler().n());
+        for [a, b] in [one, two].map(pair) {
+            client.multi_put(&[(&a, "during"), (&b, "during")]);
+        }
+        let across = ctx.spawn("client of both groups", move || {
+            client.multi_put(&[(&key(one, "1"), "across"), (&key(two, "1"), "across")]);
+        });
+        sleep(Duration::from_secs(5));
+        ensure!(
+            !across.is_finished(),
+            Violation,
+            "a transaction returned, although its groups are partitioned"
+        );
     });
-    sleep(Duration::from_secs(5));
-    ensure!(
-        !across.is_finished(),
-        Violation,
-        "a transaction returned, although its groups are partitioned"
-    );
 }
 
 /// One client writes the same value to two keys of different groups. No other client
 /// sees the new value of only one key.
-fn put_get_isolation(ctx: &Context, make: MakeServer) {
-    const TIMES: usize = 100;
-    let h = Harness::joined(ctx, make, Net::Reliable, Shape::groups(2));
-    let [one, two] = h.shards_of_two_groups();
-    let pair = move |i: usize| [one, two].map(|shard| key(shard, &i.to_string()));
-    let clients = h.spawn(2, move |number, client| {
-        for i in 0..TIMES {
-            let [a, b] = pair(i);
-            if number == 0 {
-                let value = tester::randstring(8);
-                client.multi_put(&[(&a, &value), (&b, &value)]);
-            } else {
-                let read = client.multi_get(&[&a, &b]);
-                ensure_eq!(
-                    read.get(&a),
-                    read.get(&b),
-                    WrongResult { key: a },
-                    "the values of pair {i}"
-                );
+#[test]
+fn put_get_isolation_T() {
+    tester::test("Test (T): isolation between writes and reads", |ctx| {
+        const TIMES: usize = 100;
+        let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(2));
+        let [one, two] = h.shards_of_two_groups();
+        let pair = move |i: usize| [one, two].map(|shard| key(shard, &i.to_string()));
+        let clients = h.spawn(2, move |number, client| {
+            for i in 0..TIMES {
+                let [a, b] = pair(i);
+                if number == 0 {
+                    let value = tester::randstring(8);
+                    client.multi_put(&[(&a, &value), (&b, &value)]);
+                } else {
+                    let read = client.multi_get(&[&a, &b]);
+                    ensure_eq!(
+                        read.get(&a),
+                        read.get(&b),
+                        WrongResult { key: a },
+                        "the values of pair {i}"
+                    );
+                }
             }
-        }
+        });
+        clients.into_iter().for_each(tester::Helper::join);
     });
-    clients.into_iter().for_each(tester::Helper::join);
 }
-
-tester::lab_test!(
-    single_basic_T,
-    "Test (T): one group, simple transactions",
-    |ctx, make| simple_calls(ctx, make, 1),
-    reference()
-);
-tester::lab_test!(
-    multi_basic_T,
-    "Test (T): two groups, simple transactions",
-    |ctx, make| simple_calls(ctx, make, 2),
-    reference()
-);
-tester::lab_test!(
-    no_progress_T,
-    "Test (T): no progress when groups cannot communicate",
-    no_progress,
-    reference()
-);
-tester::lab_test!(
-    put_get_isolation_T,
-    "Test (T): isolation between writes and reads",
-    put_get_isolation,
-    reference()
-);

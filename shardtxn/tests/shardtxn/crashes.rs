@@ -20,6 +20,54 @@ enum Victims {
     GroupDuringMove,
 }
 
+#[test]
+fn first_leader_crashes_X() {
+    tester::test("Test: the first group's leader crashes in each step", |ctx| {
+        ctx.checks_rules("shardtxn:1,4,5,8");
+        crash_in_each_step(ctx, reference(), 0, Victims::Leader);
+    });
+}
+
+#[test]
+fn second_leader_crashes_X() {
+    tester::test("Test: the second group's leader crashes in each step", |ctx| {
+        ctx.checks_rules("shardtxn:1,4,5,8");
+        crash_in_each_step(ctx, reference(), 1, Victims::Leader);
+    });
+}
+
+#[test]
+fn first_group_restarts_X() {
+    tester::test("Test: the first group restarts in each step", |ctx| {
+        ctx.checks_rules("shardtxn:3,4,5,8");
+        crash_in_each_step(ctx, reference(), 0, Victims::Group);
+    });
+}
+
+#[test]
+fn second_group_restarts_X() {
+    tester::test("Test: the second group restarts in each step", |ctx| {
+        ctx.checks_rules("shardtxn:3,4,5,8");
+        crash_in_each_step(ctx, reference(), 1, Victims::Group);
+    });
+}
+
+#[test]
+fn first_group_misses_a_move_X() {
+    tester::test("Test: the first group crashes in each step, and the other shard moves", |ctx| {
+        ctx.checks_rules("shardtxn:8,1,7");
+        crash_in_each_step(ctx, reference(), 0, Victims::GroupDuringMove);
+    });
+}
+
+#[test]
+fn second_group_misses_a_move_X() {
+    tester::test("Test: the second group crashes in each step, and the other shard moves", |ctx| {
+        ctx.checks_rules("shardtxn:8,1,7");
+        crash_in_each_step(ctx, reference(), 1, Victims::GroupDuringMove);
+    });
+}
+
 /// One client transfers money from one group to the other, again and again. In each round,
 /// group `g` crashes one step later. No other client makes calls, so the crash happens at
 /// each step of the protocol once. One of the groups coordinates all transactions.
@@ -61,46 +109,3 @@ fn crash_in_each_step(ctx: &Context, make: MakeServer, g: usize, victims: Victim
     }
     h.check_no_locks();
 }
-
-tester::lab_test!(
-    first_leader_crashes_X,
-    rules = "shardtxn:1,4,5,8",
-    "Test: the first group's leader crashes in each step",
-    |ctx, make| crash_in_each_step(ctx, make, 0, Victims::Leader),
-    reference()
-);
-tester::lab_test!(
-    second_leader_crashes_X,
-    rules = "shardtxn:1,4,5,8",
-    "Test: the second group's leader crashes in each step",
-    |ctx, make| crash_in_each_step(ctx, make, 1, Victims::Leader),
-    reference()
-);
-tester::lab_test!(
-    first_group_restarts_X,
-    rules = "shardtxn:3,4,5,8",
-    "Test: the first group restarts in each step",
-    |ctx, make| crash_in_each_step(ctx, make, 0, Victims::Group),
-    reference()
-);
-tester::lab_test!(
-    second_group_restarts_X,
-    rules = "shardtxn:3,4,5,8",
-    "Test: the second group restarts in each step",
-    |ctx, make| crash_in_each_step(ctx, make, 1, Victims::Group),
-    reference()
-);
-tester::lab_test!(
-    first_group_misses_a_move_X,
-    rules = "shardtxn:8,1,7",
-    "Test: the first group crashes in each step, and the other shard moves",
-    |ctx, make| crash_in_each_step(ctx, make, 0, Victims::GroupDuringMove),
-    reference()
-);
-tester::lab_test!(
-    second_group_misses_a_move_X,
-    rules = "shardtxn:8,1,7",
-    "Test: the second group crashes in each step, and the other shard moves",
-    |ctx, make| crash_in_each_step(ctx, make, 1, Victims::GroupDuringMove),
-    reference()
-);

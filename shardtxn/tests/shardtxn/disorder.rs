@@ -4,222 +4,208 @@ use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use shardctrler::N_SHARDS;
-use tester::{Amount, Context, Helper, Net, ensure, ensure_eq};
+use tester::{Amount, Helper, Net, ensure, ensure_eq};
 
 use crate::bank::Bank;
-use crate::harness::{Call, Calls, Harness, MakeServer, Shape, gid, key, ms, reference};
+use crate::harness::{Call, Calls, Harness, Shape, gid, key, ms, reference};
 
 /// Many messages between clients and groups are lost, arrive twice, late or in another
 /// order.
-fn late_messages(ctx: &Context, make: MakeServer) {
-    let h = Harness::joined(ctx, make, Net::Unreliable, Shape::groups(3));
-    let bank = Bank::open(&h, 6, ms(20));
-    for round in 0..Amount::Operations.up_to(10) {
-        h.late().set([300, 1000][round % 2]);
-        h.network()
-            .set_latency(Latency::round_trip(ms(1), ms([1, 60][labrt::rng().below(2) as usize])));
-        h.network().set_long_reordering(labrt::rng().chance(1, 4));
-        sleep(ms(1000));
-    }
-    h.late().set(0);
-    h.network().set_latency(Latency::default());
-    h.network().set_long_reordering(false);
-    h.network().set_reliable(true);
-    bank.close(&h);
-    h.check_no_locks();
+#[test]
+fn late_messages_X() {
+    tester::test("Test: late and repeated messages", |ctx| {
+        ctx.checks_rules("shardtxn:7,5,1,8");
+        let h = Harness::joined(ctx, reference(), Net::Unreliable, Shape::groups(3));
+        let bank = Bank::open(&h, 6, ms(20));
+        for round in 0..Amount::Operations.up_to(10) {
+            h.late().set([300, 1000][round % 2]);
+            h.network().set_latency(Latency::round_trip(
+                ms(1),
+                ms([1, 60][labrt::rng().below(2) as usize]),
+            ));
+            h.network().set_long_reordering(labrt::rng().chance(1, 4));
+            sleep(ms(1000));
+        }
+        h.late().set(0);
+        h.network().set_latency(Latency::default());
+        h.network().set_long_reordering(false);
+        h.network().set_reliable(true);
+        bank.close(&h);
+        h.check_no_locks();
+    });
 }
 
 /// Shards move all the time, so configurations begin in each phase of transactions. The
 /// network loses replies, so clients send their requests again, often to the next owner.
-fn moving_shards(ctx: &Context, make: MakeServer) {
-    const GROUPS: usize = 3;
-    let h = Harness::joined(ctx, make, Net::Unreliable, Shape::groups(GROUPS));
-    let bank = Bank::open(&h, 6, ms(40));
-    for _ in 0..Amount::Operations.up_to(60) {
-        let mut rng = labrt::rng();
-        h.move_shard(rng.below(N_SHARDS as u64) as usize, rng.below(GROUPS as u64) as usize);
-        sleep(ms(rng.below(150)));
-    }
-    h.network().set_reliable(true);
-    bank.close(&h);
-    h.check_no_locks();
+#[test]
+fn moving_shards_X() {
+    tester::test("Test: a bank whose shards move", |ctx| {
+        ctx.checks_rules("shardtxn:8,7,1");
+        const GROUPS: usize = 3;
+        let h = Harness::joined(ctx, reference(), Net::Unreliable, Shape::groups(GROUPS));
+        let bank = Bank::open(&h, 6, ms(40));
+        for _ in 0..Amount::Operations.up_to(60) {
+            let mut rng = labrt::rng();
+            h.move_shard(rng.below(N_SHARDS as u64) as usize, rng.below(GROUPS as u64) as usize);
+            sleep(ms(rng.below(150)));
+        }
+        h.network().set_reliable(true);
+        bank.close(&h);
+        h.check_no_locks();
+    });
 }
 
 /// A group leaves while many clients execute long transactions with both groups. So there
 /// is always a locked key in a shard that leaves. The group must hand over its shards
 /// nevertheless.
-fn leave_under_load(ctx: &Context, make: MakeServer) {
-    let h = Harness::joined(ctx, make, Net::Reliable, Shape::groups(2));
-    for leaving in [0, 1] {
-        let shards = h.shards_of_all_groups();
-        h.network().set_latency(Latency::round_trip(ms(20), ms(30)));
-        let end = Instant::now() + Duration::from_secs(5);
-        let clients = h.spawn(20, move |number, client| {
-            let keys = Vec::from_iter(shards.iter().map(|&shard| key(shard, &number.to_string())));
-            while Instant::now() < end {
-                client.multi_put(&Vec::from_iter(keys.iter().map(|key| (&**key, "busy"))));
-            }
-        });
-        sleep(ms(500));
-        h.leave(&[leaving]);
-        sleep(ms(3000));
-        // The group has handed over its shards, so nobody needs it any more.
-        h.shutdown_group(leaving);
-        clients.into_iter().for_each(Helper::join);
-        h.network().set_latency(Latency::default());
-        h.start_group(leaving);
-        h.join(&[leaving]);
-    }
-    h.check_no_locks();
+#[test]
+fn leave_under_load_X() {
+    tester::test("Test: a group leaves although its keys are always locked", |ctx| {
+        ctx.checks_rules("shardtxn:8");
+        let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(2));
+        for leaving in [0, 1] {
+            let shards = h.shards_of_all_groups();
+            h.network().set_latency(Latency::round_trip(ms(20), ms(30)));
+            let end = Instant::now() + Duration::from_secs(5);
+            let clients = h.spawn(20, move |number, client| {
+                let keys =
+                    Vec::from_iter(shards.iter().map(|&shard| key(shard, &number.to_string())));
+                while Instant::now() < end {
+                    client.multi_put(&Vec::from_iter(keys.iter().map(|key| (&**key, "busy"))));
+                }
+            });
+            sleep(ms(500));
+            h.leave(&[leaving]);
+            sleep(ms(3000));
+            // The group has handed over its shards, so nobody needs it any more.
+            h.shutdown_group(leaving);
+            clients.into_iter().for_each(Helper::join);
+            h.network().set_latency(Latency::default());
+            h.start_group(leaving);
+            h.join(&[leaving]);
+        }
+        h.check_no_locks();
+    });
 }
 
 /// One client writes two keys of different groups in turn. At most one of them is ever "1".
 /// The keys often get an old value back while the network loses a part of a read, and
 /// delivers its repetition later.
-fn flipping_values(ctx: &Context, make: MakeServer) {
-    const PHASE: Duration = Duration::from_secs(10);
-    let h = Harness::joined(ctx, make, Net::Unreliable, Shape::groups(2));
-    let keys = Vec::from_iter(h.shards_of_all_groups().into_iter().map(|shard| key(shard, "flip")));
-    let end = Instant::now() + 2 * PHASE;
-    let clients = h.spawn(9, move |number, client| {
-        while Instant::now() < end {
-            if number == 0 {
-                for key in &keys {
-                    client.put(key, "1");
-                    sleep(ms(30));
-                    client.put(key, "0");
+#[test]
+fn flipping_values_X() {
+    tester::test("Test: reads of values that change and change back", |ctx| {
+        ctx.checks_rules("shardtxn:2");
+        const PHASE: Duration = Duration::from_secs(10);
+        let h = Harness::joined(ctx, reference(), Net::Unreliable, Shape::groups(2));
+        let keys =
+            Vec::from_iter(h.shards_of_all_groups().into_iter().map(|shard| key(shard, "flip")));
+        let end = Instant::now() + 2 * PHASE;
+        let clients = h.spawn(9, move |number, client| {
+            while Instant::now() < end {
+                if number == 0 {
+                    for key in &keys {
+                        client.put(key, "1");
+                        sleep(ms(30));
+                        client.put(key, "0");
+                    }
+                } else {
+                    let read = client.multi_get(&Vec::from_iter(keys.iter().map(|key| &**key)));
+                    let ones = read.values().filter(|value| *value == "1").count();
+                    ensure!(
+                        ones <= 1,
+                        WrongResult { found: read },
+                        "multi_get returned {read:?}, which was never the state"
+                    );
                 }
-            } else {
-                let read = client.multi_get(&Vec::from_iter(keys.iter().map(|key| &**key)));
-                let ones = read.values().filter(|value| *value == "1").count();
-                ensure!(
-                    ones <= 1,
-                    WrongResult { found: read },
-                    "multi_get returned {read:?}, which was never the state"
-                );
+            }
+        });
+        sleep(PHASE);
+        // From now on, only calls between groups get lost. So the writer is much faster than
+        // the readers, and can change both keys between the parts of one read.
+        h.network().set_reliable(true);
+        while Instant::now() < end {
+            for (open, time) in [(false, ms(2)), (true, ms(4))] {
+                (0..h.count()).for_each(|g| h.open_links(g, open));
+                sleep(time);
             }
         }
+        clients.into_iter().for_each(Helper::join);
     });
-    sleep(PHASE);
-    // From now on, only calls between groups get lost. So the writer is much faster than
-    // the readers, and can change both keys between the parts of one read.
-    h.network().set_reliable(true);
-    while Instant::now() < end {
-        for (open, time) in [(false, ms(2)), (true, ms(4))] {
-            (0..h.count()).for_each(|g| h.open_links(g, open));
-            sleep(time);
-        }
-    }
-    clients.into_iter().for_each(Helper::join);
 }
 
 /// After a transaction has returned, a client reads its keys one by one. The groups may not
 /// have heard of the commit yet, because some messages take longer than others. A second
 /// client reads all the time, and must not see an old value after a new one.
-fn single_reads(ctx: &Context, make: MakeServer) {
-    const WRITES: u64 = 100;
-    let h = Harness::joined(ctx, make, Net::Reliable, Shape::groups(2));
-    let keys = Vec::from_iter(h.shards_of_all_groups().into_iter().map(|shard| key(shard, "new")));
-    h.network().set_latency(Latency::round_trip(ms(1), ms(20)));
-    let client = h.client();
-    let watched = keys.clone();
-    let watchers = h.spawn(1, move |_, client| {
-        let mut newest = 0;
-        while newest < WRITES {
-            for key in &watched {
+#[test]
+fn single_reads_X() {
+    tester::test("Test: reads after a commit", |ctx| {
+        ctx.checks_rules("shardtxn:2,3");
+        const WRITES: u64 = 100;
+        let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(2));
+        let keys =
+            Vec::from_iter(h.shards_of_all_groups().into_iter().map(|shard| key(shard, "new")));
+        h.network().set_latency(Latency::round_trip(ms(1), ms(20)));
+        let client = h.client();
+        let watched = keys.clone();
+        let watchers = h.spawn(1, move |_, client| {
+            let mut newest = 0;
+            while newest < WRITES {
+                for key in &watched {
+                    let read = client.make(Call::Get(key.clone()));
+                    let found = read.get(key).and_then(|value| value.parse().ok()).unwrap_or(0);
+                    ensure!(
+                        found >= newest,
+                        WrongResult { key, expected: newest, found },
+                        "get({key:?}) sees transaction {found}, after a get has seen {newest}"
+                    );
+                    newest = found;
+                }
+            }
+        });
+        for i in 1..=WRITES {
+            let value = i.to_string();
+            client.multi_put(&Vec::from_iter(keys.iter().map(|key| (&**key, &*value))));
+            for key in &keys {
                 let read = client.make(Call::Get(key.clone()));
-                let found = read.get(key).and_then(|value| value.parse().ok()).unwrap_or(0);
-                ensure!(
-                    found >= newest,
-                    WrongResult { key, expected: newest, found },
-                    "get({key:?}) sees transaction {found}, after a get has seen {newest}"
-                );
-                newest = found;
+                ensure_eq!(read[key], value, WrongResult { key }, "get({key:?}) after the commit");
             }
         }
+        watchers.into_iter().for_each(Helper::join);
     });
-    for i in 1..=WRITES {
-        let value = i.to_string();
-        client.multi_put(&Vec::from_iter(keys.iter().map(|key| (&**key, &*value))));
-        for key in &keys {
-            let read = client.make(Call::Get(key.clone()));
-            ensure_eq!(read[key], value, WrongResult { key }, "get({key:?}) after the commit");
-        }
-    }
-    watchers.into_iter().for_each(Helper::join);
 }
 
 /// A group cannot reach the others for some time. Meanwhile clients can use the other
 /// groups, except for the keys that the lost group has locked there.
-fn cut_off_group(ctx: &Context, make: MakeServer) {
-    let h = Harness::joined(ctx, make, Net::Reliable, Shape::groups(3));
-    let bank = Bank::open(&h, 6, ms(20));
-    for round in 0..6 {
-        sleep(ms(labrt::rng().between(100, 300)));
-        let lost = round % 3;
-        h.open_links(lost, false);
-        let config = h.config();
-        let others = |shard: &usize| config.shards[*shard] != gid(lost);
-        let free: Vec<String> = (0..N_SHARDS)
-            .filter(others)
-            .map(|shard| key(shard, &format!("new in round {round}")))
-            .collect();
-        let begin = Instant::now();
-        let client = h.client();
-        for _ in 0..Amount::Operations.up_to(5) {
-            client.multi_put(&Vec::from_iter(free.iter().map(|key| (&**key, "free"))));
+#[test]
+fn cut_off_group_X() {
+    tester::test("Test: a group is cut off", |ctx| {
+        ctx.checks_rules("shardtxn:12,5,8");
+        let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(3));
+        let bank = Bank::open(&h, 6, ms(20));
+        for round in 0..6 {
+            sleep(ms(labrt::rng().between(100, 300)));
+            let lost = round % 3;
+            h.open_links(lost, false);
+            let config = h.config();
+            let others = |shard: &usize| config.shards[*shard] != gid(lost);
+            let free: Vec<String> = (0..N_SHARDS)
+                .filter(others)
+                .map(|shard| key(shard, &format!("new in round {round}")))
+                .collect();
+            let begin = Instant::now();
+            let client = h.client();
+            for _ in 0..Amount::Operations.up_to(5) {
+                client.multi_put(&Vec::from_iter(free.iter().map(|key| (&**key, "free"))));
+            }
+            ensure!(
+                begin.elapsed() < ms(2000),
+                NoProgress { waiting: "the other groups" },
+                "a cut off group blocks the others"
+            );
+            sleep(ms(labrt::rng().below(2000)));
+            h.open_links(lost, true);
         }
-        ensure!(
-            begin.elapsed() < ms(2000),
-            NoProgress { waiting: "the other groups" },
-            "a cut off group blocks the others"
-        );
-        sleep(ms(labrt::rng().below(2000)));
-        h.open_links(lost, true);
-    }
-    bank.close(&h);
-    h.check_no_locks();
+        bank.close(&h);
+        h.check_no_locks();
+    });
 }
-
-tester::lab_test!(
-    late_messages_X,
-    rules = "shardtxn:7,5,1,8",
-    "Test: late and repeated messages",
-    late_messages,
-    reference()
-);
-tester::lab_test!(
-    moving_shards_X,
-    rules = "shardtxn:8,7,1",
-    "Test: a bank whose shards move",
-    moving_shards,
-    reference()
-);
-tester::lab_test!(
-    leave_under_load_X,
-    rules = "shardtxn:8",
-    "Test: a group leaves although its keys are always locked",
-    leave_under_load,
-    reference()
-);
-tester::lab_test!(
-    flipping_values_X,
-    rules = "shardtxn:2",
-    "Test: reads of values that change and change back",
-    flipping_values,
-    reference()
-);
-tester::lab_test!(
-    single_reads_X,
-    rules = "shardtxn:2,3",
-    "Test: reads after a commit",
-    single_reads,
-    reference()
-);
-tester::lab_test!(
-    cut_off_group_X,
-    rules = "shardtxn:12,5,8",
-    "Test: a group is cut off",
-    cut_off_group,
-    reference()
-);

@@ -2,9 +2,9 @@
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::{Amount, Context, Net, wait_for};
+use tester::{Amount, Net, wait_for};
 
-use crate::harness::{Calls, Harness, MakeServer, Shape, gid, key, ms, reference};
+use crate::harness::{Calls, Harness, Shape, gid, key, ms, reference};
 
 /// How long a group may be without a leader. No call may take longer either.
 const ELECTION: Duration = Duration::from_secs(60);
@@ -20,42 +20,38 @@ fn replace_leader(h: &Harness, g: usize) {
 
 /// Each new leader inherits an open transaction, and must then give and take a shard. A group has
 /// one leader more than it has servers, so one of them leads twice.
-fn leader_again(ctx: &Context, make: MakeServer) {
-    Amount::Servers.need(3);
-    let shape = Shape::groups(2);
-    let h = Harness::joined(ctx, make, Net::Reliable, shape);
-    let [one, two] = h.shards_of_two_groups();
-    let owner = usize::from(h.config().shards[one] == gid(1));
-    let from = key(one, "from");
-    let to = key(two, "to");
-    h.client().multi_put(&[(&from, "1000"), (&to, "0")]);
-    for round in 1..=shape.servers {
-        // The groups cannot reach each other, so the transfer stays open.
-        (0..2).for_each(|g| h.open_links(g, false));
-        let a = from.clone();
-        let b = to.clone();
-        let payer = h.client();
-        let transfer = ctx.spawn("payer", move || payer.transfer(&a, &b, 1));
-        sleep(ms(300));
-        (0..2).for_each(|g| replace_leader(&h, g));
-        (0..2).for_each(|g| h.open_links(g, true));
-        transfer.join();
+#[test]
+fn leader_again_X() {
+    tester::test("Test: servers lead for a second time", |ctx| {
+        ctx.checks_rules("shardtxn:16,1,13");
+        Amount::Servers.need(3);
+        let shape = Shape::groups(2);
+        let h = Harness::joined(ctx, reference(), Net::Reliable, shape);
+        let [one, two] = h.shards_of_two_groups();
+        let owner = usize::from(h.config().shards[one] == gid(1));
+        let from = key(one, "from");
+        let to = key(two, "to");
+        h.client().multi_put(&[(&from, "1000"), (&to, "0")]);
+        for round in 1..=shape.servers {
+            // The groups cannot reach each other, so the transfer stays open.
+            (0..2).for_each(|g| h.open_links(g, false));
+            let a = from.clone();
+            let b = to.clone();
+            let payer = h.client();
+            let transfer = ctx.spawn("payer", move || payer.transfer(&a, &b, 1));
+            sleep(ms(300));
+            (0..2).for_each(|g| replace_leader(&h, g));
+            (0..2).for_each(|g| h.open_links(g, true));
+            transfer.join();
 
-        let left = (1000 - round).to_string();
-        let moved = round.to_string();
-        for g in [1 - owner, owner] {
-            h.move_shard(one, g);
-            // Only a new clerk is sure to ask the new owner.
-            h.client().check(&[(&from, Some(&left))]);
+            let left = (1000 - round).to_string();
+            let moved = round.to_string();
+            for g in [1 - owner, owner] {
+                h.move_shard(one, g);
+                // Only a new clerk is sure to ask the new owner.
+                h.client().check(&[(&from, Some(&left))]);
+            }
+            h.client().check(&[(&from, Some(&left)), (&to, Some(&moved))]);
         }
-        h.client().check(&[(&from, Some(&left)), (&to, Some(&moved))]);
-    }
+    });
 }
-
-tester::lab_test!(
-    leader_again_X,
-    rules = "shardtxn:16,1,13",
-    "Test: servers lead for a second time",
-    leader_again,
-    reference()
-);

@@ -3,9 +3,9 @@
 
 use labrt::time::Duration;
 use shardtxn::{Clerk, MAX_KEYS, TxnError, Values};
-use tester::{Context, Net, ensure_eq};
+use tester::{Net, ensure_eq};
 
-use crate::harness::{Calls, Harness, MakeServer, Shape, key, reference};
+use crate::harness::{Calls, Harness, Shape, key, reference};
 
 /// Makes a call of each kind that is refused. The first two keys exist.
 fn refused(clerk: &Clerk, [a, b]: [&str; 2]) -> Vec<(Result<Values, TxnError>, TxnError)> {
@@ -35,39 +35,35 @@ fn refused(clerk: &Clerk, [a, b]: [&str; 2]) -> Vec<(Result<Values, TxnError>, T
     ]
 }
 
-fn refusals(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make, Net::Reliable, Shape::groups(2));
-    let client = h.client();
-    ensure_eq!(client.clerk().multi_get(&["a"]), Err(TxnError::NoGroup), WrongResult);
-    h.join(&[0, 1]);
-    let [one, two] = h.shards_of_two_groups();
-    for other in [one, two] {
-        let (a, b) = (key(one, "a"), key(other, "b"));
-        client.multi_put(&[(&a, "1"), (&b, "2")]);
-        for (number, (outcome, expected)) in (1..).zip(refused(client.clerk(), [&a, &b])) {
-            ensure_eq!(
-                outcome,
-                Err(expected),
-                WrongResult,
-                "call {number} of the function `refused`"
-            );
-            // Another client can use the keys at once.
-            h.client().check(&[(&a, Some("1")), (&b, Some("2")), ("undeclared", None)]);
-            h.client().multi_put(&[(&a, "1"), (&b, "2")]);
+#[test]
+fn refusals_X() {
+    tester::test("Test: impossible transactions", |ctx| {
+        ctx.checks_rules("shardtxn:11,8");
+        let h = Harness::new(ctx, reference(), Net::Reliable, Shape::groups(2));
+        let client = h.client();
+        ensure_eq!(client.clerk().multi_get(&["a"]), Err(TxnError::NoGroup), WrongResult);
+        h.join(&[0, 1]);
+        let [one, two] = h.shards_of_two_groups();
+        for other in [one, two] {
+            let (a, b) = (key(one, "a"), key(other, "b"));
+            client.multi_put(&[(&a, "1"), (&b, "2")]);
+            for (number, (outcome, expected)) in (1..).zip(refused(client.clerk(), [&a, &b])) {
+                ensure_eq!(
+                    outcome,
+                    Err(expected),
+                    WrongResult,
+                    "call {number} of the function `refused`"
+                );
+                // Another client can use the keys at once.
+                h.client().check(&[(&a, Some("1")), (&b, Some("2")), ("undeclared", None)]);
+                h.client().multi_put(&[(&a, "1"), (&b, "2")]);
+            }
         }
-    }
-    h.check_no_locks();
-    h.leave(&[0, 1]);
-    // A group serves its shards until it learns that it has left.
-    tester::wait_for("a refusal without groups", Duration::from_secs(5), || {
-        (client.clerk().multi_get(&["a"]) == Err(TxnError::NoGroup)).then_some(())
+        h.check_no_locks();
+        h.leave(&[0, 1]);
+        // A group serves its shards until it learns that it has left.
+        tester::wait_for("a refusal without groups", Duration::from_secs(5), || {
+            (client.clerk().multi_get(&["a"]) == Err(TxnError::NoGroup)).then_some(())
+        });
     });
 }
-
-tester::lab_test!(
-    refusals_X,
-    rules = "shardtxn:11,8",
-    "Test: impossible transactions",
-    refusals,
-    reference()
-);

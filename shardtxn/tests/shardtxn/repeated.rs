@@ -53,6 +53,28 @@ fn put_and_get(number: usize, client: &Client, max_wait: Duration) {
     }
 }
 
+#[test]
+fn repeated_puts_gets_T() {
+    tester::test("Test (T): repeated writes and reads", |ctx| {
+        repeated_puts_gets(ctx, reference(), Net::Reliable, false)
+    });
+}
+
+#[test]
+fn repeated_puts_gets_unreliable_T() {
+    tester::test("Test (T): repeated writes and reads, unreliable network", |ctx| {
+        repeated_puts_gets(ctx, reference(), Net::Unreliable, false)
+    });
+}
+
+#[test]
+fn constant_movement_T() {
+    tester::test(
+        "Test (T): repeated writes and reads while shards move, unreliable network",
+        |ctx| repeated_puts_gets(ctx, reference(), Net::Unreliable, true),
+    );
+}
+
 /// Each client repeatedly writes and reads keys of its own.
 fn repeated_puts_gets(ctx: &Context, make: MakeServer, net: Net, moves: bool) {
     ctx.checks_rules("shardtxn:2,5,13");
@@ -78,22 +100,3 @@ fn repeated_puts_gets(ctx: &Context, make: MakeServer, net: Net, moves: bool) {
     stop.store(true, Relaxed);
     clients.into_iter().for_each(Helper::join);
 }
-
-tester::lab_test!(
-    repeated_puts_gets_T,
-    "Test (T): repeated writes and reads",
-    |ctx, make| repeated_puts_gets(ctx, make, Net::Reliable, false),
-    reference()
-);
-tester::lab_test!(
-    repeated_puts_gets_unreliable_T,
-    "Test (T): repeated writes and reads, unreliable network",
-    |ctx, make| repeated_puts_gets(ctx, make, Net::Unreliable, false),
-    reference()
-);
-tester::lab_test!(
-    constant_movement_T,
-    "Test (T): repeated writes and reads while shards move, unreliable network",
-    |ctx, make| repeated_puts_gets(ctx, make, Net::Unreliable, true),
-    reference()
-);

@@ -1,11 +1,11 @@
 //! What each replicated service must do while faults last: keep its logs short, and return no
 //! old values.
 
+use tester::Net;
 use tester::clients::{ShortLogs, Store, check_reads_at_old_leaders};
 use tester::faults::Faults;
-use tester::{Context, Net};
 
-use crate::harness::{Call, Calls, Client, Harness, MakeServer, Shape, reference};
+use crate::harness::{Call, Calls, Client, Harness, Shape, reference};
 
 const MAX_RAFT_STATE: usize = 1000;
 
@@ -30,37 +30,30 @@ impl Store for SingleKeys {
 
 /// At first one server is down. Then its whole group is, so the next owner of its shards must
 /// refuse all requests.
-fn short_logs(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let shape = Shape { max_raft_state: Some(MAX_RAFT_STATE), ..Shape::groups(2) };
-    let h = Harness::new(ctx, make, Net::Reliable, shape);
-    let logs = |g| ShortLogs::new(h.group(g), MAX_RAFT_STATE, || SingleKeys(h.client()));
-    h.join(&[0]);
-    let [first, next] = [0, 1].map(logs);
-    first.check_with_a_server_down();
-    h.shutdown_group(0);
-    h.join(&[1]);
-    h.leave(&[0]);
-    next.check_while_clients_retry("while a group waits for its shards", || h.start_group(0));
+#[test]
+fn short_logs_X() {
+    tester::test("Test: logs stay short while faults last", |ctx| {
+        ctx.checks_rules("shardtxn:15");
+        Faults::new(ctx);
+        let shape = Shape { max_raft_state: Some(MAX_RAFT_STATE), ..Shape::groups(2) };
+        let h = Harness::new(ctx, reference(), Net::Reliable, shape);
+        let logs = |g| ShortLogs::new(h.group(g), MAX_RAFT_STATE, || SingleKeys(h.client()));
+        h.join(&[0]);
+        let [first, next] = [0, 1].map(logs);
+        first.check_with_a_server_down();
+        h.shutdown_group(0);
+        h.join(&[1]);
+        h.leave(&[0]);
+        next.check_while_clients_retry("while a group waits for its shards", || h.start_group(0));
+    });
 }
 
-fn stale_reads(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let h = Harness::joined(ctx, make, Net::Reliable, Shape::groups(1));
-    check_reads_at_old_leaders(h.group(0), || SingleKeys(h.client()));
+#[test]
+fn stale_reads_X() {
+    tester::test("Test: reads at leaders that have been replaced", |ctx| {
+        ctx.checks_rules("shardtxn:2");
+        Faults::new(ctx);
+        let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(1));
+        check_reads_at_old_leaders(h.group(0), || SingleKeys(h.client()));
+    });
 }
-
-tester::lab_test!(
-    short_logs_X,
-    rules = "shardtxn:15",
-    "Test: logs stay short while faults last",
-    short_logs,
-    reference()
-);
-tester::lab_test!(
-    stale_reads_X,
-    rules = "shardtxn:2",
-    "Test: reads at leaders that have been replaced",
-    stale_reads,
-    reference()
-);

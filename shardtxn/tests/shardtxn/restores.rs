@@ -7,7 +7,7 @@ use tester::clients::{Restore, Unanswered, parties};
 use tester::faults::{Faults, Kind};
 use tester::{Context, Helper, Net};
 
-use crate::harness::{Calls, Client, Harness, MakeServer, Shape, key, ms, reference};
+use crate::harness::{Calls, Client, Harness, Shape, key, ms, reference};
 use crate::replicas::SingleKeys;
 
 /// The longest delay of a copy of a request.
@@ -17,27 +17,35 @@ fn shape() -> Shape {
     Shape { max_raft_state: Restore::MAX_RAFT_STATE, ..Shape::groups(2) }
 }
 
-fn restored_state(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let h = Harness::new(ctx, make, Net::Reliable, shape());
-    h.join(&[0]);
-    let client = || SingleKeys(h.client());
-    Restore::each(ctx, |restore| {
-        restore.check_writes(h.group(0), client, SingleKeys::append);
-        h.check_restored_handovers(restore, h.changer(), client, SingleKeys::append);
+#[test]
+fn restored_state_X() {
+    tester::test("Test: servers know each change only from a snapshot", |ctx| {
+        ctx.checks_rules("shardtxn:14,7,13");
+        Faults::new(ctx);
+        let h = Harness::new(ctx, reference(), Net::Reliable, shape());
+        h.join(&[0]);
+        let client = || SingleKeys(h.client());
+        Restore::each(ctx, |restore| {
+            restore.check_writes(h.group(0), client, SingleKeys::append);
+            h.check_restored_handovers(restore, h.changer(), client, SingleKeys::append);
+        });
     });
 }
 
-fn restored_transactions(ctx: &Context, make: MakeServer) {
-    let faults = Faults::new(ctx);
-    let h = Harness::joined(ctx, make, Net::Reliable, shape());
-    Restore::each(ctx, |restore| {
-        let scene = Scene { ctx, h: &h, faults: &faults, restore };
-        // The test does not know which group coordinates.
-        scene.open_transaction(0);
-        scene.open_transaction(1);
-        scene.lost_result();
-        scene.late_prepares();
+#[test]
+fn restored_transactions_X() {
+    tester::test("Test: servers know each step of a transaction only from a snapshot", |ctx| {
+        ctx.checks_rules("shardtxn:14,3,5,7,13");
+        let faults = Faults::new(ctx);
+        let h = Harness::joined(ctx, reference(), Net::Reliable, shape());
+        Restore::each(ctx, |restore| {
+            let scene = Scene { ctx, h: &h, faults: &faults, restore };
+            // The test does not know which group coordinates.
+            scene.open_transaction(0);
+            scene.open_transaction(1);
+            scene.lost_result();
+            scene.late_prepares();
+        });
     });
 }
 
@@ -130,18 +138,3 @@ impl Scene<'_> {
         }
     }
 }
-
-tester::lab_test!(
-    restored_state_X,
-    rules = "shardtxn:14,7,13",
-    "Test: servers know each change only from a snapshot",
-    restored_state,
-    reference()
-);
-tester::lab_test!(
-    restored_transactions_X,
-    rules = "shardtxn:14,3,5,7,13",
-    "Test: servers know each step of a transaction only from a snapshot",
-    restored_transactions,
-    reference()
-);

@@ -35,44 +35,67 @@ fn two_keys() -> [String; 2] {
 }
 
 /// One client writes two keys of one group and reads them.
-fn single_client_single_group(ctx: &Context, make: MakeServer) {
-    search(ctx, &make, Shape { groups: 1, ..SMALL }, |_, h| {
-        let ([a, b], client) = (two_keys(), h.client());
-        h.join(&[0]);
-        client.multi_put(&[(&a, "X"), (&b, "Y")]);
-        client.check(&[(&a, Some("X")), (&b, Some("Y"))]);
+#[test]
+fn single_client_single_group_search_T() {
+    tester::test("Test (T): search, one client and one group", |ctx| {
+        search(ctx, &reference(), Shape { groups: 1, ..SMALL }, |_, h| {
+            let ([a, b], client) = (two_keys(), h.client());
+            h.join(&[0]);
+            client.multi_put(&[(&a, "X"), (&b, "Y")]);
+            client.check(&[(&a, Some("X")), (&b, Some("Y"))]);
+        });
     });
 }
 
 /// One client writes two keys. Then another group takes over all shards, before or while
 /// the client reads the keys.
-fn single_client_multi_group(ctx: &Context, make: MakeServer) {
-    search(ctx, &make, SMALL, |ctx, h| {
-        let ([a, b], client) = (two_keys(), h.client());
-        h.join(&[0]);
-        client.multi_put(&[(&a, "X"), (&b, "Y")]);
-        let reader = ctx.spawn("reader", move || {
-            sleep(ms(labrt::rng().below(300)));
-            client.check(&[(&a, Some("X")), (&b, Some("Y"))]);
+#[test]
+fn single_client_multi_group_search_T() {
+    tester::test("Test (T): search, one client and two groups", |ctx| {
+        search(ctx, &reference(), SMALL, |ctx, h| {
+            let ([a, b], client) = (two_keys(), h.client());
+            h.join(&[0]);
+            client.multi_put(&[(&a, "X"), (&b, "Y")]);
+            let reader = ctx.spawn("reader", move || {
+                sleep(ms(labrt::rng().below(300)));
+                client.check(&[(&a, Some("X")), (&b, Some("Y"))]);
+            });
+            h.join(&[1]);
+            h.leave(&[0]);
+            reader.join();
         });
-        h.join(&[1]);
-        h.leave(&[0]);
-        reader.join();
     });
 }
 
 /// One client writes two keys of different groups and exchanges the values. Then another
 /// client reads them.
-fn multi_client_multi_group(ctx: &Context, make: MakeServer) {
-    search(ctx, &make, SMALL, |_, h| {
-        h.join(&[0]);
-        h.join(&[1]);
-        let [one, two] = h.shards_of_two_groups();
-        let (a, b) = (key(one, "foo"), key(two, "foo"));
-        let client = h.client();
-        client.multi_put(&[(&a, "X"), (&b, "Y")]);
-        client.swap(&a, &b);
-        h.client().check(&[(&a, Some("Y")), (&b, Some("X"))]);
+#[test]
+fn multi_client_multi_group_search_T() {
+    tester::test("Test (T): search, two clients and two groups", |ctx| {
+        search(ctx, &reference(), SMALL, |_, h| {
+            h.join(&[0]);
+            h.join(&[1]);
+            let [one, two] = h.shards_of_two_groups();
+            let (a, b) = (key(one, "foo"), key(two, "foo"));
+            let client = h.client();
+            client.multi_put(&[(&a, "X"), (&b, "Y")]);
+            client.swap(&a, &b);
+            h.client().check(&[(&a, Some("Y")), (&b, Some("X"))]);
+        });
+    });
+}
+
+#[test]
+fn single_server_random_search_T() {
+    tester::test("Test (T): random search, groups of one server", |ctx| {
+        random_search(ctx, reference(), 1)
+    });
+}
+
+#[test]
+fn multi_server_random_search_T() {
+    tester::test("Test (T): random search, groups of three servers", |ctx| {
+        random_search(ctx, reference(), 3)
     });
 }
 
@@ -104,34 +127,3 @@ fn random_search(ctx: &Context, make: MakeServer, servers: usize) {
         h.client().check(&[(&keys[0], Some("X")), (&keys[1], Some("Y"))]);
     });
 }
-
-tester::lab_test!(
-    single_client_single_group_search_T,
-    "Test (T): search, one client and one group",
-    single_client_single_group,
-    reference()
-);
-tester::lab_test!(
-    single_client_multi_group_search_T,
-    "Test (T): search, one client and two groups",
-    single_client_multi_group,
-    reference()
-);
-tester::lab_test!(
-    multi_client_multi_group_search_T,
-    "Test (T): search, two clients and two groups",
-    multi_client_multi_group,
-    reference()
-);
-tester::lab_test!(
-    single_server_random_search_T,
-    "Test (T): random search, groups of one server",
-    |ctx, make| random_search(ctx, make, 1),
-    reference()
-);
-tester::lab_test!(
-    multi_server_random_search_T,
-    "Test (T): random search, groups of three servers",
-    |ctx, make| random_search(ctx, make, 3),
-    reference()
-);

@@ -36,12 +36,17 @@ fn walk(h: &Harness, rounds: u64) {
 
 /// Clients transfer money during the walk. Afterwards all balances are right, and no lock
 /// is left.
-fn bank_walk(ctx: &Context, make: MakeServer) {
-    let h = system(ctx, make);
-    let bank = Bank::open(&h, 6, ms(100));
-    walk(&h, 3);
-    bank.close(&h);
-    h.check_no_locks();
+#[test]
+fn bank_walk_X() {
+    tester::test("Test: a bank, random changes and faults", |ctx| {
+        ctx.checks_rules("shardtxn:1,5,7,8,13,9");
+        ctx.forbid_leaks();
+        let h = system(ctx, reference());
+        let bank = Bank::open(&h, 6, ms(100));
+        walk(&h, 3);
+        bank.close(&h);
+        h.check_no_locks();
+    });
 }
 
 /// Makes a random call. Many calls write the same few values. So a key often gets an old
@@ -71,59 +76,42 @@ fn random_call(client: &Client, number: usize, count: usize) {
 
 /// Clients make a few calls of all kinds during a short walk. The history of the whole
 /// store must be linearizable.
-fn whole_store(ctx: &Context, make: MakeServer) {
-    const CLIENTS: usize = 5;
-    let h = system(ctx, make);
-    let clients = h.spawn(CLIENTS, |number, client| {
-        client.record_as(number);
-        for count in 0..25 {
-            random_call(client, number, count);
-            sleep(ms(labrt::rng().below(60)));
+#[test]
+fn whole_store_walk_X() {
+    tester::test("Test: all kinds of calls, random changes and faults", |ctx| {
+        ctx.checks_rules("shardtxn:2,7,10,13");
+        const CLIENTS: usize = 5;
+        let h = system(ctx, reference());
+        let clients = h.spawn(CLIENTS, |number, client| {
+            client.record_as(number);
+            for count in 0..25 {
+                random_call(client, number, count);
+                sleep(ms(labrt::rng().below(60)));
+            }
+        });
+        walk(&h, 1);
+        clients.into_iter().for_each(Helper::join);
+        let mut reader = h.client();
+        reader.record_as(CLIENTS);
+        for name in ["text", "number"] {
+            reader.make(Call::MultiGet([1, 3, 6, 8].map(|shard| key(shard, name)).into()));
         }
     });
-    walk(&h, 1);
-    clients.into_iter().for_each(Helper::join);
-    let mut reader = h.client();
-    reader.record_as(CLIENTS);
-    for name in ["text", "number"] {
-        reader.make(Call::MultiGet([1, 3, 6, 8].map(|shard| key(shard, name)).into()));
-    }
 }
 
 /// As [`whole_store`], but without faults. So all clients make calls at the same time. Some
 /// messages take longer than others, so the groups of a transaction commit it at different
 /// times.
-fn whole_store_without_faults(ctx: &Context, make: MakeServer) {
-    let h = Harness::joined(ctx, make, Net::Reliable, Shape::groups(GROUPS));
-    h.network().set_latency(Latency::round_trip(ms(1), ms(20)));
-    let clients = h.spawn(4, |number, client| {
-        client.record_as(number);
-        (0..50).for_each(|count| random_call(client, number, count));
+#[test]
+fn whole_store_X() {
+    tester::test("Test: all kinds of calls at the same time", |ctx| {
+        ctx.checks_rules("shardtxn:2");
+        let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(GROUPS));
+        h.network().set_latency(Latency::round_trip(ms(1), ms(20)));
+        let clients = h.spawn(4, |number, client| {
+            client.record_as(number);
+            (0..50).for_each(|count| random_call(client, number, count));
+        });
+        clients.into_iter().for_each(Helper::join);
     });
-    clients.into_iter().for_each(Helper::join);
 }
-
-tester::lab_test!(
-    bank_walk_X,
-    rules = "shardtxn:1,5,7,8,13,9",
-    "Test: a bank, random changes and faults",
-    |ctx, make| {
-        ctx.forbid_leaks();
-        bank_walk(ctx, make);
-    },
-    reference()
-);
-tester::lab_test!(
-    whole_store_walk_X,
-    rules = "shardtxn:2,7,10,13",
-    "Test: all kinds of calls, random changes and faults",
-    whole_store,
-    reference()
-);
-tester::lab_test!(
-    whole_store_X,
-    rules = "shardtxn:2",
-    "Test: all kinds of calls at the same time",
-    whole_store_without_faults,
-    reference()
-);

@@ -57,6 +57,15 @@ fn quiet_crashes(h: &Harness, servers: &Servers<'_>) {
     }
 }
 
+#[test]
+fn crash_point_X() {
+    tester::test("Test: a crash at any change of a disk", |ctx| {
+        ctx.checks_rules("diskv:1,2,3,5,9,11");
+        ctx.forbid_leaks();
+        crash_point(ctx, reference(), Storage::Memory);
+    });
+}
+
 /// No append may be lost, and the disks of any two servers must have them all. One disk alone
 /// may lack some, so the group must then stop.
 fn crash_point(ctx: &Context, make: MakeServer, storage: Storage) {
@@ -93,77 +102,63 @@ fn crash_point(ctx: &Context, make: MakeServer, storage: Storage) {
 /// Two proposers cannot reach each other, so the third server decides between them. It often
 /// crashes right after a reply, and its requests overtake each other. If it forgets a promise, it
 /// accepts the proposals of both.
-fn promises(ctx: &Context, make: MakeServer) {
-    let h = Harness::one_group(ctx, make, SERVERS, Storage::Memory);
-    let (client, cluster) = (h.client(), h.group(0));
-    let [left, right, voter] = [0, 1, 2].map(|i| cluster.cluster().server_id(i));
-    client.put("k", "");
-    let walk = h.service.walk(Crashes::Restart);
-    let from_clients = |servers: Parties| Kind::LostRequests.of(servers).against(Parties::CLIENTS);
-    walk.faults().set([
-        Kind::Bridge.of(left).against(right),
-        Kind::CrashAfterReply.of(voter).per_mille(500),
-        Kind::SlowRequests.of(voter).up_to(ms(100)),
-        // The clerks may all prefer the same server. These losses spread them over the proposers.
-        from_clients(voter.into()).up_to(ms(10)),
-        from_clients(Parties::from_iter([left, right])).per_mille(500).up_to(ms(10)),
-    ]);
-    let appenders = Appenders::start(&h, "k");
-    walk.run(ms(20_000));
-    walk.heal();
-    let counts = appenders.stop();
-    check_concurrent_appends(&client.get("k"), &counts);
+#[test]
+fn promises_X() {
+    tester::test("Test: a voter restarts between two proposers", |ctx| {
+        ctx.checks_rules("diskv:1,12");
+        let h = Harness::one_group(ctx, reference(), SERVERS, Storage::Memory);
+        let (client, cluster) = (h.client(), h.group(0));
+        let [left, right, voter] = [0, 1, 2].map(|i| cluster.cluster().server_id(i));
+        client.put("k", "");
+        let walk = h.service.walk(Crashes::Restart);
+        let from_clients =
+            |servers: Parties| Kind::LostRequests.of(servers).against(Parties::CLIENTS);
+        walk.faults().set([
+            Kind::Bridge.of(left).against(right),
+            Kind::CrashAfterReply.of(voter).per_mille(500),
+            Kind::SlowRequests.of(voter).up_to(ms(100)),
+            // The clerks may all prefer the same server. These losses spread them over the
+            // proposers.
+            from_clients(voter.into()).up_to(ms(10)),
+            from_clients(Parties::from_iter([left, right])).per_mille(500).up_to(ms(10)),
+        ]);
+        let appenders = Appenders::start(&h, "k");
+        walk.run(ms(20_000));
+        walk.heal();
+        let counts = appenders.stop();
+        check_concurrent_appends(&client.get("k"), &counts);
+    });
 }
 
 /// Two servers decide an append. One of them is then alone, and crashes at each further change of
 /// its disk in turn. Afterwards it reaches only the server that has missed the append.
-fn lonely_crashes(ctx: &Context, make: MakeServer) {
-    let h = Harness::one_group(ctx, make, SERVERS, Storage::Memory);
-    let servers = h.group(0);
-    let client = h.client();
-    let walk = h.service.walk(Crashes::Restart);
-    let cut_off = |some: &[usize]| {
-        let ids = Parties::from_iter(some.iter().map(|&i| servers.cluster().server_id(i)));
-        walk.faults().set([Kind::Partition.of(ids).against(Parties::ALL)]);
-    };
-    for changes in 0..APPEND_CHANGES / 2 {
-        cut_off(&[2]);
-        client.append("k", &element(0, changes));
-        cut_off(&[0, 2]);
-        servers.fail_after(1, changes as u64);
-        walk.run(ms(500));
-        cut_off(&[0]);
-        let reader = h.client();
-        let read =
-            ctx.spawn("reader", move || check_concurrent_appends(&reader.get("k"), &[changes + 1]));
-        walk.run(ms(500));
-        walk.heal();
-        read.join();
-        sleep(ms(500));
-    }
+#[test]
+fn lonely_crashes_X() {
+    tester::test("Test: the only server that knows an append crashes", |ctx| {
+        ctx.checks_rules("diskv:1,2,3");
+        let h = Harness::one_group(ctx, reference(), SERVERS, Storage::Memory);
+        let servers = h.group(0);
+        let client = h.client();
+        let walk = h.service.walk(Crashes::Restart);
+        let cut_off = |some: &[usize]| {
+            let ids = Parties::from_iter(some.iter().map(|&i| servers.cluster().server_id(i)));
+            walk.faults().set([Kind::Partition.of(ids).against(Parties::ALL)]);
+        };
+        for changes in 0..APPEND_CHANGES / 2 {
+            cut_off(&[2]);
+            client.append("k", &element(0, changes));
+            cut_off(&[0, 2]);
+            servers.fail_after(1, changes as u64);
+            walk.run(ms(500));
+            cut_off(&[0]);
+            let reader = h.client();
+            let read = ctx.spawn("reader", move || {
+                check_concurrent_appends(&reader.get("k"), &[changes + 1])
+            });
+            walk.run(ms(500));
+            walk.heal();
+            read.join();
+            sleep(ms(500));
+        }
+    });
 }
-
-tester::lab_test!(
-    crash_point_X,
-    rules = "diskv:1,2,3,5,9,11",
-    "Test: a crash at any change of a disk",
-    |ctx, make| {
-        ctx.forbid_leaks();
-        crash_point(ctx, make, Storage::Memory);
-    },
-    reference()
-);
-tester::lab_test!(
-    promises_X,
-    rules = "diskv:1,12",
-    "Test: a voter restarts between two proposers",
-    promises,
-    reference()
-);
-tester::lab_test!(
-    lonely_crashes_X,
-    rules = "diskv:1,2,3",
-    "Test: the only server that knows an append crashes",
-    lonely_crashes,
-    reference()
-);

@@ -1,21 +1,16 @@
 //! Requests that never pause.
 
-use tester::Context;
 use tester::clients::check_change_under_load;
 use tester::sharded::y2015::SERVERS;
 
-use crate::harness::{Harness, MakeServer, Storage, reference};
+use crate::harness::{Harness, Storage, reference};
 
-fn steady_load(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make, [2, SERVERS], Storage::Memory);
-    h.service.join(0);
-    check_change_under_load(ctx, || h.service.client(), || h.service.join(1));
+#[test]
+fn steady_load_X() {
+    tester::test("Test: shards move under steady load", |ctx| {
+        ctx.checks_rules("diskv:14");
+        let h = Harness::new(ctx, reference(), [2, SERVERS], Storage::Memory);
+        h.service.join(0);
+        check_change_under_load(ctx, || h.service.client(), || h.service.join(1));
+    });
 }
-
-tester::lab_test!(
-    steady_load_X,
-    rules = "diskv:14",
-    "Test: shards move under steady load",
-    steady_load,
-    reference()
-);

@@ -2,12 +2,11 @@
 //! history of all calls must be linearizable.
 
 use labrt::thread::sleep;
-use tester::Context;
 use tester::faults::Crashes;
 use tester::kv::Mix;
 use tester::sharded::y2015::{Changes, SERVERS, ms};
 
-use crate::harness::{Harness, Loss, MakeServer, Servers, Storage, reference};
+use crate::harness::{Harness, Loss, Servers, Storage, reference};
 
 /// The number of groups.
 const GROUPS: usize = 3;
@@ -25,26 +24,22 @@ fn lose_disk(servers: &Servers<'_>) {
     servers.restart(victim);
 }
 
-fn random_walk(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make, [GROUPS, SERVERS], Storage::Memory);
-    h.service.late().set(labrt::rng().below(300));
-    let clients = Mix::start(h.service.clerks());
-    let (mut changes, walk) = (Changes::new(&h.service), h.service.walk(Crashes::Restart));
-    for _ in walk.rounds(ROUNDS) {
-        walk.round_with(ms(2500), ms(2000), || changes.make_one());
-        // A disk may get lost only while the other servers of its group are healthy, and they
-        // may fail again only after its server has recovered.
-        sleep(ms(3000));
-        lose_disk(&h.group(labrt::rng().below(GROUPS as u64) as usize));
-        sleep(ms(2000));
-    }
-    clients.stop();
+#[test]
+fn random_walk_X() {
+    tester::test("Test: random moves and crashes", |ctx| {
+        ctx.checks_rules("diskv:1,2,11,12");
+        let h = Harness::new(ctx, reference(), [GROUPS, SERVERS], Storage::Memory);
+        h.service.late().set(labrt::rng().below(300));
+        let clients = Mix::start(h.service.clerks());
+        let (mut changes, walk) = (Changes::new(&h.service), h.service.walk(Crashes::Restart));
+        for _ in walk.rounds(ROUNDS) {
+            walk.round_with(ms(2500), ms(2000), || changes.make_one());
+            // A disk may get lost only while the other servers of its group are healthy, and they
+            // may fail again only after its server has recovered.
+            sleep(ms(3000));
+            lose_disk(&h.group(labrt::rng().below(GROUPS as u64) as usize));
+            sleep(ms(2000));
+        }
+        clients.stop();
+    });
 }
-
-tester::lab_test!(
-    random_walk_X,
-    rules = "diskv:1,2,11,12",
-    "Test: random moves and crashes",
-    random_walk,
-    reference()
-);

@@ -4,9 +4,6 @@
 //! `cargo test -p kvpaxos 3B` runs exactly the course's tests. `cargo test -p kvpaxos
 //! _X` runs our own, harder tests. They work with any service that passes the course's
 //! tests.
-//!
-//! The body of each test takes a context and a factory of servers, so that it
-//! can also run with broken servers.
 
 // A test's name ends in the tag of its part, in capitals.
 #![allow(non_snake_case)]

@@ -10,7 +10,7 @@ use labrt::time::Duration;
 use tester::kv::Client;
 use tester::{Context, Helper, ensure, wait_for};
 
-use crate::harness::{Harness, KvClerk, MakeServer, harness, reference};
+use crate::harness::{Harness, KvClerk, harness, reference};
 
 /// The number of servers.
 const SERVERS: usize = 5;
@@ -37,40 +37,43 @@ fn finish<T>(call: Helper<T>, what: &str, limit: Duration) -> T {
     call.join()
 }
 
-fn partition(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, SERVERS);
-    let clerks = h.all().map(|server| recorded_clerk(&h, server, [server])).collect::<Vec<_>>();
-    h.cluster().heal();
-    clerks[0].put("1", "12");
-    clerks[2].put("1", "13");
-    clerks[3].check("1", "13");
+#[test]
+fn partition_3B() {
+    tester::test("Test: No partition", |ctx| {
+        let h = harness(ctx, reference(), SERVERS);
+        let clerks = h.all().map(|server| recorded_clerk(&h, server, [server])).collect::<Vec<_>>();
+        h.cluster().heal();
+        clerks[0].put("1", "12");
+        clerks[2].put("1", "13");
+        clerks[3].check("1", "13");
 
-    ctx.next_part("Test: Progress in majority");
-    h.cluster().partition(&[&[2, 3, 4], &[0, 1]]);
-    clerks[2].put("1", "14");
-    clerks[4].check("1", "14");
+        ctx.next_part("Test: Progress in majority");
+        h.cluster().partition(&[&[2, 3, 4], &[0, 1]]);
+        clerks[2].put("1", "14");
+        clerks[4].check("1", "14");
 
-    ctx.next_part("Test: No progress in minority");
-    let (writer, reader) = (Arc::clone(&clerks[0]), Arc::clone(&clerks[1]));
-    let put = ctx.spawn("put in the minority", move || writer.put("1", "15"));
-    let get = ctx.spawn("get in the minority", move || reader.get("1"));
-    sleep(Duration::from_secs(1));
-    ensure!(!put.is_finished(), Violation, "Put in minority completed");
-    ensure!(!get.is_finished(), Violation, "Get in minority completed");
-    clerks[4].check("1", "14");
-    clerks[3].put("1", "16");
-    clerks[4].check("1", "16");
+        ctx.next_part("Test: No progress in minority");
+        let (writer, reader) = (Arc::clone(&clerks[0]), Arc::clone(&clerks[1]));
+        let put = ctx.spawn("put in the minority", move || writer.put("1", "15"));
+        let get = ctx.spawn("get in the minority", move || reader.get("1"));
+        sleep(Duration::from_secs(1));
+        ensure!(!put.is_finished(), Violation, "Put in minority completed");
+        ensure!(!get.is_finished(), Violation, "Get in minority completed");
+        clerks[4].check("1", "14");
+        clerks[3].put("1", "16");
+        clerks[4].check("1", "16");
 
-    ctx.next_part("Test: Completion after heal");
-    h.cluster().partition(&[&[0, 2, 3, 4], &[1]]);
-    finish(put, "the Put after the heal", Duration::from_secs(3));
-    ensure!(!get.is_finished(), Violation, "Get in minority completed");
-    clerks[4].check("1", "15");
-    clerks[0].check("1", "15");
+        ctx.next_part("Test: Completion after heal");
+        h.cluster().partition(&[&[0, 2, 3, 4], &[1]]);
+        finish(put, "the Put after the heal", Duration::from_secs(3));
+        ensure!(!get.is_finished(), Violation, "Get in minority completed");
+        clerks[4].check("1", "15");
+        clerks[0].check("1", "15");
 
-    h.cluster().partition(&[&[0, 1, 2], &[3, 4]]);
-    finish(get, "the Get after the heal", Duration::from_secs(10));
-    clerks[1].check("1", "15");
+        h.cluster().partition(&[&[0, 1, 2], &[3, 4]]);
+        finish(get, "the Get after the heal", Duration::from_secs(10));
+        clerks[1].check("1", "15");
+    });
 }
 
 /// Appends to or puts a client's own key, and reads it, until `stopped` is set.
@@ -94,40 +97,43 @@ fn use_own_key(
 
 /// The majority makes progress although operations of the minority are
 /// half-finished.
-fn hole(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, SERVERS);
-    if labrt::clock() == Clock::Virtual {
-        // The clients make calls without a pause. Slow messages keep the number of calls as low
-        // as in Go.
-        let [min, max] = [2, 6].map(Duration::from_millis);
-        h.cluster().network().set_latency(Latency::round_trip(min, max));
-    }
-    for _ in 0..5 {
-        h.cluster().heal();
-        let majority = recorded_clerk(&h, CLIENTS, [2]);
-        majority.put("q", "q");
+#[test]
+fn hole_3B() {
+    tester::test("Test: Tolerates holes in paxos sequence", |ctx| {
+        let h = harness(ctx, reference(), SERVERS);
+        if labrt::clock() == Clock::Virtual {
+            // The clients make calls without a pause. Slow messages keep the number of calls as low
+            // as in Go.
+            let [min, max] = [2, 6].map(Duration::from_millis);
+            h.cluster().network().set_latency(Latency::round_trip(min, max));
+        }
+        for _ in 0..5 {
+            h.cluster().heal();
+            let majority = recorded_clerk(&h, CLIENTS, [2]);
+            majority.put("q", "q");
 
-        let stop = Arc::new(AtomicBool::new(false));
-        let spawn = |number| {
-            let clerks = [0, 1].map(|server| recorded_clerk(&h, number, [server]));
-            let stopped = Arc::clone(&stop);
-            ctx.spawn(format!("client {number}"), move || {
-                use_own_key(number, &clerks, &stopped, put);
-            })
-        };
-        let clients: Vec<_> = (0..CLIENTS).map(spawn).collect();
-        sleep(Duration::from_secs(3));
+            let stop = Arc::new(AtomicBool::new(false));
+            let spawn = |number| {
+                let clerks = [0, 1].map(|server| recorded_clerk(&h, number, [server]));
+                let stopped = Arc::clone(&stop);
+                ctx.spawn(format!("client {number}"), move || {
+                    use_own_key(number, &clerks, &stopped, put);
+                })
+            };
+            let clients: Vec<_> = (0..CLIENTS).map(spawn).collect();
+            sleep(Duration::from_secs(3));
 
-        h.cluster().partition(&[&[2, 3, 4], &[0, 1]]);
-        majority.check("q", "q");
-        majority.put("q", "qq");
-        majority.check("q", "qq");
+            h.cluster().partition(&[&[2, 3, 4], &[0, 1]]);
+            majority.check("q", "q");
+            majority.put("q", "qq");
+            majority.check("q", "qq");
 
-        h.cluster().heal();
-        stop.store(true, Ordering::Relaxed);
-        clients.into_iter().for_each(|client| client.join());
-        majority.check("q", "qq");
-    }
+            h.cluster().heal();
+            stop.store(true, Ordering::Relaxed);
+            clients.into_iter().for_each(|client| client.join());
+            majority.check("q", "qq");
+        }
+    });
 }
 
 /// Replaces the value of a key by a random text.
@@ -141,6 +147,20 @@ fn append(clerk: &Client<KvClerk>, key: &str, value: &mut String) {
     let text = labrt::rng().next_u64().to_string();
     clerk.append(key, &text);
     value.push_str(&text);
+}
+
+#[test]
+fn many_partition_3B() {
+    tester::test("Test: Many clients, changing partitions", |ctx| {
+        many_partition(ctx, &harness(ctx, reference(), SERVERS), true, append)
+    });
+}
+
+#[test]
+fn many_partition_2013() {
+    tester::test("Test: Many clients with Put, changing partitions", |ctx| {
+        many_partition(ctx, &harness(ctx, reference(), SERVERS), true, put)
+    });
 }
 
 /// Clients use their own keys while the servers lose messages, and random
@@ -178,29 +198,13 @@ fn many_partition(
     clients.into_iter().for_each(|client| client.join());
 }
 
-fn many_partition_with_hashes(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, SERVERS);
-    let hashes = KvClerk::hashes(&h.make_clerk(h.all()));
-    many_partition(ctx, &h, false, move |clerk, key, value| hashes.write_random(clerk, key, value));
+#[test]
+fn many_partition_2014() {
+    tester::test("Test: Many clients with PutHash, changing partitions", |ctx| {
+        let h = harness(ctx, reference(), SERVERS);
+        let hashes = KvClerk::hashes(&h.make_clerk(h.all()));
+        many_partition(ctx, &h, false, move |clerk, key, value| {
+            hashes.write_random(clerk, key, value)
+        });
+    });
 }
-
-tester::lab_test!(partition_3B, "Test: No partition", partition, reference());
-tester::lab_test!(hole_3B, "Test: Tolerates holes in paxos sequence", hole, reference());
-tester::lab_test!(
-    many_partition_3B,
-    "Test: Many clients, changing partitions",
-    |ctx, make| many_partition(ctx, &harness(ctx, make, SERVERS), true, append),
-    reference()
-);
-tester::lab_test!(
-    many_partition_2014,
-    "Test: Many clients with PutHash, changing partitions",
-    many_partition_with_hashes,
-    reference()
-);
-tester::lab_test!(
-    many_partition_2013,
-    "Test: Many clients with Put, changing partitions",
-    |ctx, make| many_partition(ctx, &harness(ctx, make, SERVERS), true, put),
-    reference()
-);

@@ -92,6 +92,21 @@ fn concurrent_clients(
     }
 }
 
+#[test]
+fn basic_3B() {
+    tester::test("Test: Basic put/append/get", |ctx| basic(ctx, reference(), Edition::Last));
+}
+
+#[test]
+fn basic_2014() {
+    tester::test("Test: Basic put/puthash/get", |ctx| basic(ctx, reference(), Edition::Hashes));
+}
+
+#[test]
+fn basic_2013() {
+    tester::test("Test: Basic put/get", |ctx| basic(ctx, reference(), Edition::First));
+}
+
 fn basic(ctx: &Context, make: MakeServer, edition: Edition) {
     let h = harness(ctx, make, SERVERS);
     let everywhere = h.make_clerk(h.all());
@@ -113,6 +128,27 @@ fn basic(ctx: &Context, make: MakeServer, edition: Edition) {
     let any_server = || labrt::rng().below(SERVERS as u64) as usize;
     concurrent_clients(ctx, &servers, || h.make_clerk([any_server()]));
     sleep(Duration::from_secs(1));
+}
+
+#[test]
+fn unreliable_3B() {
+    tester::test("Test: Basic put/get, unreliable", |ctx| {
+        unreliable(ctx, reference(), Edition::Last)
+    });
+}
+
+#[test]
+fn unreliable_2014() {
+    tester::test("Test: Basic PutHash/get, unreliable", |ctx| {
+        unreliable(ctx, reference(), Edition::Hashes)
+    });
+}
+
+#[test]
+fn unreliable_2013() {
+    tester::test("Test: Basic put/get, unreliable (2013)", |ctx| {
+        unreliable(ctx, reference(), Edition::First)
+    });
 }
 
 fn unreliable(ctx: &Context, make: MakeServer, edition: Edition) {
@@ -163,22 +199,3 @@ fn unreliable(ctx: &Context, make: MakeServer, edition: Edition) {
     }
     sleep(Duration::from_secs(1));
 }
-
-/// Defines the test of an edition.
-macro_rules! edition_test {
-    ($(#[$attribute:meta])* $name:ident, $title:literal, $body:ident, $edition:ident) => {
-        tester::lab_test!(
-            $(#[$attribute])* $name,
-            $title,
-            |ctx, make| $body(ctx, make, Edition::$edition),
-            reference()
-        );
-    };
-}
-
-edition_test!(basic_3B, "Test: Basic put/append/get", basic, Last);
-edition_test!(basic_2014, "Test: Basic put/puthash/get", basic, Hashes);
-edition_test!(basic_2013, "Test: Basic put/get", basic, First);
-edition_test!(unreliable_3B, "Test: Basic put/get, unreliable", unreliable, Last);
-edition_test!(unreliable_2014, "Test: Basic PutHash/get, unreliable", unreliable, Hashes);
-edition_test!(unreliable_2013, "Test: Basic put/get, unreliable (2013)", unreliable, First);

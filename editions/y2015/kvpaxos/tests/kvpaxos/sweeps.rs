@@ -2,40 +2,36 @@
 
 use tester::clients::cast::{Cast, NEW, keep_busy};
 use tester::faults::{Crashes, Faults, Walk};
-use tester::{Context, ms};
+use tester::ms;
 
-use crate::harness::{MakeServer, harness, reference};
+use crate::harness::{harness, reference};
 
 /// The servers compete for instances. Then one of them misses a write, and a client asks it for
 /// this key.
-fn proposers(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let h = harness(ctx, make, 3);
-    let mut cast = Cast::new(&h, 5);
-    let mut all = [0, 1, 2];
-    labrt::rng().shuffle(&mut all);
-    let [behind, others @ ..] = all;
-    Walk::new(ctx).over(h.cluster(), Crashes::Minority).sweep(90, |scene| {
-        cast.start([behind], |client| client.put(NEW, "first"));
-        cast.start(others, keep_busy);
-        cast.run(scene, all, keep_busy);
-        scene.move_on("one of three competing clients is done", cast.is_done());
-        h.cluster().disconnect(behind);
-        cast.run(scene, others, |client| client.put(NEW, "second"));
-        let has_written = cast.is_done();
-        cast.start([behind], |client| drop(client.get(NEW)));
-        scene.run(ms(30));
-        h.cluster().connect_living();
-        scene.move_on("a server that has missed a write is back", has_written);
-        scene.run(ms(100));
+#[test]
+fn sweep_proposers_X() {
+    tester::test("Test: a sweep of competing proposers", |ctx| {
+        ctx.checks_rules("kvpaxos:2,3,4,7,10,11");
+        Faults::new(ctx);
+        let h = harness(ctx, reference(), 3);
+        let mut cast = Cast::new(&h, 5);
+        let mut all = [0, 1, 2];
+        labrt::rng().shuffle(&mut all);
+        let [behind, others @ ..] = all;
+        Walk::new(ctx).over(h.cluster(), Crashes::Minority).sweep(90, |scene| {
+            cast.start([behind], |client| client.put(NEW, "first"));
+            cast.start(others, keep_busy);
+            cast.run(scene, all, keep_busy);
+            scene.move_on("one of three competing clients is done", cast.is_done());
+            h.cluster().disconnect(behind);
+            cast.run(scene, others, |client| client.put(NEW, "second"));
+            let has_written = cast.is_done();
+            cast.start([behind], |client| drop(client.get(NEW)));
+            scene.run(ms(30));
+            h.cluster().connect_living();
+            scene.move_on("a server that has missed a write is back", has_written);
+            scene.run(ms(100));
+        });
+        cast.finish(&h);
     });
-    cast.finish(&h);
 }
-
-tester::lab_test!(
-    sweep_proposers_X,
-    rules = "kvpaxos:2,3,4,7,10,11",
-    "Test: a sweep of competing proposers",
-    proposers,
-    reference()
-);

@@ -10,9 +10,9 @@ mod harness;
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::{Context, CountingAllocator, ensure, rand_value};
+use tester::{CountingAllocator, ensure, rand_value};
 
-use crate::harness::{MakeServer, harness, reference};
+use crate::harness::{harness, reference};
 
 tester::parts![("3B", 1)];
 
@@ -30,42 +30,37 @@ const SERVERS: usize = 3;
 
 /// The servers keep the current values, but forget the instances in which they
 /// agreed on them.
-fn done(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, SERVERS);
-    let everywhere = h.make_clerk(h.all());
-    let servers: Vec<_> = h.all().map(|server| h.make_clerk([server])).collect();
-    everywhere.put("a", "aa");
-    everywhere.check("a", "aa");
-    let before = ALLOCATOR.settled_bytes();
+#[test]
+fn done_3B() {
+    tester::test_alone("Test: server frees Paxos log memory", |ctx| {
+        let h = harness(ctx, reference(), SERVERS);
+        let everywhere = h.make_clerk(h.all());
+        let servers: Vec<_> = h.all().map(|server| h.make_clerk([server])).collect();
+        everywhere.put("a", "aa");
+        everywhere.check("a", "aa");
+        let before = ALLOCATOR.settled_bytes();
 
-    for _ in 0..2 {
-        for key in 0..KEYS {
-            let (name, value) = (key.to_string(), rand_value(LONG));
-            everywhere.put(&name, &value);
-            servers[key % SERVERS].check(&name, &value);
+        for _ in 0..2 {
+            for key in 0..KEYS {
+                let (name, value) = (key.to_string(), rand_value(LONG));
+                everywhere.put(&name, &value);
+                servers[key % SERVERS].check(&name, &value);
+            }
         }
-    }
-    // These operations tell all servers that all are done with the instances before.
-    for _ in 0..2 {
-        for server in &servers {
-            server.put("a", "aa");
-            server.check("a", "aa");
+        // These operations tell all servers that all are done with the instances before.
+        for _ in 0..2 {
+            for server in &servers {
+                server.put("a", "aa");
+                server.check("a", "aa");
+            }
         }
-    }
-    sleep(Duration::from_secs(1));
-    let after = ALLOCATOR.settled_bytes();
-    let limit = before + SERVERS * KEYS * LONG * 2;
-    ensure!(
-        after <= limit,
-        TooCostly { expected: limit, found: after },
-        "the servers use too much memory: {before} -> {after} bytes"
-    );
+        sleep(Duration::from_secs(1));
+        let after = ALLOCATOR.settled_bytes();
+        let limit = before + SERVERS * KEYS * LONG * 2;
+        ensure!(
+            after <= limit,
+            TooCostly { expected: limit, found: after },
+            "the servers use too much memory: {before} -> {after} bytes"
+        );
+    });
 }
-
-tester::lab_test!(
-    done_3B,
-    "Test: server frees Paxos log memory",
-    done,
-    reference(),
-    tester::test_alone
-);

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use labrt::thread::sleep;
-use tester::{Context, ensure};
+use tester::ensure;
 
 use crate::harness::Call::{Lock, Unlock};
-use crate::harness::{Client, Harness, MakeServer, PRIMARY, SECOND, reference};
+use crate::harness::{Client, Harness, PRIMARY, SECOND, reference};
 
 const CLIENTS: usize = 2;
 
@@ -44,51 +44,49 @@ fn run_clients<T: Send + 'static>(
 }
 
 /// Each client has locks of its own, so it knows which of them are held.
-fn many(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make);
-    let name = |client: usize, lock: usize| (lock + 1000 * client).to_string();
-    let held = run_clients(&h, move |i, client, is_stopped| {
-        let mut held = [false; LOCKS];
-        while !is_stopped() {
-            let lock = labrt::rng().below(LOCKS as u64) as usize;
-            held[lock] = labrt::rng().chance(1, 2);
-            client.call(if held[lock] { Lock } else { Unlock }, &name(i, lock));
+#[test]
+fn many_L1() {
+    tester::test("Test: Multiple clients with primary failure", |ctx| {
+        let h = Harness::new(ctx, reference());
+        let name = |client: usize, lock: usize| (lock + 1000 * client).to_string();
+        let held = run_clients(&h, move |i, client, is_stopped| {
+            let mut held = [false; LOCKS];
+            while !is_stopped() {
+                let lock = labrt::rng().below(LOCKS as u64) as usize;
+                held[lock] = labrt::rng().chance(1, 2);
+                client.call(if held[lock] { Lock } else { Unlock }, &name(i, lock));
+            }
+            held
+        });
+        let client = h.client();
+        for (i, held) in held.iter().enumerate() {
+            for (lock, &is_held) in held.iter().enumerate() {
+                client.run(&[(Lock, &name(i, lock), !is_held)]);
+            }
         }
-        held
     });
-    let client = h.client();
-    for (i, held) in held.iter().enumerate() {
-        for (lock, &is_held) in held.iter().enumerate() {
-            client.run(&[(Lock, &name(i, lock), !is_held)]);
-        }
-    }
 }
 
 /// The clients share a lock. Between two successful locks, there must be a successful
 /// unlock.
-fn concurrent_counts(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make);
-    let counts = run_clients(&h, |_, client, is_stopped| {
-        let mut counts = [0_u64; 2];
-        while !is_stopped() {
-            let (call, count) = [(Lock, 0), (Unlock, 1)][labrt::rng().below(2) as usize];
-            counts[count] += u64::from(client.call(call, "a"));
-        }
-        counts
+#[test]
+fn concurrent_counts_L1() {
+    tester::test("Test: Multiple clients, single lock, primary failure", |ctx| {
+        let h = Harness::new(ctx, reference());
+        let counts = run_clients(&h, |_, client, is_stopped| {
+            let mut counts = [0_u64; 2];
+            while !is_stopped() {
+                let (call, count) = [(Lock, 0), (Unlock, 1)][labrt::rng().below(2) as usize];
+                counts[count] += u64::from(client.call(call, "a"));
+            }
+            counts
+        });
+        let [locks, unlocks] = from_fn(|i| counts.iter().map(|counts| counts[i]).sum::<u64>());
+        ensure!(
+            locks == unlocks || locks == unlocks + 1,
+            WrongResult { found: (locks, unlocks) },
+            "{locks} locks and {unlocks} unlocks were successful"
+        );
+        h.client().run(&[(Unlock, "a", locks > unlocks)]);
     });
-    let [locks, unlocks] = from_fn(|i| counts.iter().map(|counts| counts[i]).sum::<u64>());
-    ensure!(
-        locks == unlocks || locks == unlocks + 1,
-        WrongResult { found: (locks, unlocks) },
-        "{locks} locks and {unlocks} unlocks were successful"
-    );
-    h.client().run(&[(Unlock, "a", locks > unlocks)]);
 }
-
-tester::lab_test!(many_L1, "Test: Multiple clients with primary failure", many, reference());
-tester::lab_test!(
-    concurrent_counts_L1,
-    "Test: Multiple clients, single lock, primary failure",
-    concurrent_counts,
-    reference()
-);

@@ -12,12 +12,35 @@ fn with_two_clients(ctx: &Context, make: MakeServer) -> (Harness, [Client; 2]) {
     (h, clients)
 }
 
-fn basic(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make);
-    let client = h.client();
-    client.run(&[(Lock, "a", true), (Unlock, "a", true)]);
-    client.run(&[(Lock, "a", true), (Lock, "b", true), (Unlock, "a", true), (Unlock, "b", true)]);
-    client.run(&[(Lock, "a", true), (Lock, "a", false), (Unlock, "a", true), (Unlock, "a", false)]);
+#[test]
+fn basic_L1() {
+    tester::test("Test: Basic lock/unlock", |ctx| {
+        let h = Harness::new(ctx, reference());
+        let client = h.client();
+        client.run(&[(Lock, "a", true), (Unlock, "a", true)]);
+        client.run(&[
+            (Lock, "a", true),
+            (Lock, "b", true),
+            (Unlock, "a", true),
+            (Unlock, "b", true),
+        ]);
+        client.run(&[
+            (Lock, "a", true),
+            (Lock, "a", false),
+            (Unlock, "a", true),
+            (Unlock, "a", false),
+        ]);
+    });
+}
+
+#[test]
+fn primary_fail_1_L1() {
+    tester::test("Test: Primary failure", |ctx| one_server_fails(ctx, reference(), PRIMARY));
+}
+
+#[test]
+fn backup_fail_L1() {
+    tester::test("Test: Backup failure", |ctx| one_server_fails(ctx, reference(), BACKUP));
 }
 
 /// A server fails between two requests. The other server must know all locks.
@@ -36,104 +59,92 @@ fn one_server_fails(ctx: &Context, make: MakeServer, server: usize) {
 
 // In the remaining tests, the primary executes a request, but fails before it replies.
 
-fn lock_repeated(ctx: &Context, make: MakeServer) {
-    let (h, [one, two]) = with_two_clients(ctx, make);
-    one.run(&[(Lock, "a", true), (Lock, "b", true)]);
-    h.fail_before_reply(PRIMARY, 2 * SECOND);
-    two.run(&[(Lock, "c", true)]);
-    one.run(&[(Lock, "c", false)]);
-    two.run(&[(Unlock, "c", true)]);
-    one.run(&[(Lock, "c", true)]);
+#[test]
+fn primary_fail_2_L1() {
+    tester::test("Test: Primary failure just before reply #1", |ctx| {
+        let (h, [one, two]) = with_two_clients(ctx, reference());
+        one.run(&[(Lock, "a", true), (Lock, "b", true)]);
+        h.fail_before_reply(PRIMARY, 2 * SECOND);
+        two.run(&[(Lock, "c", true)]);
+        one.run(&[(Lock, "c", false)]);
+        two.run(&[(Unlock, "c", true)]);
+        one.run(&[(Lock, "c", true)]);
+    });
 }
 
-fn lock_of_own_lock_repeated(ctx: &Context, make: MakeServer) {
-    let (h, [one, _]) = with_two_clients(ctx, make);
-    one.run(&[(Lock, "a", true), (Lock, "b", true)]);
-    h.fail_before_reply(PRIMARY, 2 * SECOND);
-    one.run(&[(Lock, "b", false)]);
+#[test]
+fn primary_fail_3_L1() {
+    tester::test("Test: Primary failure just before reply #2", |ctx| {
+        let (h, [one, _]) = with_two_clients(ctx, reference());
+        one.run(&[(Lock, "a", true), (Lock, "b", true)]);
+        h.fail_before_reply(PRIMARY, 2 * SECOND);
+        one.run(&[(Lock, "b", false)]);
+    });
 }
 
-fn lock_of_held_lock_repeated(ctx: &Context, make: MakeServer) {
-    let (h, [one, two]) = with_two_clients(ctx, make);
-    one.run(&[(Lock, "a", true), (Lock, "b", true)]);
-    h.fail_before_reply(PRIMARY, 2 * SECOND);
-    two.run(&[(Lock, "b", false)]);
+#[test]
+fn primary_fail_4_L1() {
+    tester::test("Test: Primary failure just before reply #3", |ctx| {
+        let (h, [one, two]) = with_two_clients(ctx, reference());
+        one.run(&[(Lock, "a", true), (Lock, "b", true)]);
+        h.fail_before_reply(PRIMARY, 2 * SECOND);
+        two.run(&[(Lock, "b", false)]);
+    });
 }
 
-fn unlock_of_free_lock_repeated(ctx: &Context, make: MakeServer) {
-    let (h, [one, two]) = with_two_clients(ctx, make);
-    one.run(&[(Lock, "a", true), (Lock, "b", true), (Unlock, "b", true)]);
-    h.fail_before_reply(PRIMARY, 2 * SECOND);
-    one.run(&[(Unlock, "b", false)]);
-    two.run(&[(Lock, "b", true)]);
+#[test]
+fn primary_fail_5_L1() {
+    tester::test("Test: Primary failure just before reply #4", |ctx| {
+        let (h, [one, two]) = with_two_clients(ctx, reference());
+        one.run(&[(Lock, "a", true), (Lock, "b", true), (Unlock, "b", true)]);
+        h.fail_before_reply(PRIMARY, 2 * SECOND);
+        one.run(&[(Unlock, "b", false)]);
+        two.run(&[(Lock, "b", true)]);
+    });
 }
 
-fn unlock_repeated(ctx: &Context, make: MakeServer) {
-    let (h, [one, two]) = with_two_clients(ctx, make);
-    one.run(&[(Lock, "a", true), (Unlock, "a", true)]);
-    two.run(&[(Unlock, "a", false)]);
-    one.run(&[(Lock, "b", true)]);
-    h.fail_before_reply(PRIMARY, 2 * SECOND);
-    two.run(&[(Unlock, "b", true)]);
-    one.run(&[(Lock, "b", true)]);
+#[test]
+fn primary_fail_6_L1() {
+    tester::test("Test: Primary failure just before reply #5", |ctx| {
+        let (h, [one, two]) = with_two_clients(ctx, reference());
+        one.run(&[(Lock, "a", true), (Unlock, "a", true)]);
+        two.run(&[(Unlock, "a", false)]);
+        one.run(&[(Lock, "b", true)]);
+        h.fail_before_reply(PRIMARY, 2 * SECOND);
+        two.run(&[(Unlock, "b", true)]);
+        one.run(&[(Lock, "b", true)]);
+    });
 }
 
 /// Before the second client repeats its unlock, the first client takes the lock. The
 /// repeated unlock must not free the lock again.
-fn unlock_repeated_late(ctx: &Context, make: MakeServer) {
-    let (h, [one, two]) = with_two_clients(ctx, make);
-    one.run(&[(Lock, "a", true), (Unlock, "a", true)]);
-    two.run(&[(Unlock, "a", false)]);
-    one.run(&[(Lock, "b", true)]);
-    h.fail_before_reply(PRIMARY, 2 * SECOND);
-    let unlock = ctx.spawn("client 2", move || two.run(&[(Unlock, "b", true)]));
-    sleep(SECOND);
-    one.run(&[(Lock, "b", true)]);
-    unlock.join();
-    one.run(&[(Unlock, "b", true)]);
+#[test]
+fn primary_fail_7_L1() {
+    tester::test("Test: Primary failure just before reply #6", |ctx| {
+        let (h, [one, two]) = with_two_clients(ctx, reference());
+        one.run(&[(Lock, "a", true), (Unlock, "a", true)]);
+        two.run(&[(Unlock, "a", false)]);
+        one.run(&[(Lock, "b", true)]);
+        h.fail_before_reply(PRIMARY, 2 * SECOND);
+        let unlock = ctx.spawn("client 2", move || two.run(&[(Unlock, "b", true)]));
+        sleep(SECOND);
+        one.run(&[(Lock, "b", true)]);
+        unlock.join();
+        one.run(&[(Unlock, "b", true)]);
+    });
 }
 
 /// As before, but the unlock had no effect, because the lock was free.
-fn unlock_of_free_lock_repeated_late(ctx: &Context, make: MakeServer) {
-    let (h, [one, two]) = with_two_clients(ctx, make);
-    one.run(&[(Lock, "a", true), (Unlock, "a", true)]);
-    h.fail_before_reply(PRIMARY, 2 * SECOND);
-    let unlock = ctx.spawn("client 2", move || two.run(&[(Unlock, "a", false)]));
-    sleep(SECOND);
-    one.run(&[(Lock, "a", true)]);
-    unlock.join();
-    one.run(&[(Unlock, "a", true)]);
+#[test]
+fn primary_fail_8_L1() {
+    tester::test("Test: Primary failure just before reply #7", |ctx| {
+        let (h, [one, two]) = with_two_clients(ctx, reference());
+        one.run(&[(Lock, "a", true), (Unlock, "a", true)]);
+        h.fail_before_reply(PRIMARY, 2 * SECOND);
+        let unlock = ctx.spawn("client 2", move || two.run(&[(Unlock, "a", false)]));
+        sleep(SECOND);
+        one.run(&[(Lock, "a", true)]);
+        unlock.join();
+        one.run(&[(Unlock, "a", true)]);
+    });
 }
-
-/// Defines a test in which the primary fails before it replies to request `$number`.
-macro_rules! reply_lost {
-    ($name:ident, $number:literal, $body:expr) => {
-        tester::lab_test!(
-            $name,
-            concat!("Test: Primary failure just before reply #", $number),
-            $body,
-            reference()
-        );
-    };
-}
-
-tester::lab_test!(basic_L1, "Test: Basic lock/unlock", basic, reference());
-tester::lab_test!(
-    primary_fail_1_L1,
-    "Test: Primary failure",
-    |ctx, make| one_server_fails(ctx, make, PRIMARY),
-    reference()
-);
-reply_lost!(primary_fail_2_L1, 1, lock_repeated);
-reply_lost!(primary_fail_3_L1, 2, lock_of_own_lock_repeated);
-reply_lost!(primary_fail_4_L1, 3, lock_of_held_lock_repeated);
-reply_lost!(primary_fail_5_L1, 4, unlock_of_free_lock_repeated);
-reply_lost!(primary_fail_6_L1, 5, unlock_repeated);
-reply_lost!(primary_fail_7_L1, 6, unlock_repeated_late);
-reply_lost!(primary_fail_8_L1, 7, unlock_of_free_lock_repeated_late);
-tester::lab_test!(
-    backup_fail_L1,
-    "Test: Backup failure",
-    |ctx, make| one_server_fails(ctx, make, BACKUP),
-    reference()
-);

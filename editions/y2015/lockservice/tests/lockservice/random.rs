@@ -69,16 +69,21 @@ fn up_to(most: Duration) -> Duration {
     Duration::from_micros(labrt::rng().below(1 + most.as_micros() as u64))
 }
 
-fn random_failure(ctx: &Context, make: MakeServer) {
-    let faults = Faults::new(ctx);
-    for _ in (0..SERVICES).take_while(|_| !ctx.ends_early()) {
-        let history = fail_once(ctx, &faults, make.clone());
-        let result = check(ctx, &history);
-        // The report tells the end of the run, so the run ends with the first wrong history.
-        if !matches!(result, CheckResult::Passed) {
-            return ctx.post_run_check_with(move || (result, tester::finding!(WrongHistory)));
+#[test]
+fn random_failure_X() {
+    tester::test("Test: a random failure", |ctx| {
+        ctx.checks_rules("lockservice:1,2,3,4,6,5");
+        ctx.forbid_leaks();
+        let faults = Faults::new(ctx);
+        for _ in (0..SERVICES).take_while(|_| !ctx.ends_early()) {
+            let history = fail_once(ctx, &faults, reference());
+            let result = check(ctx, &history);
+            // The report tells the end of the run, so the run ends with the first wrong history.
+            if !matches!(result, CheckResult::Passed) {
+                return ctx.post_run_check_with(move || (result, tester::finding!(WrongHistory)));
+            }
         }
-    }
+    });
 }
 
 /// Starts a service, and lets one of its servers fail while the clients make calls. Returns the
@@ -119,14 +124,3 @@ fn check(ctx: &Context, history: &[Operation<Input, bool>]) -> CheckResult {
         }
     }
 }
-
-tester::lab_test!(
-    random_failure_X,
-    rules = "lockservice:1,2,3,4,6,5",
-    "Test: a random failure",
-    |ctx, make| {
-        ctx.forbid_leaks();
-        random_failure(ctx, make);
-    },
-    reference()
-);

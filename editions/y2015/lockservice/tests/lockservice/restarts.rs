@@ -5,6 +5,16 @@ use tester::Context;
 use crate::harness::Call::{Lock, Unlock};
 use crate::harness::{BACKUP, Harness, MakeServer, PRIMARY, reference};
 
+#[test]
+fn restarted_primary_is_replaced() {
+    tester::test("Test: the primary restarts", |ctx| restart(ctx, reference(), PRIMARY));
+}
+
+#[test]
+fn restarted_backup_is_ignored() {
+    tester::test("Test: the backup restarts", |ctx| restart(ctx, reference(), BACKUP));
+}
+
 fn restart(ctx: &Context, make: MakeServer, server: usize) {
     let h = Harness::new(ctx, make);
     let client = h.client();
@@ -13,16 +23,3 @@ fn restart(ctx: &Context, make: MakeServer, server: usize) {
     client.run(&[(Lock, "a", false), (Lock, "b", true)]);
     h.client().run(&[(Lock, "b", false), (Unlock, "a", true)]);
 }
-
-tester::lab_test!(
-    restarted_primary_is_replaced,
-    "Test: the primary restarts",
-    |ctx, make| restart(ctx, make, PRIMARY),
-    reference()
-);
-tester::lab_test!(
-    restarted_backup_is_ignored,
-    "Test: the backup restarts",
-    |ctx, make| restart(ctx, make, BACKUP),
-    reference()
-);

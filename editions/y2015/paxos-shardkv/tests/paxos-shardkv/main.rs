@@ -15,77 +15,83 @@ mod walk;
 use harness::{KvClerk, reference, service};
 use tester::sharded::y2015::moves::{self, SIZE, Write};
 
-tester::lab_test!(
-    basic_4B,
-    "Test: Basic Join/Leave",
-    |ctx, make| moves::basic(&service(ctx, make, SIZE)),
-    reference()
-);
-tester::lab_test!(
-    move_4B,
-    "Test: Shards really move",
-    |ctx, make| moves::shards_move(&service(ctx, make, SIZE)),
-    reference()
-);
-tester::lab_test!(
-    limp_4B,
-    "Test: Reconfiguration with some dead replicas",
-    |ctx, make| moves::limp(&service(ctx, make, SIZE)),
-    reference()
-);
-tester::lab_test!(
-    concurrent_4B,
-    "Test: Concurrent Put/Get/Move",
-    |ctx, make| moves::concurrent(&service(ctx, make, SIZE), true),
-    reference()
-);
-tester::lab_test!(
-    concurrent_unreliable_4B,
-    "Test: Concurrent Put/Get/Move (unreliable)",
-    |ctx, make| moves::concurrent(&service(ctx, make, SIZE), false),
-    reference()
-);
+#[test]
+fn basic_4B() {
+    tester::test("Test: Basic Join/Leave", |ctx| moves::basic(&service(ctx, reference(), SIZE)));
+}
 
-tester::lab_test!(
-    basic_2014,
-    "Test: Basic Join/Leave",
-    |ctx, make| moves::basic_with(&service(ctx, make, SIZE), Write::PutHash(KvClerk::hashes)),
-    reference()
-);
-tester::lab_test!(
-    concurrent_2014,
-    "Test: Concurrent PutHash/Get/Move",
-    |ctx, make| moves::concurrent_with(
-        &service(ctx, make, SIZE),
-        true,
-        Write::PutHash(KvClerk::hashes)
-    ),
-    reference()
-);
-tester::lab_test!(
-    concurrent_unreliable_2014,
-    "Test: Concurrent PutHash/Get/Move (unreliable)",
-    |ctx, make| moves::concurrent_hashes(&service(ctx, make, SIZE), KvClerk::hashes),
-    reference()
-);
+#[test]
+fn move_4B() {
+    tester::test("Test: Shards really move", |ctx| {
+        moves::shards_move(&service(ctx, reference(), SIZE))
+    });
+}
 
-tester::lab_test!(
-    basic_2013,
-    "Test: Basic Join/Leave",
-    |ctx, make| moves::basic_with(&service(ctx, make, SIZE), Write::Put),
-    reference()
-);
-tester::lab_test!(
-    concurrent_2013,
-    "Test: Concurrent Put/Get/Move",
-    |ctx, make| moves::concurrent_with(&service(ctx, make, SIZE), true, Write::Put),
-    reference()
-);
-tester::lab_test!(
-    concurrent_unreliable_2013,
-    "Test: Concurrent Put/Get/Move (unreliable)",
-    |ctx, make| moves::concurrent_with(&service(ctx, make, SIZE), false, Write::Put),
-    reference()
-);
+#[test]
+fn limp_4B() {
+    tester::test("Test: Reconfiguration with some dead replicas", |ctx| {
+        moves::limp(&service(ctx, reference(), SIZE))
+    });
+}
+
+#[test]
+fn concurrent_4B() {
+    tester::test("Test: Concurrent Put/Get/Move", |ctx| {
+        moves::concurrent(&service(ctx, reference(), SIZE), true)
+    });
+}
+
+#[test]
+fn concurrent_unreliable_4B() {
+    tester::test("Test: Concurrent Put/Get/Move (unreliable)", |ctx| {
+        moves::concurrent(&service(ctx, reference(), SIZE), false)
+    });
+}
+
+#[test]
+fn basic_2014() {
+    tester::test("Test: Basic Join/Leave", |ctx| {
+        moves::basic_with(&service(ctx, reference(), SIZE), Write::PutHash(KvClerk::hashes))
+    });
+}
+
+#[test]
+fn concurrent_2014() {
+    tester::test("Test: Concurrent PutHash/Get/Move", |ctx| {
+        moves::concurrent_with(
+            &service(ctx, reference(), SIZE),
+            true,
+            Write::PutHash(KvClerk::hashes),
+        )
+    });
+}
+
+#[test]
+fn concurrent_unreliable_2014() {
+    tester::test("Test: Concurrent PutHash/Get/Move (unreliable)", |ctx| {
+        moves::concurrent_hashes(&service(ctx, reference(), SIZE), KvClerk::hashes)
+    });
+}
+
+#[test]
+fn basic_2013() {
+    tester::test("Test: Basic Join/Leave", |ctx| {
+        moves::basic_with(&service(ctx, reference(), SIZE), Write::Put)
+    });
+}
+
+#[test]
+fn concurrent_2013() {
+    tester::test("Test: Concurrent Put/Get/Move", |ctx| {
+        moves::concurrent_with(&service(ctx, reference(), SIZE), true, Write::Put)
+    });
+}
+
+#[test]
+fn concurrent_unreliable_2013() {
+    tester::test("Test: Concurrent Put/Get/Move (unreliable)", |ctx| {
+        moves::concurrent_with(&service(ctx, reference(), SIZE), false, Write::Put)
+    });
+}
 
 tester::parts![("4B", 5), ("2013", 3), ("2014", 3), ("X", 5)];

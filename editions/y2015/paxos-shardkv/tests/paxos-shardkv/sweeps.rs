@@ -1,21 +1,16 @@
 //! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
 
-use tester::Context;
 use tester::faults::{Crashes, Faults};
 use tester::sharded::y2015::SERVERS;
 
-use crate::harness::{MakeServer, reference, service};
+use crate::harness::{reference, service};
 
-fn handover(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let service = service(ctx, make, [2, SERVERS]);
-    service.sweep_handover(&service.walk(Crashes::Minority), 25, || ());
+#[test]
+fn sweep_handover_X() {
+    tester::test("Test: a sweep of a handover", |ctx| {
+        ctx.checks_rules("paxos-shardkv:3,4,5,7,9,10");
+        Faults::new(ctx);
+        let service = service(ctx, reference(), [2, SERVERS]);
+        service.sweep_handover(&service.walk(Crashes::Minority), 25, || ());
+    });
 }
-
-tester::lab_test!(
-    sweep_handover_X,
-    rules = "paxos-shardkv:3,4,5,7,9,10",
-    "Test: a sweep of a handover",
-    handover,
-    reference()
-);

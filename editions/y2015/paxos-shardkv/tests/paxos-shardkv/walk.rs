@@ -4,113 +4,99 @@
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos_shardmaster::N_SHARDS;
+use tester::Helper;
 use tester::clients::{Bulk, check_change_under_load};
 use tester::faults::{Crashes, Faults, Kind, Parties};
 use tester::kv::{Mix, check_concurrent_appends};
 use tester::sharded::gid;
 use tester::sharded::y2015::{Changes, SERVERS, ms};
-use tester::{Context, Helper};
 
-use crate::harness::{MakeServer, reference, service};
+use crate::harness::{reference, service};
 
 /// The number of groups. Each joins once, and some leave.
 const GROUPS: usize = 5;
 
-fn random_walk(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let service = service(ctx, make, [GROUPS, SERVERS]);
-    service.late().set(labrt::rng().below(300));
-    let clients = Mix::start(service.clerks());
-    let (mut changes, walk) = (Changes::new(&service), service.walk(Crashes::Minority));
-    for _ in walk.rounds(3) {
-        walk.round_with(ms(3500), ms(1000), || changes.make_one());
-    }
-    clients.stop();
-    // Only `kill` can end the waits of these servers.
-    for group in service.groups() {
-        (0..group.n()).for_each(|i| group.disconnect(i));
-    }
-    let client = service.client();
-    ctx.spawn("waiting client", move || drop(client.get("k")));
-    sleep(ms(1000));
+#[test]
+fn random_walk_X() {
+    tester::test("Test: random moves and faults", |ctx| {
+        ctx.checks_rules("paxos-shardkv:3,4,5,10,8");
+        ctx.forbid_leaks();
+        Faults::new(ctx);
+        let service = service(ctx, reference(), [GROUPS, SERVERS]);
+        service.late().set(labrt::rng().below(300));
+        let clients = Mix::start(service.clerks());
+        let (mut changes, walk) = (Changes::new(&service), service.walk(Crashes::Minority));
+        for _ in walk.rounds(3) {
+            walk.round_with(ms(3500), ms(1000), || changes.make_one());
+        }
+        clients.stop();
+        // Only `kill` can end the waits of these servers.
+        for group in service.groups() {
+            (0..group.n()).for_each(|i| group.disconnect(i));
+        }
+        let client = service.client();
+        ctx.spawn("waiting client", move || drop(client.get("k")));
+        sleep(ms(1000));
+    });
 }
 
 /// A shard with thousands of keys and more than a megabyte moves.
-fn sizes(ctx: &Context, make: MakeServer) {
-    let service = service(ctx, make, [2, SERVERS]);
-    service.join(0);
-    let bulk = Bulk::write(service.clerks(), |_| true);
-    service.join(1);
-    service.leave(0);
-    sleep(ms(1000));
-    bulk.check(service.clerks());
+#[test]
+fn sizes_X() {
+    tester::test("Test: a large shard moves", |ctx| {
+        ctx.checks_rules("paxos-shardkv:9,3,10");
+        let service = service(ctx, reference(), [2, SERVERS]);
+        service.join(0);
+        let bulk = Bulk::write(service.clerks(), |_| true);
+        service.join(1);
+        service.leave(0);
+        sleep(ms(1000));
+        bulk.check(service.clerks());
+    });
 }
 
 /// A shard goes back and forth, while the groups get slow replies from each other. So a message
 /// of one handover meets a later one. Each client writes at the first owner and at a later one,
 /// and all its requests arrive again.
-fn back_and_forth(ctx: &Context, make: MakeServer) {
-    const MOVES: usize = 12;
-    const STAY: Duration = ms(1000);
-    let faults = Faults::new(ctx);
-    let service = service(ctx, make, [2, SERVERS]);
-    (0..2).for_each(|g| service.join(g));
-    let shard = usize::from(b'k') % N_SHARDS;
-    let ids = |g: usize| Parties::from_iter((0..SERVERS).map(|i| service.groups()[g].server_id(i)));
-    faults.set([
-        Kind::SlowReplies.of(ids(0)).against(ids(1)).up_to(4 * STAY),
-        Kind::Repeated.of(ids(0) | ids(1)).against(Parties::CLIENTS).up_to(6 * STAY),
-    ]);
-    let clients = service.clerks().spawn_clients(MOVES, |number, client| {
-        client.append("k", &format!("x {number} 0 y"));
-        sleep(number as u32 * STAY);
-        client.append("k", &format!("x {number} 1 y"));
-        // Copies of the requests need the connections of this client.
-        sleep(6 * STAY);
+#[test]
+fn back_and_forth_X() {
+    tester::test("Test: a shard goes back and forth", |ctx| {
+        ctx.checks_rules("paxos-shardkv:3,5,7,9");
+        const MOVES: usize = 12;
+        const STAY: Duration = ms(1000);
+        let faults = Faults::new(ctx);
+        let service = service(ctx, reference(), [2, SERVERS]);
+        (0..2).for_each(|g| service.join(g));
+        let shard = usize::from(b'k') % N_SHARDS;
+        let ids =
+            |g: usize| Parties::from_iter((0..SERVERS).map(|i| service.groups()[g].server_id(i)));
+        faults.set([
+            Kind::SlowReplies.of(ids(0)).against(ids(1)).up_to(4 * STAY),
+            Kind::Repeated.of(ids(0) | ids(1)).against(Parties::CLIENTS).up_to(6 * STAY),
+        ]);
+        let clients = service.clerks().spawn_clients(MOVES, |number, client| {
+            client.append("k", &format!("x {number} 0 y"));
+            sleep(number as u32 * STAY);
+            client.append("k", &format!("x {number} 1 y"));
+            // Copies of the requests need the connections of this client.
+            sleep(6 * STAY);
+        });
+        for step in 0..MOVES {
+            service.admin().move_shard(shard, gid(step % 2));
+            sleep(STAY);
+        }
+        faults.calm();
+        clients.into_iter().for_each(Helper::join);
+        check_concurrent_appends(&service.client().get("k"), &[2; MOVES]);
     });
-    for step in 0..MOVES {
-        service.admin().move_shard(shard, gid(step % 2));
-        sleep(STAY);
-    }
-    faults.calm();
-    clients.into_iter().for_each(Helper::join);
-    check_concurrent_appends(&service.client().get("k"), &[2; MOVES]);
 }
 
-fn steady_load(ctx: &Context, make: MakeServer) {
-    let service = service(ctx, make, [2, SERVERS]);
-    service.join(0);
-    check_change_under_load(ctx, || service.client(), || service.join(1));
+#[test]
+fn steady_load_X() {
+    tester::test("Test: shards move under steady load", |ctx| {
+        ctx.checks_rules("paxos-shardkv:12");
+        let service = service(ctx, reference(), [2, SERVERS]);
+        service.join(0);
+        check_change_under_load(ctx, || service.client(), || service.join(1));
+    });
 }
-
-tester::lab_test!(
-    sizes_X,
-    rules = "paxos-shardkv:9,3,10",
-    "Test: a large shard moves",
-    sizes,
-    reference()
-);
-tester::lab_test!(
-    random_walk_X,
-    rules = "paxos-shardkv:3,4,5,10,8",
-    "Test: random moves and faults",
-    |ctx, make| {
-        ctx.forbid_leaks();
-        random_walk(ctx, make);
-    },
-    reference()
-);
-tester::lab_test!(
-    back_and_forth_X,
-    rules = "paxos-shardkv:3,5,7,9",
-    "Test: a shard goes back and forth",
-    back_and_forth,
-    reference()
-);
-tester::lab_test!(
-    steady_load_X,
-    rules = "paxos-shardkv:12",
-    "Test: shards move under steady load",
-    steady_load,
-    reference()
-);

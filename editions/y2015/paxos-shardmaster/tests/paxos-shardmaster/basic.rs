@@ -95,6 +95,16 @@ fn check_transfers(from: &Config, to: &Config) {
     }
 }
 
+#[test]
+fn basic_4A() {
+    tester::test("Test: Basic leave/join", |ctx| basic(ctx, reference(), 2015));
+}
+
+#[test]
+fn basic_2013() {
+    tester::test("Test: Basic leave/join", |ctx| basic(ctx, reference(), 2013));
+}
+
 /// In 2013, the test does not check that Paxos forgets old instances.
 fn basic(ctx: &Context, make: MakeServer, year: u16) {
     let masters = masters(ctx, make);
@@ -139,16 +149,3 @@ fn basic(ctx: &Context, make: MakeServer, year: u16) {
     (11..=15).for_each(|gid| clerk.leave(gid));
     check_transfers(&check(&clerk, 1..=10), &joined);
 }
-
-tester::lab_test!(
-    basic_4A,
-    "Test: Basic leave/join",
-    |ctx, make| basic(ctx, make, 2015),
-    reference()
-);
-tester::lab_test!(
-    basic_2013,
-    "Test: Basic leave/join",
-    |ctx, make| basic(ctx, make, 2013),
-    reference()
-);

@@ -1,8 +1,7 @@
 //! The course's tests of lab 4A of 2013 to 2015, and harder tests, whose names
 //! end in `X`.
 //!
-//! Ported from `shardmaster/test_test.go` of MIT 6.824, 2015. The body of each
-//! test takes a factory of servers, so that it can also run with broken servers.
+//! Ported from `shardmaster/test_test.go` of MIT 6.824, 2015.
 //! What differs: the tests of minimal transfers also check that the shards are spread
 //! evenly. Otherwise a shard master that moves nothing would pass them.
 

@@ -4,59 +4,56 @@ use std::sync::Arc;
 
 use labrt::time::Duration;
 use tester::faults::{Crashes, Faults, Parties, Walk};
-use tester::{Context, Helper, ensure, ensure_eq, ms};
+use tester::{Helper, ensure, ensure_eq, ms};
 
-use crate::harness::{MakeServer, check, clerk_of, join, masters, reference};
+use crate::harness::{check, clerk_of, join, masters, reference};
 
 /// How long the scene waits for its clients. Then it goes on without them.
 const PATIENCE: Duration = ms(1000);
 
 /// Two servers compete for instances, while the third is cut off. Then a client asks the third
 /// for the newest configuration, with or without its number.
-fn proposers(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let masters = masters(ctx, make);
-    let mut all = [0, 1, 2];
-    labrt::rng().shuffle(&mut all);
-    let clerks = all.map(|i| clerk_of(&masters, [i]));
-    // The shard master need not recognise repeated requests, so the clients' calls must not fail.
-    let walk = Walk::new(ctx).over(&masters, Crashes::Never).sparing(Parties::CLIENTS);
-    let (writers, reader) = walk.sweep(100, |scene| {
-        masters.disconnect(all[0]);
-        let writers = [1, 2].map(|gid| {
-            let clerk = Arc::clone(&clerks[gid as usize]);
-            ctx.spawn(format!("client {gid}"), move || join(&clerk, gid, ["a", "b", "c"]))
+#[test]
+fn sweep_proposers_X() {
+    tester::test("Test: a sweep of competing proposers", |ctx| {
+        ctx.checks_rules("paxos-shardmaster:5,4,2,8,10");
+        Faults::new(ctx);
+        let masters = masters(ctx, reference());
+        let mut all = [0, 1, 2];
+        labrt::rng().shuffle(&mut all);
+        let clerks = all.map(|i| clerk_of(&masters, [i]));
+        // The shard master need not recognise repeated requests, so the clients' calls must not
+        // fail.
+        let walk = Walk::new(ctx).over(&masters, Crashes::Never).sparing(Parties::CLIENTS);
+        let (writers, reader) = walk.sweep(100, |scene| {
+            masters.disconnect(all[0]);
+            let writers = [1, 2].map(|gid| {
+                let clerk = Arc::clone(&clerks[gid as usize]);
+                ctx.spawn(format!("client {gid}"), move || join(&clerk, gid, ["a", "b", "c"]))
+            });
+            let have_joined = scene.wait_until("two groups have joined", PATIENCE, || {
+                writers.iter().all(Helper::is_finished)
+            });
+            let clerk = Arc::clone(&clerks[0]);
+            let reader = ctx.spawn("client 0", move || {
+                if have_joined && labrt::rng().chance(1, 2) {
+                    check(&clerk, [1, 2]);
+                } else if have_joined {
+                    ensure_eq!(clerk.query(Some(2)).num, 2, WrongResult, "the result of query(2)");
+                }
+            });
+            scene.run(ms(30));
+            masters.connect(all[0]);
+            scene.move_on("a server that has missed two joins is back", have_joined);
+            scene.wait_until("this server has replied", PATIENCE, || reader.is_finished());
+            (writers, reader)
         });
-        let have_joined = scene.wait_until("two groups have joined", PATIENCE, || {
-            writers.iter().all(Helper::is_finished)
-        });
-        let clerk = Arc::clone(&clerks[0]);
-        let reader = ctx.spawn("client 0", move || {
-            if have_joined && labrt::rng().chance(1, 2) {
-                check(&clerk, [1, 2]);
-            } else if have_joined {
-                ensure_eq!(clerk.query(Some(2)).num, 2, WrongResult, "the result of query(2)");
-            }
-        });
-        scene.run(ms(30));
-        masters.connect(all[0]);
-        scene.move_on("a server that has missed two joins is back", have_joined);
-        scene.wait_until("this server has replied", PATIENCE, || reader.is_finished());
-        (writers, reader)
+        writers.into_iter().chain([reader]).for_each(Helper::join);
+        let newest = clerks.map(|clerk| check(&clerk, [1, 2]));
+        ensure!(
+            newest.iter().all(|config| *config == newest[0]),
+            Disagreement { found: newest },
+            "the servers differ"
+        );
     });
-    writers.into_iter().chain([reader]).for_each(Helper::join);
-    let newest = clerks.map(|clerk| check(&clerk, [1, 2]));
-    ensure!(
-        newest.iter().all(|config| *config == newest[0]),
-        Disagreement { found: newest },
-        "the servers differ"
-    );
 }
-
-tester::lab_test!(
-    sweep_proposers_X,
-    rules = "paxos-shardmaster:5,4,2,8,10",
-    "Test: a sweep of competing proposers",
-    proposers,
-    reference()
-);

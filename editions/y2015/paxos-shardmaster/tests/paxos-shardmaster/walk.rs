@@ -10,7 +10,7 @@ use paxos_shardmaster::{Clerk, Config, N_SHARDS};
 use tester::faults::{Crashes, Faults, Parties, Walk};
 use tester::{Context, Helper, ensure, ensure_eq};
 
-use crate::harness::{MakeServer, Masters, SERVERS, check, clerk_of, join, masters, reference};
+use crate::harness::{Masters, SERVERS, check, clerk_of, join, masters, reference};
 
 /// The number of changes without faults.
 const CHANGES: usize = 50;
@@ -60,81 +60,86 @@ fn check_moves(before: &Config, next: &Config) {
 
 /// One client makes random changes. Some of them make no sense: a group joins that is
 /// present, or a group leaves that is not. These must change nothing.
-fn balance(ctx: &Context, make: MakeServer) {
-    let masters = masters(ctx, make);
-    let clerk = clerk_of(&masters, 0..SERVERS);
-    let mut present = BTreeSet::new();
-    let mut config = check(&clerk, []);
-    for _ in 0..CHANGES {
-        let (gid, shard) = (labrt::rng().between(1, GIDS), labrt::rng().below(N_SHARDS as u64));
-        let mut is_even = true;
-        let makes_sense = match labrt::rng().below(5) {
-            0 | 1 => {
+#[test]
+fn balance_X() {
+    tester::test("Test: random changes", |ctx| {
+        ctx.checks_rules("paxos-shardmaster:1,2,3,6,7,9");
+        ctx.forbid_leaks();
+        let masters = masters(ctx, reference());
+        let clerk = clerk_of(&masters, 0..SERVERS);
+        let mut present = BTreeSet::new();
+        let mut config = check(&clerk, []);
+        for _ in 0..CHANGES {
+            let (gid, shard) = (labrt::rng().between(1, GIDS), labrt::rng().below(N_SHARDS as u64));
+            let mut is_even = true;
+            let makes_sense = match labrt::rng().below(5) {
+                0 | 1 => {
+                    join(&clerk, gid, ["a", "b", "c"]);
+                    present.insert(gid)
+                }
+                2 | 3 => {
+                    clerk.leave(gid);
+                    present.remove(&gid)
+                }
+                _ if present.contains(&gid) => {
+                    clerk.move_shard(shard as usize, gid);
+                    is_even = false;
+                    true
+                }
+                _ => continue,
+            };
+            let next = clerk.query(None);
+            let moves = moved(&config, &next);
+            ensure!(
+                next.groups.keys().eq(&present),
+                WrongResult { index: next.num, expected: present, found: next },
+                "wrong groups in {next:?}, expected {present:?}"
+            );
+            if !makes_sense {
+                ensure!(
+                    moves.is_empty(),
+                    WrongResult { index: next.num, found: moves },
+                    "a change of group {gid} that makes no sense moves shards"
+                );
+            } else if is_even {
+                check(&clerk, present.clone());
+                check_moves(&config, &next);
+            } else {
+                ensure_eq!(
+                    next.shards[shard as usize],
+                    gid,
+                    WrongResult { index: next.num, shard },
+                    "the owner of the shard that was moved"
+                );
+                ensure!(
+                    moves.iter().all(|&moved| moved == shard as usize),
+                    WrongResult { index: next.num, shard, found: moves },
+                    "Move moves {moves:?}"
+                );
+                // The shares may be uneven now, so it shows if the server balances them.
                 join(&clerk, gid, ["a", "b", "c"]);
-                present.insert(gid)
+                clerk.leave(GIDS + 1);
+                ensure_eq!(
+                    clerk.query(None).shards,
+                    next.shards,
+                    WrongResult { index: next.num },
+                    "the shards after changes that make no sense"
+                );
             }
-            2 | 3 => {
-                clerk.leave(gid);
-                present.remove(&gid)
-            }
-            _ if present.contains(&gid) => {
-                clerk.move_shard(shard as usize, gid);
-                is_even = false;
-                true
-            }
-            _ => continue,
-        };
-        let next = clerk.query(None);
-        let moves = moved(&config, &next);
-        ensure!(
-            next.groups.keys().eq(&present),
-            WrongResult { index: next.num, expected: present, found: next },
-            "wrong groups in {next:?}, expected {present:?}"
-        );
-        if !makes_sense {
-            ensure!(
-                moves.is_empty(),
-                WrongResult { index: next.num, found: moves },
-                "a change of group {gid} that makes no sense moves shards"
-            );
-        } else if is_even {
-            check(&clerk, present.clone());
-            check_moves(&config, &next);
-        } else {
             ensure_eq!(
-                next.shards[shard as usize],
-                gid,
-                WrongResult { index: next.num, shard },
-                "the owner of the shard that was moved"
+                clerk.query(Some(config.num)),
+                config,
+                WrongResult { index: config.num },
+                "an old configuration has changed"
             );
-            ensure!(
-                moves.iter().all(|&moved| moved == shard as usize),
-                WrongResult { index: next.num, shard, found: moves },
-                "Move moves {moves:?}"
-            );
-            // The shares may be uneven now, so it shows if the server balances them.
-            join(&clerk, gid, ["a", "b", "c"]);
-            clerk.leave(GIDS + 1);
-            ensure_eq!(
-                clerk.query(None).shards,
-                next.shards,
-                WrongResult { index: next.num },
-                "the shards after changes that make no sense"
-            );
+            config = next;
         }
-        ensure_eq!(
-            clerk.query(Some(config.num)),
-            config,
-            WrongResult { index: config.num },
-            "an old configuration has changed"
-        );
-        config = next;
-    }
-    // Only `kill` can end the wait of this server.
-    masters.partition(&[&[0], &[1, 2]]);
-    let clerk = clerk_of(&masters, [0]);
-    ctx.spawn("waiting client", move || clerk.leave(1));
-    sleep(Duration::from_secs(1));
+        // Only `kill` can end the wait of this server.
+        masters.partition(&[&[0], &[1, 2]]);
+        let clerk = clerk_of(&masters, [0]);
+        ctx.spawn("waiting client", move || clerk.leave(1));
+        sleep(Duration::from_secs(1));
+    });
 }
 
 /// Starts the clients. Each client adds and removes its own groups, and must see its own
@@ -176,46 +181,33 @@ fn start_clients(ctx: &Context, masters: &Masters, stop: &Arc<AtomicBool>) -> Ve
 }
 
 /// Clients see their own changes, and all servers return the same configurations.
-fn faults(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let masters = masters(ctx, make);
-    let stop = Arc::new(AtomicBool::new(false));
-    let clients = start_clients(ctx, &masters, &stop);
-    // The shard master need not recognise repeated requests, so the clients' calls must not fail.
-    let walk = Walk::new(ctx).over(&masters, Crashes::Never).sparing(Parties::CLIENTS);
-    walk.round(Duration::from_secs(4));
-    stop.store(true, Ordering::Relaxed);
-    clients.into_iter().for_each(Helper::join);
+#[test]
+fn random_faults_X() {
+    tester::test("Test: changes during faults", |ctx| {
+        ctx.checks_rules("paxos-shardmaster:5,4,3,10");
+        Faults::new(ctx);
+        let masters = masters(ctx, reference());
+        let stop = Arc::new(AtomicBool::new(false));
+        let clients = start_clients(ctx, &masters, &stop);
+        // The shard master need not recognise repeated requests, so the clients' calls must not
+        // fail.
+        let walk = Walk::new(ctx).over(&masters, Crashes::Never).sparing(Parties::CLIENTS);
+        walk.round(Duration::from_secs(4));
+        stop.store(true, Ordering::Relaxed);
+        clients.into_iter().for_each(Helper::join);
 
-    let newest = check(&clerk_of(&masters, 0..SERVERS), []);
-    let all = |clerk: Arc<Clerk>| -> Vec<Config> {
-        (0..=newest.num).map(|num| clerk.query(Some(num))).collect()
-    };
-    let lists: Vec<Vec<Config>> = (0..SERVERS).map(|i| all(clerk_of(&masters, [i]))).collect();
-    ensure!(
-        lists.iter().all(|list| *list == lists[0]),
-        Disagreement { found: lists },
-        "the servers differ"
-    );
-    for pair in lists[0].windows(2) {
-        check_moves(&pair[0], &pair[1]);
-    }
+        let newest = check(&clerk_of(&masters, 0..SERVERS), []);
+        let all = |clerk: Arc<Clerk>| -> Vec<Config> {
+            (0..=newest.num).map(|num| clerk.query(Some(num))).collect()
+        };
+        let lists: Vec<Vec<Config>> = (0..SERVERS).map(|i| all(clerk_of(&masters, [i]))).collect();
+        ensure!(
+            lists.iter().all(|list| *list == lists[0]),
+            Disagreement { found: lists },
+            "the servers differ"
+        );
+        for pair in lists[0].windows(2) {
+            check_moves(&pair[0], &pair[1]);
+        }
+    });
 }
-
-tester::lab_test!(
-    balance_X,
-    rules = "paxos-shardmaster:1,2,3,6,7,9",
-    "Test: random changes",
-    |ctx, make| {
-        ctx.forbid_leaks();
-        balance(ctx, make);
-    },
-    reference()
-);
-tester::lab_test!(
-    random_faults_X,
-    rules = "paxos-shardmaster:5,4,3,10",
-    "Test: changes during faults",
-    faults,
-    reference()
-);

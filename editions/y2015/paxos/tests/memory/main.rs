@@ -12,9 +12,9 @@ mod harness;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos::Fate;
-use tester::{Context, CountingAllocator, ensure, ensure_eq, rand_value};
+use tester::{CountingAllocator, ensure, ensure_eq, rand_value};
 
-use crate::harness::{Group, MakePeer, reference};
+use crate::harness::{Group, reference};
 
 tester::parts![("3A", 1)];
 
@@ -24,61 +24,56 @@ static ALLOCATOR: CountingAllocator = CountingAllocator::new();
 /// The length of a long value in bytes.
 const LONG: usize = 1_000_000;
 
-fn forget_mem(ctx: &Context, make: MakePeer) {
-    let group = Group::without_rules(ctx, make, 3);
-    group.start(0, 0, "x");
-    group.wait_for(0, 3);
-    for seq in 1..=10 {
-        group.start(0, seq, rand_value(LONG));
-        group.wait_for(seq, 3);
-    }
-    let before = ALLOCATOR.settled_bytes();
-
-    group.all().for_each(|i| group.peer(i).done(10));
-    // The messages of these instances tell all peers that all are done.
-    group.all().for_each(|i| group.start(i, 11 + i as u64, "z"));
-    sleep(Duration::from_secs(3));
-    for i in group.all() {
-        ensure_eq!(
-            group.peer(i).min(),
-            11,
-            WrongResult { servers: [i] },
-            "wrong min() of peer {i}"
-        );
-    }
-    let after = ALLOCATOR.settled_bytes();
-    ensure!(
-        after <= before / 2,
-        TooCostly { expected: before / 2, found: after },
-        "memory use did not shrink enough: {before} -> {after} bytes"
-    );
-
-    ctx.next_part("Test: Forgotten instances stay forgotten");
-    let check_forgotten = || {
-        for seq in 0..3 {
-            for i in group.all() {
-                let fate = group.peer(i).status(seq);
-                ensure_eq!(
-                    fate,
-                    Fate::Forgotten,
-                    WrongResult { index: seq, servers: [i] },
-                    "status of instance {seq} at peer {i}"
-                );
-            }
+#[test]
+fn forget_mem_3A() {
+    tester::test_alone("Test: Paxos frees forgotten instance memory", |ctx| {
+        let group = Group::without_rules(ctx, reference(), 3);
+        group.start(0, 0, "x");
+        group.wait_for(0, 3);
+        for seq in 1..=10 {
+            group.start(0, seq, rand_value(LONG));
+            group.wait_for(seq, 3);
         }
-    };
-    check_forgotten();
-    for seq in 0..3 {
-        group.all().for_each(|i| group.start(i, seq, rand_value(20)));
-    }
-    sleep(Duration::from_secs(1));
-    check_forgotten();
-}
+        let before = ALLOCATOR.settled_bytes();
 
-tester::lab_test!(
-    forget_mem_3A,
-    "Test: Paxos frees forgotten instance memory",
-    forget_mem,
-    reference(),
-    tester::test_alone
-);
+        group.all().for_each(|i| group.peer(i).done(10));
+        // The messages of these instances tell all peers that all are done.
+        group.all().for_each(|i| group.start(i, 11 + i as u64, "z"));
+        sleep(Duration::from_secs(3));
+        for i in group.all() {
+            ensure_eq!(
+                group.peer(i).min(),
+                11,
+                WrongResult { servers: [i] },
+                "wrong min() of peer {i}"
+            );
+        }
+        let after = ALLOCATOR.settled_bytes();
+        ensure!(
+            after <= before / 2,
+            TooCostly { expected: before / 2, found: after },
+            "memory use did not shrink enough: {before} -> {after} bytes"
+        );
+
+        ctx.next_part("Test: Forgotten instances stay forgotten");
+        let check_forgotten = || {
+            for seq in 0..3 {
+                for i in group.all() {
+                    let fate = group.peer(i).status(seq);
+                    ensure_eq!(
+                        fate,
+                        Fate::Forgotten,
+                        WrongResult { index: seq, servers: [i] },
+                        "status of instance {seq} at peer {i}"
+                    );
+                }
+            }
+        };
+        check_forgotten();
+        for seq in 0..3 {
+            group.all().for_each(|i| group.start(i, seq, rand_value(20)));
+        }
+        sleep(Duration::from_secs(1));
+        check_forgotten();
+    });
+}

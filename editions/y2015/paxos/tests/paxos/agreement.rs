@@ -14,52 +14,78 @@ use tester::{Context, ensure_eq};
 
 use crate::harness::{Group, MakePeer, reference};
 
-fn basic(ctx: &Context, make: MakePeer) {
-    let group = Group::new(ctx, make, 3);
-    group.start(0, 0, "hello");
-    group.wait_for(0, 3);
+#[test]
+fn basic_3A() {
+    tester::test("Test: Single proposer", |ctx| {
+        let group = Group::new(ctx, reference(), 3);
+        group.start(0, 0, "hello");
+        group.wait_for(0, 3);
 
-    ctx.next_part("Test: Many proposers, same value");
-    group.all().for_each(|i| group.start(i, 1, 77));
-    group.wait_for(1, 3);
+        ctx.next_part("Test: Many proposers, same value");
+        group.all().for_each(|i| group.start(i, 1, 77));
+        group.wait_for(1, 3);
 
-    ctx.next_part("Test: Many proposers, different values");
-    group.all().for_each(|i| group.start(i, 2, 100 + i));
-    group.wait_for(2, 3);
+        ctx.next_part("Test: Many proposers, different values");
+        group.all().for_each(|i| group.start(i, 2, 100 + i));
+        group.wait_for(2, 3);
 
-    ctx.next_part("Test: Out-of-order instances");
-    group.start(0, 7, 700);
-    group.start(0, 6, 600);
-    group.start(1, 5, 500);
-    group.wait_for(7, 3);
-    group.start(0, 4, 400);
-    group.start(1, 3, 300);
-    for seq in [6, 5, 4, 3] {
-        group.wait_for(seq, 3);
-    }
-    ensure_eq!(group.peer(0).max(), Some(7), WrongResult { servers: [0] }, "wrong max()");
+        ctx.next_part("Test: Out-of-order instances");
+        group.start(0, 7, 700);
+        group.start(0, 6, 600);
+        group.start(1, 5, 500);
+        group.wait_for(7, 3);
+        group.start(0, 4, 400);
+        group.start(1, 3, 300);
+        for seq in [6, 5, 4, 3] {
+            group.wait_for(seq, 3);
+        }
+        ensure_eq!(group.peer(0).max(), Some(7), WrongResult { servers: [0] }, "wrong max()");
+    });
 }
 
 /// Deaf peers learn a decision only when they ask for it.
-fn deaf(ctx: &Context, make: MakePeer) {
-    let group = Group::new(ctx, make, 5);
-    group.start(0, 0, "hello");
-    group.wait_for(0, 5);
+#[test]
+fn deaf_3A() {
+    tester::test("Test: Deaf proposer", |ctx| {
+        let group = Group::new(ctx, reference(), 5);
+        group.start(0, 0, "hello");
+        group.wait_for(0, 5);
 
-    group.cluster().set_deaf(0, true);
-    group.cluster().set_deaf(4, true);
-    group.start(1, 1, "goodbye");
-    group.wait_for_majority(1);
-    sleep(Duration::from_secs(1));
-    ensure_eq!(group.decided(1), 3, Violation { index: 1 }, "a deaf peer heard about a decision");
+        group.cluster().set_deaf(0, true);
+        group.cluster().set_deaf(4, true);
+        group.start(1, 1, "goodbye");
+        group.wait_for_majority(1);
+        sleep(Duration::from_secs(1));
+        ensure_eq!(
+            group.decided(1),
+            3,
+            Violation { index: 1 },
+            "a deaf peer heard about a decision"
+        );
 
-    group.start(0, 1, "xxx");
-    group.wait_for(1, 4);
-    sleep(Duration::from_secs(1));
-    ensure_eq!(group.decided(1), 4, Violation { index: 1 }, "a deaf peer heard about a decision");
+        group.start(0, 1, "xxx");
+        group.wait_for(1, 4);
+        sleep(Duration::from_secs(1));
+        ensure_eq!(
+            group.decided(1),
+            4,
+            Violation { index: 1 },
+            "a deaf peer heard about a decision"
+        );
 
-    group.start(4, 1, "yyy");
-    group.wait_for(1, 5);
+        group.start(4, 1, "yyy");
+        group.wait_for(1, 5);
+    });
+}
+
+#[test]
+fn many_3A() {
+    tester::test("Test: Many instances", |ctx| many(ctx, reference(), 5, true));
+}
+
+#[test]
+fn many_unreliable_3A() {
+    tester::test("Test: Many instances, unreliable RPC", |ctx| many(ctx, reference(), 3, false));
 }
 
 /// Many instances at the same time. A peer starts an instance when all peers
@@ -81,30 +107,17 @@ fn many(ctx: &Context, make: MakePeer, window: u64, reliable: bool) {
 }
 
 /// A peer that starts late does not change a decision.
-fn old(ctx: &Context, make: MakePeer) {
-    let group = Group::stopped(ctx, make, 5);
-    for i in [1, 2, 3] {
-        group.cluster().restart(i);
-    }
-    group.start(1, 1, 111);
-    group.wait_for_majority(1);
-    group.cluster().restart(0);
-    group.start(0, 1, 222);
-    group.wait_for(1, 4);
+#[test]
+fn old_3A() {
+    tester::test("Test: Minority proposal ignored", |ctx| {
+        let group = Group::stopped(ctx, reference(), 5);
+        for i in [1, 2, 3] {
+            group.cluster().restart(i);
+        }
+        group.start(1, 1, 111);
+        group.wait_for_majority(1);
+        group.cluster().restart(0);
+        group.start(0, 1, 222);
+        group.wait_for(1, 4);
+    });
 }
-
-tester::lab_test!(basic_3A, "Test: Single proposer", basic, reference());
-tester::lab_test!(deaf_3A, "Test: Deaf proposer", deaf, reference());
-tester::lab_test!(
-    many_3A,
-    "Test: Many instances",
-    |ctx, make| many(ctx, make, 5, true),
-    reference()
-);
-tester::lab_test!(
-    many_unreliable_3A,
-    "Test: Many instances, unreliable RPC",
-    |ctx, make| many(ctx, make, 3, false),
-    reference()
-);
-tester::lab_test!(old_3A, "Test: Minority proposal ignored", old, reference());

@@ -5,9 +5,7 @@
 //! _X` runs our own, harder tests. They work with any Paxos that passes the course's
 //! tests.
 //!
-//! The body of each test takes a context and a factory of peers, so that it can
-//! also run with broken peers. The feature `fixtures` adds the tests of what only this
-//! crate has.
+//! The feature `fixtures` adds the tests of what only this crate has.
 
 // A test's name ends in the tag of its part, in capitals.
 #![allow(non_snake_case)]

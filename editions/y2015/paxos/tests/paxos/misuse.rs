@@ -5,92 +5,82 @@ use bytes::Bytes;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos::{Fate, Paxos};
-use tester::{Context, ensure_eq};
+use tester::ensure_eq;
 
-use crate::harness::{Group, MakePeer, reference};
+use crate::harness::{Group, reference};
 
 /// Instances that do not exist yet cannot be done.
-fn done_beyond_max(ctx: &Context, make: MakePeer) {
-    let group = Group::new(ctx, make, 3);
-    group.start(0, 0, "a");
-    group.wait_for(0, 3);
-    group.all().for_each(|i| group.peer(i).done(1000));
-    // These messages tell all peers that all are done.
-    group.all().for_each(|i| group.start(i, 1, i));
-    group.wait_for(1, 3);
-    for i in group.all() {
-        ensure_eq!(
-            (group.peer(i).min(), group.peer(i).max()),
-            (1, Some(1)),
-            WrongResult { servers: [i] },
-            "min() and max() of peer {i}"
-        );
-    }
+#[test]
+fn instances_beyond_max_are_never_done() {
+    tester::test("Test: done() beyond max()", |ctx| {
+        let group = Group::new(ctx, reference(), 3);
+        group.start(0, 0, "a");
+        group.wait_for(0, 3);
+        group.all().for_each(|i| group.peer(i).done(1000));
+        // These messages tell all peers that all are done.
+        group.all().for_each(|i| group.start(i, 1, i));
+        group.wait_for(1, 3);
+        for i in group.all() {
+            ensure_eq!(
+                (group.peer(i).min(), group.peer(i).max()),
+                (1, Some(1)),
+                WrongResult { servers: [i] },
+                "min() and max() of peer {i}"
+            );
+        }
+    });
 }
 
 /// A proposal for a forgotten instance has no effect.
-fn start_below_min(ctx: &Context, make: MakePeer) {
-    let group = Group::new(ctx, make, 3);
-    for seq in 0..2 {
-        group.start(0, seq, "a");
-        group.wait_for(seq, 3);
-        group.all().for_each(|i| group.peer(i).done(seq));
-    }
-    group.all().for_each(|i| group.start(i, 2, "b"));
-    group.wait_for(2, 3);
-    sleep(Duration::from_secs(1));
-    let before = group.cluster().network().total_count();
-    group.start(0, 0, "c");
-    ensure_eq!(
-        group.peer(0).status(0),
-        Fate::Forgotten,
-        WrongResult { index: 0, servers: [0] },
-        "status(0) of peer 0"
-    );
-    ensure_eq!(group.peer(0).max(), Some(2), WrongResult { servers: [0] }, "max() of peer 0");
-    sleep(Duration::from_secs(1));
-    ensure_eq!(
-        group.cluster().network().total_count(),
-        before,
-        TooCostly,
-        "the peer has sent messages"
-    );
+#[test]
+fn starting_a_forgotten_instance_has_no_effect() {
+    tester::test("Test: start() below min()", |ctx| {
+        let group = Group::new(ctx, reference(), 3);
+        for seq in 0..2 {
+            group.start(0, seq, "a");
+            group.wait_for(seq, 3);
+            group.all().for_each(|i| group.peer(i).done(seq));
+        }
+        group.all().for_each(|i| group.start(i, 2, "b"));
+        group.wait_for(2, 3);
+        sleep(Duration::from_secs(1));
+        let before = group.cluster().network().total_count();
+        group.start(0, 0, "c");
+        ensure_eq!(
+            group.peer(0).status(0),
+            Fate::Forgotten,
+            WrongResult { index: 0, servers: [0] },
+            "status(0) of peer 0"
+        );
+        ensure_eq!(group.peer(0).max(), Some(2), WrongResult { servers: [0] }, "max() of peer 0");
+        sleep(Duration::from_secs(1));
+        ensure_eq!(
+            group.cluster().network().total_count(),
+            before,
+            TooCostly,
+            "the peer has sent messages"
+        );
+    });
 }
 
 /// A peer proposes one value for each instance: the first.
-fn second_value(ctx: &Context, make: MakePeer) {
-    let group = Group::new(ctx, make, 3);
-    group.partition(&[&[0], &[1, 2]]);
-    group.start(0, 0, "first");
-    group.start(0, 0, "second");
-    group.heal();
-    group.wait_for(0, 3);
-    ensure_eq!(
-        group.peer(0).status(0),
-        Fate::Decided(Bytes::from("first")),
-        Disagreement { index: 0, servers: [0] },
-        "status(0) of peer 0"
-    );
+#[test]
+fn a_peer_proposes_the_first_value() {
+    tester::test("Test: two values from one peer", |ctx| {
+        let group = Group::new(ctx, reference(), 3);
+        group.partition(&[&[0], &[1, 2]]);
+        group.start(0, 0, "first");
+        group.start(0, 0, "second");
+        group.heal();
+        group.wait_for(0, 3);
+        ensure_eq!(
+            group.peer(0).status(0),
+            Fate::Decided(Bytes::from("first")),
+            Disagreement { index: 0, servers: [0] },
+            "status(0) of peer 0"
+        );
+    });
 }
-
-tester::lab_test!(
-    instances_beyond_max_are_never_done,
-    "Test: done() beyond max()",
-    done_beyond_max,
-    reference()
-);
-tester::lab_test!(
-    starting_a_forgotten_instance_has_no_effect,
-    "Test: start() below min()",
-    start_below_min,
-    reference()
-);
-tester::lab_test!(
-    a_peer_proposes_the_first_value,
-    "Test: two values from one peer",
-    second_value,
-    reference()
-);
 
 /// Runs a call that must panic, and returns the message.
 fn message(call: impl FnOnce() + Send + 'static) -> String {

@@ -21,6 +21,20 @@ enum Edition {
     Later,
 }
 
+#[test]
+fn rpc_count_3A() {
+    tester::test("Test: RPC counts aren't too high", |ctx| {
+        rpc_count(ctx, reference(), Edition::Later)
+    });
+}
+
+#[test]
+fn rpc_count_2013() {
+    tester::test("Test: RPC counts aren't too high (2013)", |ctx| {
+        rpc_count(ctx, reference(), Edition::First)
+    });
+}
+
 fn rpc_count(ctx: &Context, make: MakePeer, edition: Edition) {
     let group = Group::new(ctx, make, PEERS as usize);
     let requests = || group.all().map(|i| group.cluster().rpc_count(i)).sum::<u64>();
@@ -52,16 +66,3 @@ fn rpc_count(ctx: &Context, make: MakePeer, edition: Edition) {
         "too many RPCs for {INSTANCES} instances with {PEERS} proposers: {together}, limit {limit}"
     );
 }
-
-tester::lab_test!(
-    rpc_count_3A,
-    "Test: RPC counts aren't too high",
-    |ctx, make| rpc_count(ctx, make, Edition::Later),
-    reference()
-);
-tester::lab_test!(
-    rpc_count_2013,
-    "Test: RPC counts aren't too high (2013)",
-    |ctx, make| rpc_count(ctx, make, Edition::First),
-    reference()
-);

@@ -6,9 +6,9 @@ use labrt::time::Duration;
 use paxos::Fate;
 use tester::faults::sweep::Scene;
 use tester::faults::{Crashes, Faults, Kind, Walk};
-use tester::{Context, ms};
+use tester::ms;
 
-use crate::harness::{Group, MakePeer, reference};
+use crate::harness::{Group, reference};
 use crate::services::Services;
 
 /// How long the scene waits for a decision. Then it goes on without it.
@@ -28,34 +28,30 @@ fn propose(services: &mut Services, scene: &Scene<'_>, peers: &[usize], seq: u64
 
 /// Two proposers cannot reach each other, so the third peer decides between them: first in turn,
 /// then at once. Then all peers compete, and forget these instances.
-fn proposers(ctx: &Context, make: MakePeer) {
-    let faults = Faults::new(ctx);
-    let mut services = Services::new(Group::new(ctx, make, 3));
-    let mut all = [0, 1, 2];
-    labrt::rng().shuffle(&mut all);
-    let [left, right, _] = all;
-    let walk = Walk::new(ctx).over(Arc::clone(services.group.cluster()), Crashes::Minority);
-    walk.sweep(250, |scene| {
-        faults.set([Kind::Partition.of(left).against(right)]);
-        let left_knows = propose(&mut services, scene, &[left], 0);
-        let right_knows = propose(&mut services, scene, &[right], 0);
-        scene.move_on("two peers have decided in turn", left_knows && right_knows);
-        let both_know = propose(&mut services, scene, &[left, right], 1);
-        faults.set([]);
-        scene.move_on("two competing peers have decided", both_know);
-        services.living().into_iter().for_each(|i| services.done(i, true));
-        propose(&mut services, scene, &all, 2);
+#[test]
+fn sweep_proposers_X() {
+    tester::test("Test: a sweep of competing proposers", |ctx| {
+        ctx.checks_rules("paxos:1,4,5,6,7,8,11,12");
+        let faults = Faults::new(ctx);
+        let mut services = Services::new(Group::new(ctx, reference(), 3));
+        let mut all = [0, 1, 2];
+        labrt::rng().shuffle(&mut all);
+        let [left, right, _] = all;
+        let walk = Walk::new(ctx).over(Arc::clone(services.group.cluster()), Crashes::Minority);
+        walk.sweep(250, |scene| {
+            faults.set([Kind::Partition.of(left).against(right)]);
+            let left_knows = propose(&mut services, scene, &[left], 0);
+            let right_knows = propose(&mut services, scene, &[right], 0);
+            scene.move_on("two peers have decided in turn", left_knows && right_knows);
+            let both_know = propose(&mut services, scene, &[left, right], 1);
+            faults.set([]);
+            scene.move_on("two competing peers have decided", both_know);
+            services.living().into_iter().for_each(|i| services.done(i, true));
+            propose(&mut services, scene, &all, 2);
+        });
+        services.finish();
+        if services.living().len() == all.len() {
+            services.forget();
+        }
     });
-    services.finish();
-    if services.living().len() == all.len() {
-        services.forget();
-    }
 }
-
-tester::lab_test!(
-    sweep_proposers_X,
-    rules = "paxos:1,4,5,6,7,8,11,12",
-    "Test: a sweep of competing proposers",
-    proposers,
-    reference()
-);

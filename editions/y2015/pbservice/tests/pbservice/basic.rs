@@ -8,6 +8,16 @@ use viewservice::PING_INTERVAL;
 
 use crate::harness::{Harness, MakeServer, PbClerk, SECOND, reference};
 
+#[test]
+fn basic_fail_2B() {
+    tester::test("Test: Single primary, no backup", |ctx| basic_fail(ctx, reference(), 2015));
+}
+
+#[test]
+fn basic_fail_2014() {
+    tester::test("Test: Single primary, no backup", |ctx| basic_fail(ctx, reference(), 2014));
+}
+
 /// A server fails, then another, then the last one. With the last server, all data is lost.
 /// Before 2015, the test neither appends nor counts the RPCs to the view service.
 fn basic_fail(ctx: &Context, make: MakeServer, year: u16) {
@@ -75,82 +85,65 @@ fn count_rpcs_to_views(h: &Harness, client: &Client<PbClerk>) {
 }
 
 /// A single server executes each append once, although it is unreliable.
-fn at_most_once(ctx: &Context, make: MakeServer) {
-    let h = Harness::started(ctx, make, 1, false);
-    let client = h.client();
-    let numbers: Vec<String> = (0..100).map(|i| i.to_string()).collect();
-    numbers.iter().for_each(|number| drop(client.append("counter", number)));
-    client.check("counter", &numbers.concat());
+#[test]
+fn at_most_once_2B() {
+    tester::test("Test: at-most-once Append; unreliable", |ctx| {
+        let h = Harness::started(ctx, reference(), 1, false);
+        let client = h.client();
+        let numbers: Vec<String> = (0..100).map(|i| i.to_string()).collect();
+        numbers.iter().for_each(|number| drop(client.append("counter", number)));
+        client.check("counter", &numbers.concat());
+    });
 }
 
 /// The test of 2014, whose writes return the old value.
-fn old_values(ctx: &Context, make: MakeServer) {
-    let h = Harness::started(ctx, make, 1, false);
-    let client = h.client();
-    let (hashes, mut value) = (PutHash::fnv1a(PbClerk::put_hash), String::new());
-    (0..100).for_each(|i| hashes.write(&client, "counter", &i.to_string(), &mut value));
-    client.check("counter", &value);
+#[test]
+fn at_most_once_2014() {
+    tester::test("Test: at-most-once PutHash; unreliable", |ctx| {
+        let h = Harness::started(ctx, reference(), 1, false);
+        let client = h.client();
+        let (hashes, mut value) = (PutHash::fnv1a(PbClerk::put_hash), String::new());
+        (0..100).for_each(|i| hashes.write(&client, "counter", &i.to_string(), &mut value));
+        client.check("counter", &value);
+    });
 }
 
 /// Clients write immediately after a failure, before the next view.
-fn fail_put(ctx: &Context, make: MakeServer) {
-    let h = Harness::with_primary(ctx, make, 3);
-    h.servers().restart(1);
-    sleep(SECOND);
-    h.servers().restart(2);
-    h.wait(15, |view| !view.primary.is_empty() && !view.backup.is_empty());
-    sleep(SECOND);
-    h.check_view(0, 1);
-    let client = h.client();
-    for (key, value) in [("a", "aa"), ("b", "bb"), ("c", "cc")] {
-        client.put(key, value);
-        client.check(key, value);
-    }
+#[test]
+fn fail_put_2B() {
+    tester::test("Test: Put() to primary and backup", |ctx| {
+        let h = Harness::with_primary(ctx, reference(), 3);
+        h.servers().restart(1);
+        sleep(SECOND);
+        h.servers().restart(2);
+        h.wait(15, |view| !view.primary.is_empty() && !view.backup.is_empty());
+        sleep(SECOND);
+        h.check_view(0, 1);
+        let client = h.client();
+        for (key, value) in [("a", "aa"), ("b", "bb"), ("c", "cc")] {
+            client.put(key, value);
+            client.check(key, value);
+        }
 
-    ctx.next_part("Test: Put() immediately after backup failure");
-    let before = h.view().viewnum;
-    h.servers().kill(1);
-    client.put("a", "aaa");
-    client.check("a", "aaa");
-    h.wait(15, |view| view.viewnum > before && !view.backup.is_empty());
-    sleep(SECOND);
-    h.check_view(0, 2);
-    client.check("a", "aaa");
+        ctx.next_part("Test: Put() immediately after backup failure");
+        let before = h.view().viewnum;
+        h.servers().kill(1);
+        client.put("a", "aaa");
+        client.check("a", "aaa");
+        h.wait(15, |view| view.viewnum > before && !view.backup.is_empty());
+        sleep(SECOND);
+        h.check_view(0, 2);
+        client.check("a", "aaa");
 
-    ctx.next_part("Test: Put() immediately after primary failure");
-    let before = h.view().viewnum;
-    h.servers().kill(0);
-    client.put("b", "bbb");
-    client.check("b", "bbb");
-    h.wait(15, |view| view.viewnum > before && !view.primary.is_empty());
-    sleep(SECOND);
-    for (key, value) in [("a", "aaa"), ("b", "bbb"), ("c", "cc")] {
-        client.check(key, value);
-    }
+        ctx.next_part("Test: Put() immediately after primary failure");
+        let before = h.view().viewnum;
+        h.servers().kill(0);
+        client.put("b", "bbb");
+        client.check("b", "bbb");
+        h.wait(15, |view| view.viewnum > before && !view.primary.is_empty());
+        sleep(SECOND);
+        for (key, value) in [("a", "aaa"), ("b", "bbb"), ("c", "cc")] {
+            client.check(key, value);
+        }
+    });
 }
-
-tester::lab_test!(
-    basic_fail_2B,
-    "Test: Single primary, no backup",
-    |ctx, make| basic_fail(ctx, make, 2015),
-    reference()
-);
-tester::lab_test!(
-    basic_fail_2014,
-    "Test: Single primary, no backup",
-    |ctx, make| basic_fail(ctx, make, 2014),
-    reference()
-);
-tester::lab_test!(
-    at_most_once_2B,
-    "Test: at-most-once Append; unreliable",
-    at_most_once,
-    reference()
-);
-tester::lab_test!(
-    at_most_once_2014,
-    "Test: at-most-once PutHash; unreliable",
-    old_values,
-    reference()
-);
-tester::lab_test!(fail_put_2B, "Test: Put() to primary and backup", fail_put, reference());

@@ -29,6 +29,20 @@ fn values_of_both(h: &Harness, keys: &[&str]) -> [Vec<String>; 2] {
     [before, read()]
 }
 
+#[test]
+fn concurrent_same_2B() {
+    tester::test("Test: Concurrent Put()s to the same key", |ctx| {
+        concurrent_same(ctx, reference(), true)
+    });
+}
+
+#[test]
+fn concurrent_same_unreliable_2B() {
+    tester::test("Test: Concurrent Put()s to the same key; unreliable", |ctx| {
+        concurrent_same(ctx, reference(), false)
+    });
+}
+
 /// Clients put random values to the same keys.
 fn concurrent_same(ctx: &Context, make: MakeServer, reliable: bool) {
     let h = Harness::started(ctx, make, 2, reliable);
@@ -57,32 +71,16 @@ fn concurrent_same(ctx: &Context, make: MakeServer, reliable: bool) {
 }
 
 /// Clients append to the same key.
-fn concurrent_same_append(ctx: &Context, make: MakeServer) {
-    let h = Harness::started(ctx, make, 2, true);
-    h.clerks().spawn_clients_and_wait(CLIENTS, |i, client| {
-        (0..APPENDS).for_each(|n| drop(client.append("k", &format!("x {i} {n} y"))));
+#[test]
+fn concurrent_same_append_2B() {
+    tester::test("Test: Concurrent Append()s to the same key", |ctx| {
+        let h = Harness::started(ctx, reference(), 2, true);
+        h.clerks().spawn_clients_and_wait(CLIENTS, |i, client| {
+            (0..APPENDS).for_each(|n| drop(client.append("k", &format!("x {i} {n} y"))));
+        });
+        let [primary, backup] = values_of_both(&h, &["k"]);
+        check_concurrent_appends(&primary[0], &[APPENDS; CLIENTS]);
+        check_concurrent_appends(&backup[0], &[APPENDS; CLIENTS]);
+        ensure_eq!(primary, backup, Disagreement, "the value of the primary and of the backup");
     });
-    let [primary, backup] = values_of_both(&h, &["k"]);
-    check_concurrent_appends(&primary[0], &[APPENDS; CLIENTS]);
-    check_concurrent_appends(&backup[0], &[APPENDS; CLIENTS]);
-    ensure_eq!(primary, backup, Disagreement, "the value of the primary and of the backup");
 }
-
-tester::lab_test!(
-    concurrent_same_2B,
-    "Test: Concurrent Put()s to the same key",
-    |ctx, make| concurrent_same(ctx, make, true),
-    reference()
-);
-tester::lab_test!(
-    concurrent_same_append_2B,
-    "Test: Concurrent Append()s to the same key",
-    concurrent_same_append,
-    reference()
-);
-tester::lab_test!(
-    concurrent_same_unreliable_2B,
-    "Test: Concurrent Put()s to the same key; unreliable",
-    |ctx, make| concurrent_same(ctx, make, false),
-    reference()
-);

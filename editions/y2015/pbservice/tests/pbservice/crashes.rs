@@ -29,6 +29,35 @@ enum Work {
     Hashes,
 }
 
+#[test]
+fn repeated_crash_2B() {
+    tester::test("Test: Repeated failures/restarts", |ctx| {
+        repeated_crash(ctx, reference(), true, Work::OwnKeys)
+    });
+}
+
+#[test]
+fn repeated_crash_unreliable_2B() {
+    tester::test(
+        "Test: Repeated failures/restarts with concurrent updates to same key; unreliable",
+        |ctx| repeated_crash(ctx, reference(), false, Work::Appends),
+    );
+}
+
+#[test]
+fn repeated_crash_unreliable_2013() {
+    tester::test("Test: Repeated failures/restarts; unreliable", |ctx| {
+        repeated_crash(ctx, reference(), false, Work::OwnKeys)
+    });
+}
+
+#[test]
+fn repeated_crash_unreliable_2014() {
+    tester::test("Test: Repeated failures/restarts with PutHash; unreliable", |ctx| {
+        repeated_crash(ctx, reference(), false, Work::Hashes)
+    });
+}
+
 /// Kills a random server and restarts it without data, for 20 seconds. At any time, one
 /// server has the data.
 fn repeated_crash(ctx: &Context, make: MakeServer, reliable: bool, work: Work) {
@@ -104,28 +133,3 @@ fn hash(i: usize, client: &Client<PbClerk>, is_stopped: impl Fn() -> bool) -> us
     }
     count
 }
-
-tester::lab_test!(
-    repeated_crash_2B,
-    "Test: Repeated failures/restarts",
-    |ctx, make| repeated_crash(ctx, make, true, Work::OwnKeys),
-    reference()
-);
-tester::lab_test!(
-    repeated_crash_unreliable_2B,
-    "Test: Repeated failures/restarts with concurrent updates to same key; unreliable",
-    |ctx, make| repeated_crash(ctx, make, false, Work::Appends),
-    reference()
-);
-tester::lab_test!(
-    repeated_crash_unreliable_2013,
-    "Test: Repeated failures/restarts; unreliable",
-    |ctx, make| repeated_crash(ctx, make, false, Work::OwnKeys),
-    reference()
-);
-tester::lab_test!(
-    repeated_crash_unreliable_2014,
-    "Test: Repeated failures/restarts with PutHash; unreliable",
-    |ctx, make| repeated_crash(ctx, make, false, Work::Hashes),
-    reference()
-);

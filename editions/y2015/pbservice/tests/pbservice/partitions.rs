@@ -21,62 +21,55 @@ fn delay_requests(h: &Harness, seconds: u32) {
 
 /// The old primary has a get in its queue. It must not answer with the old value, after
 /// the new primary has replaced the value.
-fn partition_1(ctx: &Context, make: MakeServer) {
-    let h = with_primary_and_backup(ctx, make);
-    let old = h.client();
-    old.put("a", "1");
-    old.check("a", "1");
+#[test]
+fn partition_1_2B() {
+    tester::test("Test: Old primary does not serve Gets", |ctx| {
+        let h = with_primary_and_backup(ctx, reference());
+        let old = h.client();
+        old.put("a", "1");
+        old.check("a", "1");
 
-    h.link_to_views(0, false);
-    delay_requests(&h, 4);
-    let get = h.call_with(old, |client| client.get("a"));
-    h.wait_for_primary(15, 1);
-    sleep(ms(200));
-    let client = h.client();
-    client.put("a", "111");
-    client.check("a", "111");
+        h.link_to_views(0, false);
+        delay_requests(&h, 4);
+        let get = h.call_with(old, |client| client.get("a"));
+        h.wait_for_primary(15, 1);
+        sleep(ms(200));
+        let client = h.client();
+        client.put("a", "111");
+        client.check("a", "111");
 
-    if let Ok(value) = get.recv_timeout(5 * SECOND) {
-        ensure!(value != "1", WrongResult { found: value }, "the old primary served a get");
-    }
-    client.check("a", "111");
+        if let Ok(value) = get.recv_timeout(5 * SECOND) {
+            ensure!(value != "1", WrongResult { found: value }, "the old primary served a get");
+        }
+        client.check("a", "111");
+    });
 }
 
 /// As before, but the new primary has failed when the old primary executes the get.
-fn partition_2(ctx: &Context, make: MakeServer) {
-    let h = with_primary_and_backup(ctx, make);
-    let old = h.client();
-    old.put("a", "1");
-    old.check("a", "1");
+#[test]
+fn partition_2_2B() {
+    tester::test("Test: Partitioned old primary does not complete Gets", |ctx| {
+        let h = with_primary_and_backup(ctx, reference());
+        let old = h.client();
+        old.put("a", "1");
+        old.check("a", "1");
 
-    h.link_to_views(0, false);
-    delay_requests(&h, 5);
-    let get = h.call_with(old, |client| client.get("a"));
-    h.wait_for_primary(15, 1);
-    h.servers().restart(2);
-    h.wait(15, |view| view.primary == "pb1" && view.backup == "pb2");
-    h.check_view(1, 2);
-    sleep(2 * SECOND);
-    let client = h.client();
-    client.put("a", "2");
-    client.check("a", "2");
+        h.link_to_views(0, false);
+        delay_requests(&h, 5);
+        let get = h.call_with(old, |client| client.get("a"));
+        h.wait_for_primary(15, 1);
+        h.servers().restart(2);
+        h.wait(15, |view| view.primary == "pb1" && view.backup == "pb2");
+        h.check_view(1, 2);
+        sleep(2 * SECOND);
+        let client = h.client();
+        client.put("a", "2");
+        client.check("a", "2");
 
-    h.servers().kill(1);
-    if let Ok(value) = get.recv_timeout(6 * SECOND) {
-        ensure!(value != "1", WrongResult { found: value }, "the old primary served a get");
-    }
-    client.check("a", "2");
+        h.servers().kill(1);
+        if let Ok(value) = get.recv_timeout(6 * SECOND) {
+            ensure!(value != "1", WrongResult { found: value }, "the old primary served a get");
+        }
+        client.check("a", "2");
+    });
 }
-
-tester::lab_test!(
-    partition_1_2B,
-    "Test: Old primary does not serve Gets",
-    partition_1,
-    reference()
-);
-tester::lab_test!(
-    partition_2_2B,
-    "Test: Partitioned old primary does not complete Gets",
-    partition_2,
-    reference()
-);

@@ -3,81 +3,73 @@
 //! The service survives only one failure at a time, and each scene has its own. So no fault
 //! crashes a server.
 
-use tester::Context;
 use tester::clients::cast::{Cast, NEW, keep_busy};
 use tester::faults::{Crashes, Faults, Kind, Parties, Walk};
 use viewservice::PING_INTERVAL;
 
 use crate::faults::replace_primary;
-use crate::harness::{Harness, MakeServer, SECOND, ms, name, reference};
+use crate::harness::{Harness, SECOND, ms, name, reference};
 
 /// The primary cannot reach the view service. Its successor executes a write, and then a client
 /// asks the old primary for this key. With some seeds, its successor is silent then. After the
 /// scene, the old primary becomes the backup.
-fn new_primary(ctx: &Context, make: MakeServer) {
-    let faults = Faults::new(ctx);
-    let h = Harness::started(ctx, make, 2, true);
-    let (old, new) = h.roles();
-    let cut = Kind::Partition.of(h.servers().server_id(old));
-    let views = || h.clerks().all();
-    let mut cast = Cast::new(h.clerks(), 5);
-    Walk::new(ctx).over(h.servers(), Crashes::Never).sweep(100, |scene| {
-        h.link_to_views(old, false);
-        cast.start(views(), keep_busy);
-        cast.start(views(), keep_busy);
-        scene.run(ms(30));
-        scene.move_on("one of two competing clients is done", cast.is_done());
-        let has_changed = scene.wait_until("the backup has become the primary", SECOND, || {
-            h.view().primary == name(new)
+#[test]
+fn sweep_new_primary_X() {
+    tester::test("Test: a sweep of a read during a change of the view", |ctx| {
+        ctx.checks_rules("pbservice:1,2,3,4,7,9,10");
+        let faults = Faults::new(ctx);
+        let h = Harness::started(ctx, reference(), 2, true);
+        let (old, new) = h.roles();
+        let cut = Kind::Partition.of(h.servers().server_id(old));
+        let views = || h.clerks().all();
+        let mut cast = Cast::new(h.clerks(), 5);
+        Walk::new(ctx).over(h.servers(), Crashes::Never).sweep(100, |scene| {
+            h.link_to_views(old, false);
+            cast.start(views(), keep_busy);
+            cast.start(views(), keep_busy);
+            scene.run(ms(30));
+            scene.move_on("one of two competing clients is done", cast.is_done());
+            let has_changed = scene.wait_until("the backup has become the primary", SECOND, || {
+                h.view().primary == name(new)
+            });
+            scene.run(2 * PING_INTERVAL);
+            // A refusal of this write would warn the old primary.
+            faults.set([cut.against(Parties::CLIENTS)]);
+            cast.run(scene, views(), |client| client.put(NEW, "x"));
+            faults.set(labrt::rng().chance(1, 2).then(|| cut.against(h.servers().server_id(new))));
+            scene.move_on("the new primary has executed a write", has_changed && cast.is_done());
+            cast.start([], |client| drop(client.get(NEW)));
+            scene.run(SECOND / 2);
+            cast.run(scene, views(), keep_busy);
         });
-        scene.run(2 * PING_INTERVAL);
-        // A refusal of this write would warn the old primary.
-        faults.set([cut.against(Parties::CLIENTS)]);
-        cast.run(scene, views(), |client| client.put(NEW, "x"));
-        faults.set(labrt::rng().chance(1, 2).then(|| cut.against(h.servers().server_id(new))));
-        scene.move_on("the new primary has executed a write", has_changed && cast.is_done());
-        cast.start([], |client| drop(client.get(NEW)));
-        scene.run(SECOND / 2);
-        cast.run(scene, views(), keep_busy);
+        h.link_to_views(old, true);
+        replace_primary(&h);
+        cast.finish(h.clerks());
     });
-    h.link_to_views(old, true);
-    replace_primary(&h);
-    cast.finish(h.clerks());
 }
 
 /// A new backup gets the data while clients write. The scene is so short that no fault makes the
 /// primary look dead.
-fn new_backup(ctx: &Context, make: MakeServer) {
-    const CLIENTS: usize = 4;
-    Faults::new(ctx);
-    let h = Harness::with_primary(ctx, make, 2);
-    let mut cast = Cast::new(h.clerks(), CLIENTS + 1);
-    cast.start(h.clerks().all(), |client| client.put(NEW, "x"));
-    h.servers().restart(1);
-    Walk::new(ctx).over(h.servers(), Crashes::Never).sweep(100, |scene| {
-        for _ in 0..CLIENTS {
-            let calls = h.servers().rpc_count(0);
-            cast.start(h.clerks().all(), keep_busy);
-            scene.run(PING_INTERVAL / 2);
-            scene.move_on("the primary has got more calls", h.servers().rpc_count(0) > calls);
-        }
-        scene.wait_until("the view has a backup", ms(0), || h.view().backup == name(1));
+#[test]
+fn sweep_new_backup_X() {
+    tester::test("Test: a sweep of a transfer to a new backup", |ctx| {
+        ctx.checks_rules("pbservice:1,4,5,7,9,10");
+        const CLIENTS: usize = 4;
+        Faults::new(ctx);
+        let h = Harness::with_primary(ctx, reference(), 2);
+        let mut cast = Cast::new(h.clerks(), CLIENTS + 1);
+        cast.start(h.clerks().all(), |client| client.put(NEW, "x"));
+        h.servers().restart(1);
+        Walk::new(ctx).over(h.servers(), Crashes::Never).sweep(100, |scene| {
+            for _ in 0..CLIENTS {
+                let calls = h.servers().rpc_count(0);
+                cast.start(h.clerks().all(), keep_busy);
+                scene.run(PING_INTERVAL / 2);
+                scene.move_on("the primary has got more calls", h.servers().rpc_count(0) > calls);
+            }
+            scene.wait_until("the view has a backup", ms(0), || h.view().backup == name(1));
+        });
+        replace_primary(&h);
+        cast.finish(h.clerks());
     });
-    replace_primary(&h);
-    cast.finish(h.clerks());
 }
-
-tester::lab_test!(
-    sweep_new_primary_X,
-    rules = "pbservice:1,2,3,4,7,9,10",
-    "Test: a sweep of a read during a change of the view",
-    new_primary,
-    reference()
-);
-tester::lab_test!(
-    sweep_new_backup_X,
-    rules = "pbservice:1,4,5,7,9,10",
-    "Test: a sweep of a transfer to a new backup",
-    new_backup,
-    reference()
-);

@@ -2,11 +2,11 @@
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::{Context, ensure, ensure_eq};
+use tester::{ensure, ensure_eq};
 use viewservice::{PING_INTERVAL, View};
 
 use crate::course::LONG;
-use crate::harness::{Harness, MakeServer, Pinger, reference, rounds};
+use crate::harness::{Harness, Pinger, reference, rounds};
 
 /// The number of pings in a run.
 const STEPS: u64 = 400;
@@ -84,34 +84,40 @@ impl Checker {
 
 /// Servers ping, stop their pings and restart at random. Each new view must follow from the
 /// view before it.
-fn random_servers(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make);
-    let server = |pinger| Server { pinger, viewnum: 0, is_silent: false };
-    let mut servers = h.servers.each_ref().map(server);
-    let mut checker = Checker::default();
-    // How many of 1000 pings are the first after a restart, and how many end or begin a silence.
-    let [restarts, changes] = [5, 20].map(|most| labrt::rng().below(most));
-    for _ in 0..STEPS {
-        let server = &mut servers[labrt::rng().below(3) as usize];
-        if labrt::rng().chance(changes, 1000) {
-            server.is_silent = !server.is_silent;
+#[test]
+fn random_servers_X() {
+    tester::test("Test: servers fail at random", |ctx| {
+        ctx.checks_rules("viewservice:2,3,4,8,9,6");
+        ctx.forbid_leaks();
+        let h = Harness::new(ctx, reference());
+        let server = |pinger| Server { pinger, viewnum: 0, is_silent: false };
+        let mut servers = h.servers.each_ref().map(server);
+        let mut checker = Checker::default();
+        // How many of 1000 pings are the first after a restart, and how many end or begin a
+        // silence.
+        let [restarts, changes] = [5, 20].map(|most| labrt::rng().below(most));
+        for _ in 0..STEPS {
+            let server = &mut servers[labrt::rng().below(3) as usize];
+            if labrt::rng().chance(changes, 1000) {
+                server.is_silent = !server.is_silent;
+            }
+            if labrt::rng().chance(restarts, 1000) {
+                server.viewnum = 0;
+            }
+            checker.see(h.view());
+            if !server.is_silent {
+                checker.ping(server.pinger.name, server.viewnum);
+                let view = server.pinger.ping(server.viewnum);
+                server.viewnum = view.viewnum;
+                checker.see(view);
+            }
+            sleep(Duration::from_micros(labrt::rng().below(PING_INTERVAL.as_micros() as u64)));
         }
-        if labrt::rng().chance(restarts, 1000) {
-            server.viewnum = 0;
+        // If no server has lost its data, the service must still work.
+        if restarts == 0 {
+            check_changes(&h);
         }
-        checker.see(h.view());
-        if !server.is_silent {
-            checker.ping(server.pinger.name, server.viewnum);
-            let view = server.pinger.ping(server.viewnum);
-            server.viewnum = view.viewnum;
-            checker.see(view);
-        }
-        sleep(Duration::from_micros(labrt::rng().below(PING_INTERVAL.as_micros() as u64)));
-    }
-    // If no server has lost its data, the service must still work.
-    if restarts == 0 {
-        check_changes(&h);
-    }
+    });
 }
 
 /// Only the primary and one other server continue to ping. This server must become the
@@ -139,22 +145,26 @@ pub(crate) fn check_changes(h: &Harness) {
 
 /// The link of the backup fails and returns, again and again. The view service must notice each
 /// change as quickly as the first one.
-fn flapping(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make);
-    // The first server that pings does not have the first name.
-    let [backup, primary, _] = &h.servers;
-    let confirm = |server: &Pinger| drop(server.ping(h.view().viewnum));
-    confirm(primary);
-    for is_connected in [true, false].repeat(6) {
-        rounds(LONG, || {
-            confirm(primary);
-            if is_connected {
-                confirm(backup);
-            }
-            false
-        });
-        h.check(primary, is_connected.then_some(backup), h.view().viewnum);
-    }
+#[test]
+fn flapping_X() {
+    tester::test("Test: the backup's link comes and goes", |ctx| {
+        ctx.checks_rules("viewservice:1,5,8");
+        let h = Harness::new(ctx, reference());
+        // The first server that pings does not have the first name.
+        let [backup, primary, _] = &h.servers;
+        let confirm = |server: &Pinger| drop(server.ping(h.view().viewnum));
+        confirm(primary);
+        for is_connected in [true, false].repeat(6) {
+            rounds(LONG, || {
+                confirm(primary);
+                if is_connected {
+                    confirm(backup);
+                }
+                false
+            });
+            h.check(primary, is_connected.then_some(backup), h.view().viewnum);
+        }
+    });
 }
 
 /// Lets these servers ping for a long time, each with the number of the current view.
@@ -167,75 +177,87 @@ pub(crate) fn keep_alive(h: &Harness, servers: &[&Pinger]) {
 
 /// An idle server dies, and then the backup or the primary does. The next view has no backup.
 /// When its primary dies too, no server can replace it.
-fn dead_idle_server(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make);
-    let [a, b, idle] = &h.servers;
-    keep_alive(&h, &[a]);
-    for survivor in [a, b] {
-        keep_alive(&h, &[a, b]);
-        keep_alive(&h, &[a, b, idle]);
-        keep_alive(&h, &[a, b]);
-        let before = h.view().viewnum;
-        h.check(a, Some(b), before);
-        keep_alive(&h, &[survivor]);
-        // With a dead backup in between, the number would be higher.
-        h.check(survivor, None, before + 1);
-    }
-    keep_alive(&h, &[]);
-    keep_alive(&h, &[idle]);
-    let primary = h.primary();
-    ensure!(
-        primary != idle.name,
-        Violation { found: primary, timed: true },
-        "{primary} has no data"
-    );
+#[test]
+fn dead_idle_server_X() {
+    tester::test("Test: an idle server dies", |ctx| {
+        ctx.checks_rules("viewservice:2,5,8,9");
+        let h = Harness::new(ctx, reference());
+        let [a, b, idle] = &h.servers;
+        keep_alive(&h, &[a]);
+        for survivor in [a, b] {
+            keep_alive(&h, &[a, b]);
+            keep_alive(&h, &[a, b, idle]);
+            keep_alive(&h, &[a, b]);
+            let before = h.view().viewnum;
+            h.check(a, Some(b), before);
+            keep_alive(&h, &[survivor]);
+            // With a dead backup in between, the number would be higher.
+            h.check(survivor, None, before + 1);
+        }
+        keep_alive(&h, &[]);
+        keep_alive(&h, &[idle]);
+        let primary = h.primary();
+        ensure!(
+            primary != idle.name,
+            Violation { found: primary, timed: true },
+            "{primary} has no data"
+        );
+    });
 }
 
 /// The backup restarts so fast that it misses no ping. Only a new view tells the primary that it
 /// must send the data again.
-fn restarted_backup(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make);
-    let [primary, backup, _] = &h.servers;
-    keep_alive(&h, &[primary]);
-    keep_alive(&h, &[primary, backup]);
-    let before = h.view().viewnum;
-    h.check(primary, Some(backup), before);
-    let mut known = 0;
-    rounds(LONG, || {
-        known = backup.ping(known).viewnum;
-        primary.ping(h.view().viewnum);
-        false
-    });
-    let view = h.view();
-    ensure!(
-        view.viewnum > before,
-        Violation { index: before, found: view },
-        "view {before} stays, although its backup has restarted and has lost its data"
-    );
-    h.check(primary, Some(backup), view.viewnum);
+#[test]
+fn restarted_backup_X() {
+    tester::test("Test: the backup restarts", |ctx| {
+        ctx.checks_rules("viewservice:4,2,8");
+        let h = Harness::new(ctx, reference());
+        let [primary, backup, _] = &h.servers;
+        keep_alive(&h, &[primary]);
+        keep_alive(&h, &[primary, backup]);
+        let before = h.view().viewnum;
+        h.check(primary, Some(backup), before);
+        let mut known = 0;
+        rounds(LONG, || {
+            known = backup.ping(known).viewnum;
+            primary.ping(h.view().viewnum);
+            false
+        });
+        let view = h.view();
+        ensure!(
+            view.viewnum > before,
+            Violation { index: before, found: view },
+            "view {before} stays, although its backup has restarted and has lost its data"
+        );
+        h.check(primary, Some(backup), view.viewnum);
 
-    // The backup restarts when the primary is dead. The view may have changed before that.
-    keep_alive(&h, &[]);
-    let before = h.primary();
-    check_primary_stays(&h, backup, &before);
+        // The backup restarts when the primary is dead. The view may have changed before that.
+        keep_alive(&h, &[]);
+        let before = h.primary();
+        check_primary_stays(&h, backup, &before);
+    });
 }
 
 /// The backup restarts while the view cannot change. The view server must remember this.
-fn early_restart(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make);
-    let [primary, backup, _] = &h.servers;
-    keep_alive(&h, &[primary]);
-    let first = h.view().viewnum;
-    rounds(LONG, || {
-        primary.ping(first);
-        backup.ping(0).backup == backup.name
+#[test]
+fn early_restart_X() {
+    tester::test("Test: the backup restarts before its view is confirmed", |ctx| {
+        ctx.checks_rules("viewservice:4,3");
+        let h = Harness::new(ctx, reference());
+        let [primary, backup, _] = &h.servers;
+        keep_alive(&h, &[primary]);
+        let first = h.view().viewnum;
+        rounds(LONG, || {
+            primary.ping(first);
+            backup.ping(0).backup == backup.name
+        });
+        h.check(primary, Some(backup), first + 1);
+        for viewnum in [first + 1, 0, 0] {
+            backup.ping(viewnum);
+        }
+        primary.ping(first + 1);
+        check_primary_stays(&h, backup, primary.name);
     });
-    h.check(primary, Some(backup), first + 1);
-    for viewnum in [first + 1, 0, 0] {
-        backup.ping(viewnum);
-    }
-    primary.ping(first + 1);
-    check_primary_stays(&h, backup, primary.name);
 }
 
 /// Only a backup that has restarted continues to ping. It must not replace the primary.
@@ -250,42 +272,3 @@ fn check_primary_stays(h: &Harness, backup: &Pinger, primary: &str) {
         "the primary, after a restart of its backup"
     );
 }
-
-tester::lab_test!(
-    flapping_X,
-    rules = "viewservice:1,5,8",
-    "Test: the backup's link comes and goes",
-    flapping,
-    reference()
-);
-tester::lab_test!(
-    random_servers_X,
-    rules = "viewservice:2,3,4,8,9,6",
-    "Test: servers fail at random",
-    |ctx, make| {
-        ctx.forbid_leaks();
-        random_servers(ctx, make);
-    },
-    reference()
-);
-tester::lab_test!(
-    dead_idle_server_X,
-    rules = "viewservice:2,5,8,9",
-    "Test: an idle server dies",
-    dead_idle_server,
-    reference()
-);
-tester::lab_test!(
-    restarted_backup_X,
-    rules = "viewservice:4,2,8",
-    "Test: the backup restarts",
-    restarted_backup,
-    reference()
-);
-tester::lab_test!(
-    early_restart_X,
-    rules = "viewservice:4,3",
-    "Test: the backup restarts before its view is confirmed",
-    early_restart,
-    reference()
-);

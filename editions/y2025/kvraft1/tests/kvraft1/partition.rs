@@ -16,7 +16,7 @@ use tester::versioned::Client;
 use tester::{Context, Net, ensure, fail};
 
 use crate::generic::ELECTION_TIMEOUT;
-use crate::harness::{Clerk, MakeServer, harness, reference};
+use crate::harness::{Clerk, harness, reference};
 
 /// How long calls may take to return after the network has healed.
 const HEAL_TIMEOUT: Duration = Duration::from_secs(3);
@@ -39,56 +39,52 @@ fn in_background<T: Send + 'static>(
 
 /// The majority makes progress without the old leader. The minority makes no progress
 /// until it is connected again.
-fn one_partition(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, 5, Net::Unreliable, None);
-    let client = h.make_clerk(h.all());
-    let version = client.put_at_least_once("1", "13", 0);
+#[test]
+fn one_partition_4B() {
+    tester::test("Test: one client (4B progress in majority)", |ctx| {
+        let h = harness(ctx, reference(), 5, Net::Unreliable, None);
+        let client = h.make_clerk(h.all());
+        let version = client.put_at_least_once("1", "13", 0);
 
-    let (majority, minority) = h.partition_from_leader();
-    h.cluster().partition(&[&majority, &minority]);
-    let of_majority = h.make_clerk(majority.iter().copied());
-    let of_minority = || Arc::new(h.make_clerk(minority.iter().copied()));
-    let (writer, reader) = (of_minority(), of_minority());
-    let version = of_majority.put_at_least_once("1", "14", version);
-    of_majority.check("1", "14", version);
+        let (majority, minority) = h.partition_from_leader();
+        h.cluster().partition(&[&majority, &minority]);
+        let of_majority = h.make_clerk(majority.iter().copied());
+        let of_minority = || Arc::new(h.make_clerk(minority.iter().copied()));
+        let (writer, reader) = (of_minority(), of_minority());
+        let version = of_majority.put_at_least_once("1", "14", version);
+        of_majority.check("1", "14", version);
 
-    ctx.next_part("Test: no progress in minority (4B)");
-    let put = move |writer: &Client<Clerk>| writer.put_at_least_once("1", "15", version);
-    let written = in_background(ctx, &writer, put);
-    let read = in_background(ctx, &reader, |reader| reader.get("1"));
-    sleep(ELECTION_TIMEOUT);
-    ensure!(written.is_empty(), Violation { key: "1" }, "Put in minority completed");
-    ensure!(read.is_empty(), Violation { key: "1" }, "Get in minority completed");
-    of_majority.check("1", "14", version);
-    let version = of_majority.put_at_least_once("1", "16", version);
-    of_majority.check("1", "16", version);
+        ctx.next_part("Test: no progress in minority (4B)");
+        let put = move |writer: &Client<Clerk>| writer.put_at_least_once("1", "15", version);
+        let written = in_background(ctx, &writer, put);
+        let read = in_background(ctx, &reader, |reader| reader.get("1"));
+        sleep(ELECTION_TIMEOUT);
+        ensure!(written.is_empty(), Violation { key: "1" }, "Put in minority completed");
+        ensure!(read.is_empty(), Violation { key: "1" }, "Get in minority completed");
+        of_majority.check("1", "14", version);
+        let version = of_majority.put_at_least_once("1", "16", version);
+        of_majority.check("1", "16", version);
 
-    ctx.next_part("Test: completion after heal (4B)");
-    h.cluster().connect_living();
-    writer.connect(h.all());
-    reader.connect(h.all());
-    sleep(ELECTION_TIMEOUT);
-    let written = written.recv_timeout(HEAL_TIMEOUT);
-    ensure!(
-        read.recv_timeout(HEAL_TIMEOUT).is_ok(),
-        NoProgress { key: "1", waiting: "the reply to a get" },
-        "Get did not complete"
-    );
-    client.check(
-        "1",
-        "15",
-        written.unwrap_or_else(|error| {
-            fail!(
-                NoProgress { key: "1", waiting: "the reply to a put" },
-                "Put did not complete: {error}"
-            )
-        }),
-    );
+        ctx.next_part("Test: completion after heal (4B)");
+        h.cluster().connect_living();
+        writer.connect(h.all());
+        reader.connect(h.all());
+        sleep(ELECTION_TIMEOUT);
+        let written = written.recv_timeout(HEAL_TIMEOUT);
+        ensure!(
+            read.recv_timeout(HEAL_TIMEOUT).is_ok(),
+            NoProgress { key: "1", waiting: "the reply to a get" },
+            "Get did not complete"
+        );
+        client.check(
+            "1",
+            "15",
+            written.unwrap_or_else(|error| {
+                fail!(
+                    NoProgress { key: "1", waiting: "the reply to a put" },
+                    "Put did not complete: {error}"
+                )
+            }),
+        );
+    });
 }
-
-tester::lab_test!(
-    one_partition_4B,
-    "Test: one client (4B progress in majority)",
-    one_partition,
-    reference()
-);

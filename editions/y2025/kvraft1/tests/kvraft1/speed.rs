@@ -20,6 +20,18 @@ const AVERAGE_LIMIT: Duration = Duration::from_nanos(100_000_000 / 3);
 /// The time limit of each single put.
 const SINGLE_LIMIT: Duration = Duration::from_millis(500);
 
+#[test]
+fn speed_4B() {
+    tester::test("Test: one client (4B speed)", |ctx| speed(ctx, reference(), None));
+}
+
+#[test]
+fn speed_4C() {
+    tester::test("Test: snapshots, one client (4C speed)", |ctx| {
+        speed(ctx, reference(), Some(1000))
+    });
+}
+
 /// One client puts 1,000 times to one key.
 fn speed(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>) {
     let h = harness(ctx, make, 3, Net::Reliable, max_raft_state);
@@ -48,16 +60,3 @@ fn speed(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>) {
     client.check("k", &(PUTS - 1).to_string(), PUTS);
     taken.assert_at_most(AVERAGE_LIMIT * PUTS as u32, PUTS as usize);
 }
-
-tester::lab_test!(
-    speed_4B,
-    "Test: one client (4B speed)",
-    |ctx, make| speed(ctx, make, None),
-    reference()
-);
-tester::lab_test!(
-    speed_4C,
-    "Test: snapshots, one client (4C speed)",
-    |ctx, make| speed(ctx, make, Some(1000)),
-    reference()
-);

@@ -10,17 +10,18 @@ fn three(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>) -> Harn
     harness(ctx, make, 3, Net::Reliable, max_raft_state)
 }
 
-tester::lab_test!(
-    sweep_new_leader_X,
-    rules = "kvraft1:1,4,6,10",
-    "Test: a sweep of a read during a change of leader",
-    |ctx, make| three(ctx, make, None).sweep_new_leader(85),
-    reference()
-);
-tester::lab_test!(
-    sweep_snapshots_X,
-    rules = "kvraft1:5,1,4,10",
-    "Test: a sweep of catching up by a snapshot",
-    |ctx, make| three(ctx, make, Some(1)).sweep_snapshots(45),
-    reference()
-);
+#[test]
+fn sweep_new_leader_X() {
+    tester::test("Test: a sweep of a read during a change of leader", |ctx| {
+        ctx.checks_rules("kvraft1:1,4,6,10");
+        three(ctx, reference(), None).sweep_new_leader(85);
+    });
+}
+
+#[test]
+fn sweep_snapshots_X() {
+    tester::test("Test: a sweep of catching up by a snapshot", |ctx| {
+        ctx.checks_rules("kvraft1:5,1,4,10");
+        three(ctx, reference(), Some(1)).sweep_snapshots(45);
+    });
+}

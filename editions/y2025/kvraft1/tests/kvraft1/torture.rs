@@ -15,6 +15,23 @@ use crate::harness::{MakeServer, clerk, harness, reference};
 /// The number of rounds of faults.
 const ROUNDS: usize = 16;
 
+#[test]
+fn walk_X() {
+    tester::test("Test: random faults", |ctx| {
+        ctx.checks_rules("kvraft1:1,4,6,10");
+        walk(ctx, reference(), &[None]);
+    });
+}
+
+#[test]
+fn walk_with_snapshots_X() {
+    tester::test("Test: random faults, snapshots", |ctx| {
+        ctx.checks_rules("kvraft1:5,1,4,10,8");
+        ctx.forbid_leaks();
+        walk(ctx, reference(), &[Some(1), Some(150), Some(1000)]);
+    });
+}
+
 /// All kinds of faults, and a random limit for Raft's log.
 fn walk(ctx: &Context, make: MakeServer, limits: &[Option<usize>]) {
     let limit = limits[labrt::rng().below(limits.len() as u64) as usize];
@@ -22,137 +39,110 @@ fn walk(ctx: &Context, make: MakeServer, limits: &[Option<usize>]) {
 }
 
 /// Few of the walks above have a single server.
-fn one_server(ctx: &Context, make: MakeServer) {
-    ctx.asks_more(tester::ONE_SERVER_RULE);
-    Faults::new(ctx);
-    harness(ctx, make, 1, Net::Reliable, Some(1000)).walk(1, Crashes::Restart);
+#[test]
+fn one_server_X() {
+    tester::test("Test: one server", |ctx| {
+        ctx.checks_rules("kvraft1:7");
+        ctx.asks_more(tester::ONE_SERVER_RULE);
+        Faults::new(ctx);
+        harness(ctx, reference(), 1, Net::Reliable, Some(1000)).walk(1, Crashes::Restart);
+    });
 }
 
-fn short_logs(ctx: &Context, make: MakeServer) {
-    const MAX_RAFT_STATE: usize = 1000;
-    Faults::new(ctx);
-    let h = harness(ctx, make, 3, Net::Reliable, Some(MAX_RAFT_STATE));
-    ShortLogs::new(h.cluster(), MAX_RAFT_STATE, || h.make_clerk(h.all()))
-        .check_with_a_server_down();
+#[test]
+fn short_logs_X() {
+    tester::test("Test: logs stay short while faults last", |ctx| {
+        ctx.checks_rules("kvraft1:13");
+        const MAX_RAFT_STATE: usize = 1000;
+        Faults::new(ctx);
+        let h = harness(ctx, reference(), 3, Net::Reliable, Some(MAX_RAFT_STATE));
+        ShortLogs::new(h.cluster(), MAX_RAFT_STATE, || h.make_clerk(h.all()))
+            .check_with_a_server_down();
+    });
 }
 
-fn restored_state(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let h = harness(ctx, make, 3, Net::Reliable, Restore::MAX_RAFT_STATE);
-    Restore::each(ctx, |restore| check_restored_puts(restore, h.cluster(), h.make_clerk(h.all())));
+#[test]
+fn restored_state_X() {
+    tester::test("Test: servers know each change only from a snapshot", |ctx| {
+        ctx.checks_rules("kvraft1:5,12,10");
+        Faults::new(ctx);
+        let h = harness(ctx, reference(), 3, Net::Reliable, Restore::MAX_RAFT_STATE);
+        Restore::each(ctx, |restore| {
+            check_restored_puts(restore, h.cluster(), h.make_clerk(h.all()))
+        });
+    });
 }
 
-fn certain_results(ctx: &Context, make: MakeServer) {
-    ctx.asks_more(tester::ONE_SERVER_RULE);
-    Faults::new(ctx);
-    let h = harness(ctx, make, 1, Net::Reliable, None);
-    check_certain_results(h.cluster(), &h.make_clerk([0]));
+#[test]
+fn certain_results_X() {
+    tester::test("Test: a result that is certain does not become Maybe", |ctx| {
+        ctx.checks_rules("kvraft1:11,7");
+        ctx.asks_more(tester::ONE_SERVER_RULE);
+        Faults::new(ctx);
+        let h = harness(ctx, reference(), 1, Net::Reliable, None);
+        check_certain_results(h.cluster(), &h.make_clerk([0]));
+    });
 }
 
-fn stale_reads(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let h = harness(ctx, make, 3, Net::Reliable, None);
-    check_reads_at_old_leaders(h.cluster(), || h.make_clerk(h.all()));
+#[test]
+fn stale_reads_X() {
+    tester::test("Test: reads at leaders that have been replaced", |ctx| {
+        ctx.checks_rules("kvraft1:14");
+        Faults::new(ctx);
+        let h = harness(ctx, reference(), 3, Net::Reliable, None);
+        check_reads_at_old_leaders(h.cluster(), || h.make_clerk(h.all()));
+    });
 }
 
 /// A replaced leader has an old version of a key, and gets a put with the new one.
-fn stale_refusals(ctx: &Context, make: MakeServer) {
-    Amount::Servers.need(3);
-    let h = harness(ctx, make, 3, Net::Reliable, None);
-    let version = h.make_clerk(h.all()).put_at_least_once("k", "first", 0);
-    let (majority, minority) = h.partition_from_leader();
-    h.cluster().partition(&[&majority, &minority]);
-    let version = h.make_clerk(majority).put_at_least_once("k", "second", version);
+#[test]
+fn stale_refusals_X() {
+    tester::test("Test: a put at a leader that has been replaced", |ctx| {
+        ctx.checks_rules("kvraft1:1");
+        Amount::Servers.need(3);
+        let h = harness(ctx, reference(), 3, Net::Reliable, None);
+        let version = h.make_clerk(h.all()).put_at_least_once("k", "first", 0);
+        let (majority, minority) = h.partition_from_leader();
+        h.cluster().partition(&[&majority, &minority]);
+        let version = h.make_clerk(majority).put_at_least_once("k", "second", version);
 
-    let client = Arc::new(h.make_clerk(minority));
-    let writer = Arc::clone(&client);
-    // The result may be `Maybe`. But nobody else writes, so the put must take effect.
-    let put = ctx.spawn("writer", move || _ = writer.put("k", "third", version));
-    sleep(ms(2000));
-    h.cluster().connect_living();
-    client.connect(h.all());
-    put.join();
-    ctx.explain("the last put had the right version, and at first reached only a replaced leader");
-    client.check("k", "third", version + 1);
+        let client = Arc::new(h.make_clerk(minority));
+        let writer = Arc::clone(&client);
+        // The result may be `Maybe`. But nobody else writes, so the put must take effect.
+        let put = ctx.spawn("writer", move || _ = writer.put("k", "third", version));
+        sleep(ms(2000));
+        h.cluster().connect_living();
+        client.connect(h.all());
+        put.join();
+        ctx.explain(
+            "the last put had the right version, and at first reached only a replaced leader",
+        );
+        client.check("k", "third", version + 1);
+    });
 }
 
-tester::lab_test!(
-    walk_X,
-    rules = "kvraft1:1,4,6,10",
-    "Test: random faults",
-    |ctx, make| walk(ctx, make, &[None]),
-    reference()
-);
-tester::lab_test!(
-    walk_with_snapshots_X,
-    rules = "kvraft1:5,1,4,10,8",
-    "Test: random faults, snapshots",
-    |ctx, make| {
-        ctx.forbid_leaks();
-        walk(ctx, make, &[Some(1), Some(150), Some(1000)]);
-    },
-    reference()
-);
-tester::lab_test!(
-    unusual_arguments_X,
-    rules = "kvraft1:11",
-    "Test: empty strings, versions that do not exist yet",
-    |ctx, make| {
-        let h = harness(ctx, make, 3, Net::Reliable, None);
+#[test]
+fn unusual_arguments_X() {
+    tester::test("Test: empty strings, versions that do not exist yet", |ctx| {
+        ctx.checks_rules("kvraft1:11");
+        let h = harness(ctx, reference(), 3, Net::Reliable, None);
         check_unusual_arguments(&h.make_clerk(h.all()));
-    },
-    reference()
-);
-tester::lab_test!(
-    sizes_X,
-    rules = "kvraft1:9,5,10",
-    "Test: many keys, large values, odd texts",
-    |ctx, make| {
-        let h = harness(ctx, make, Amount::Servers.up_to(3), Net::Reliable, Some(20_000));
+    });
+}
+
+#[test]
+fn sizes_X() {
+    tester::test("Test: many keys, large values, odd texts", |ctx| {
+        ctx.checks_rules("kvraft1:9,5,10");
+        let h = harness(ctx, reference(), Amount::Servers.up_to(3), Net::Reliable, Some(20_000));
         h.check_sizes(Crashes::Restart);
-    },
-    reference()
-);
-tester::lab_test!(one_server_X, rules = "kvraft1:7", "Test: one server", one_server, reference());
-tester::lab_test!(
-    twins_X,
-    rules = "kvraft1:1 rsm:3",
-    "Test: new clients of two leaders",
-    |ctx, make| harness(ctx, make, 3, Net::Reliable, None).check_twins(),
-    reference()
-);
-tester::lab_test!(
-    short_logs_X,
-    rules = "kvraft1:13",
-    "Test: logs stay short while faults last",
-    short_logs,
-    reference()
-);
-tester::lab_test!(
-    stale_reads_X,
-    rules = "kvraft1:14",
-    "Test: reads at leaders that have been replaced",
-    stale_reads,
-    reference()
-);
-tester::lab_test!(
-    stale_refusals_X,
-    rules = "kvraft1:1",
-    "Test: a put at a leader that has been replaced",
-    stale_refusals,
-    reference()
-);
-tester::lab_test!(
-    restored_state_X,
-    rules = "kvraft1:5,12,10",
-    "Test: servers know each change only from a snapshot",
-    restored_state,
-    reference()
-);
-tester::lab_test!(
-    certain_results_X,
-    rules = "kvraft1:11,7",
-    "Test: a result that is certain does not become Maybe",
-    certain_results,
-    reference()
-);
+    });
+}
+
+#[test]
+fn twins_X() {
+    tester::test("Test: new clients of two leaders", |ctx| {
+        ctx.checks_rules("kvraft1:1 rsm:3");
+        harness(ctx, reference(), 3, Net::Reliable, None).check_twins();
+    });
+}

@@ -67,31 +67,37 @@ impl<'a> Lock<'a> {
 }
 
 /// One client acquires and releases a lock.
-fn basic(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, Net::Reliable);
-    let client = h.make_clerk([0]);
-    let clerk = Recorded(&client);
-    let lock = Lock::new(&clerk, &randstring(NAME_LENGTH));
-    lock.acquire();
-    lock.release();
+#[test]
+fn reliable_basic_2() {
+    tester::test("Test: a single Acquire and Release", |ctx| {
+        let h = harness(ctx, reference(), Net::Reliable);
+        let client = h.make_clerk([0]);
+        let clerk = Recorded(&client);
+        let lock = Lock::new(&clerk, &randstring(NAME_LENGTH));
+        lock.acquire();
+        lock.release();
+    });
 }
 
 /// One client holds two locks at the same time, and acquires them in both orders.
-fn nested(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, Net::Reliable);
-    let client = h.make_clerk([0]);
-    let clerk = Recorded(&client);
-    let [a, b] = [(); 2].map(|()| Lock::new(&clerk, &randstring(NAME_LENGTH)));
-    a.acquire();
-    b.acquire();
-    b.release();
-    a.release();
-    b.acquire();
-    a.acquire();
-    a.release();
-    a.acquire();
-    b.release();
-    a.release();
+#[test]
+fn reliable_nested_2() {
+    tester::test("Test: one client, two locks", |ctx| {
+        let h = harness(ctx, reference(), Net::Reliable);
+        let client = h.make_clerk([0]);
+        let clerk = Recorded(&client);
+        let [a, b] = [(); 2].map(|()| Lock::new(&clerk, &randstring(NAME_LENGTH)));
+        a.acquire();
+        b.acquire();
+        b.release();
+        a.release();
+        b.acquire();
+        a.acquire();
+        a.release();
+        a.acquire();
+        b.release();
+        a.release();
+    });
 }
 
 /// Clients acquire the same lock again and again. Each client checks that no other
@@ -161,8 +167,6 @@ macro_rules! lock_clients_test {
     };
 }
 
-tester::lab_test!(reliable_basic_2, "Test: a single Acquire and Release", basic, reference());
-tester::lab_test!(reliable_nested_2, "Test: one client, two locks", nested, reference());
 lock_clients_test!(one_client_reliable_2, 1, Net::Reliable);
 lock_clients_test!(many_clients_reliable_2, 10, Net::Reliable);
 lock_clients_test!(one_client_unreliable_2, 1, Net::Unreliable);

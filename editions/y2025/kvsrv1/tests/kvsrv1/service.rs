@@ -7,76 +7,80 @@
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::versioned::{KvError, Writers};
-use tester::{Context, Net, ensure, ensure_eq};
+use tester::{Net, ensure, ensure_eq};
 
-use crate::harness::{MakeServer, harness, reference};
+use crate::harness::{harness, reference};
 
 /// How often the client of `unreliable_net_2` creates a new version.
 const TRIES: u64 = 100;
 
 /// The table of results in the lab's description.
-fn reliable_put(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, Net::Reliable);
-    let mut client = h.make_clerk([0]);
-    client.record_as(0);
-    ensure_eq!(client.put("k", "6.5840", 0), Ok(()), WrongResult { key: "k" });
-    client.check("k", "6.5840", 1);
-    ensure_eq!(client.put("k", "6.5840", 0), Err(KvError::WrongVersion), WrongResult { key: "k" });
-    ensure_eq!(client.put("y", "6.5840", 1), Err(KvError::NoKey), WrongResult { key: "y" });
-    ensure_eq!(client.get("y"), Err(KvError::NoKey), WrongResult { key: "y" });
+#[test]
+fn reliable_put_2() {
+    tester::test("One client and reliable Put", |ctx| {
+        let h = harness(ctx, reference(), Net::Reliable);
+        let mut client = h.make_clerk([0]);
+        client.record_as(0);
+        ensure_eq!(client.put("k", "6.5840", 0), Ok(()), WrongResult { key: "k" });
+        client.check("k", "6.5840", 1);
+        ensure_eq!(
+            client.put("k", "6.5840", 0),
+            Err(KvError::WrongVersion),
+            WrongResult { key: "k" }
+        );
+        ensure_eq!(client.put("y", "6.5840", 1), Err(KvError::NoKey), WrongResult { key: "y" });
+        ensure_eq!(client.get("y"), Err(KvError::NoKey), WrongResult { key: "y" });
+    });
 }
 
 /// Ten clients put to one key.
-fn put_concurrent(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, Net::Reliable);
-    let writers = Writers::start(&h, 10, vec!["k".to_owned()]);
-    sleep(Duration::from_secs(1));
-    writers.stop().check(&h.make_clerk([0]), "k", true);
+#[test]
+fn put_concurrent_reliable_2() {
+    tester::test("Test: many clients racing to put values to the same key", |ctx| {
+        let h = harness(ctx, reference(), Net::Reliable);
+        let writers = Writers::start(&h, 10, vec!["k".to_owned()]);
+        sleep(Duration::from_secs(1));
+        writers.stop().check(&h.make_clerk([0]), "k", true);
+    });
 }
 
 /// One client repeats each put until the result is clear. The network loses enough
 /// messages that some results must be unclear.
-fn unreliable_net(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, Net::Unreliable);
-    let mut client = h.make_clerk([0]);
-    client.record_as(0);
-    let mut is_any_unclear = false;
-    for version in 0..4 * TRIES {
-        // The test needs one put that is unclear. After `TRIES` versions there usually is one.
-        if version >= TRIES && is_any_unclear {
-            break;
-        }
-        let mut repeats = 0;
-        let result = loop {
-            match client.put("k", &repeats.to_string(), version) {
-                Err(KvError::Maybe) => repeats += 1,
-                result => break result,
+#[test]
+fn unreliable_net_2() {
+    tester::test("One client", |ctx| {
+        let h = harness(ctx, reference(), Net::Unreliable);
+        let mut client = h.make_clerk([0]);
+        client.record_as(0);
+        let mut is_any_unclear = false;
+        for version in 0..4 * TRIES {
+            // The test needs one put that is unclear. After `TRIES` versions there usually is one.
+            if version >= TRIES && is_any_unclear {
+                break;
             }
-        };
-        // If the first put was unclear, it took effect, because nobody else writes the key.
-        let expected = if repeats > 0 { Err(KvError::WrongVersion) } else { Ok(()) };
-        ensure_eq!(
-            result,
-            expected,
-            WrongResult { key: "k" },
-            "a put at version {version}, repeated {repeats} times"
+            let mut repeats = 0;
+            let result = loop {
+                match client.put("k", &repeats.to_string(), version) {
+                    Err(KvError::Maybe) => repeats += 1,
+                    result => break result,
+                }
+            };
+            // If the first put was unclear, it took effect, because nobody else writes the key.
+            let expected = if repeats > 0 { Err(KvError::WrongVersion) } else { Ok(()) };
+            ensure_eq!(
+                result,
+                expected,
+                WrongResult { key: "k" },
+                "a put at version {version}, repeated {repeats} times"
+            );
+            client.check("k", "0", version + 1);
+            is_any_unclear |= repeats > 0;
+        }
+        ensure!(
+            is_any_unclear,
+            WrongResult { key: "k", expected: KvError::Maybe },
+            "no put returned {}, although messages were lost",
+            KvError::Maybe
         );
-        client.check("k", "0", version + 1);
-        is_any_unclear |= repeats > 0;
-    }
-    ensure!(
-        is_any_unclear,
-        WrongResult { key: "k", expected: KvError::Maybe },
-        "no put returned {}, although messages were lost",
-        KvError::Maybe
-    );
+    });
 }
-
-tester::lab_test!(reliable_put_2, "One client and reliable Put", reliable_put, reference());
-tester::lab_test!(
-    put_concurrent_reliable_2,
-    "Test: many clients racing to put values to the same key",
-    put_concurrent,
-    reference()
-);
-tester::lab_test!(unreliable_net_2, "One client", unreliable_net, reference());

@@ -24,31 +24,52 @@ const ROUNDS: usize = 20;
 const SLOW: Duration = Duration::from_secs(35);
 
 /// Clients use the same few keys, and their requests can arrive again much later.
-fn shared_keys(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, Net::Unreliable);
-    let clients = Mix::start(&h);
-    sleep(Duration::from_secs(10));
-    clients.stop();
+#[test]
+fn shared_keys_X() {
+    tester::test("Test: shared keys, late requests", |ctx| {
+        ctx.checks_rules("kvsrv1:7,3,4");
+        let h = harness(ctx, reference(), Net::Unreliable);
+        let clients = Mix::start(&h);
+        sleep(Duration::from_secs(10));
+        clients.stop();
+    });
 }
 
 /// Puts with the same version and the same value arrive together, and no message is lost.
-fn races(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, Net::Reliable);
-    h.cluster().network().set_latency(Latency::round_trip(ms(1), ms(1)));
-    for version in 0..50 {
-        let puts = h.spawn_clients(4, move |_, client| client.put("k", "same", version));
-        let mut results = Vec::from_iter(puts.into_iter().map(Helper::join));
-        results.sort_by_key(Result::is_err);
-        let mut expected = vec![Err(KvError::WrongVersion); results.len()];
-        expected[0] = Ok(());
-        ensure_eq!(results, expected, WrongResult { key: "k" }, "the puts with version {version}");
-    }
+#[test]
+fn races_X() {
+    tester::test("Test: puts race", |ctx| {
+        ctx.checks_rules("kvsrv1:1,2,5");
+        let h = harness(ctx, reference(), Net::Reliable);
+        h.cluster().network().set_latency(Latency::round_trip(ms(1), ms(1)));
+        for version in 0..50 {
+            let puts = h.spawn_clients(4, move |_, client| client.put("k", "same", version));
+            let mut results = Vec::from_iter(puts.into_iter().map(Helper::join));
+            results.sort_by_key(Result::is_err);
+            let mut expected = vec![Err(KvError::WrongVersion); results.len()];
+            expected[0] = Ok(());
+            ensure_eq!(
+                results,
+                expected,
+                WrongResult { key: "k" },
+                "the puts with version {version}"
+            );
+        }
+    });
 }
 
 /// Clients acquire one of two locks or both, and hold them only for a short time. So the
 /// locks often get another holder while messages about them are lost. The test does not
 /// ask the key/value server who holds a lock, so it notices a second holder at once. In half
 /// of the runs, one holder is very slow.
+#[test]
+fn locks_X() {
+    tester::test("Test: locks that often get another holder", |ctx| {
+        ctx.checks_rules("kvsrv1:6,9");
+        locks(ctx, reference());
+    });
+}
+
 fn locks(ctx: &Context, make: MakeServer) {
     Faults::new(ctx);
     ctx.set_limit(Duration::from_secs(120) + SLOW);
@@ -87,81 +108,60 @@ fn locks(ctx: &Context, make: MakeServer) {
 }
 
 /// Clients use the same few keys, while messages and threads have all kinds of faults.
+#[test]
+fn walk_X() {
+    tester::test("Test: random faults", |ctx| {
+        ctx.checks_rules("kvsrv1:3,4,7,10,8");
+        ctx.forbid_leaks();
+        walk(ctx, reference());
+    });
+}
+
 fn walk(ctx: &Context, make: MakeServer) {
     Faults::new(ctx);
     harness(ctx, make, Net::Reliable).walk(4, Crashes::Never);
 }
 
 /// For a long time the server gets all requests, but the client gets no reply.
-fn one_way(ctx: &Context, make: MakeServer) {
-    let faults = Faults::new(ctx);
-    let h = harness(ctx, make, Net::Reliable);
-    let client = h.make_clerk([0]);
-    faults.inject(Kind::OneWay.of(Parties::CLIENTS).against(!Parties::CLIENTS), SLOW);
-    let result = client.put("k", "v", 0);
-    ensure!(
-        matches!(result, Ok(()) | Err(KvError::Maybe)),
-        WrongResult { found: result },
-        "the only put returned {result:?}"
-    );
+#[test]
+fn one_way_X() {
+    tester::test("Test: no reply reaches the client", |ctx| {
+        ctx.checks_rules("kvsrv1:4,5,10");
+        let faults = Faults::new(ctx);
+        let h = harness(ctx, reference(), Net::Reliable);
+        let client = h.make_clerk([0]);
+        faults.inject(Kind::OneWay.of(Parties::CLIENTS).against(!Parties::CLIENTS), SLOW);
+        let result = client.put("k", "v", 0);
+        ensure!(
+            matches!(result, Ok(()) | Err(KvError::Maybe)),
+            WrongResult { found: result },
+            "the only put returned {result:?}"
+        );
+    });
 }
 
-fn certain_results(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let h = harness(ctx, make, Net::Reliable);
-    check_certain_results(h.cluster(), &h.make_clerk([0]));
+#[test]
+fn certain_results_X() {
+    tester::test("Test: a result that is certain does not become Maybe", |ctx| {
+        ctx.checks_rules("kvsrv1:5");
+        Faults::new(ctx);
+        let h = harness(ctx, reference(), Net::Reliable);
+        check_certain_results(h.cluster(), &h.make_clerk([0]));
+    });
 }
 
-tester::lab_test!(
-    certain_results_X,
-    rules = "kvsrv1:5",
-    "Test: a result that is certain does not become Maybe",
-    certain_results,
-    reference()
-);
-tester::lab_test!(
-    one_way_X,
-    rules = "kvsrv1:4,5,10",
-    "Test: no reply reaches the client",
-    one_way,
-    reference()
-);
-tester::lab_test!(
-    walk_X,
-    rules = "kvsrv1:3,4,7,10,8",
-    "Test: random faults",
-    |ctx, make| {
-        ctx.forbid_leaks();
-        walk(ctx, make);
-    },
-    reference()
-);
-tester::lab_test!(
-    sizes_X,
-    rules = "kvsrv1:9,10",
-    "Test: many keys, large values, odd texts",
-    |ctx, make| harness(ctx, make, Net::Reliable).check_sizes(Crashes::Never),
-    reference()
-);
-tester::lab_test!(
-    shared_keys_X,
-    rules = "kvsrv1:7,3,4",
-    "Test: shared keys, late requests",
-    shared_keys,
-    reference()
-);
-tester::lab_test!(races_X, rules = "kvsrv1:1,2,5", "Test: puts race", races, reference());
-tester::lab_test!(
-    locks_X,
-    rules = "kvsrv1:6,9",
-    "Test: locks that often get another holder",
-    locks,
-    reference()
-);
-tester::lab_test!(
-    unusual_arguments_X,
-    rules = "kvsrv1:11",
-    "Test: empty strings, versions that do not exist yet",
-    |ctx, make| check_unusual_arguments(&harness(ctx, make, Net::Reliable).make_clerk([0])),
-    reference()
-);
+#[test]
+fn sizes_X() {
+    tester::test("Test: many keys, large values, odd texts", |ctx| {
+        ctx.checks_rules("kvsrv1:9,10");
+        harness(ctx, reference(), Net::Reliable).check_sizes(Crashes::Never);
+    });
+}
+
+#[test]
+fn unusual_arguments_X() {
+    tester::test("Test: empty strings, versions that do not exist yet", |ctx| {
+        ctx.checks_rules("kvsrv1:11");
+        check_unusual_arguments(&harness(ctx, reference(), Net::Reliable).make_clerk([0]));
+    });
+}

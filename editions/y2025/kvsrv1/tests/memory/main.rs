@@ -15,9 +15,9 @@ use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::versioned::{Clerk as _, KvError};
-use tester::{Context, Net, ensure, ensure_eq, rand_value};
+use tester::{Net, ensure, ensure_eq, rand_value};
 
-use harness::{MakeServer, harness, reference};
+use harness::{harness, reference};
 
 tester::parts![("2", 1)];
 
@@ -37,40 +37,39 @@ const LENGTH: usize = 1000;
 /// How long the test waits for memory that is freed in the background.
 const SETTLE_TIME: Duration = Duration::from_secs(1);
 
-fn mem_put_many_clients(ctx: &Context, make: MakeServer) {
-    let h = harness(ctx, make, Net::Reliable);
-    if labrt::clock() == labrt::Clock::Virtual {
-        // With the usual latency, the sequential calls would take longer than 120 s.
-        let [min, max] = [100, 300].map(Duration::from_micros);
-        h.cluster().network().set_latency(Latency::round_trip(min, max));
-    }
-    let value = rand_value(LENGTH);
-    let clients: Vec<_> = (0..CLIENTS).map(|_| h.make_clerk([0])).collect();
-    for client in &clients {
-        ensure_eq!(client.clerk().put("k", "", 1), Err(KvError::NoKey), WrongResult { key: "k" });
-    }
-    ctx.count_from_here();
+#[test]
+fn mem_put_many_clients_reliable_2() {
+    tester::test_alone("Test: memory use many put clients", |ctx| {
+        let h = harness(ctx, reference(), Net::Reliable);
+        if labrt::clock() == labrt::Clock::Virtual {
+            // With the usual latency, the sequential calls would take longer than 120 s.
+            let [min, max] = [100, 300].map(Duration::from_micros);
+            h.cluster().network().set_latency(Latency::round_trip(min, max));
+        }
+        let value = rand_value(LENGTH);
+        let clients: Vec<_> = (0..CLIENTS).map(|_| h.make_clerk([0])).collect();
+        for client in &clients {
+            ensure_eq!(
+                client.clerk().put("k", "", 1),
+                Err(KvError::NoKey),
+                WrongResult { key: "k" }
+            );
+        }
+        ctx.count_from_here();
 
-    sleep(SETTLE_TIME);
-    let before = ALLOCATOR.settled_bytes();
-    for (client, version) in clients.iter().zip(0..) {
-        ensure_eq!(client.clerk().put("k", &value, version), Ok(()), WrongResult { key: "k" });
-    }
-    sleep(SETTLE_TIME);
-    let after = ALLOCATOR.settled_bytes();
+        sleep(SETTLE_TIME);
+        let before = ALLOCATOR.settled_bytes();
+        for (client, version) in clients.iter().zip(0..) {
+            ensure_eq!(client.clerk().put("k", &value, version), Ok(()), WrongResult { key: "k" });
+        }
+        sleep(SETTLE_TIME);
+        let after = ALLOCATOR.settled_bytes();
 
-    let each = (after as f64 - before as f64) / CLIENTS as f64;
-    ensure!(
-        after <= before + CLIENTS * PER_CLIENT,
-        TooCostly { expected: before + CLIENTS * PER_CLIENT, found: after },
-        "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client)"
-    );
+        let each = (after as f64 - before as f64) / CLIENTS as f64;
+        ensure!(
+            after <= before + CLIENTS * PER_CLIENT,
+            TooCostly { expected: before + CLIENTS * PER_CLIENT, found: after },
+            "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client)"
+        );
+    });
 }
-
-tester::lab_test!(
-    mem_put_many_clients_reliable_2,
-    "Test: memory use many put clients",
-    mem_put_many_clients,
-    reference(),
-    tester::test_alone
-);

@@ -26,110 +26,146 @@ const ROUNDS: usize = 5;
 /// How often it reads them at most, while the snapshots are too large.
 const MAX_ROUNDS: usize = 20;
 
-fn init_query(ctx: &Context, make: MakeServer) {
-    let h = Harness::new(ctx, make, Net::Reliable, None);
-    let controller = h.controller();
-    let mut first = ShardConfig::default();
-    assert!(first.join_balance(&[(GID_1, vec!["xxx".to_owned()])].into()));
-    controller.init_config(&first);
-    ensure_eq!(controller.query(), first, WrongResult, "the first configuration");
-    assert_eq!((first.num, first.shards[0]), (1, GID_1));
+#[test]
+fn init_query_5A() {
+    tester::test("Test (5A): Init and Query (reliable network)", |ctx| {
+        let h = Harness::new(ctx, reference(), Net::Reliable, None);
+        let controller = h.controller();
+        let mut first = ShardConfig::default();
+        assert!(first.join_balance(&[(GID_1, vec!["xxx".to_owned()])].into()));
+        controller.init_config(&first);
+        ensure_eq!(controller.query(), first, WrongResult, "the first configuration");
+        assert_eq!((first.num, first.shards[0]), (1, GID_1));
+    });
 }
 
-fn static_one_shard_group(ctx: &Context, make: MakeServer) {
-    Amount::Servers.need(3);
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, None);
-    let client = h.client(0);
-    let table = Table::put(&client);
-    table.check(&client);
-    let group = h.group(GID_1);
-    group.crash(group.leader().unwrap_or_else(|| {
-        fail!(NoProgress { waiting: "a leader" }, "the group has just replied, but has no leader")
-    }));
-    table.check(&client);
-}
-
-fn join_basic(ctx: &Context, make: MakeServer) {
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, None);
-    let (controller, client) = (h.first_controller(), h.client(0));
-    let table = Table::put(&client);
-    let before = controller.query();
-    let gid = h.new_gid();
-    ensure!(
-        controller.join_groups([gid]),
-        NoEffect { waiting: "change_config_to" },
-        "group {gid} has not joined"
-    );
-    ensure_eq!(
-        controller.query().num,
-        before.num + 1,
-        WrongResult,
-        "the number of the configuration"
-    );
-    for gid in [GID_1, gid] {
-        h.check_shut_down(gid, &table);
+#[test]
+fn static_one_shard_group_5A() {
+    tester::test("Test (5A): one shard group (reliable network)", |ctx| {
+        Amount::Servers.need(3);
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
+        let client = h.client(0);
+        let table = Table::put(&client);
         table.check(&client);
-    }
+        let group = h.group(GID_1);
+        group.crash(group.leader().unwrap_or_else(|| {
+            fail!(
+                NoProgress { waiting: "a leader" },
+                "the group has just replied, but has no leader"
+            )
+        }));
+        table.check(&client);
+    });
 }
 
-fn delete_basic(ctx: &Context, make: MakeServer) {
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, Some(MAX_RAFT_STATE));
-    let (controller, client) = (h.first_controller(), h.client(0));
-    let table = Table::put_long(&client, LONG);
-    let size = |gid| h.group(gid).snapshot_size();
-    let (before, gid) = (size(GID_1), h.new_gid());
-    ensure!(
-        controller.join_groups([gid]),
-        NoEffect { waiting: "change_config_to" },
-        "group {gid} has not joined"
-    );
-    (0..ROUNDS).for_each(|_| table.check(&client));
-    let is_small = || size(GID_1) + size(gid) <= before + MAX_RAFT_STATE;
-    (ROUNDS..MAX_ROUNDS).take_while(|_| !is_small()).for_each(|_| table.check(&client));
-    ensure!(
-        is_small(),
-        TooCostly { found: [GID_1, gid].map(size) },
-        "snapshots of {:?} bytes, {before} before the join\npossible causes:\n\
+#[test]
+fn join_basic_5A() {
+    tester::test("Test (5A): a group joins (reliable network)", |ctx| {
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
+        let (controller, client) = (h.first_controller(), h.client(0));
+        let table = Table::put(&client);
+        let before = controller.query();
+        let gid = h.new_gid();
+        ensure!(
+            controller.join_groups([gid]),
+            NoEffect { waiting: "change_config_to" },
+            "group {gid} has not joined"
+        );
+        ensure_eq!(
+            controller.query().num,
+            before.num + 1,
+            WrongResult,
+            "the number of the configuration"
+        );
+        for gid in [GID_1, gid] {
+            h.check_shut_down(gid, &table);
+            table.check(&client);
+        }
+    });
+}
+
+#[test]
+fn delete_basic_5A() {
+    tester::test("Test (5A): delete (reliable network)", |ctx| {
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, Some(MAX_RAFT_STATE));
+        let (controller, client) = (h.first_controller(), h.client(0));
+        let table = Table::put_long(&client, LONG);
+        let size = |gid| h.group(gid).snapshot_size();
+        let (before, gid) = (size(GID_1), h.new_gid());
+        ensure!(
+            controller.join_groups([gid]),
+            NoEffect { waiting: "change_config_to" },
+            "group {gid} has not joined"
+        );
+        (0..ROUNDS).for_each(|_| table.check(&client));
+        let is_small = || size(GID_1) + size(gid) <= before + MAX_RAFT_STATE;
+        (ROUNDS..MAX_ROUNDS).take_while(|_| !is_small()).for_each(|_| table.check(&client));
+        ensure!(
+            is_small(),
+            TooCostly { found: [GID_1, gid].map(size) },
+            "snapshots of {:?} bytes, {before} before the join\npossible causes:\n\
          - the old group keeps the shards that have moved\n\
          - the old group has taken no snapshot since it deleted them",
-        [GID_1, gid].map(size)
-    );
+            [GID_1, gid].map(size)
+        );
+    });
 }
 
 /// A group that never takes a snapshot passes `delete_basic_5A`.
-fn takes_snapshots(ctx: &Context, make: MakeServer) {
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, Some(MAX_RAFT_STATE));
-    Table::put_long(&h.client(0), LONG);
-    let size = h.group(GID_1).snapshot_size();
-    ensure!(size > 0, TooCostly, "the log is limited, but group {GID_1} has taken no snapshot");
+#[test]
+fn takes_snapshots_X() {
+    tester::test("Test: a group takes snapshots", |ctx| {
+        ctx.checks_rules("shardkv1:12");
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, Some(MAX_RAFT_STATE));
+        Table::put_long(&h.client(0), LONG);
+        let size = h.group(GID_1).snapshot_size();
+        ensure!(size > 0, TooCostly, "the log is limited, but group {GID_1} has taken no snapshot");
+    });
 }
 
-fn join_leave_basic(ctx: &Context, make: MakeServer) {
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, None);
-    let (controller, client) = (h.first_controller(), h.client(0));
-    let table = Table::put(&client);
-    let gid = h.new_gid();
-    ensure!(
-        controller.join_groups([gid]),
-        NoEffect { waiting: "change_config_to" },
-        "group {gid} has not joined"
-    );
-    h.check_shut_down(GID_1, &table);
-    table.check(&client);
+#[test]
+fn join_leave_basic_5A() {
+    tester::test("Test (5A): basic groups join/leave (reliable network)", |ctx| {
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
+        let (controller, client) = (h.first_controller(), h.client(0));
+        let table = Table::put(&client);
+        let gid = h.new_gid();
+        ensure!(
+            controller.join_groups([gid]),
+            NoEffect { waiting: "change_config_to" },
+            "group {gid} has not joined"
+        );
+        h.check_shut_down(GID_1, &table);
+        table.check(&client);
 
-    controller.leave(GID_1);
-    ensure!(
-        !controller.query().is_member(GID_1),
-        NoEffect { waiting: "change_config_to" },
-        "group {GID_1} has not left"
-    );
-    h.shut_down(GID_1);
-    table.check(&client);
-    h.start(GID_1);
+        controller.leave(GID_1);
+        ensure!(
+            !controller.query().is_member(GID_1),
+            NoEffect { waiting: "change_config_to" },
+            "group {GID_1} has not left"
+        );
+        h.shut_down(GID_1);
+        table.check(&client);
+        h.start(GID_1);
 
-    controller.join(GID_1);
-    table.check(&client);
-    h.check_shut_down(gid, &table);
+        controller.join(GID_1);
+        table.check(&client);
+        h.check_shut_down(gid, &table);
+    });
+}
+
+#[test]
+fn many_join_leave_reliable_5A() {
+    tester::test("Test (5A): many groups join/leave (reliable network)", |ctx| {
+        many_join_leave(ctx, reference(), Net::Reliable)
+    });
+}
+
+#[test]
+fn many_join_leave_unreliable_5A() {
+    tester::test("Test (5A): many groups join/leave (unreliable network)", |ctx| {
+        many_join_leave(ctx, reference(), Net::Unreliable)
+    });
 }
 
 fn many_join_leave(ctx: &Context, make: MakeServer, net: Net) {
@@ -152,71 +188,23 @@ fn many_join_leave(ctx: &Context, make: MakeServer, net: Net) {
     table.check(&client);
 }
 
-fn shutdown(ctx: &Context, make: MakeServer) {
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, None);
-    let (controller, client) = (h.first_controller(), h.client(0));
-    let table = Table::put(&client);
-    let gids = [h.new_gid(), h.new_gid()];
-    ensure!(
-        controller.join_groups(gids),
-        NoEffect { waiting: "change_config_to" },
-        "a group has not joined"
-    );
-    h.check_shut_down(gids[0], &table);
-    table.check(&client);
-    let all = [GID_1, gids[0], gids[1]];
-    all.iter().for_each(|&gid| h.shut_down(gid));
-    all.iter().for_each(|&gid| h.start(gid));
-    table.check(&client);
+#[test]
+fn shutdown_5A() {
+    tester::test("Test (5A): shutdown (reliable network)", |ctx| {
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
+        let (controller, client) = (h.first_controller(), h.client(0));
+        let table = Table::put(&client);
+        let gids = [h.new_gid(), h.new_gid()];
+        ensure!(
+            controller.join_groups(gids),
+            NoEffect { waiting: "change_config_to" },
+            "a group has not joined"
+        );
+        h.check_shut_down(gids[0], &table);
+        table.check(&client);
+        let all = [GID_1, gids[0], gids[1]];
+        all.iter().for_each(|&gid| h.shut_down(gid));
+        all.iter().for_each(|&gid| h.start(gid));
+        table.check(&client);
+    });
 }
-
-tester::lab_test!(
-    init_query_5A,
-    "Test (5A): Init and Query (reliable network)",
-    init_query,
-    reference()
-);
-tester::lab_test!(
-    static_one_shard_group_5A,
-    "Test (5A): one shard group (reliable network)",
-    static_one_shard_group,
-    reference()
-);
-tester::lab_test!(
-    join_basic_5A,
-    "Test (5A): a group joins (reliable network)",
-    join_basic,
-    reference()
-);
-tester::lab_test!(
-    delete_basic_5A,
-    "Test (5A): delete (reliable network)",
-    delete_basic,
-    reference()
-);
-tester::lab_test!(
-    join_leave_basic_5A,
-    "Test (5A): basic groups join/leave (reliable network)",
-    join_leave_basic,
-    reference()
-);
-tester::lab_test!(
-    many_join_leave_reliable_5A,
-    "Test (5A): many groups join/leave (reliable network)",
-    |ctx, make| many_join_leave(ctx, make, Net::Reliable),
-    reference()
-);
-tester::lab_test!(
-    many_join_leave_unreliable_5A,
-    "Test (5A): many groups join/leave (unreliable network)",
-    |ctx, make| many_join_leave(ctx, make, Net::Unreliable),
-    reference()
-);
-tester::lab_test!(shutdown_5A, "Test (5A): shutdown (reliable network)", shutdown, reference());
-tester::lab_test!(
-    takes_snapshots_X,
-    rules = "shardkv1:12",
-    "Test: a group takes snapshots",
-    takes_snapshots,
-    reference()
-);

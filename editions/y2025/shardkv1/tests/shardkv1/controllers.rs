@@ -44,20 +44,23 @@ fn check_waits(h: &Harness, down: Gid, change: impl FnOnce(&Controller) -> bool 
     changing.join().expect("the test has received the result");
 }
 
-fn join_leave(ctx: &Context, make: MakeServer) {
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, None);
-    let (controller, client) = (h.controller(), h.client(0));
-    let table = Table::put(&client);
-    let (before, gid) = (controller.query(), h.new_gid());
-    check_waits(&h, GID_1, move |controller| controller.join_groups([gid]));
-    ensure_eq!(
-        controller.query().num,
-        before.num + 1,
-        WrongResult,
-        "the number of the configuration"
-    );
-    check_waits(&h, gid, |controller| controller.leave_groups([GID_1]));
-    table.check(&client);
+#[test]
+fn join_leave_5B() {
+    tester::test("Test (5B): Join/leave while a shardgrp is down (reliable network)", |ctx| {
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
+        let (controller, client) = (h.controller(), h.client(0));
+        let table = Table::put(&client);
+        let (before, gid) = (controller.query(), h.new_gid());
+        check_waits(&h, GID_1, move |controller| controller.join_groups([gid]));
+        ensure_eq!(
+            controller.query().num,
+            before.num + 1,
+            WrongResult,
+            "the number of the configuration"
+        );
+        check_waits(&h, gid, |controller| controller.leave_groups([GID_1]));
+        table.check(&client);
+    });
 }
 
 /// What a controller is doing with a group.
@@ -145,6 +148,27 @@ fn crash(controller: &Controller) {
     sleep(ms(100));
 }
 
+#[test]
+fn recover_ctrler_5B() {
+    tester::test("Test (5B): recover controller (reliable network)", |ctx| {
+        replace_controllers(ctx, reference(), Net::Reliable, 5, false)
+    });
+}
+
+#[test]
+fn partition_recovery_reliable_no_clerk_5C() {
+    tester::test("Test (5C): controllers with leased leadership (reliable network)", |ctx| {
+        replace_controllers(ctx, reference(), Net::Reliable, 5, true)
+    });
+}
+
+#[test]
+fn partition_recovery_unreliable_no_clerk_5C() {
+    tester::test("Test (5C): controllers with leased leadership (unreliable network)", |ctx| {
+        replace_controllers(ctx, reference(), Net::Unreliable, 3, true)
+    });
+}
+
 /// Replaces controllers while no client writes.
 fn replace_controllers(ctx: &Context, make: MakeServer, net: Net, rounds: usize, comes_back: bool) {
     let h = Harness::with_group_1(ctx, make, net, None);
@@ -155,6 +179,20 @@ fn replace_controllers(ctx: &Context, make: MakeServer, net: Net, rounds: usize,
         table.check(&client);
         crash(&first);
     }
+}
+
+#[test]
+fn partition_recovery_reliable_clerks_5C() {
+    tester::test("Test (5C): controllers with leased leadership (reliable network)", |ctx| {
+        replace_controllers_with_clerks(ctx, reference(), Net::Reliable, 5)
+    });
+}
+
+#[test]
+fn partition_recovery_unreliable_clerks_5C() {
+    tester::test("Test (5C): controllers with leased leadership (unreliable network)", |ctx| {
+        replace_controllers_with_clerks(ctx, reference(), Net::Unreliable, 3)
+    });
 }
 
 /// Replaces controllers while five clients write.
@@ -169,6 +207,20 @@ fn replace_controllers_with_clerks(ctx: &Context, make: MakeServer, net: Net, ro
     h.controller().init();
     sleep(Duration::from_secs(60).saturating_sub(begin.elapsed()));
     writers.stop();
+}
+
+#[test]
+fn concurrent_reliable_5C() {
+    tester::test("Test (5C): Concurrent ctrlers (reliable network)", |ctx| {
+        concurrent(ctx, reference(), Net::Reliable)
+    });
+}
+
+#[test]
+fn acquire_lock_concurrent_unreliable_5C() {
+    tester::test("Test (5C): Concurrent ctrlers (unreliable network)", |ctx| {
+        concurrent(ctx, reference(), Net::Unreliable)
+    });
 }
 
 /// Several controllers change the configuration at the same time.
@@ -196,85 +248,33 @@ fn concurrent(ctx: &Context, make: MakeServer, net: Net) {
 
 /// A controller is cut off while it waits for a group that joins. Another controller
 /// completes the change, and then the first controller comes back.
-fn partition_controller_join(ctx: &Context, make: MakeServer) {
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, None);
-    let client = h.client(0);
-    let table = Table::put(&client);
-    let (first, gid) = (h.controller(), h.new_gid());
-    first.init();
-    h.start_group(gid);
-    h.shut_down(gid);
-    let controller = Arc::clone(&first);
-    let joining = h.context().spawn("controller", move || controller.join(gid));
-    sleep(ms(1000));
-    first.connect(false);
-    sleep(ms(1000));
-    h.start(gid);
+#[test]
+fn partition_controller_join_5C() {
+    tester::test("Test (5C): partition controller in join (reliable network)", |ctx| {
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
+        let client = h.client(0);
+        let table = Table::put(&client);
+        let (first, gid) = (h.controller(), h.new_gid());
+        first.init();
+        h.start_group(gid);
+        h.shut_down(gid);
+        let controller = Arc::clone(&first);
+        let joining = h.context().spawn("controller", move || controller.join(gid));
+        sleep(ms(1000));
+        first.connect(false);
+        sleep(ms(1000));
+        h.start(gid);
 
-    let second = h.controller();
-    second.init();
-    ensure!(
-        second.query().is_member(gid),
-        NoEffect { waiting: "init_controller" },
-        "group {gid} has not joined"
-    );
-    first.connect(true);
-    joining.join();
-    sleep(ms(1000));
-    table.check(&client);
+        let second = h.controller();
+        second.init();
+        ensure!(
+            second.query().is_member(gid),
+            NoEffect { waiting: "init_controller" },
+            "group {gid} has not joined"
+        );
+        first.connect(true);
+        joining.join();
+        sleep(ms(1000));
+        table.check(&client);
+    });
 }
-
-tester::lab_test!(
-    join_leave_5B,
-    "Test (5B): Join/leave while a shardgrp is down (reliable network)",
-    join_leave,
-    reference()
-);
-tester::lab_test!(
-    recover_ctrler_5B,
-    "Test (5B): recover controller (reliable network)",
-    |ctx, make| replace_controllers(ctx, make, Net::Reliable, 5, false),
-    reference()
-);
-tester::lab_test!(
-    concurrent_reliable_5C,
-    "Test (5C): Concurrent ctrlers (reliable network)",
-    |ctx, make| concurrent(ctx, make, Net::Reliable),
-    reference()
-);
-tester::lab_test!(
-    acquire_lock_concurrent_unreliable_5C,
-    "Test (5C): Concurrent ctrlers (unreliable network)",
-    |ctx, make| concurrent(ctx, make, Net::Unreliable),
-    reference()
-);
-tester::lab_test!(
-    partition_controller_join_5C,
-    "Test (5C): partition controller in join (reliable network)",
-    partition_controller_join,
-    reference()
-);
-tester::lab_test!(
-    partition_recovery_reliable_no_clerk_5C,
-    "Test (5C): controllers with leased leadership (reliable network)",
-    |ctx, make| replace_controllers(ctx, make, Net::Reliable, 5, true),
-    reference()
-);
-tester::lab_test!(
-    partition_recovery_unreliable_no_clerk_5C,
-    "Test (5C): controllers with leased leadership (unreliable network)",
-    |ctx, make| replace_controllers(ctx, make, Net::Unreliable, 3, true),
-    reference()
-);
-tester::lab_test!(
-    partition_recovery_reliable_clerks_5C,
-    "Test (5C): controllers with leased leadership (reliable network)",
-    |ctx, make| replace_controllers_with_clerks(ctx, make, Net::Reliable, 5),
-    reference()
-);
-tester::lab_test!(
-    partition_recovery_unreliable_clerks_5C,
-    "Test (5C): controllers with leased leadership (unreliable network)",
-    |ctx, make| replace_controllers_with_clerks(ctx, make, Net::Unreliable, 3),
-    reference()
-);

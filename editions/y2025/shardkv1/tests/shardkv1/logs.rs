@@ -1,39 +1,35 @@
 //! The size of the logs while faults last.
 
 use shardkv1::shardcfg::GID_1;
+use tester::Net;
 use tester::clients::ShortLogs;
 use tester::faults::Faults;
-use tester::{Context, Net};
 
-use crate::harness::{Harness, MakeServer, reference};
+use crate::harness::{Harness, reference};
 
 const MAX_RAFT_STATE: usize = 1000;
 
 /// At first one server is down. Then the next owner of some shards is, so the group must refuse
 /// the requests for a shard that it has frozen.
-fn short_logs(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, Some(MAX_RAFT_STATE));
-    let group = h.group(GID_1);
-    let logs = ShortLogs::new(&group, MAX_RAFT_STATE, || h.clerks().make_clerk([0]));
-    logs.check_with_a_server_down();
+#[test]
+fn short_logs_X() {
+    tester::test("Test: logs stay short while faults last", |ctx| {
+        ctx.checks_rules("shardkv1:16,7");
+        Faults::new(ctx);
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, Some(MAX_RAFT_STATE));
+        let group = h.group(GID_1);
+        let logs = ShortLogs::new(&group, MAX_RAFT_STATE, || h.clerks().make_clerk([0]));
+        logs.check_with_a_server_down();
 
-    let (controller, next) = (h.controller(), h.new_gid());
-    h.start_group(next);
-    h.shut_down(next);
-    let change = ctx.spawn("controller", move || controller.join(next));
-    logs.check_while_clients_retry("while a shard is frozen", || {
-        h.start(next);
-        change.join();
-        // The first controller may have given up.
-        h.controller().init();
+        let (controller, next) = (h.controller(), h.new_gid());
+        h.start_group(next);
+        h.shut_down(next);
+        let change = ctx.spawn("controller", move || controller.join(next));
+        logs.check_while_clients_retry("while a shard is frozen", || {
+            h.start(next);
+            change.join();
+            // The first controller may have given up.
+            h.controller().init();
+        });
     });
 }
-
-tester::lab_test!(
-    short_logs_X,
-    rules = "shardkv1:16,7",
-    "Test: logs stay short while faults last",
-    short_logs,
-    reference()
-);

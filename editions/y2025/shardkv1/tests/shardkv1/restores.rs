@@ -5,9 +5,9 @@ use shardkv1::shardcfg::{GID_1, ShardConfig, key2shard};
 use tester::clients::{Restore, Store};
 use tester::faults::Faults;
 use tester::versioned::check_restored_puts;
-use tester::{Context, Helper, Net};
+use tester::{Helper, Net};
 
-use crate::harness::{Gid, Harness, MakeServer, Stopped, ms, reference};
+use crate::harness::{Gid, Harness, Stopped, ms, reference};
 
 /// The key whose shard moves.
 const KEY: &str = "k";
@@ -16,20 +16,24 @@ const KEY: &str = "k";
 /// Twice more are for a controller that first looks whether the groups are up.
 const VISITS: usize = 5;
 
-fn restored_state(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, Restore::MAX_RAFT_STATE);
-    Restore::each(ctx, |restore| check_restored_puts(restore, &h.group(GID_1), h.client(0)));
+#[test]
+fn restored_state_X() {
+    tester::test("Test: servers know each change only from a snapshot", |ctx| {
+        ctx.checks_rules("shardkv1:15,1,2,5,14");
+        Faults::new(ctx);
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, Restore::MAX_RAFT_STATE);
+        Restore::each(ctx, |restore| check_restored_puts(restore, &h.group(GID_1), h.client(0)));
 
-    let other = h.new_gid();
-    h.start_group(other);
-    h.controller().join(other);
-    h.client(0).create(KEY, "first");
-    Restore::each(ctx, |restore| {
-        // There and back, because only one of the groups has had shards from its start.
-        each_step(&h, restore, other);
-        each_step(&h, restore, other);
-        old_controllers(&h, restore, other);
+        let other = h.new_gid();
+        h.start_group(other);
+        h.controller().join(other);
+        h.client(0).create(KEY, "first");
+        Restore::each(ctx, |restore| {
+            // There and back, because only one of the groups has had shards from its start.
+            each_step(&h, restore, other);
+            each_step(&h, restore, other);
+            old_controllers(&h, restore, other);
+        });
     });
 }
 
@@ -107,11 +111,3 @@ fn old_controllers(h: &Harness, restore: Restore, other: Gid) {
         client.check(KEY, "new", version);
     }
 }
-
-tester::lab_test!(
-    restored_state_X,
-    rules = "shardkv1:15,1,2,5,14",
-    "Test: servers know each change only from a snapshot",
-    restored_state,
-    reference()
-);

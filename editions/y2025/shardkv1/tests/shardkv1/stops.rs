@@ -42,11 +42,15 @@ fn stop_everywhere(ctx: &Context, make: MakeServer, proceed: impl Fn(&Harness, S
 
 /// Each controller crashes. The shards that do not move must be served meanwhile. The next
 /// controller must complete the change, or find that it has not begun.
-fn crash(ctx: &Context, make: MakeServer) {
-    stop_everywhere(ctx, make, |h, stopped, gid| {
-        stopped.crash();
-        read_a_shard_that_stays(ctx, h, gid);
-        h.controller().init();
+#[test]
+fn crash_X() {
+    tester::test("Test: controllers crash", |ctx| {
+        ctx.checks_rules("shardkv1:7,2,4,8");
+        stop_everywhere(ctx, reference(), |h, stopped, gid| {
+            stopped.crash();
+            read_a_shard_that_stays(ctx, h, gid);
+            h.controller().init();
+        });
     });
 }
 
@@ -67,43 +71,32 @@ fn read_a_shard_that_stays(ctx: &Context, h: &Harness, gid: Gid) {
 
 /// Other controllers complete the change and make more changes. Then the stopped controller
 /// continues. It must not change anything.
-fn come_back(ctx: &Context, make: MakeServer) {
-    stop_everywhere(ctx, make, |h, stopped, gid| {
-        let controller = h.controller();
-        controller.init();
-        for _ in 0..labrt::rng().between(1, 3) {
-            let mut next = controller.query();
-            join_or_leave(&mut next, gid);
-            controller.change_to(&next);
+#[test]
+fn come_back_X() {
+    tester::test("Test: old controllers come back", |ctx| {
+        ctx.checks_rules("shardkv1:5,4,6");
+        stop_everywhere(ctx, reference(), |h, stopped, gid| {
+            let controller = h.controller();
+            controller.init();
+            for _ in 0..labrt::rng().between(1, 3) {
+                let mut next = controller.query();
+                join_or_leave(&mut next, gid);
+                controller.change_to(&next);
+                ensure_eq!(
+                    controller.query(),
+                    next,
+                    WrongResult { index: next.num },
+                    "no other controller makes changes"
+                );
+            }
+            let before = controller.query();
+            stopped.resume();
             ensure_eq!(
                 controller.query(),
-                next,
-                WrongResult { index: next.num },
-                "no other controller makes changes"
+                before,
+                WrongResult { index: before.num },
+                "a controller has repeated an old change"
             );
-        }
-        let before = controller.query();
-        stopped.resume();
-        ensure_eq!(
-            controller.query(),
-            before,
-            WrongResult { index: before.num },
-            "a controller has repeated an old change"
-        );
+        });
     });
 }
-
-tester::lab_test!(
-    crash_X,
-    rules = "shardkv1:7,2,4,8",
-    "Test: controllers crash",
-    crash,
-    reference()
-);
-tester::lab_test!(
-    come_back_X,
-    rules = "shardkv1:5,4,6",
-    "Test: old controllers come back",
-    come_back,
-    reference()
-);

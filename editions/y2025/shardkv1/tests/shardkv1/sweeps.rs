@@ -8,9 +8,9 @@ use tester::clients::{RandomCalls, Store};
 use tester::faults::sweep::Scene;
 use tester::faults::{Class, Crashes, Faults, Walk, one_of};
 use tester::versioned::Client;
-use tester::{Context, Helper, Net, randstring};
+use tester::{Helper, Net, randstring};
 
-use crate::harness::{Gid, Harness, KvClerk, MakeServer, World, ms, names, reference};
+use crate::harness::{Gid, Harness, KvClerk, World, ms, names, reference};
 
 /// The key that the clients use. Only its shard moves, so each message of a change matters.
 const KEY: &str = "a";
@@ -52,30 +52,32 @@ fn move_shard(
 }
 
 /// A shard goes to another group, and comes back.
-fn handover(ctx: &Context, make: MakeServer) {
-    Faults::new(ctx);
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, one_of(&[None, Some(1), Some(300)]));
-    let gid = h.new_gid();
-    h.start_group(gid);
-    let checker = h.client(0);
-    checker.create(KEY, "first");
-    let [early, late] = [[1, 2], [3, 4]].map(|numbers| numbers.map(|number| h.client(number)));
-    let walk = Walk::new(ctx).without(Class::Doubles).over(h.clerks().cluster(), Crashes::Never);
-    let walk = walk.over(h.group(GID_1), Crashes::Restart).over(h.group(gid), Crashes::Restart);
-    let threads = walk.sweep(50, |scene| {
-        let away = move_shard(&h, scene, gid, early);
-        let [_, change, _] = &away;
-        scene.move_on("the shard has moved", change.is_finished());
-        [away, move_shard(&h, scene, GID_1, late)]
+#[test]
+fn sweep_handover_X() {
+    tester::test("Test: a sweep of a handover", |ctx| {
+        ctx.checks_rules("shardkv1:1,5,7,9,14");
+        Faults::new(ctx);
+        let h = Harness::with_group_1(
+            ctx,
+            reference(),
+            Net::Reliable,
+            one_of(&[None, Some(1), Some(300)]),
+        );
+        let gid = h.new_gid();
+        h.start_group(gid);
+        let checker = h.client(0);
+        checker.create(KEY, "first");
+        let [early, late] = [[1, 2], [3, 4]].map(|numbers| numbers.map(|number| h.client(number)));
+        let walk =
+            Walk::new(ctx).without(Class::Doubles).over(h.clerks().cluster(), Crashes::Never);
+        let walk = walk.over(h.group(GID_1), Crashes::Restart).over(h.group(gid), Crashes::Restart);
+        let threads = walk.sweep(50, |scene| {
+            let away = move_shard(&h, scene, gid, early);
+            let [_, change, _] = &away;
+            scene.move_on("the shard has moved", change.is_finished());
+            [away, move_shard(&h, scene, GID_1, late)]
+        });
+        threads.into_iter().flatten().for_each(Helper::join);
+        checker.read(KEY);
     });
-    threads.into_iter().flatten().for_each(Helper::join);
-    checker.read(KEY);
 }
-
-tester::lab_test!(
-    sweep_handover_X,
-    rules = "shardkv1:1,5,7,9,14",
-    "Test: a sweep of a handover",
-    handover,
-    reference()
-);

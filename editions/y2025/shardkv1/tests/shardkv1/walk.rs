@@ -8,7 +8,7 @@ use labrt::thread::sleep;
 use shardkv1::shardcfg::{GID_1, ShardConfig, key2shard};
 use tester::clients::Bulk;
 use tester::faults::{Class, Crashes, Faults, Kind, Walk, one_of};
-use tester::{Context, Helper, Net, ensure};
+use tester::{Helper, Net, ensure};
 
 use crate::harness::{Gid, Harness, Load, MakeServer, Member, World, join_or_leave, ms, reference};
 
@@ -55,119 +55,110 @@ fn administer(world: &Arc<World>, gids: &[Gid]) {
     sleep(ms(labrt::rng().below(300)));
 }
 
-fn random_walk(ctx: &Context, make: MakeServer) {
-    let faults = Faults::new(ctx);
-    let limit = one_of(&[None, Some(1), Some(100), Some(1000)]);
-    // One group always takes snapshots, because some threads start only then.
-    let make = MakeServer::new(move |setup, mut member: Member| {
-        if member.gid == GID_1 {
-            member.max_raft_state.get_or_insert(100);
-        }
-        make.make(setup, member)
-    });
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, limit);
-    let gids = Vec::from_iter((1..GROUPS).map(|_| h.new_gid()));
-    gids.iter().for_each(|&gid| h.start_group(gid));
-    let gids = [vec![GID_1], gids].concat();
-    h.repeat_requests(30);
-    let load = Load::start(&h, CLIENTS);
-
-    let stop = Arc::new(AtomicBool::new(false));
-    let administrator = |i| {
-        let (stopped, world, gids) = (Arc::clone(&stop), h.world(), gids.clone());
-        let faults = faults.clone();
-        ctx.spawn(format!("administrator {i}"), move || {
-            while !stopped.load(Relaxed) {
-                administer(&world, &gids);
-                faults.moved();
+#[test]
+fn random_walk_X() {
+    tester::test("Test: random changes and faults", |ctx| {
+        ctx.checks_rules("shardkv1:1,5,7,9,14,10");
+        ctx.forbid_leaks();
+        let faults = Faults::new(ctx);
+        let limit = one_of(&[None, Some(1), Some(100), Some(1000)]);
+        // One group always takes snapshots, because some threads start only then.
+        let servers = reference();
+        let make = MakeServer::new(move |setup, mut member: Member| {
+            if member.gid == GID_1 {
+                member.max_raft_state.get_or_insert(100);
             }
-        })
-    };
-    let administrators = Vec::from_iter((0..ADMINISTRATORS).map(administrator));
-    let walk = Walk::new(ctx).without(Class::Doubles).over(h.clerks().cluster(), Crashes::Never);
-    let walk = gids.iter().fold(walk, |walk, &gid| walk.over(h.group(gid), Crashes::Restart));
-    for _ in walk.rounds(ROUNDS) {
-        walk.round(ms(4000));
-        walk.run(ms(labrt::rng().below(1000)));
-    }
-    stop.store(true, Relaxed);
-    administrators.into_iter().for_each(Helper::join);
-    // The last controller may have crashed in the middle of a change.
-    h.controller().init();
-    load.stop();
+            servers.make(setup, member)
+        });
+        let h = Harness::with_group_1(ctx, make, Net::Reliable, limit);
+        let gids = Vec::from_iter((1..GROUPS).map(|_| h.new_gid()));
+        gids.iter().for_each(|&gid| h.start_group(gid));
+        let gids = [vec![GID_1], gids].concat();
+        h.repeat_requests(30);
+        let load = Load::start(&h, CLIENTS);
+
+        let stop = Arc::new(AtomicBool::new(false));
+        let administrator = |i| {
+            let (stopped, world, gids) = (Arc::clone(&stop), h.world(), gids.clone());
+            let faults = faults.clone();
+            ctx.spawn(format!("administrator {i}"), move || {
+                while !stopped.load(Relaxed) {
+                    administer(&world, &gids);
+                    faults.moved();
+                }
+            })
+        };
+        let administrators = Vec::from_iter((0..ADMINISTRATORS).map(administrator));
+        let walk =
+            Walk::new(ctx).without(Class::Doubles).over(h.clerks().cluster(), Crashes::Never);
+        let walk = gids.iter().fold(walk, |walk, &gid| walk.over(h.group(gid), Crashes::Restart));
+        for _ in walk.rounds(ROUNDS) {
+            walk.round(ms(4000));
+            walk.run(ms(labrt::rng().below(1000)));
+        }
+        stop.store(true, Relaxed);
+        administrators.into_iter().for_each(Helper::join);
+        // The last controller may have crashed in the middle of a change.
+        h.controller().init();
+        load.stop();
+    });
 }
 
 /// Two controllers make different changes with the same number at the same time, while the
 /// messages to the store get lost. One of the changes must happen.
-fn twins(ctx: &Context, make: MakeServer) {
-    let faults = Faults::new(ctx);
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, Some(1000));
-    let gids = [GID_1, h.new_gid(), h.new_gid(), h.new_gid()];
-    gids[1..].iter().for_each(|&gid| h.start_group(gid));
-    let (load, store) = (Load::start(&h, 2), h.clerks().cluster().server_id(0));
-    for _ in 0..6 {
-        let current = h.controller().query();
-        faults.set([Kind::LostRequests, Kind::LostReplies].map(|k| k.of(store).per_mille(300)));
-        let changes = [(); 2].map(|()| {
-            let (controller, mut next) = (h.controller(), current.clone());
-            change_at_random(&mut next, &gids);
-            (next.clone(), ctx.spawn("controller", move || controller.change_to(&next)))
-        });
-        let proposed = changes.map(|(next, change)| (next, change.join()).0);
-        faults.calm();
-        h.controller().init();
-        let new = h.controller().query();
-        ensure!(
-            proposed.contains(&new),
-            WrongResult { index: new.num, expected: proposed, found: new },
-            "configuration {} is neither of the changes\n  found   {new:?}\n  changes {proposed:?}",
-            new.num
-        );
-    }
-    load.stop();
+#[test]
+fn twins_X() {
+    tester::test("Test: two changes with the same number", |ctx| {
+        ctx.checks_rules("shardkv1:6,7");
+        let faults = Faults::new(ctx);
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, Some(1000));
+        let gids = [GID_1, h.new_gid(), h.new_gid(), h.new_gid()];
+        gids[1..].iter().for_each(|&gid| h.start_group(gid));
+        let (load, store) = (Load::start(&h, 2), h.clerks().cluster().server_id(0));
+        for _ in 0..6 {
+            let current = h.controller().query();
+            faults.set([Kind::LostRequests, Kind::LostReplies].map(|k| k.of(store).per_mille(300)));
+            let changes = [(); 2].map(|()| {
+                let (controller, mut next) = (h.controller(), current.clone());
+                change_at_random(&mut next, &gids);
+                (next.clone(), ctx.spawn("controller", move || controller.change_to(&next)))
+            });
+            let proposed = changes.map(|(next, change)| (next, change.join()).0);
+            faults.calm();
+            h.controller().init();
+            let new = h.controller().query();
+            ensure!(
+                proposed.contains(&new),
+                WrongResult { index: new.num, expected: proposed, found: new },
+                "configuration {} is neither of the changes\n  found   {new:?}\n  \
+                 changes {proposed:?}",
+                new.num
+            );
+        }
+        load.stop();
+    });
 }
 
 /// A shard with thousands of keys moves, with more than a megabyte. Then its group restarts.
-fn sizes(ctx: &Context, make: MakeServer) {
-    let h = Harness::with_group_1(ctx, make, Net::Reliable, Some(20_000));
-    let bulk = Bulk::write(h.clerks(), |key| key2shard(key) == 0);
-    let (controller, gid) = (h.controller(), h.new_gid());
-    ensure!(
-        controller.join_groups([gid]),
-        NoEffect { waiting: "change_config_to" },
-        "group {gid} has not joined"
-    );
-    ensure!(
-        controller.leave_groups([GID_1]),
-        NoEffect { waiting: "change_config_to" },
-        "group {GID_1} has not left"
-    );
-    h.shut_down(gid);
-    h.start(gid);
-    bulk.check(h.clerks());
+#[test]
+fn sizes_X() {
+    tester::test("Test: a large shard moves", |ctx| {
+        ctx.checks_rules("shardkv1:11,2,14");
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, Some(20_000));
+        let bulk = Bulk::write(h.clerks(), |key| key2shard(key) == 0);
+        let (controller, gid) = (h.controller(), h.new_gid());
+        ensure!(
+            controller.join_groups([gid]),
+            NoEffect { waiting: "change_config_to" },
+            "group {gid} has not joined"
+        );
+        ensure!(
+            controller.leave_groups([GID_1]),
+            NoEffect { waiting: "change_config_to" },
+            "group {GID_1} has not left"
+        );
+        h.shut_down(gid);
+        h.start(gid);
+        bulk.check(h.clerks());
+    });
 }
-
-tester::lab_test!(
-    twins_X,
-    rules = "shardkv1:6,7",
-    "Test: two changes with the same number",
-    twins,
-    reference()
-);
-tester::lab_test!(
-    sizes_X,
-    rules = "shardkv1:11,2,14",
-    "Test: a large shard moves",
-    sizes,
-    reference()
-);
-tester::lab_test!(
-    random_walk_X,
-    rules = "shardkv1:1,5,7,9,14,10",
-    "Test: random changes and faults",
-    |ctx, make| {
-        ctx.forbid_leaks();
-        random_walk(ctx, make);
-    },
-    reference()
-);
