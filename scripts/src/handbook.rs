@@ -1,5 +1,5 @@
-//! `handbook` runs the commands in the handbook, and compares what they print with the
-//! text.
+//! `handbook` runs the commands in the handbook and in the README, and compares what they print
+//! with the text.
 //!
 //! ```console
 //! $ scripts/handbook                    # check all chapters
@@ -45,12 +45,15 @@ use workspace::Workspaces;
 /// The folder of the chapters in this repository.
 const CHAPTERS: &str = "book/src";
 
-/// Runs the commands in the handbook and compares their output with the text. Also checks
-/// the links in all Markdown files of this repository.
+/// The page outside of the book that counts as a chapter.
+const README: &str = "README.md";
+
+/// Runs the commands in the handbook and the README, and compares their output with the text.
+/// Also checks the links in all Markdown files of this repository.
 #[derive(Debug, Parser)]
 #[command(name = "handbook", version, after_help = AFTER)]
 struct Options {
-    /// Chapters to check, such as raft-2a [default: all].
+    /// Chapters to check, such as raft-2a or README [default: all].
     #[arg(value_name = "CHAPTER")]
     chapters: Vec<String>,
 
@@ -143,7 +146,8 @@ fn run(options: &Options) -> Result<usize> {
 /// Reads the chapters with these names, or all chapters if there are no names.
 fn read_chapters(root: &Path, names: &[String]) -> Result<Vec<Chapter>> {
     let is_chapter = |path: &PathBuf| {
-        path.starts_with(CHAPTERS) && path.extension().is_some_and(|extension| extension == "md")
+        let is_page = path.extension().is_some_and(|extension| extension == "md");
+        path == Path::new(README) || path.starts_with(CHAPTERS) && is_page
     };
     let mut paths: Vec<PathBuf> = handout::git::files(root).map_err(Error::msg)?;
     paths.retain(is_chapter);
@@ -158,4 +162,16 @@ fn read_chapters(root: &Path, names: &[String]) -> Result<Vec<Chapter>> {
     }
     paths.retain(|path| names.is_empty() || names.iter().any(|name| is_named(path, name)));
     paths.into_iter().map(|path| Chapter::read(root, path)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_commands_of_the_readme_are_checked() {
+        let chapters = read_chapters(&handout::kit().unwrap(), &[]).unwrap();
+        let mut examples = chapters.iter().flat_map(Chapter::examples);
+        assert!(examples.any(|example| example.chapter == Path::new("README.md")));
+    }
 }
