@@ -12,12 +12,15 @@ pub struct Stretch {
     /// The servers that the test waits for.
     pub behind: Vec<u64>,
     /// What the test waits for, and then who waits for what. Or a call of the test that has had no
-    /// effect, and then its own calls.
+    /// effect, and then its own calls. Or a typical operation that is too slow, and then its steps.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub chain: Vec<String>,
-    /// Whether the chain is about such a call. Then there are no links, states and threads.
+    /// Whether the chain is about a call without effect. Then there are no links, states and threads.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_returned: bool,
+    /// What has led to the wait. Each list has a heading, and then its sentences.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub history: Vec<Vec<String>>,
     /// Sentences about the faults.
     pub situation: Vec<String>,
     /// The calls that go on until the end.

@@ -215,6 +215,107 @@ fn a_call_without_its_effect_has_its_own_calls_in_order() {
 }
 
 #[test]
+fn a_server_that_has_applied_everything_has_only_idle_threads() {
+    for (commit, is_named) in [(4, false), (5, true)] {
+        let mut run = Run::new();
+        run.now = 10_000 * MS;
+        run.state(2, 1, &format!("commit={commit} applied=4"));
+        run.at(2, 30, What::Alive { operation: "wait", since: Some(0), holder: None });
+        assert_eq!(run.lines()[0].ends_with("waited 10.00 s in wait at a.rs:30"), is_named);
+    }
+}
+
+#[test]
+fn a_thread_that_hangs_has_the_writes_around_its_own() {
+    let mut run = Run::new();
+    run.state(0, 1, "applied=0");
+    run.add(0, None, 0, What::Enter { text: "submit(x)" });
+    for (thread, line) in [(0, 20), (10, 40), (0, 25)] {
+        run.now += MS;
+        run.add(thread, Some(0), line, What::Wrote);
+        if thread == 10 {
+            run.state(0, line, "applied=1");
+        }
+    }
+    run.add(0, Some(0), 26, What::Alive { operation: "recv", since: Some(3 * MS), holder: None });
+    let expected = [
+        "S0 since that thread's first write, at 0.00 s:",
+        "  - +0.0 ms: it writes at a.rs:20",
+        "  - +1.0 ms: another thread writes at a.rs:40: applied 0 → 1",
+        "  - +2.0 ms: it writes at a.rs:25",
+    ];
+    assert_eq!(run.lines()[2..6], expected);
+}
+
+#[test]
+fn a_stuck_shard_has_its_last_move_and_the_last_configuration_of_each_group() {
+    let mut run = Run::new();
+    let state = |num| {
+        let old = "Some(Config { num: 1, shards: [7, 7, 7, 7, 7, 7, 7, 7, 100, 7], groups: {} })";
+        format!("S {{ config: C {{ num: {num} }}, old: {old} }}")
+    };
+    for (peer, name, [old, new]) in [(0, "a-0", [2, 3]), (1, "b-0", [3, 2])] {
+        run.add(0, None, 0, What::Name { peer, name });
+        run.state(peer, 1, &state(old));
+        run.now += 1000 * MS;
+        run.state(peer, 40, &state(new));
+    }
+    for shards in ["[7,8]", "[8,9]", "[9]"] {
+        let request = format!(r#"{{"shards":{shards},"config":{{"shards":[8]}}}}"#);
+        run.call([0, 1], "Kv.Push", &request, Some("false"));
+    }
+    run.fault(Fault::Kill { peer: 0 });
+    run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
+    run.add(0, None, 0, What::Shard { shard: 8 });
+    let lines = run.lines();
+    let expected = [
+        "pending since 2.00 s: test: get(k) in shard 8",
+        "the last calls that name shard 8:",
+        "  - 2.00 s Push shards=[8, 9] ⇒ S1: false (a.rs:7)",
+        "the last change of each group's configuration:",
+        "  - S0 at 1.00 s at a.rs:40: config.num 2 → 3",
+        "  - S1 at 2.00 s at a.rs:40: config.num 3 → 2",
+    ];
+    assert_eq!(lines[..6], expected);
+    for line in [
+        "S1: config.num went back from 3 to 2 at 2.00 s at a.rs:40",
+        "S0: the last known state is shown",
+        "  S0 S1: old={num=1, shards=[7×8, 100, 7] with [8]=100}",
+    ] {
+        assert!(lines.contains(&line.to_owned()), "{line}: {lines:#?}");
+    }
+}
+
+#[test]
+fn a_slow_test_shows_an_operation_of_those_that_take_the_time() {
+    let mut run = Run::of(&Finding::new(FailureKind::TooCostly).waiting("the operations"));
+    for rounds in [1, 1, 5, 1] {
+        run.add(0, None, 0, What::Enter { text: "put(k)" });
+        run.send(2, "Kv.Put", "1");
+        run.add(20, Some(2), 0, What::Deliver { call: 2 });
+        run.add(20, Some(2), 0, What::Resume { after: "spawn" });
+        for _ in 0..rounds {
+            run.add(20, Some(2), 60, What::Save { state: 1, snapshot: 0 });
+            run.add(20, Some(2), 60, What::Wrote);
+            run.add(20, Some(2), 55, What::Wrote);
+            run.now += 10 * MS;
+            run.add(20, Some(2), 50, What::Resume { after: "sleep" });
+        }
+        run.add(20, Some(2), 0, What::Response { call: 2, reply: "true" });
+        run.add(0, None, 9, What::Return { message: 2, reply: Some(r#"{"ok":true}"#) });
+        run.add(0, None, 0, What::Leave);
+    }
+    let expected = [
+        "a typical operation, put(k), takes 50.0 ms:",
+        "  - +0.0 … 40.0 ms, 5×: its handler on S2 has saved the state at a.rs:55",
+        "  - +10.0 … 50.0 ms, 5×: its handler on S2 has waited in sleep at a.rs:50,",
+        "    for 10.0 ms on average",
+        "  - +50.0 ms: Put to S2 ⇒ ok=true",
+    ];
+    assert_eq!(run.lines()[..5], expected);
+}
+
+#[test]
 fn only_the_faults_that_last_are_in_force() {
     let mut run = Run::new();
     for (kind, at) in [("pause", 2000 * MS), ("loss", 20_000 * MS)] {

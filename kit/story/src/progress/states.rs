@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use record::debug::split;
+use record::debug::{canonical, split};
 use record::description;
 use record::progress::Field;
 use record::step::Step;
@@ -13,6 +13,9 @@ use crate::words;
 
 /// A value up to this length is shown whole.
 const WHOLE: usize = 64;
+
+/// No lab has fewer shards, so a shorter list is not indexed by them.
+const SHARDS: usize = 10;
 
 #[derive(Debug, Default)]
 struct State {
@@ -31,23 +34,35 @@ pub(super) struct States {
 }
 
 impl States {
-    pub(super) fn take(&mut self, step: &Step<'_>, peer: u64, description: &str, is_mixed: bool) {
+    /// Returns the name, the old value and the new one of each field that has changed.
+    pub(super) fn take(&mut self, step: &Step<'_>, peer: u64, text: &str) -> Vec<[String; 3]> {
         let state = self.servers.entry(peer).or_default();
         state.seen = step.t;
         let earlier = std::mem::take(&mut state.values);
-        for (name, text) in description::fields(description) {
-            let has_changed = earlier.iter().any(|(known, old)| *known == name && old != text);
-            if let Some(site) = step.site
-                && has_changed
-                && !is_mixed
-            {
-                let site = site.to_string();
-                let sites = self.sites.entry(name.clone()).or_default();
-                sites.retain(|known| *known != site);
-                sites.insert(0, site);
+        let mut changes = Vec::new();
+        for (name, text) in description::fields(text) {
+            if let Some((_, old)) = earlier.iter().find(|it| it.0 == name && it.1 != text) {
+                changes.push([name.clone(), old.clone(), text.to_owned()]);
+                if let Some(site) = step.site {
+                    let site = site.to_string();
+                    let sites = self.sites.entry(name.clone()).or_default();
+                    sites.retain(|known| *known != site);
+                    sites.insert(0, site);
+                }
             }
             state.values.push((name, text.to_owned()));
         }
+        changes
+    }
+
+    /// Returns whether a server's state shows that no committed entry waits to be applied.
+    pub(super) fn has_applied_all(&self, server: u64) -> bool {
+        let number = |word| {
+            let mut values = self.servers.get(&server)?.values.iter();
+            values
+                .find_map(|(name, value)| value.parse::<i64>().ok().filter(|_| name.contains(word)))
+        };
+        number("commit").is_some_and(|commit| number("applied") >= Some(commit))
     }
 
     pub(super) fn save(&mut self, server: u64, state: u64, snapshot: u64) {
@@ -68,12 +83,17 @@ impl States {
         Some(format!("{who} could not be read at the end: the state is as old as {}", time(oldest)))
     }
 
-    /// Returns the fields in the order of their descriptions.
-    pub(super) fn fields(&self) -> Vec<Field> {
+    /// Returns the fields in the order of their descriptions. `shard` is that of the awaited key.
+    pub(super) fn fields(&self, shard: Option<u64>) -> Vec<Field> {
         let mut fields = Vec::new();
         for (&id, state) in &self.servers {
-            for (name, value) in &state.values {
-                self.add(&mut fields, name, id, summary(&words::plain_field(name, value)));
+            for (name, value) in state.values.iter().filter(|(name, _)| !is_of_names(name)) {
+                self.add(
+                    &mut fields,
+                    name,
+                    id,
+                    shown(name, &words::plain_field(name, value), shard),
+                );
             }
         }
         for (&id, [state, snapshot]) in &self.saved {
@@ -94,6 +114,35 @@ impl States {
         field.sites = self.sites.get(name).cloned().unwrap_or_default();
         fields.push(field);
     }
+}
+
+/// The names of a configuration's servers are long, and the report has a line for them.
+fn is_of_names(field: &str) -> bool {
+    field.ends_with(".groups")
+}
+
+/// Makes a field short, but looks into a long struct or option, and at the item of the `shard`.
+fn shown(name: &str, value: &str, shard: Option<u64>) -> String {
+    let inner = value.strip_prefix("Some(").and_then(|rest| rest.strip_suffix(')'));
+    let fields = description::fields(inner.unwrap_or(value));
+    if value.len() > WHOLE && fields.len() > 1 {
+        let fields = fields.iter().filter(|(name, _)| name != "groups");
+        let fields = fields.map(|(name, value)| format!("{name}={}", shown(name, value, shard)));
+        return format!("{{{}}}", Vec::from_iter(fields).join(", "));
+    }
+    // Equal maps may list their keys in different orders.
+    let is_small_map = value.starts_with('{') && value.len() <= 16 * WHOLE;
+    let text = summary(&if is_small_map { canonical(value) } else { value.to_owned() });
+    let Some(shard) = shard.filter(|_| name.contains("shard") || name.contains("stat")) else {
+        return text;
+    };
+    let items = split(value.get(1..value.len().saturating_sub(1)).unwrap_or_default());
+    let item = match value.chars().next() {
+        Some('[') if items.len() >= SHARDS => items.get(shard as usize).map(|item| item.trim()),
+        Some('{') => items.iter().find_map(|it| it.trim().strip_prefix(&format!("{shard}: "))),
+        _ => None,
+    };
+    item.map_or(text.clone(), |item| format!("{text} with [{shard}]={}", shown("", item, None)))
 }
 
 /// Makes a value short. Of a collection there remain its length, and its variants or keys.

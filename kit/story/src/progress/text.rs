@@ -28,7 +28,8 @@ type Block = (String, Vec<String>);
 pub(crate) fn lines(story: &Story, stretch: &Stretch, length: Length) -> Vec<String> {
     let room = |core| if length == Length::Core { core } else { usize::MAX };
     let mut lines = Vec::new();
-    if let Some((first, rest)) = stretch.chain.split_first() {
+    for list in [&stretch.chain].into_iter().chain(&stretch.history) {
+        let Some((first, rest)) = list.split_first() else { continue };
         lines.extend(paragraph("", first));
         for sentence in rest {
             lines.extend(paragraph("  - ", sentence));
@@ -112,15 +113,20 @@ fn calls(stretch: &Stretch, end: u64, room: usize) -> Vec<String> {
         ),
     }];
     let mut blocks = Vec::new();
-    let mut methods = Vec::new();
+    let mut earlier = Vec::new();
     for link in &stretch.links {
         let name =
             format!("{}× {} {}", link.requests.count, route(&link.from, link.to), link.method);
         let is_named = blocks.len() < room / 2 + 1;
-        if is_named || !methods.contains(&&link.method) {
+        let is_new = !earlier.iter().any(|known: &&Link| known.method == link.method);
+        // The history needs the room of a caller's further links, which mostly lead to followers.
+        let is_further = earlier.iter().any(|it| it.method == link.method && it.from == link.from);
+        if is_named && is_further && !stretch.history.is_empty() {
+            blocks.push((name, Vec::new()));
+        } else if is_named || is_new {
             blocks.push(block(name, &remarks(link, end), link));
         }
-        methods.push(&link.method);
+        earlier.push(link);
     }
     // The contents of an old call matter only if there are hardly any newer ones.
     let fewest = if stretch.chain.is_empty() { 1 } else { 2 };
@@ -220,7 +226,11 @@ fn states(fields: &[Field], end: u64, room: usize) -> Vec<String> {
     for (who, pairs) in equal {
         lines.extend(paragraph(&format!("  {who}: "), &pairs.join(", ")));
     }
-    long.sort_by_key(|(_, block)| block.concat().len());
+    // Shards matter most, and tables of random ids least.
+    long.sort_by_cached_key(|(name, block)| {
+        let text = block.concat();
+        (!name.contains("shard"), text.contains('…'), text.len())
+    });
     let left = room.saturating_sub(lines.len()).max(2);
     lines.extend(fit(long, left));
     lines

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::links::Links;
 use super::operations::Operation;
+use super::states::States;
 use super::threads::Threads;
 use super::{LONG, MOMENT, servers, time};
 use crate::steps::Party;
@@ -28,8 +29,9 @@ impl Waits<'_> {
             count => format!("; {count} more pending"),
         };
         let (since, client) = (time(operation.since), &operation.client);
+        let shard = operation.shard.map(|shard| format!(" in shard {shard}")).unwrap_or_default();
         let mut lines =
-            vec![format!("pending since {since}: {client}: {}{more}", operation.name())];
+            vec![format!("pending since {since}: {client}: {}{shard}{more}", operation.name())];
         let mut polls = operation.polls(false, self.end);
         let mut of_handlers = operation.polls(true, self.end);
         let mut subject = "it";
@@ -74,9 +76,9 @@ impl Waits<'_> {
         None
     }
 
-    /// Describes the other threads that are stuck, then all that wait in the `suspects`, and then
-    /// those that have ended. The rest may just have nothing to do.
-    pub(super) fn others(&self, suspects: &[u64]) -> Vec<String> {
+    /// Describes the other threads that are stuck, then those in the `suspects` that may have work
+    /// to do, and then those that have ended. Calls since the time `lately` still go on.
+    pub(super) fn others(&self, suspects: &[u64], states: &States, lately: u64) -> Vec<String> {
         // Servers have clerks too, so they may wait at the same line as clients.
         let mut groups: BTreeMap<(bool, bool, String), (Vec<&Party>, u64)> = BTreeMap::new();
         for (&thread, living) in &self.threads.living {
@@ -85,7 +87,11 @@ impl Waits<'_> {
             let is_stuck = living.awaited.is_some() || self.threads.is_awaited(thread);
             // The chain stands for the clients.
             let is_told = self.named.contains(&thread) || self.threads.is_of_client(thread);
-            let is_suspect = server.is_some_and(|server| suspects.contains(&server));
+            let has_gone_silent =
+                self.threads.callers.contains(&thread) && self.links.last() < lately;
+            let is_suspect = server.is_some_and(|server| {
+                suspects.contains(&server) && (has_gone_silent || !states.has_applied_all(server))
+            });
             let is_busy =
                 self.links.call_of(thread).is_some() && !self.threads.operations.has_clients;
             if is_told || !self.is_long(since) || !(is_stuck || is_suspect || is_busy) {

@@ -35,8 +35,8 @@ struct LatestRun {
     seed: u64,
     /// The faults of a sweep, as `LAB_EDITS` has them.
     edits: Option<String>,
-    /// The virtual time in the latest line about this run.
-    shown: Option<Duration>,
+    /// The virtual time and the operations in the latest line about this run.
+    shown: Option<(Duration, u64)>,
     /// Not the whole context, which must be freed with its run.
     ops: Arc<AtomicU64>,
     /// `None` in real time.
@@ -83,10 +83,13 @@ impl LatestRun {
         let Some(clock) = &self.clock else { return format!("{ops} operations") };
         let now = clock.read();
         let time = now.as_secs_f64();
-        let mut line = format!("seed {seed:#x}, virtual time {time:.1} s, {ops} operations");
+        let mut line = format!("seed {seed:#x}, virtual time {time:.1} s");
+        // Some tests count no operations.
+        line.extend((ops > 0).then(|| format!(", {ops} operations")));
         // A run that is slower than real time mostly retries without a pause, and may need an
-        // hour to fail.
-        let is_slow = self.shown.replace(now).is_some_and(|before| now < before + interval);
+        // hour to fail. One that finishes no operation may hang.
+        let before = self.shown.replace((now, ops));
+        let is_slow = before.is_some_and(|(time, done)| now < time + interval || done == ops);
         // `LAB_LIMIT` refuses 0.000.
         if is_slow && now >= Duration::from_millis(1) {
             line += &format!("; to stop here and see what repeats: LAB_SEED={seed:#x}");
@@ -125,6 +128,22 @@ mod tests {
     }
 
     #[test]
+    fn a_fast_run_gets_the_advice_if_it_finishes_no_operation() {
+        let progress = Progress::default();
+        let followed = progress.clone();
+        let body = move || {
+            followed.follow(42, &Context::new(Arc::default()));
+            labrt::thread::sleep(Duration::from_secs(23));
+        };
+        assert_eq!(labrt::run(&labrt::Config::default(), body).result, Ok(()));
+        let mut run = progress.0.with(Option::take).expect("the run has begun");
+        for (ops, has_advice) in [(1, false), (2, false), (2, true)] {
+            run.ops.store(ops, Ordering::Relaxed);
+            assert_eq!(run.state(Duration::ZERO).contains("LAB_LIMIT"), has_advice);
+        }
+    }
+
+    #[test]
     fn no_line_advises_a_limit_of_zero() {
         let progress = Progress::default();
         let followed = progress.clone();
@@ -133,7 +152,7 @@ mod tests {
         let mut run = progress.0.with(Option::take).expect("the run has begun");
         for _ in 0..2 {
             let line = run.state(Duration::from_secs(1));
-            assert_eq!(line, "seed 0x2a, virtual time 0.0 s, 0 operations");
+            assert_eq!(line, "seed 0x2a, virtual time 0.0 s");
         }
     }
 }

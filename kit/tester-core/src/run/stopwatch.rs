@@ -49,7 +49,7 @@ impl Taken {
         let Taken { clock, cpu } = self;
         crate::ensure!(
             *clock <= limit,
-            TooCostly { expected: limit, found: clock },
+            TooCostly { expected: limit, found: clock, waiting: "the operations" },
             "operations completed too slowly: {count} took {clock:?}, the limit is {limit:?}"
         );
         crate::ensure!(

@@ -5,7 +5,7 @@ use labrt::time::Duration;
 use super::appends::{check_clnt_appends, element};
 use super::calls::Harness;
 use super::clerk::Clerk;
-use crate::{Node, Stopwatch};
+use crate::{Node, Stopwatch, note_call};
 
 /// The number of operations.
 const OPERATIONS: usize = 1000;
@@ -29,7 +29,8 @@ pub fn speed<N: Node, C: Clerk>(harness: &Harness<N, C>) {
 
     let stopwatch = Stopwatch::start();
     for j in 0..OPERATIONS {
-        clerk.append("x", &element(0, j));
+        let value = element(0, j);
+        note_call(|| format!("append(\"x\", {value:?})"), || clerk.append("x", &value));
     }
     let taken = stopwatch.stop();
 
