@@ -310,6 +310,8 @@ impl Old<'_> {
                 if is_code && git::hash(self.folder, &item.contents)? != *hash {
                     plan.kept.push(path);
                 }
+            } else if !is_there && path == Path::new(settings::IGNORE) {
+                plan.write.push(item);
             } else if !is_there && lab.is_some() && self.has_skeleton_of(new, lab) {
                 self.check_place(item)?;
                 plan.write.push(item);

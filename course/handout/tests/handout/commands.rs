@@ -114,10 +114,10 @@ impl Files {
             self.texts.iter().filter(|(path, _)| path.split('/').nth(1) == Some("tests"))
         {
             for test in text.split("#[test]").skip(1) {
-                let (attributes, function) = test.split_once("fn ").unwrap();
+                let (_, function) = test.split_once("fn ").unwrap();
                 let (name, body) = function.split_once('(').unwrap();
                 let has_tag = !split(name).1.starts_with(char::is_lowercase);
-                if !has_tag && !body.contains("tester::") && !attributes.contains("#[ignore") {
+                if !has_tag && !body.contains("tester::") {
                     wrong.push(format!("{path}: {name} passes with a skeleton"));
                 }
             }

@@ -114,3 +114,39 @@ fn mapreduce_has_json_and_temporary_files_also_after_an_update() {
         }
     }
 }
+
+#[test]
+fn an_update_brings_the_file_for_searches_and_keeps_the_students_own() {
+    let workspace = Workspace::new("--lab kvraft");
+    let fresh = workspace.read(".ignore");
+    assert!(fresh.contains("\n/kit/*\n"), "{fresh}");
+    // An older workspace has neither the file nor its entry.
+    let record = workspace.read(".handout.json").replace("\".ignore\"", "\"gone\"");
+    workspace.write(".handout.json", &record);
+    workspace.write(".ignore", "mine\n");
+    workspace.update("");
+    assert_eq!(workspace.read(".ignore"), "mine\n");
+    fs::remove_file(workspace.root().join(".ignore")).unwrap();
+    workspace.update("");
+    assert_eq!(workspace.read(".ignore"), fresh);
+}
+
+#[test]
+fn cargo_tests_only_the_labs() {
+    let workspace = Workspace::new("--year 2024 --with-solution kvsrv");
+    let mut cargo = std::process::Command::new("cargo");
+    cargo.args(["metadata", "--no-deps", "--format-version=1"]).current_dir(workspace.root());
+    let output = cargo.output().unwrap();
+    let metadata: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    let mut tested = Vec::new();
+    for package in metadata["packages"].as_array().unwrap() {
+        for target in package["targets"].as_array().unwrap() {
+            assert_eq!(target["doctest"], false, "{target}");
+            if target["test"] == true && target["kind"][0] != "test" {
+                tested.push(target["name"].as_str().unwrap());
+            }
+        }
+    }
+    tested.sort_unstable();
+    assert_eq!(tested, ["kvraft", "kvsrv", "mapreduce", "raft", "shardctrler", "shardkv"]);
+}
