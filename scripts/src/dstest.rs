@@ -36,7 +36,6 @@
 //! | `options` | the command line |
 //! | `plan` | which runs come next |
 //! | `batch` | the workers |
-//! | `latest` | keeps the results of each test for `lab status` |
 //! | `screen`, `paint`, `table` | the output |
 //!
 //! # Not supported
@@ -47,7 +46,6 @@
 //! (`LAB_PREEMPT`).
 
 mod batch;
-mod latest;
 mod options;
 mod paint;
 mod plan;
@@ -67,6 +65,7 @@ use paint::Paint;
 use printing::escaped_name;
 
 use crate::backup::{Writer, has_added_field};
+use crate::past_runs::latest;
 use crate::runner::lock::Lock;
 use crate::runner::logs::Folder;
 use crate::runner::names::{self, Years};

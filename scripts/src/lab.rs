@@ -9,6 +9,8 @@
 //! | `options` | the command line |
 //! | `cluster` | builds and starts the store of a lab |
 //! | `progress` | the state of each part, and the next step |
+//! | `torture` | the torture tests that the finished parts allow |
+//! | `next` | runs the tests that decide the next step |
 //! | `handin` | checks and packs a student's code |
 //! | `grader` | grades it |
 //!
@@ -18,8 +20,10 @@ mod cluster;
 #[cfg(feature = "grade")]
 mod grader;
 mod handin;
+mod next;
 mod options;
 mod progress;
+mod torture;
 
 use std::process::ExitCode;
 
@@ -33,7 +37,7 @@ const FAILED: u8 = 2;
 #[derive(Clone, Copy, Debug)]
 enum Ending {
     Done = 0,
-    /// Some submissions have no grade, or a scenario has failed.
+    /// Some submissions have no grade, a scenario has failed, or the user has interrupted tests.
     Incomplete = 1,
 }
 
@@ -55,7 +59,7 @@ fn run(command: Subcommands) -> Result<Ending> {
     let done = match command {
         Subcommands::Cluster(options) => cluster::run(options),
         Subcommands::Status => progress::status(),
-        Subcommands::Next => progress::next(),
+        Subcommands::Next { watch, skip } => return next::run(watch, skip),
         Subcommands::Points => progress::points(),
         Subcommands::Submit { part } => handin::submit(&part),
         Subcommands::Explain(options) => crate::explain::run(&options),

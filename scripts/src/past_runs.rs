@@ -1,5 +1,7 @@
 //! The results that `cargo test` and dstest have kept, and their sum for each test.
 
+pub(crate) mod latest;
+
 use std::fs;
 use std::path::Path;
 use std::time::SystemTime;
@@ -87,6 +89,11 @@ impl Total {
             total.last_run = Some(batch.began);
         }
         total
+    }
+
+    /// Returns whether the test has run, and has passed all these runs.
+    pub(crate) fn has_passed(&self) -> bool {
+        self.runs > 0 && self.failed == 0
     }
 
     fn add(&mut self, batch: &Batch) {

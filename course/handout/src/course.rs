@@ -79,6 +79,9 @@ pub struct Lab {
     /// The tests that were measured in Go.
     pub in_go: Vec<(&'static str, InGo)>,
     chapters: Vec<(&'static str, &'static str)>,
+    /// The words of parts, each with the torture tests that need no later part.
+    torture: Vec<(&'static str, Vec<&'static str>)>,
+    view: Vec<(&'static str, &'static str)>,
     /// Some years, and the words that they replace.
     pub(crate) words: Vec<(&'static str, Vec<(&'static str, &'static str)>)>,
     /// Some years, and the files of the reference solution that their students get.
@@ -161,6 +164,24 @@ impl Part {
         find(&self.lab.chapters, self.word).copied().unwrap_or(self.lab.package)
     }
 
+    /// Returns whether the course gave credit for one of the part's tests.
+    #[doc(hidden)]
+    pub fn has_credit(&self) -> bool {
+        self.tests.iter().any(|test| test.has_credit)
+    }
+
+    /// Returns whether a torture test of the lab needs this part, or a later one.
+    #[doc(hidden)]
+    pub fn is_needed_by(&self, test: &str) -> bool {
+        !self.lab.torture.iter().any(|(word, tests)| *word < self.word && tests.contains(&test))
+    }
+
+    /// Returns what the part adds to the state view.
+    #[doc(hidden)]
+    pub fn view(&self) -> Option<&'static str> {
+        find(&self.lab.view, self.word).copied()
+    }
+
     /// Returns the points of one of the part's tests.
     pub fn points(&self, test: &Entry) -> f64 {
         let points = [leaf(test.name), self.word].map(|row| find(&self.lab.points, row));
@@ -205,6 +226,8 @@ impl Lab {
             script: Vec::new(),
             in_go: Vec::new(),
             chapters: Vec::new(),
+            torture: Vec::new(),
+            view: Vec::new(),
             words: Vec::new(),
             given: Vec::new(),
             lists: Vec::new(),
@@ -224,6 +247,8 @@ impl Lab {
                 "points" => lab.points = table(item, |_, item| Ok(number(item)?.into()))?,
                 "go_names" => lab.go_names = pairs(item)?,
                 "chapters" => lab.chapters = pairs(item)?,
+                "torture" => lab.torture = table(item, |_, item| texts(item))?,
+                "view" => lab.view = pairs(item)?,
                 "words" => lab.words = table(item, |_, item| pairs(item))?,
                 "given" => lab.given = table(item, |_, item| texts(item))?,
                 "lists" => _ = table(item, |name, item| lab.add_list(name, &texts(item)?))?,
@@ -415,6 +440,29 @@ mod tests {
         ] {
             let message = with(entry).map(drop).unwrap_err();
             assert!(message.starts_with(error), "{message}");
+        }
+    }
+
+    #[test]
+    fn the_table_names_torture_tests_that_exist() {
+        let kit = crate::kit().unwrap();
+        for lab in COURSE.labs {
+            let mut tests = Vec::new();
+            for folder in FOLDERS_OF_YEARS.iter().chain(&[""]) {
+                tests.extend(crate::sources::tests_in(
+                    &kit.join(folder).join(lab.package).join("tests"),
+                ));
+            }
+            for (word, names) in &lab.torture {
+                assert!(lab.part_words().any(|known| known == *word), "{word}");
+                for name in names {
+                    assert!(
+                        tests.iter().any(|test| leaf(test) == *name),
+                        "{}: {name}",
+                        lab.package
+                    );
+                }
+            }
         }
     }
 

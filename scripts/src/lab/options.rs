@@ -21,8 +21,16 @@ pub(super) enum Subcommands {
     /// Show the state of each part of the labs: which tests have passed, and in how many
     /// runs. The figures come from `cargo test` and from scripts/dstest.
     Status,
-    /// Show the next step: what to read, and which command to run.
-    Next,
+    /// Show the next step: what to read, and which command to run. After a finished part, first
+    /// run the torture tests that need no other part.
+    Next {
+        /// Run the tests of the next step too, and again after each save.
+        #[arg(long)]
+        watch: bool,
+        /// Go on without the torture tests that fail now.
+        #[arg(long)]
+        skip: bool,
+    },
     /// Run the servers of a key/value lab as processes, with their data on the disk.
     Cluster(super::cluster::Options),
     /// Search for a short run with the same failure, and tell it step by step.

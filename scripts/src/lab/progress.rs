@@ -8,11 +8,15 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Error, Result};
-use record::batch::Batch;
+use printing::escaped;
+use record::batch::{Batch, Failure};
 use record::{FailureKind, name};
 
+use super::torture::{Skipped, Torture};
+use crate::cargo::{self, Folders};
 use crate::past_runs::{self, Total};
-use crate::{cargo, go_times, root, stdout};
+use crate::wording::counted;
+use crate::{go_times, root, stdout};
 use handout::contents::Handout;
 use handout::course::{Entry, Lab, USUAL_YEAR};
 use handout::edition::Edition;
@@ -21,8 +25,23 @@ use handout::record::Record;
 /// The command for batches. PowerShell cannot start a launcher.
 const DSTEST: &str = if cfg!(windows) { "cargo dstest" } else { "scripts/dstest" };
 
+/// This program, in the same form.
+const LAB: &str = if cfg!(windows) { "cargo lab" } else { "scripts/lab" };
+
+/// The number of failed torture tests that `lab next` describes.
+const SHOWN_FAILURES: usize = 5;
+
 /// The number of runs that `lab next` suggests for a part.
 const ENOUGH_RUNS: u64 = 100;
+
+/// The state of a workspace.
+pub(super) struct Progress {
+    /// In the order of the course.
+    parts: Vec<Part>,
+    tortures: Vec<Torture>,
+    batches: Vec<Batch>,
+    pub(super) skipped: Skipped,
+}
 
 /// A part of a lab.
 struct Part {
@@ -33,6 +52,8 @@ struct Part {
     word: String,
     /// The chapter of the handbook.
     chapter: PathBuf,
+    /// What the part adds to the state view.
+    view: Option<&'static str>,
     /// Whether the workspace came with a solution of the lab.
     is_solved: bool,
     /// When the student last changed its code.
@@ -45,12 +66,11 @@ struct Part {
 
 /// Prints the state of each part.
 pub(super) fn status() -> Result<()> {
-    let root = root::find()?.folder;
-    let batches = past_runs::read(&root, &cargo::folders(&root)?);
-    stdout::print(table_of_states(&parts(&root, &batches)?, &batches))
+    stdout::print(table_of_states(&Progress::here()?))
 }
 
-fn table_of_states(parts: &[Part], batches: &[Batch]) -> String {
+fn table_of_states(progress: &Progress) -> String {
+    let Progress { parts, batches, .. } = progress;
     let mut text =
         format!("{:<24} {:<13} {:<16} {:<6} RPCs\n", "part", "passed tests", "passed runs", "time");
     for of_lab in parts.chunk_by(|one, next| one.lab == next.lab) {
@@ -61,17 +81,12 @@ fn table_of_states(parts: &[Part], batches: &[Batch]) -> String {
     }
     text.push_str("\ntime and RPCs: x 2.0 is twice as much as a solution in Go needs\n");
     text.push_str("_X: the torture tests, as far as you have run them\n");
-    text + &next_step(parts)
-}
-
-/// Prints what the student should do next.
-pub(super) fn next() -> Result<()> {
-    stdout::print(next_step(&parts_here()?))
+    text + &progress.next_step()
 }
 
 /// Prints the points of each part.
 pub(super) fn points() -> Result<()> {
-    stdout::print(table_of_points(&parts_here()?))
+    stdout::print(table_of_points(&Progress::here()?.parts))
 }
 
 /// Returns a table in Markdown, which is also for the summary of a workflow on GitHub. A test
@@ -85,8 +100,7 @@ fn table_of_points(parts: &[Part]) -> String {
     for part in parts.iter().filter(|part| !part.is_solved) {
         let (mut points, mut of) = (0.0, 0.0);
         for (test, worth) in part.tests.iter().zip(&part.points) {
-            points +=
-                if test.runs > 0 && test.failed == 0 && !test.is_outdated { *worth } else { 0.0 };
+            points += if test.has_passed() && !test.is_outdated { *worth } else { 0.0 };
             of += worth;
         }
         text += &row(&part.name(), &points.to_string(), &of.to_string());
@@ -104,28 +118,142 @@ fn table_of_points(parts: &[Part]) -> String {
     text + &row("all", &sum.to_string(), &sum_of.to_string()) + &notes
 }
 
-/// Returns the parts of the student's workspace.
-fn parts_here() -> Result<Vec<Part>> {
-    let root = root::find()?.folder;
-    parts(&root, &past_runs::read(&root, &cargo::folders(&root)?))
+impl Progress {
+    fn here() -> Result<Self> {
+        let root = root::find()?.folder;
+        Self::read(&root, &cargo::folders(&root)?)
+    }
+
+    pub(super) fn read(root: &Path, folders: &Folders) -> Result<Self> {
+        let handout = if root::is_kit(root) {
+            let edition = Edition::of(USUAL_YEAR).map_err(Error::msg)?;
+            Handout { edition, labs: edition.choose(&[]).map_err(Error::msg)?, solved: Vec::new() }
+        } else {
+            Record::read(root).map_err(Error::msg)?.handout().map_err(Error::msg)?
+        };
+        let skipped = Skipped::read(root, &folders.target_directory);
+        Ok(Self::of(&handout, root, past_runs::read(root, folders), skipped))
+    }
+
+    fn of(handout: &Handout, root: &Path, batches: Vec<Batch>, skipped: Skipped) -> Self {
+        let parts = parts_of(handout, root, &batches);
+        let mut progress = Progress { parts, tortures: Vec::new(), batches, skipped };
+        for of_lab in progress.parts.chunk_by(|one, next| one.lab == next.lab) {
+            if of_lab[0].is_done() && !of_lab[0].is_solved {
+                progress.tortures.push(progress.torture(handout.edition, root, &of_lab[0]));
+            }
+        }
+        progress
+    }
+
+    /// Returns the torture tests of the lab that begins with this part.
+    fn torture(&self, edition: &Edition, root: &Path, first: &Part) -> Torture {
+        let Part { lab, package, changed, .. } = first;
+        // A part that only helps is finished with the part of the lab above that has its tag.
+        let is_finished = |word| {
+            let uses_lab =
+                |part: &&Part| part.lab == *lab || part.lab.builds_on.contains(&lab.package);
+            self.parts
+                .iter()
+                .filter(uses_lab)
+                .find(|part| part.word == word)
+                .is_some_and(|part| part.is_done() && !part.is_solved)
+        };
+        let mut parts = edition.parts_and_helpers(lab);
+        let unfinished = parts.find(|part| part.has_credit() && !is_finished(part.filter()));
+        let mut torture =
+            Torture { lab, package: package.clone(), tests: Vec::new(), skipped: Vec::new() };
+        for path in handout::sources::tests_in(&root.join(package).join("tests")) {
+            let test = name::leaf(&path);
+            let is_torture = name::tag(test) == Some(name::TORTURE) && !path.starts_with("mine::");
+            if !is_torture || unfinished.is_some_and(|part| part.is_needed_by(test)) {
+                continue;
+            }
+            let is_own = |it: &&Batch| it.package == *package && name::leaf(&it.test) == test;
+            let total = Total::of(test.to_owned(), self.batches.iter().filter(is_own), *changed);
+            if self.skipped.has(package, test) {
+                torture.skipped.push(total);
+            } else {
+                torture.tests.push(total);
+            }
+        }
+        torture
+    }
+
+    /// Returns the first lab whose torture tests come before the next part.
+    pub(super) fn open_torture(&self) -> Option<&Torture> {
+        self.tortures.iter().find(|torture| torture.open().next().is_some())
+    }
+
+    pub(super) fn packages(&self) -> Vec<String> {
+        let mut packages = Vec::from_iter(self.parts.iter().map(|part| part.package.clone()));
+        packages.dedup();
+        packages
+    }
+
+    pub(super) fn next_package(&self) -> Option<&str> {
+        next_part(&self.parts).map(|part| part.package.as_str())
+    }
+
+    /// Returns the tests of a lab's finished parts, and those of the part after them.
+    pub(super) fn tests_so_far(&self, package: &str) -> Vec<&Total> {
+        let mut tests = Vec::new();
+        for part in self.parts.iter().filter(|part| part.package == package) {
+            tests.extend(&part.tests);
+            if !part.is_done() {
+                break;
+            }
+        }
+        tests
+    }
+
+    /// Returns what the student should do next.
+    pub(super) fn next_step(&self) -> String {
+        let doubts: String = self.parts.iter().filter_map(Part::doubt).collect();
+        let (lab, step) = match (self.open_torture(), next_part(&self.parts)) {
+            (Some(torture), _) => (Some(torture.lab), torture_step(torture)),
+            (None, Some(part)) => (Some(part.lab), part_step(part)),
+            (None, None) => (None, format!("all parts are done; look for rare bugs: {DSTEST} X\n")),
+        };
+        doubts + &self.failures_before(lab) + &step
+    }
+
+    /// Returns a note for each lab before this one that fails a test, and for each lab that fails
+    /// a skipped test.
+    fn failures_before(&self, current: Option<&Lab>) -> String {
+        let mut text = String::new();
+        let mut is_earlier = true;
+        for of_lab in self.parts.chunk_by(|one, next| one.lab == next.lab) {
+            let Part { lab, package, .. } = &of_lab[0];
+            is_earlier &= current != Some(lab);
+            let is_below = current.is_some_and(|it| it.builds_on.contains(&lab.package));
+            let own = of_lab.iter().filter(|_| is_earlier).flat_map(|part| &part.tests);
+            let torture = self.tortures.iter().filter(|torture| torture.lab == *lab);
+            let mut failed = failures(own.chain(torture.flat_map(|torture| &torture.skipped)));
+            // A student may leave out a lab that the current one does not need.
+            failed.retain(|(_, failure)| is_below || failure.finding().kind != FailureKind::Todo);
+            let Some((test, failure)) = failed.first() else { continue };
+            let _ = write!(text, "note: {package} has failed {}", test.name);
+            if failed.len() > 1 {
+                let _ = write!(text, " and {}", counted(failed.len() as u64 - 1, "other test"));
+            }
+            let effect = if is_below { ", and your next lab runs on it" } else { "" };
+            let _ = writeln!(text, "{effect}\n  repeat it:  {}", failure.replay);
+        }
+        text
+    }
 }
 
-/// Returns the parts of a workspace, in the order of the course.
-fn parts(root: &Path, batches: &[Batch]) -> Result<Vec<Part>> {
-    let handout = if root::is_kit(root) {
-        let edition = Edition::of(USUAL_YEAR).map_err(Error::msg)?;
-        Handout { edition, labs: edition.choose(&[]).map_err(Error::msg)?, solved: Vec::new() }
-    } else {
-        Record::read(root).map_err(Error::msg)?.handout().map_err(Error::msg)?
-    };
-    Ok(parts_of(&handout, root, batches))
+/// Returns the tests that have failed, each with its failure.
+fn failures<'a>(tests: impl Iterator<Item = &'a Total>) -> Vec<(&'a Total, &'a Failure)> {
+    tests.filter_map(|test| Some((test, test.failure.as_ref()?))).collect()
 }
 
 fn parts_of(handout: &Handout, root: &Path, batches: &[Batch]) -> Vec<Part> {
     let edition = handout.edition;
     let mut parts = Vec::new();
     // A student need not pass the tests without credit.
-    for part in handout.parts().filter(|part| part.tests.iter().any(|test| test.has_credit)) {
+    for part in handout.parts().filter(|part| part.has_credit()) {
         let lab = part.lab;
         let labs = lab.builds_on.iter().filter_map(|package| Lab::of(package)).chain([lab]);
         let changed = labs.filter_map(|lab| last_change(&root.join(edition.package(lab)))).max();
@@ -139,6 +267,7 @@ fn parts_of(handout: &Handout, root: &Path, batches: &[Batch]) -> Vec<Part> {
         parts.push(Part {
             lab,
             chapter: format!("book/src/labs/{}.md", edition.with_words(lab, part.chapter())).into(),
+            view: part.view(),
             is_solved: handout.solved.contains(&lab.package),
             tests: with_credit().map(total).collect(),
             points: with_credit().map(|test| part.points(test)).collect(),
@@ -150,21 +279,30 @@ fn parts_of(handout: &Handout, root: &Path, batches: &[Batch]) -> Vec<Part> {
     parts
 }
 
-/// Returns when a source file or a manifest in a folder was last changed. Other files, such as
-/// logs, the swap files of editors and the student's own tests, do not change the code.
-fn last_change(folder: &Path) -> Option<SystemTime> {
-    let paths = fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path());
-    let changes = paths.filter_map(|path| {
-        if path.is_dir() && !path.is_symlink() {
-            return last_change(&path);
+/// Returns the source files and manifests in a folder, each with the time of its last change.
+pub(super) fn sources(folder: &Path) -> Vec<(PathBuf, SystemTime)> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        let path = entry.path();
+        // Editors keep files such as `.#raft.rs`.
+        if entry.file_name().as_encoded_bytes().starts_with(b".") {
+            continue;
         }
-        if path.ends_with("mine.rs") && folder.parent()?.ends_with("tests") {
-            return None;
+        if path.extension() == Some("rs".as_ref()) || path.ends_with("Cargo.toml") {
+            let changed = path.metadata().and_then(|data| data.modified());
+            files.extend(changed.map(|time| (path, time)));
+        } else if path.is_dir() && (!path.is_symlink() || path.ends_with("src")) {
+            files.extend(sources(&path));
         }
-        let is_code = path.extension()? == "rs" || path.ends_with("Cargo.toml");
-        path.metadata().ok().filter(|_| is_code)?.modified().ok()
-    });
-    changes.max()
+    }
+    files
+}
+
+/// Returns when the code of a lab was last changed. The student's own tests are no part of it.
+fn last_change(lab: &Path) -> Option<SystemTime> {
+    let is_own_test =
+        |path: &Path| path.ends_with("mine.rs") && path.starts_with(lab.join("tests"));
+    sources(lab).into_iter().filter(|(path, _)| !is_own_test(path)).map(|(_, time)| time).max()
 }
 
 impl Part {
@@ -196,8 +334,7 @@ impl Part {
 
     /// Returns whether all tests have passed in all runs.
     fn is_done(&self) -> bool {
-        let has_passed = |test: &Total| test.runs > 0 && test.failed == 0;
-        self.is_solved || self.tests.iter().all(has_passed)
+        self.is_solved || self.tests.iter().all(Total::has_passed)
     }
 
     /// Returns a line if runs count as passed only because their checks gave up.
@@ -256,21 +393,42 @@ fn next_part(parts: &[Part]) -> Option<&Part> {
     undone.or_else(|| parts.iter().find(|part| part.is_outdated()))
 }
 
-/// Returns what the student should do next.
-fn next_step(parts: &[Part]) -> String {
-    let mut text: String = parts.iter().filter_map(Part::doubt).collect();
-    let Some(part) = next_part(parts) else {
-        return format!("{text}all parts are done; the torture tests are next: {DSTEST} X\n");
-    };
+/// Returns the step for torture tests that have failed, or have not run yet.
+fn torture_step(torture: &Torture) -> String {
+    let mut text =
+        format!("next: {}, the torture tests of your finished parts\n", torture.lab.title);
+    let mut failed = failures(torture.open());
+    if failed.iter().any(|(test, _)| !test.is_outdated) {
+        failed.retain(|(test, _)| !test.is_outdated);
+    } else if !failed.is_empty() {
+        text.push_str("  before your last change:\n");
+    }
+    for (test, failure) in failed.iter().take(SHOWN_FAILURES) {
+        let _ = writeln!(text, "  {} fails: {}", test.name, escaped(&failure.headline()));
+    }
+    if failed.len() > SHOWN_FAILURES {
+        let _ = writeln!(text, "  and {} more", failed.len() - SHOWN_FAILURES);
+    }
+    if let Some((_, failure)) = failed.first() {
+        let _ = writeln!(text, "  repeat it:  {}", failure.replay);
+        text.push_str("  debug it:   book/src/debugging.md\n");
+    }
+    let _ = writeln!(text, "  test:       {LAB} next");
+    let _ = writeln!(text, "  or go on:   {LAB} next --skip");
+    text
+}
+
+/// Returns the step for a part that is not done, or has changed since.
+fn part_step(part: &Part) -> String {
     let Part { package, word, lab, chapter, .. } = part;
-    let _ = writeln!(text, "next: {}, part {word}", lab.title);
-    if let Some((test, first)) = part.ran().find_map(|test| Some((test, test.failure.as_ref()?))) {
-        let headline = printing::escaped(&first.headline()).into_owned();
+    let mut text = format!("next: {}, part {word}\n", lab.title);
+    if let Some((test, first)) = failures(part.ran()).first() {
+        let headline = escaped(&first.headline()).into_owned();
         let finding = first.finding();
         if let (FailureKind::Todo, Some(task)) = (finding.kind, finding.waiting.first()) {
             let place = finding.check.as_ref().or(first.place.as_ref());
             let place = place.map(|place| format!(" (at {place})")).unwrap_or_default();
-            let missing = printing::escaped(&format!("{task}{place}")).into_owned();
+            let missing = escaped(&format!("{task}{place}")).into_owned();
             let _ = writeln!(text, "  write:      {missing}");
         } else {
             let Total { name, failed, runs, .. } = test;
@@ -285,6 +443,9 @@ fn next_step(parts: &[Part]) -> String {
         text.push_str("  its tests passed before your last change; run them again\n");
     }
     let _ = writeln!(text, "  read:       {}", chapter.display());
+    if let Some(view) = part.view.filter(|_| !part.is_done()) {
+        let _ = writeln!(text, "  view:       add {view} to `view`, so that reports name the rule");
+    }
     let _ = writeln!(text, "  test:       cargo test -p {package} {word}");
     // Tests in real time take seconds, so a few runs must do.
     let runs = if lab.real_time.contains(&word.as_str()) { 3 } else { ENOUGH_RUNS };
@@ -309,9 +470,37 @@ mod tests {
 
     /// A run of each test of a part, which has passed.
     fn passed(handout: &Handout, word: &str) -> Vec<Batch> {
-        let part = handout.parts().find(|part| part.filter() == word).unwrap();
-        let names = part.tests.iter().map(|test| handout.edition.test_name(part.lab, test.name));
-        names.map(|name| latest(part.lab.package, &name, None)).collect()
+        let mut batches = Vec::new();
+        for part in handout.parts().filter(|part| part.filter() == word) {
+            let names = part.tests.iter().map(|it| handout.edition.test_name(part.lab, it.name));
+            batches.extend(names.map(|name| latest(part.lab.package, &name, None)));
+        }
+        batches
+    }
+
+    fn progress(handout: &Handout, root: &Path, batches: &[Batch]) -> Progress {
+        Progress::of(handout, root, batches.to_vec(), Skipped::read(root, root))
+    }
+
+    #[test]
+    fn a_torture_test_waits_for_the_parts_that_it_needs() {
+        for (year, lab, finished, allowed, waiting) in [
+            (2026, "raft", "3A", "late_vote_X", "late_append_X"),
+            (2023, "raft", "2A 2C 2D", "late_vote_X", "late_append_X"),
+            (2020, "raft", "2A 2B 2C 3A", "figure_8_X", "late_snapshot_X"),
+            (2020, "raft", "2A 2B 2C 3A 3B", "late_snapshot_X", ""),
+            (2024, "kvraft", "4A", "walk_X", "short_logs_X"),
+            (2024, "shardkv", "5A", "", "random_walk_X"),
+            (2024, "shardkv", "5A 5B", "random_walk_X", ""),
+        ] {
+            let edition = Edition::of(year).unwrap();
+            let handout = Handout { edition, labs: edition.labs().collect(), solved: Vec::new() };
+            let batches = Vec::from_iter(finished.split(' ').flat_map(|it| passed(&handout, it)));
+            let progress = progress(&handout, &handout::kit().unwrap(), &batches);
+            let torture = progress.tortures.iter().find(|it| it.package == lab).unwrap();
+            let has = |name| torture.tests.iter().any(|test| test.name == name);
+            assert!((allowed.is_empty() || has(allowed)) && !has(waiting), "{year} {finished}");
+        }
     }
 
     #[test]
@@ -337,7 +526,7 @@ mod tests {
                     batches.push(latest(part.lab.package, &name, failure));
                 }
             }
-            let text = next_step(&parts_of(&handout, folder.path(), &batches));
+            let text = progress(&handout, folder.path(), &batches).next_step();
             assert!(text.contains(&format!("\n  {first} fails")), "{year}: {text}");
         }
     }
@@ -349,10 +538,9 @@ mod tests {
         let edition = Edition::of(2024).unwrap();
         let labs = edition.choose(&["kvsrv", "raft"].map(str::to_owned)).unwrap();
         let handout = Handout { edition, labs, solved: Vec::new() };
-        let items = handout.items(&handout::kit().unwrap()).unwrap();
-        items.iter().try_for_each(|item| item.write(folder.path())).unwrap();
-        Record::new(&handout, &items, folder.path()).unwrap().write(folder.path()).unwrap();
-        let next = |batches: &[Batch]| next_step(&parts(folder.path(), batches).unwrap());
+        fs::create_dir_all(folder.path().join("raft/src")).unwrap();
+        let state = |batches: &[Batch]| progress(&handout, folder.path(), batches);
+        let next = |batches: &[Batch]| state(batches).next_step();
 
         let text = next(&[]);
         assert!(text.starts_with("next: A key/value server, part 2\n  read:"), "{text}");
@@ -364,13 +552,13 @@ mod tests {
         batches.extend(passed(&handout, "3A"));
         let text = next(&batches);
         assert!(text.starts_with("next: Raft, part 3B\n  read:       book/src/labs/raft-2b.md\n"));
-        let table = table_of_points(&parts(folder.path(), &batches).unwrap()).replace(' ', "");
+        let table = table_of_points(&state(&batches).parts).replace(' ', "");
         assert!(
             table.contains("|raft3A|12|12|\n|raft3B|0|20|\n") && table.ends_with("|all|12|200|\n")
         );
         let mut harder = batches.clone();
         harder.extend([latest("raft", "walk_X", Some("lost")), latest("raft", "stalls_X", None)]);
-        let table = table_of_states(&parts(folder.path(), &harder).unwrap(), &harder);
+        let table = table_of_states(&state(&harder));
         let table = table.replace(' ', "");
         assert!(table.contains("\nkvsrv_Xnotrunyet\nraft3A3of3"), "{table}");
         assert!(table.contains("\nraft3Dnotrunyet\nraft_X1of21of2--\n"), "{table}");
@@ -380,6 +568,19 @@ mod tests {
         assert!(text.contains("part 3B\n  write:      3B: append\n"));
         let text = after("no leader");
         assert!(text.contains("  backup_3B fails in 1 of 1 runs: no leader\n  repeat it:"));
+
+        assert!(text.contains("\n  view:       add the log's terms"), "{text}");
+        let earlier = |failure| {
+            next(
+                &[
+                    &batches[..],
+                    &[latest("kvsrv", "basic_2", failure), latest("raft", "re_election_3A", None)],
+                ]
+                .concat(),
+            )
+        };
+        assert!(earlier(Some("lost")).starts_with("note: kvsrv has failed basic_2\n  repeat it:"));
+        assert!(earlier(Some("not yet implemented: 2: get")).starts_with("next: Raft"));
 
         batches.extend(["3B", "3C", "3D"].iter().flat_map(|word| passed(&handout, word)));
         assert!(next(&batches).starts_with("next: A key/value server, part 2\n"));
@@ -396,10 +597,11 @@ mod tests {
             file.set_modified(SystemTime::now() + Duration::from_secs(600)).unwrap();
         };
         change("raft/src/.raft.rs.swp");
+        change("raft/src/.#raft.rs");
         assert!(next(&batches).contains("all parts are done"));
         change("raft/src/raft.rs");
         assert!(next(&batches).contains("Raft, part 3A\n  its tests passed before"));
-        let table = table_of_points(&parts(folder.path(), &batches).unwrap());
+        let table = table_of_points(&state(&batches).parts);
         let note = "|\n\nraft 3A: 3 of its tests ran before your last change, which gives no \
                     points; run `cargo test -p raft 3A`\n";
         assert!(table.contains(note) && !table.contains("kvsrv 2:"), "{table}");

@@ -27,6 +27,11 @@ impl Stop {
         Ok(stop)
     }
 
+    /// Returns the flags of another batch, which the same signals interrupt.
+    pub(crate) fn for_next_batch(&self) -> Self {
+        Stop { interrupted: Arc::clone(&self.interrupted), ended: Arc::default() }
+    }
+
     /// Returns whether the user interrupted the batch.
     pub(crate) fn interrupted(&self) -> bool {
         self.interrupted.load(Ordering::SeqCst)

@@ -1,11 +1,78 @@
 //! `lab status` and `lab next` show a student where to continue.
 
-use crate::lab;
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+
+use tempfile::TempDir;
+
+/// The tests of a small Raft. A bug is the name of the test that it fails.
+const TESTS: &str = r#"
+macro_rules! fake_test {
+    ($name:ident) => {
+        #[test] fn $name() {
+            while raft::BUGS.contains("hang") {
+                std::fs::write("hangs", "").unwrap();
+                std::thread::park();
+            }
+            assert!(!raft::BUGS.contains(stringify!($name)), "a bug");
+        }
+    };
+}
+fake_test!(initial_election_2A);
+fake_test!(re_election_2A);
+fake_test!(many_elections_2A);
+fake_test!(basic_agree_2B);
+fake_test!(late_vote_X);
+fake_test!(split_vote_X);
+fake_test!(late_append_X);
+"#;
+
+struct Workspace(TempDir);
+
+impl Workspace {
+    fn new() -> Self {
+        let workspace = Workspace(tempfile::tempdir().unwrap());
+        let record = r#"{"year": 2023, "labs": ["raft"], "with_solution": [], "kit": {}}"#;
+        workspace.write(".handout.json", record);
+        workspace.write("Cargo.toml", "workspace = { members = ['raft'], resolver = '3' }");
+        workspace.write("raft/Cargo.toml", "package = { name = 'raft', edition = '2024' }");
+        workspace.write("raft/tests/raft.rs", &format!("#![allow(non_snake_case)]{TESTS}"));
+        workspace
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        let path = self.0.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+
+    fn plant(&self, bugs: &str) {
+        let bugs = format!("basic_agree_2B late_append_X {bugs}");
+        self.write("raft/src/lib.rs", &format!("pub const BUGS: &str = \"{bugs}\";"));
+    }
+
+    fn lab(&self, arguments: &str) -> Command {
+        let mut lab = Command::new(env!("CARGO_BIN_EXE_lab"));
+        lab.args(arguments.split(' ')).current_dir(&self.0).env_remove("SCRIPTS_WORKSPACE");
+        lab.env("CARGO_TARGET_DIR", self.0.path().join("target"));
+        lab
+    }
+
+    fn output(&self, arguments: &str) -> String {
+        let output = self.lab(arguments).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+}
 
 #[test]
 fn status_ends_with_the_next_step() {
+    // With the results in the kit's own folder, `lab next` might build its labs.
+    let workspace = Workspace::new();
     let [status, next] = ["status", "next"].map(|command| {
-        let output = lab(&[command]);
+        let kit = handout::kit().unwrap();
+        let output = workspace.lab(command).env("SCRIPTS_WORKSPACE", kit).output().unwrap();
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap()
     });
@@ -13,4 +80,36 @@ fn status_ends_with_the_next_step() {
         assert!(status.lines().any(|line| line.starts_with(part)), "{status}");
     }
     assert!(status.ends_with(&next), "{status}");
+}
+
+#[test]
+fn torture_tests_come_between_two_parts() {
+    let workspace = Workspace::new();
+    workspace.plant("(a syntax error: \")");
+    let mut watch = workspace.lab("next --watch");
+    let mut watch = watch.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+    let mut lines = BufReader::new(watch.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let mut step = || Vec::from_iter(lines.by_ref().take_while(|it| !it.starts_with("waiting")));
+    assert_eq!(step(), ["error: cannot build raft"]);
+    workspace.plant("hang");
+    while !workspace.0.path().join("raft/hangs").exists() {
+        assert_eq!(watch.try_wait().unwrap(), None);
+        std::thread::sleep(std::time::Duration::from_millis(20));
+    }
+    workspace.plant("late_vote_X split_vote_X");
+    assert!(step()[1].starts_with("  late_vote_X fails: a bug"));
+    drop(lines);
+    workspace.plant("split_vote_X late_vote_X");
+    assert!(watch.wait().unwrap().success(), "it ends when nobody reads");
+
+    let text = workspace.output("next");
+    assert!(text.contains("  split_vote_X fails") && !text.contains("late_append_X"), "{text}");
+    workspace.plant("late_vote_X");
+    let text = workspace.output("next");
+    assert!(text.contains("  late_vote_X fails") && !text.contains("split_vote_X"), "{text}");
+    let text = workspace.output("next --skip");
+    assert!(text.starts_with("note: raft has failed late_vote_X\n"), "{text}");
+    assert!(text.contains("\nnext: Raft, part 2B\n"), "{text}");
+    workspace.plant("late_vote_X split_vote_X");
+    assert_eq!(workspace.output("next"), text, "no test runs again");
 }

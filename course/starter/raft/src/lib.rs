@@ -8,7 +8,7 @@
 //!
 //! | part | what you write | tests |
 //! |---|---|---|
-//! | 2A | elections and heartbeats | `cargo test -p raft 2A` |
+//! | 2A | the state and its `view`; elections and heartbeats | `cargo test -p raft 2A` |
 //! | 2B | the log: `start`, new entries, the applier | `cargo test -p raft 2B` |
 //! | 2C | what survives a crash; faster repair of a log | `cargo test -p raft 2C` |
 //! | 2D | snapshots | `cargo test -p raft 2D` |

@@ -51,7 +51,7 @@ fn batch_of(tally: &Tally, began: SystemTime) -> Batch {
 
 /// Adds the results of a batch with these tests, and removes the results that earlier builds of
 /// their binaries had in them.
-pub(super) fn save(root: &Path, target: &Path, began: SystemTime, tests: &[Test], batch: &Results) {
+pub(crate) fn save(root: &Path, target: &Path, began: SystemTime, tests: &[Test], batch: &Results) {
     let file = target.join(OF_DSTEST);
     // Batches that end together must not drop each other's results.
     let lock = std::fs::File::create(file.with_extension("lock"));

@@ -1,0 +1,236 @@
+//! `lab next`: runs the tests that decide the next step, once or after each save.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, RandomState};
+use std::io::{self, Write};
+use std::path::Path;
+use std::thread;
+use std::time::{Duration, SystemTime};
+
+use anyhow::{Context, Error, Result, anyhow};
+use indicatif::ProgressBar;
+use printing::{error_line, escaped_lines, escaped_name};
+use record::FailureKind;
+
+use super::Ending;
+use super::progress::{Progress, sources};
+use crate::cargo::{self, Folders};
+use crate::past_runs::{Total, latest};
+use crate::runner::results::Results;
+use crate::runner::stop::Stop;
+use crate::runner::workspace::{Test, Workspace};
+use crate::runner::{Clock, Purpose, Runner, Seeds, replay};
+use crate::wording::counted;
+use crate::{root, stdout};
+
+/// The time limit of a test. The tester itself ends most tests that hang much sooner.
+const TIMEOUT: Duration = Duration::from_secs(180);
+
+/// The pause between two looks at the files.
+const POLL: Duration = Duration::from_millis(100);
+
+/// How much of a failed test's output `--watch` shows.
+const FIRST_LINES: usize = 60;
+const LAST_LINES: usize = 15;
+
+/// Prints what the student should do next.
+pub(super) fn run(watches: bool, skips: bool) -> Result<Ending> {
+    let root = root::find()?.folder;
+    let folders = cargo::folders(&root)?;
+    let progress = Progress::read(&root, &folders)?;
+    if skips {
+        let torture = progress.open_torture().context("there is no torture test to skip")?;
+        for test in torture.open() {
+            progress.skipped.add(&torture.package, &test.name)?;
+        }
+    }
+    let stop = Stop::on_signals()?;
+    if watches {
+        return watch(&root, &folders, &progress.packages(), &stop).map(|()| Ending::Done);
+    }
+    stdout::print(Round::new(&root, &folders, stop.clone(), false)?.run(None)?)?;
+    Ok(if stop.interrupted() { Ending::Incomplete } else { Ending::Done })
+}
+
+/// Makes a round after each save, until Ctrl-C or until nobody reads the output.
+fn watch(root: &Path, folders: &Folders, packages: &[String], signals: &Stop) -> Result<()> {
+    let look = || BTreeSet::from_iter(packages.iter().flat_map(|it| sources(&root.join(it))));
+    let mut files = look();
+    let mut saved = None;
+    while !signals.interrupted() {
+        let stop = signals.for_next_batch();
+        let round = Round::new(root, folders, stop.clone(), true)?;
+        let written = thread::scope(|scope| {
+            scope.spawn(|| {
+                while !stop.requested() && look() == files {
+                    thread::sleep(POLL);
+                }
+                stop.end_batch();
+            });
+            let text = round.run(saved).unwrap_or_else(|error| format!("error: {error:#}\n"));
+            if stop.requested() {
+                return Ok(());
+            }
+            let written = writeln!(io::stdout(), "{text}waiting for a save; Ctrl-C ends");
+            written.inspect_err(|_| stop.end_batch())
+        });
+        if written.is_err() {
+            return printing::data_written(written).map_err(Error::msg);
+        }
+        // An editor may save a file in several steps.
+        thread::sleep(POLL);
+        let now = look();
+        if let Some((file, _)) = now.symmetric_difference(&files).next() {
+            let file = file.strip_prefix(root).unwrap_or(file);
+            printing::to_stderr(format!("\n===== {} has changed\n", escaped_name(file)));
+            saved = packages.iter().find(|it| file.starts_with(it)).map(String::as_str);
+        }
+        files = now;
+    }
+    Ok(())
+}
+
+/// The runs with one version of the code.
+struct Round<'a> {
+    root: &'a Path,
+    folders: &'a Folders,
+    watches: bool,
+    runner: Runner,
+    began: SystemTime,
+    /// The tests of each package that is built.
+    built: BTreeMap<String, Vec<Test>>,
+    /// The packages and names of the tests that have run.
+    tried: BTreeSet<(String, String)>,
+}
+
+impl<'a> Round<'a> {
+    fn new(root: &'a Path, folders: &'a Folders, stop: Stop, watches: bool) -> Result<Self> {
+        let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop)
+            .context("cannot create a temporary folder")?;
+        runner.has_stories = watches;
+        let began = SystemTime::now();
+        Ok(Round { root, folders, watches, runner, began, built: [].into(), tried: [].into() })
+    }
+
+    /// Runs tests until some fail, and returns the next step. `saved` is the package that the
+    /// student has just changed.
+    fn run(mut self, saved: Option<&str>) -> Result<String> {
+        loop {
+            let progress = Progress::read(self.root, self.folders)?;
+            match self.advance(&progress, saved) {
+                Ok(true) => {}
+                Ok(false) => break,
+                // The compiler's message is the next step.
+                Err(error) if self.watches => return Err(error),
+                Err(error) => {
+                    error_line!("warning: {error:#}");
+                    break;
+                }
+            }
+        }
+        Ok(Progress::read(self.root, self.folders)?.next_step())
+    }
+
+    /// Runs the tests that come next. Returns whether there were some, and all have passed.
+    fn advance(&mut self, progress: &Progress, saved: Option<&str>) -> Result<bool> {
+        if let Some(torture) = progress.open_torture() {
+            let package = &torture.package;
+            let mut tests = self.untried(package, torture.tests.iter().filter(|it| it.is_outdated));
+            // Those that have passed come last: the new part or a fix may have broken them.
+            tests.sort_by_key(|test| test.has_passed());
+            let is_due = tests.first().is_some_and(|test| !test.has_passed());
+            return Ok(is_due && self.run_tests(progress, package, &tests, "torture test")?);
+        }
+        if self.watches {
+            for package in saved.into_iter().chain(progress.next_package()) {
+                let mut tests = self.untried(package, progress.tests_so_far(package).into_iter());
+                tests.sort_by_key(|test| test.failed == 0);
+                if !tests.is_empty() {
+                    return self.run_tests(progress, package, &tests, "test");
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    fn untried<'t>(&self, package: &str, tests: impl Iterator<Item = &'t Total>) -> Vec<&'t Total> {
+        tests.filter(|it| !self.tried.contains(&(package.to_owned(), it.name.clone()))).collect()
+    }
+
+    /// Runs each test once, and keeps the results. Returns whether all have passed.
+    fn run_tests(
+        &mut self,
+        progress: &Progress,
+        package: &str,
+        tests: &[&Total],
+        kind: &str,
+    ) -> Result<bool> {
+        let workspace = Workspace::at(self.root);
+        if !self.built.contains_key(package) {
+            let mut labs = workspace.labs()?;
+            labs.retain(|lab| lab.package == package);
+            let built = workspace.tests(&labs).map_err(|_| anyhow!("cannot build {package}"))?;
+            self.built.insert(package.to_owned(), built);
+        }
+        let variable = |name: &str| std::env::var(name).ok();
+        let replay = replay::Command::new(Clock::Virtual, &workspace, None, variable);
+        let spinner = ProgressBar::new_spinner();
+        spinner.enable_steady_tick(POLL);
+        let mut have_passed = true;
+        for total in tests {
+            if !have_passed && total.has_passed() {
+                break;
+            }
+            self.tried.insert((package.to_owned(), total.name.clone()));
+            let is_it =
+                |test: &&Test| test.name() == total.name && !test.path.starts_with("mine::");
+            let Some(test) = self.built[package].iter().find(is_it) else {
+                error_line!("note: {package} has no test {} here", total.name);
+                progress.skipped.add(package, &total.name)?;
+                continue;
+            };
+            spinner.set_message(format!("{package}: {}", total.name));
+            let seeds = Seeds { start: seed(total), count: 1 };
+            let outcome = self.runner.run(test, seeds, Purpose::Batch)?;
+            let Some(run) = outcome.runs.first() else { return Ok(false) };
+            let only = std::slice::from_ref(test);
+            let mut results = Results::new(Clock::Virtual, only);
+            results.tests[0].run(run);
+            if run.failure.is_some() {
+                results.tests[0].failure(replay.failed(test, run.clone()));
+            }
+            latest::save(self.root, &self.folders.target_directory, self.began, only, &results);
+            let Some(failure) = &run.failure else { continue };
+            have_passed = false;
+            if self.watches {
+                spinner.finish_and_clear();
+                if failure.finding.kind != FailureKind::Todo {
+                    show(&std::fs::read(&outcome.output)?);
+                }
+                break;
+            }
+        }
+        spinner.finish_and_clear();
+        if have_passed {
+            error_line!("{package}: {} passed", counted(tests.len() as u64, kind));
+        }
+        Ok(have_passed)
+    }
+}
+
+/// Returns the seed with which a test has failed, because a new one could hide the bug.
+fn seed(test: &Total) -> u64 {
+    let digits = test.failure.as_ref().and_then(|failure| failure.seed.strip_prefix("0x"));
+    let failed = digits.and_then(|digits| u64::from_str_radix(digits, 16).ok());
+    failed.unwrap_or_else(|| RandomState::new().hash_one(()))
+}
+
+/// Shows the output of a failed test: its report, and the last lines that the servers have printed.
+fn show(output: &[u8]) {
+    let text = escaped_lines(output);
+    let mut lines = Vec::from_iter(text.lines());
+    if lines.len() > FIRST_LINES + LAST_LINES {
+        lines.splice(FIRST_LINES..lines.len() - LAST_LINES, ["..."]);
+    }
+    printing::raw_to_stderr(&(lines.join("\n") + "\n"));
+}

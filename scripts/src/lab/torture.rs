@@ -1,0 +1,65 @@
+//! The torture tests that a student's finished parts allow, and those that the student has skipped.
+
+use std::fs;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use handout::course::Lab;
+use printing::escaped_name;
+
+use crate::past_runs::Total;
+
+/// The file in Cargo's target folder that has a line for each skipped test.
+const OF_SKIPPED: &str = "lab-skipped";
+
+/// The torture tests of a lab that need only its finished parts.
+pub(super) struct Torture {
+    pub(super) lab: &'static Lab,
+    /// The package in this workspace.
+    pub(super) package: String,
+    pub(super) tests: Vec<Total>,
+    /// The tests that `lab next` neither runs nor waits for.
+    pub(super) skipped: Vec<Total>,
+}
+
+impl Torture {
+    /// Returns the tests that have failed or have never run. A test that has passed stays passed
+    /// after a change, or else each change would repeat all tests.
+    pub(super) fn open(&self) -> impl Iterator<Item = &Total> {
+        self.tests.iter().filter(|test| !test.has_passed())
+    }
+}
+
+/// The list of skipped tests.
+pub(super) struct Skipped {
+    file: PathBuf,
+    /// Workspaces can share a target folder.
+    workspace: String,
+    text: String,
+}
+
+impl Skipped {
+    pub(super) fn read(root: &Path, target: &Path) -> Self {
+        let file = target.join(OF_SKIPPED);
+        let text = String::from_utf8_lossy(&fs::read(&file).unwrap_or_default()).into_owned();
+        Skipped { file, workspace: escaped_name(root).into_owned(), text }
+    }
+
+    pub(super) fn has(&self, package: &str, test: &str) -> bool {
+        let own = self.line(package, test);
+        self.text.lines().any(|line| line == own)
+    }
+
+    /// Adds a test to the file.
+    pub(super) fn add(&self, package: &str, test: &str) -> Result<()> {
+        let file = fs::File::options().create(true).append(true).open(&self.file);
+        let line = self.line(package, test) + "\n";
+        file.and_then(|mut file| file.write_all(line.as_bytes()))
+            .with_context(|| format!("cannot write {}", escaped_name(&self.file)))
+    }
+
+    fn line(&self, package: &str, test: &str) -> String {
+        format!("{package} {test} {}", self.workspace)
+    }
+}
