@@ -101,7 +101,7 @@ pub struct Finding {
     /// The key, or the name of a lock or a file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The right value or the limit, as `Debug` writes it. A long value lacks its middle.
+    /// The right value or the limit, as `Debug` writes it. Of a long value, only parts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expected: Option<String>,
     /// The value that the check has found instead, in the same form.

@@ -1,7 +1,8 @@
 //! The life of the key of a wrong result: its writes, its moves, and the restores of its servers.
 //!
 //! Steps are selected by plain conditions. A report has no room for all, so they are listed in the
-//! order of their importance.
+//! order of their importance. In a service without keys, such as a shard controller, all operations
+//! have the empty key.
 //!
 //! | file | contents |
 //! |---|---|
@@ -30,6 +31,9 @@ const FIRST_MOVES: usize = 5;
 
 /// So many of the latest writes come before the remaining moves.
 const FIRST_WRITES: usize = 2;
+
+/// In a service without keys, so many of the latest changes of the server are shown.
+const CHANGES: usize = 3;
 
 /// What a life is about.
 #[derive(Clone, Copy)]
@@ -60,11 +64,13 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Witnes
         steps.extend(all.whole(operation));
     }
     let since = steps.iter().copied().min()?;
+    steps.extend(all.of_other_key(subject.read, subject.key));
     let writers = Vec::from_iter(suspects.iter().flat_map(|write| all.accepted(write)));
     steps.extend(restores(run, subject.read, 0));
     steps.extend(others.iter().rfind(|it| it.value.is_none() && it.last.is_some()).and_then(last));
     steps.extend(moves.steps.iter().take(FIRST_MOVES));
-    steps.extend(subject.changes(run, subject.read).next_back());
+    let changes = if subject.key.is_empty() { CHANGES } else { 1 };
+    steps.extend(subject.changes(run, subject.read).rev().take(changes));
     for &call in &writers {
         steps.extend(subject.changes(run, call).filter(|&change| change > call).take(1));
     }
@@ -89,7 +95,8 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Witnes
     life.refused = refused.iter().filter(|call| !steps.contains(call)).count();
     life.inside = groups.calls_inside(&run[subject.read].party);
     let mut values = Vec::from_iter(suspects.iter().filter_map(|it| it.value.map(str::to_owned)));
-    values.push(life.key.clone());
+    // The change of a configuration keeps its number.
+    values.push(if life.key.is_empty() { "num " } else { &life.key }.to_owned());
     let witnesses =
         Witnesses { values, remarks: moves.remarks, life: Some(life), ..Witnesses::default() };
     Some((without_repetitions(steps), witnesses))
@@ -120,6 +127,11 @@ pub(crate) fn restores(run: &Run, call: usize, since: usize) -> Vec<usize> {
 
 impl<'a> Subject<'a> {
     fn of(run: &'a Run, finding: &'a Finding) -> Option<Self> {
+        if finding.kind == FailureKind::Panic {
+            let read = run.steps.all.iter().position(|step| step.has_panicked)?;
+            let key = run[run.operation_of(read)?].key.as_deref()?;
+            return key.is_empty().then_some(Subject { key, shard: None, read });
+        }
         let is_of_key = finding.kind.is_about_result()
             || finding.kind == FailureKind::Violation && finding.key.is_some();
         let has_breach = finding.breach.as_ref().is_some_and(|it| it.noticed <= run.steps.end);
@@ -129,7 +141,11 @@ impl<'a> Subject<'a> {
         let read = wrong_read(run, finding)?;
         if let Some(operation) = run.operation_of(read) {
             let operation = &run[operation];
-            return Some(Subject { key: operation.key.as_deref()?, shard: operation.shard, read });
+            let key = operation.key.as_deref()?;
+            // The latest operations say nothing about an old configuration.
+            let is_read = |num| run[read].texts().any(|it| it.contains(&format!("{{num={num},")));
+            let is_recent = !key.is_empty() || finding.index.is_none_or(is_read);
+            return is_recent.then_some(Subject { key, shard: operation.shard, read });
         }
         // If a request has nothing but a string, this is its key.
         let is_alone = record::debug::split(&run[read].text).len() == 1;
@@ -148,6 +164,9 @@ impl<'a> Subject<'a> {
     }
 
     fn is_changed_by(self, change: &Change) -> bool {
+        if self.key.is_empty() {
+            return change.path.contains("shards") || change.path.contains("groups");
+        }
         let has_key = |text| words::has_key(text, self.key);
         has_key(&change.path)
             || has_key(&change.old) != has_key(&change.new)
@@ -168,7 +187,11 @@ pub(crate) fn wrong_read(run: &Run, finding: &Finding) -> Option<usize> {
             call.returned.filter(|&(t, has_reply)| has_reply && t <= run.steps.end + 1000)?;
         let has_key = finding.key.as_ref().is_some_and(|key| words::mentions(&step.text, key));
         let thread = run.operation_of(place).map_or(call.thread, |it| run[it].thread);
-        let is_own = failed == Some(thread);
+        // The test may check what another thread has read.
+        let found = finding.found.as_deref().filter(|it| it.starts_with('"') && it.len() > 2);
+        let has_found =
+            found.zip(step.reply.as_ref()).is_some_and(|(it, reply)| reply.contains(it));
+        let is_own = failed == Some(thread) || has_found;
         (has_key || is_own || failed.is_none()).then_some((has_key, is_own, returned, place))
     });
     calls.max().map(|(.., place)| place)

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use record::debug::{self, Part, Shape, string_at};
 
-use crate::words::shorten;
+use crate::words::{SHORT_LIST, shorten};
 
 /// The room for each list: see [`shorten`].
 const ROOM: usize = 20;
@@ -133,7 +133,7 @@ pub(crate) fn outline(field: &str) -> String {
     let mut text = field.to_owned();
     for part in debug::parse(field).iter().flat_map(|item| &item.parts) {
         if let Part::Group(group) = part
-            && group.text.len() > ROOM
+            && group.text.len() > if group.brackets[0] == "[" { SHORT_LIST } else { ROOM }
         {
             let [open, close] = group.brackets;
             // The length of a list that is cut off is unknown.

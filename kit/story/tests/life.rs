@@ -8,11 +8,13 @@ use story::{Length, Steps, Told};
 struct Run {
     steps: Steps,
     t: u64,
+    /// The thread of the client.
+    thread: u64,
 }
 
 impl Run {
     fn new() -> Self {
-        let mut run = Run { steps: Steps::until(u64::from(u32::MAX)), t: 0 };
+        let mut run = Run { steps: Steps::until(u64::from(u32::MAX)), t: 0, thread: 0 };
         for (peer, name) in ["a-0", "a-1", "b-0"].into_iter().enumerate() {
             run.add(None, json!({"kind": "name", "peer": peer, "text": name}));
         }
@@ -23,13 +25,13 @@ impl Run {
         self.t += 1_000_000;
         event["t"] = self.t.into();
         event["server"] = server.into();
-        event["thread"] = event.get("of").cloned().unwrap_or(0.into());
+        event["thread"] = event.get("of").cloned().unwrap_or(self.thread.into());
         self.steps.add(&serde_json::from_value(event).unwrap());
     }
 
     fn call(&mut self, from: Option<u64>, to: u64, request: &str, reply: &str) {
         let id = self.t;
-        let caller = from.map_or(0, |_| id + 1);
+        let caller = from.map_or(self.thread, |_| id + 1);
         for kind in ["call", "send", "request"] {
             let event = json!({"kind": kind, "of": caller, "message": id, "call": id, "to": to, "text": request});
             self.add(from, event);
@@ -41,15 +43,27 @@ impl Run {
         self.add(from, event);
     }
 
-    /// The key `k` is in shard 7. The client first asks S1, which refuses.
-    fn operation(&mut self, to: u64, value: &str, reply: &str) {
+    fn begin(&mut self, key: &str, value: &str) {
         self.add(None, json!({"kind": "operation", "text": "an operation"}));
-        let text = format!("k{value}");
+        let text = format!("{key}{value}");
         let is_write = !value.is_empty();
         self.add(
             None,
-            json!({"kind": "access", "key_bytes": 1, "is_write": is_write, "text": text}),
+            json!({"kind": "access", "key_bytes": key.len(), "is_write": is_write, "text": text}),
         );
+    }
+
+    fn assert_tells(self, finding: &Finding, texts: &[&str]) {
+        let lines = story::lines(&Told::new(self.steps, finding).story, Length::Core);
+        let all = Vec::from_iter(lines.iter().map(|line| line.trim())).join(" ");
+        for text in texts {
+            assert!(all.contains(text), "{text} is missing in {lines:#?}");
+        }
+    }
+
+    /// The key `k` is in shard 7. The client first asks S1, which refuses.
+    fn operation(&mut self, to: u64, value: &str, reply: &str) {
+        self.begin("k", value);
         self.add(None, json!({"kind": "shard", "shard": 7}));
         let request = format!(r#"Db.Ask {{"name":"k","data":"{value}"}}"#);
         self.call(None, 1, &request, r#"{"status":"NotMe","data":""}"#);
@@ -86,4 +100,77 @@ fn a_lost_key_shows_the_moves_of_its_shard_and_counts_the_rest() {
         assert!(line.contains(text), "{text} is missing in {lines:#?}");
     }
     assert_eq!(told.layer_below(), Some("Log"));
+}
+
+#[test]
+fn a_late_move_names_the_calls_that_have_overtaken_it() {
+    let mut run = Run::new();
+    run.operation(0, "precious", "");
+    for (method, num) in [("Freeze", 5), ("Delete", 5), ("Install", 4)] {
+        run.call(Some(2), 0, &format!(r#"Db.{method} {{"shard":7,"num":{num}}}"#), "true");
+    }
+    run.operation(0, "", "");
+    let late = "num=4, .. ⇒ true (its group had answered Freeze and Delete for 5)";
+    run.assert_tells(&Finding::new(FailureKind::WrongHistory).key("k"), &[late]);
+}
+
+#[test]
+fn the_write_at_the_difference_is_shown_although_the_reply_lacks_its_middle() {
+    for found in ["<2><3><3><4>", "<2><4>"] {
+        let mut run = Run::new();
+        for n in 0..30 {
+            // S2 takes the right write. A later one has the same value.
+            let value = format!("<{}>", if n == 15 { 3 } else { n });
+            run.operation(if n == 3 { 2 } else { 0 }, &value, "");
+        }
+        run.operation(0, "", &format!("<0>{}<28><29>", printing::GAP));
+        let finding = Finding::new(FailureKind::WrongResult).key("k");
+        run.assert_tells(
+            &finding.expected("<2><3><4>").found(found),
+            &[r#"S2 Ask name="k", data="<3>""#],
+        );
+    }
+}
+
+#[test]
+fn a_value_of_another_key_comes_with_its_write() {
+    let mut run = Run::new();
+    run.begin("j", "foreign");
+    run.call(None, 0, r#"Db.Ask {"name":"j","data":"foreign"}"#, "true");
+    run.add(None, json!({"kind": "result", "text": "done"}));
+    run.operation(0, "", "foreign");
+    run.assert_tells(&Finding::new(FailureKind::WrongHistory).key("k"), &[r#"name="j""#]);
+}
+
+#[test]
+fn a_query_without_a_key_shows_each_reply_and_the_change_before_it() {
+    let mut run = Run::new();
+    run.begin("", "a change");
+    run.call(None, 0, r#"Db.Join {"gid":1}"#, "true");
+    run.add(None, json!({"kind": "result", "text": "done"}));
+    for owner in [1, 2] {
+        let text = format!("Config {{ shards: {:?} }}", [owner; 10]);
+        run.add(Some(0), json!({"kind": "state", "of": 9, "peer": 0, "text": text}));
+    }
+    run.begin("", "");
+    for num in [1, 0] {
+        let reply = format!(r#"{{"Ok":{{"num":{num},"shards":{:?}}}}}"#, [num; 30]);
+        run.call(None, 0, r#"Db.Query {"id":8}"#, &reply);
+    }
+    run.add(None, json!({"kind": "result", "text": "done"}));
+    let change = format!("shards {:?} → {:?}", [1; 10], [2; 10]);
+    let texts = ["the latest operations", "Join gid=1", &change, "Ok: num=1", "Ok: num=0"];
+    run.assert_tells(&Finding::new(FailureKind::WrongHistory), &texts);
+}
+
+#[test]
+fn the_wrong_read_of_another_thread_shows_the_lost_question_of_its_server() {
+    let mut run = Run::new();
+    run.operation(2, "new", "");
+    run.add(Some(0), json!({"kind": "call", "of": 8, "message": 1, "text": "View.Ping 1"}));
+    run.thread = 9;
+    run.operation(0, "", "old");
+    run.add(None, json!({"kind": "failure", "of": 0}));
+    let finding = Finding::new(FailureKind::WrongResult).found("old");
+    run.assert_tells(&finding, &["Ping 1 (never arrives)", r#"data="old""#]);
 }

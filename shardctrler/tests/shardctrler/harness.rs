@@ -36,6 +36,7 @@ use std::fmt::Debug;
 use labrpc::ClientEnd;
 use labrt::time::Duration;
 use shardctrler::{Config, ShardCtrler};
+use tester::for_suites::note_without_key;
 use tester::{Cluster, Columns, Context, Factory, Net, Node, ensure, ensure_eq, fail};
 
 /// The number of servers of the controller in the course's tests.
@@ -106,35 +107,43 @@ impl Clerk {
     /// Adds groups.
     #[track_caller]
     pub(crate) fn join(&self, groups: &Groups) {
-        self.0.join(groups).expect_done("a join");
+        let gids = groups.keys();
+        note_without_key(true, format_args!("join({gids:?})"), || self.0.join(groups))
+            .expect_done("a join");
     }
 
     /// Removes groups.
     #[track_caller]
     pub(crate) fn leave(&self, gids: &[Gid]) {
-        self.0.leave(gids).expect_done("a leave");
+        note_without_key(true, format_args!("leave({gids:?})"), || self.0.leave(gids))
+            .expect_done("a leave");
     }
 
     /// Adds groups that are present. The controller may refuse this.
     pub(crate) fn join_again(&self, groups: &Groups) {
-        self.0.join(groups).allow_refusal();
+        let gids = groups.keys();
+        note_without_key(true, format_args!("join({gids:?})"), || self.0.join(groups))
+            .allow_refusal();
     }
 
     /// Removes groups that have left. The controller may refuse this.
     pub(crate) fn leave_again(&self, gids: &[Gid]) {
-        self.0.leave(gids).allow_refusal();
+        note_without_key(true, format_args!("leave({gids:?})"), || self.0.leave(gids))
+            .allow_refusal();
     }
 
     /// Gives a shard to a group.
     #[track_caller]
     pub(crate) fn move_shard(&self, shard: usize, gid: Gid) {
-        self.0.move_shard(shard, gid).expect_done("a move");
+        let call = || self.0.move_shard(shard, gid);
+        note_without_key(true, format_args!("move_shard({shard}, {gid})"), call)
+            .expect_done("a move");
     }
 
     /// Returns the configuration with this number, or the newest one if there
     /// is no such configuration.
     pub(crate) fn query(&self, num: Option<u64>) -> Config {
-        self.0.query(num)
+        note_without_key(false, format_args!("query({num:?})"), || self.0.query(num))
     }
 }
 

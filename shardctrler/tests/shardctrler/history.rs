@@ -2,7 +2,7 @@
 
 use porcupine::{Limits, Nondeterministic, Operation, Verdict, check_operations_verbose};
 use shardctrler::Config;
-use tester::{CheckResult, Context, ensure_eq, fail};
+use tester::{CheckResult, Context, Finding, ensure_eq, fail};
 
 use crate::harness::{Clerk, Controllers, make_clerk};
 use crate::model::{Call, Controller, check_change};
@@ -79,7 +79,7 @@ pub(crate) fn check_history(ctx: &Context, cluster: &Controllers, mut history: H
     }
     history.append(&mut reader.history);
     check_list(&list, &history);
-    ctx.post_run_check_with(move || (verdict(list, &history), tester::finding!(WrongHistory)));
+    ctx.post_run_check_with(move || verdict(list, &history));
 }
 
 /// Checks the rules that do not depend on the order of the calls. The check of the history
@@ -112,18 +112,50 @@ fn check_list(list: &[Config], history: &History) {
 }
 
 /// Checks a history.
-fn verdict(list: Vec<Config>, history: &History) -> CheckResult {
+fn verdict(list: Vec<Config>, history: &History) -> (CheckResult, Finding) {
+    let mut finding = tester::finding!(WrongHistory);
     let model = Nondeterministic(Controller(list));
     let report = check_operations_verbose(&model, history, Limits::REPLAYABLE);
-    match report.verdict {
+    let result = match report.verdict {
         Verdict::Ok => CheckResult::Passed,
         Verdict::Unknown => CheckResult::Unknown("the check of the history gave up".to_owned()),
         Verdict::Illegal => {
             let longest = report.partitions[0].partial_linearizations.first();
             let explained = longest.map_or(&[][..], Vec::as_slice);
-            CheckResult::Failed(explanation(&model.0.0, history, explained))
+            let open = (0..history.len()).filter(|call| !explained.contains(call));
+            let first = open.map(|call| &history[call]).min_by_key(|call| call.ret);
+            let first = first.expect("a call fits no order");
+            // The story ends with this call.
+            finding.operations.push(Default::default());
+            let misfit = &mut finding.operations[0];
+            misfit.client = first.client;
+            misfit.call = first.call;
+            misfit.ret = first.ret;
+            misfit.text = format!("{:?}", first.input);
+            CheckResult::Failed(
+                stale_query(history, first)
+                    .unwrap_or_else(|| explanation(&model.0.0, history, explained)),
+            )
         }
-    }
+    };
+    (result, finding)
+}
+
+/// Describes a query whose result is too old. Each join and each leave makes a configuration.
+fn stale_query(history: &History, query: &Operation<Call, Option<Config>>) -> Option<String> {
+    let Call::Query(asked) = query.input else { return None };
+    let found = query.output.as_ref()?.num;
+    let earlier = history.iter().filter(|call| call.ret < query.call);
+    let changes = earlier.filter(|call| matches!(call.input, Call::Join(_) | Call::Leave(_)));
+    let changes = changes.count() as u64;
+    (found < changes.min(asked.unwrap_or(u64::MAX))).then(|| {
+        format!(
+            "the history is not linearizable: a query returns an old configuration\n\
+             client {}: query({asked:?}) returns configuration {found}, but {changes} joins and \
+             leaves had returned before it began",
+            query.client
+        )
+    })
 }
 
 /// Describes where the check stops: the calls that could come next, and the
@@ -148,8 +180,10 @@ fn explanation(list: &[Config], history: &History, explained: &[usize]) -> Strin
         .collect();
     format!(
         "the history is not linearizable: after {} of {} calls, none of these calls fits:{calls}\n\
-         configurations near that point:{configs}",
+         {} changes have made {} configurations; those near that point:{configs}",
         explained.len(),
-        history.len()
+        history.len(),
+        history.iter().filter(|call| call.output.is_none()).count(),
+        list.len() - 1
     )
 }

@@ -14,7 +14,8 @@ use crate::words;
 
 #[derive(Default)]
 pub(super) struct Moves {
-    /// First the calls around the one that has lost the key, or else the latest ones.
+    /// First the calls around the one that has lost the key, or else those around the write and
+    /// the latest ones.
     pub(super) steps: Vec<usize>,
     pub(super) refused: Vec<usize>,
     /// Whether a call has the key, if its method carries data.
@@ -38,7 +39,7 @@ pub(super) fn find(
         let step = &run[call];
         let is_about = match subject.shard.and_then(|shard| is_of_shard(step, shard, &names)) {
             Some(is_of_shard) => is_of_shard,
-            None => has_key(step, subject.key),
+            None => !subject.key.is_empty() && has_key(step, subject.key),
         };
         if is_about {
             let request = (groups.of(&step.party), &step.sort, &step.text);
@@ -58,9 +59,12 @@ pub(super) fn find(
         write,
         written,
     );
-    let center = lost.unwrap_or(moves.steps.len());
+    moves.add_overtaking(run, groups, lost);
+    let after_write = written.map(|written| moves.steps.partition_point(|&call| call < written));
+    let latest = moves.steps.len();
+    let centers = [lost.unwrap_or(latest), lost.or(after_write).unwrap_or(latest)];
     let mut order = Vec::from_iter(moves.steps.iter().copied().enumerate());
-    order.sort_by_key(|(at, _)| at.abs_diff(center));
+    order.sort_by_key(|(at, _)| at.abs_diff(centers[0]).min(at.abs_diff(centers[1])));
     moves.steps = order.into_iter().map(|(_, call)| call).collect();
     moves
 }
@@ -127,6 +131,40 @@ impl Moves {
         }
         lost
     }
+
+    /// Says of each call which calls with a higher configuration number its group had answered
+    /// before. For the call at the position `lost`, an earlier copy counts too.
+    fn add_overtaking(&mut self, run: &Run, groups: &Groups, lost: Option<usize>) {
+        for (at, &call) in self.steps.iter().enumerate() {
+            let step = &run[call];
+            let Some(own) = configuration(step).filter(|_| step.reply.is_some()) else { continue };
+            let mut methods: BTreeMap<u64, Vec<&str>> = BTreeMap::new();
+            for earlier in self.steps[..at].iter().map(|&earlier| &run[earlier]) {
+                let is_copy = lost == Some(at) && earlier.sort == step.sort;
+                if let Some(number) = configuration(earlier)
+                    && (number > own || number == own && is_copy)
+                    && earlier.reply.is_some()
+                    && earlier.answered <= step.t
+                    && groups.of(&earlier.party) == groups.of(&step.party)
+                {
+                    methods.entry(number).or_default().push(&earlier.sort);
+                }
+            }
+            if let Some((number, mut methods)) = methods.pop_last() {
+                methods.dedup();
+                let remark = self.remarks.entry(call).or_default();
+                let separator = if remark.is_empty() { "" } else { "; " };
+                let methods = methods.join(" and ");
+                *remark += &format!("{separator}its group had answered {methods} for {number}");
+            }
+        }
+    }
+}
+
+/// Returns the number of the configuration that a request belongs to.
+fn configuration(step: &Step) -> Option<u64> {
+    let is_its_name = |name: &str| name == "num" || name.contains("conf") || name.contains("cfg");
+    fields(step).iter().filter(|(name, _)| is_its_name(name)).find_map(|it| it.1.parse().ok())
 }
 
 fn short(value: &str) -> String {

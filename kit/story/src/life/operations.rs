@@ -69,7 +69,7 @@ impl<'a> Operations<'a> {
         let run = self.run;
         let inherited = || self.owners.get(run[place].causes.first()?).copied();
         let operation = self.all.get_mut(&run.operation_of(place).or_else(inherited)?)?;
-        if !words::mentions(&run[place].text, operation.key) {
+        if !operation.key.is_empty() && !words::mentions(&run[place].text, operation.key) {
             return None;
         }
         operation.calls.push(place);
@@ -111,6 +111,18 @@ impl<'a> Operations<'a> {
         crate::ordered::set(self.all.values().map(|operation| operation.key))
     }
 
+    /// If a read has a value that was written only to another key, returns a call of that write.
+    pub(super) fn of_other_key(&self, read: usize, key: &str) -> Option<usize> {
+        // A short value may be there by chance.
+        let result = strings(self.run[read].reply.as_deref()?).max_by_key(|it| it.len())?;
+        let is_source =
+            |it: &&Operation| it.value.is_some_and(|v| v.len() > 3 && result.ends_with(v));
+        if self.of_key(key).any(|it| is_source(&it)) {
+            return None;
+        }
+        self.all.values().rfind(is_source)?.last
+    }
+
     /// Returns whether a call belongs to an operation on its key.
     pub(super) fn has(&self, call: usize) -> bool {
         self.owners.contains_key(&call)
@@ -139,12 +151,9 @@ impl<'a> Operations<'a> {
     pub(super) fn whole(&self, operation: &Operation) -> Vec<usize> {
         let run = self.run;
         let mut steps = Vec::from_iter(operation.last);
-        if operation.value.is_none() {
-            return steps;
-        }
         steps.extend(self.accepted(operation));
         let mut doubtful = operation.calls.clone();
-        doubtful.retain(|call| !steps.contains(call));
+        doubtful.retain(|call| operation.value.is_some() && !steps.contains(call));
         doubtful.retain(|&call| match &run[call] {
             step if step.kind == Kind::Loss => !step.is_of_client(),
             step => step.has_saved || step.reply.is_none() || step.answered > step.t + LATE,
@@ -192,14 +201,53 @@ impl<'a> Operations<'a> {
         // The check may know the value that it misses.
         let expected = finding.expected.as_deref().and_then(|text| strings(text).next());
         let named = writes.iter().rfind(|it| it.value == expected && count(it) == 0);
+        let differing = at_difference(&writes, finding).map(|at| &writes[at]);
         let source = writes.iter().rfind(|write| value(write) == Some(result));
-        let mut suspects = Vec::from_iter(named.or(doubled).or(missing).copied());
+        let mut suspects = Vec::from_iter(named.or(differing).or(doubled).or(missing).copied());
         suspects.extend(source);
         if suspects.is_empty() {
+            // A write that is executed both before and after a put is in the result only once.
+            let resent =
+                writes.iter().rev().filter(|it| count(it) > 0 && self.accepted(it).len() > 1);
+            suspects.extend(resent.take(2));
             suspects.extend(latest.map(|at| writes[at]));
         }
         suspects
     }
+}
+
+/// Returns the write at the first difference between the expected and the found value: the one that
+/// is there once too often, or else the one that should be there. A reply has only the ends of a
+/// long value, so it may show neither.
+fn at_difference(writes: &[&Operation], finding: &Finding) -> Option<usize> {
+    let expected = strings(finding.expected.as_deref()?).next()?;
+    let found = strings(finding.found.as_deref()?).next()?;
+    let at = expected.bytes().zip(found.bytes()).take_while(|(a, b)| a == b).count();
+    // Without a common beginning, any of the writes may be the wrong one.
+    if at == 0 {
+        return None;
+    }
+    let value = |write: usize| writes[write].value.unwrap_or_default();
+    let write_in = |text: &str| {
+        let mut best = None;
+        for write in 0..writes.len() {
+            let mut places = text.match_indices(value(write));
+            let place = places.find(|(start, part)| (*start..start + part.len()).contains(&at));
+            let Some((start, own)) = place else { continue };
+            // Short values recur. The right write follows the writes that the text has before it.
+            let mut before = text[..start].strip_suffix(own).unwrap_or(&text[..start]);
+            for earlier in (0..write).rev() {
+                let Some(rest) = before.strip_suffix(value(earlier)) else { break };
+                before = rest;
+            }
+            best = best.max(Some((start - before.len() + own.len(), write)));
+        }
+        best.map(|(_, write)| write)
+    };
+    let is_extra = |&write: &usize| {
+        found.matches(value(write)).count() > expected.matches(value(write)).count()
+    };
+    write_in(found).filter(is_extra).or_else(|| write_in(expected))
 }
 
 /// Returns whether the caller has got the reply of this step.

@@ -12,7 +12,7 @@ static FILES: Shared<BTreeMap<String, Functions>> = Shared::new(BTreeMap::new())
 
 /// Returns a line with the function after each place, and each such place without its folder.
 /// The line may name the `files` without their folders.
-pub(super) fn with_functions(line: &str, files: &[String]) -> (String, Vec<String>) {
+pub(crate) fn with_functions(line: &str, files: &[String]) -> (String, Vec<String>) {
     add_names(line, &|file, number| {
         let mut paths = files.iter().filter(|path| path.rsplit('/').next() == Some(file));
         let path = match (paths.next(), paths.next()) {

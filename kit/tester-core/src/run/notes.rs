@@ -78,6 +78,19 @@ pub fn note_access(context: &Context, key: &str, value: Option<&str>) {
     }
 }
 
+/// Makes an operation of a service without keys, such as a shard controller.
+pub fn note_without_key<T: std::fmt::Debug>(
+    is_write: bool,
+    text: std::fmt::Arguments<'_>,
+    call: impl FnOnce() -> T,
+) -> T {
+    note_operation(|| text.to_string());
+    trace::note(Access { key_bytes: 0, is_write }, String::new);
+    let result = call();
+    note_result(|| format!("{result:?}"));
+    result
+}
+
 /// Says that the service does not confirm the thread's write.
 pub fn note_rejection() {
     trace::note(Rejected {}, String::new);

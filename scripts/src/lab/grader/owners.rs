@@ -1,7 +1,7 @@
 //! Says who a submission belongs to: in one folder, for `--resume` and for `lab merge`.
 //!
-//! It belongs to the students whom a platform names, or else to whoever has the name of its file.
-//! The name that `lab submit` gives to every archive is nobody's.
+//! Its owners are the students that the platform names. Without such names, the name of its file
+//! is the owner. The name that `lab submit` gives to every archive names no owner.
 
 use anyhow::{Result, bail};
 

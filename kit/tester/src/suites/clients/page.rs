@@ -10,6 +10,7 @@ use record::bundle::{self, Operation as Shown};
 use super::faults::annotations;
 use super::history::Calls;
 use super::shown;
+use super::verdict::first_misfits;
 use crate::for_suites::{Incident, Shared};
 
 /// A history that was checked for its page.
@@ -23,12 +24,13 @@ pub struct CheckedPage {
 }
 
 impl CheckedPage {
-    /// Returns the operations that fit no order.
+    /// Returns the operations that fit no order, of the key that the reason is about.
     pub(crate) fn misfits<'a, I, O>(
         &self,
         history: &'a [Operation<I, O>],
     ) -> Vec<&'a Operation<I, O>> {
-        self.operations.iter().filter_map(|shown| misfit(shown, history)).collect()
+        let first = first_misfits(self.operations.clone());
+        first.iter().filter_map(|shown| misfit(shown, history)).collect()
     }
 
     /// Gives the operations that fit no order their keys.
@@ -43,7 +45,12 @@ impl CheckedPage {
         for shown in &mut self.operations {
             shown.doubled |= (shown.client, shown.call) == (write.client, write.call);
         }
-        self.reason = self.reason.take().map(|reason| format!("{reason}\n{line}"));
+        self.begin_reason(line);
+    }
+
+    /// Puts a line before the reason, which says the difference in plain words.
+    pub(crate) fn begin_reason(&mut self, line: &str) {
+        self.reason = self.reason.take().map(|reason| format!("{line}\n{reason}"));
     }
 }
 

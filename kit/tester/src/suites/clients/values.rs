@@ -21,12 +21,24 @@ impl fmt::Display for Brief<'_> {
     }
 }
 
+fn common_bytes(one: &str, other: &str) -> usize {
+    one.chars().zip(other.chars()).take_while(|(a, b)| a == b).map(|(a, _)| a.len_utf8()).sum()
+}
+
+/// Returns the part of a value around its first difference from another one. A finding would keep
+/// only the ends of a long value.
+pub(crate) fn near_difference<'a>(value: &'a str, other: &str) -> &'a str {
+    const AROUND: usize = 150;
+    let at = common_bytes(value, other);
+    let start = value[..at].char_indices().rev().nth(AROUND).map_or(0, |(start, _)| start);
+    let end = value[at..].char_indices().nth(AROUND).map_or(value.len(), |(more, _)| at + more);
+    &value[start..end]
+}
+
 /// Describes the first difference between two values, which is hard to see in
 /// long lines.
 pub(crate) fn first_difference(expected: &str, received: &str) -> String {
-    let differs = |(a, b): &((usize, char), char)| a.1 != *b;
-    let different = expected.char_indices().zip(received.chars()).find(differs);
-    let at = different.map_or(expected.len().min(received.len()), |((at, _), _)| at);
+    let at = common_bytes(expected, received);
     let next = |value: &str| match value[at..].chars().take(MAX_SHOWN).collect::<String>() {
         end if end.is_empty() => "nothing".to_owned(),
         more if at + more.len() < value.len() => format!("{more:?}.."),
@@ -52,6 +64,14 @@ mod tests {
         let shown = "a".repeat(24);
         let text = first_difference(&"a".repeat(25), "");
         assert_eq!(text, format!("byte 0: expected {shown:?}.., received nothing"));
+    }
+
+    #[test]
+    fn a_long_value_keeps_the_part_that_differs() {
+        let [value, other] = ["x", "y"].map(|it| format!("{0}{it}{0}", "ä".repeat(1000)));
+        let expected = format!("{}x{}", "ä".repeat(151), "ä".repeat(149));
+        assert_eq!(near_difference(&value, &other), expected);
+        assert_eq!(near_difference("ab", "abc"), "ab");
     }
 
     #[test]

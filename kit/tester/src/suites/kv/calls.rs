@@ -6,6 +6,7 @@ use std::sync::Arc;
 use porcupine::kv::{KvInput, KvModel, KvOutput, ReadAwareKvModel};
 use porcupine::{Limits, Operation, TextPool, Verdict, log};
 
+use crate::clients::values::Brief;
 use crate::clients::{self, Calls, CheckedPage, Frame};
 
 /// A clerk and its connections.
@@ -72,8 +73,10 @@ impl Calls for KvCalls {
         let faster = || ReadAwareKvModel::of(history);
         let mut page = frame.checked_page(&KvModel, faster, history, limits);
         let misfits = page.misfits(history);
-        if let Some((append, line)) = misfits.into_iter().find_map(|read| doubled(history, read)) {
+        if let Some((append, line)) = misfits.iter().find_map(|read| doubled(history, read)) {
             page.mark_doubled(append, &line);
+        } else if let Some(line) = misfits.iter().find_map(|read| missing(history, read)) {
+            page.begin_reason(&line);
         }
         page
     }
@@ -102,9 +105,37 @@ fn doubled<'a>(
         let seen = Some(result.matches(value.as_str()).count()).filter(|&seen| seen > 1)?;
         let written: usize =
             writes.iter().map(|(_, all)| all.matches(value.as_str()).count()).sum();
-        let (client, start) = (append.client, value.chars().take(40).collect::<String>());
-        let line = format!("the result has client {client}'s append of '{start}' {seen} times");
+        let (reader, writer, value) = (read.client, append.client, Brief(value));
+        let line =
+            format!("client {reader} reads client {writer}'s append of {value} {seen} times");
         (seen > written).then_some((*append, line))
+    })
+}
+
+/// Names the first write that the result of `read` lacks, although it had returned before, and the
+/// result does not begin with a put that may have replaced it.
+fn missing(history: &[KvOperation], read: &KvOperation) -> Option<String> {
+    let KvOutput::Value(result) = &read.output else { return None };
+    let result = result.to_string();
+    let of_key = history.iter().filter(|one| one.input.key() == read.input.key());
+    let mut since = i64::MIN;
+    for put in of_key.clone().filter(|one| one.call < read.ret) {
+        let KvInput::Put { value, .. } = &put.input else { continue };
+        if result.starts_with(&value.to_string()) {
+            since = since.max(put.ret);
+        } else if put.ret < read.call {
+            since = since.max(put.call);
+        }
+    }
+    of_key.filter(|one| since <= one.call && one.ret < read.call).find_map(|write| {
+        let (KvInput::Put { value, .. } | KvInput::Append { value, .. }) = &write.input else {
+            return None;
+        };
+        let value = Some(value.to_string()).filter(|value| !result.contains(value))?;
+        let (reader, writer, value) = (read.client, write.client, Brief(&value));
+        Some(format!(
+            "client {reader} reads a value without client {writer}'s earlier write of {value}"
+        ))
     })
 }
 
@@ -113,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_append_is_doubled_if_a_result_has_it_more_often_than_the_writes() {
+    fn a_result_has_an_append_more_often_than_the_writes_or_lacks_it() {
         let operation = |client: usize, input, output| {
             let call = 2 * client as i64;
             Operation { client, input, call, output, ret: call + 1 }
@@ -130,11 +161,15 @@ mod tests {
         let line = |result: &str| {
             let read =
                 operation(4, KvInput::Get { key: "k".into() }, KvOutput::Value(result.into()));
-            doubled(&history, &read).map(|(_, line)| line)
+            doubled(&history, &read).map(|(_, line)| line).or(missing(&history, &read))
         };
         assert_eq!(
             line("abab").as_deref(),
-            Some("the result has client 0's append of 'a' 2 times")
+            Some(r#"client 4 reads client 0's append of "a" 2 times"#)
+        );
+        assert_eq!(
+            line("bb").unwrap(),
+            r#"client 4 reads a value without client 0's earlier write of "a""#
         );
         assert_eq!(line("bba"), None);
     }

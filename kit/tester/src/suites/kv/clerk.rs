@@ -4,7 +4,7 @@ use porcupine::Text;
 use porcupine::kv::{KvInput, KvOutput};
 
 use super::calls::Client;
-use crate::clients::values::{Brief, first_difference};
+use crate::clients::values::{Brief, first_difference, near_difference};
 use crate::clients::{RandomCalls, Store};
 use crate::ensure;
 use crate::for_suites::note_access;
@@ -107,7 +107,11 @@ impl<C: Clerk> Client<C> {
         let found = self.get(key);
         ensure!(
             found == value,
-            WrongResult { key, expected: value, found },
+            WrongResult {
+                key,
+                expected: near_difference(value, &found),
+                found: near_difference(&found, value)
+            },
             "get({key:?}): {}\n  expected {}\n  received {}",
             first_difference(value, &found),
             Brief(value),
