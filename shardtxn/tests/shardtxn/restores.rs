@@ -13,6 +13,9 @@ use crate::replicas::SingleKeys;
 /// The longest delay of a copy of a request.
 const LATEST: Duration = Duration::from_secs(16);
 
+/// The copies of each request. Only those that reach a leader after its restore can do harm.
+const COPIES: usize = 20;
+
 fn shape() -> Shape {
     Shape { max_raft_state: Restore::MAX_RAFT_STATE, ..Shape::groups(2) }
 }
@@ -103,7 +106,9 @@ impl Scene<'_> {
         let last_copy = self.restore_both(|| {
             // Without replies, the coordinator asks all servers of the participant.
             self.between_groups(Kind::LostReplies, ms(10), ms(700));
-            self.between_groups(Kind::Repeated, LATEST, ms(600));
+            for _ in 0..COPIES {
+                self.between_groups(Kind::Repeated, LATEST, ms(600));
+            }
             transfer();
             Instant::now() + LATEST
         });

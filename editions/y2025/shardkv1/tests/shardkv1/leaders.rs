@@ -4,7 +4,7 @@ use labrt::thread::sleep;
 use shardkv1::shardcfg::{GID_1, ShardConfig};
 use tester::clients::check_reads_at_old_leaders;
 use tester::faults::Faults;
-use tester::versioned::check_certain_results;
+use tester::versioned::{check_certain_results, check_unusual_arguments};
 use tester::{Net, SaveAlarm};
 
 use crate::harness::{Harness, Load, ms, names, reference};
@@ -60,5 +60,14 @@ fn certain_results_X() {
         );
         h.controller().init_config(&first);
         check_certain_results(&h.group(GID_1), &h.client(0));
+    });
+}
+
+#[test]
+fn unusual_arguments_X() {
+    tester::test("Test: empty strings, versions that do not exist yet", |ctx| {
+        ctx.checks_rules("kvraft1:11");
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
+        check_unusual_arguments(&h.client(0));
     });
 }

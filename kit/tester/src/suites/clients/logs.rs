@@ -19,7 +19,7 @@ use crate::{Amount, Cluster, Helper, Node, ensure, ms, randstring};
 const FACTOR: usize = 8;
 
 /// How long a server may take to notice that its log is too long.
-const TRIM: Duration = Duration::from_secs(2);
+pub(super) const TRIM: Duration = Duration::from_secs(2);
 
 /// The number of clients.
 const CLIENTS: usize = 10;

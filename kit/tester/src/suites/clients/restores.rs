@@ -9,10 +9,11 @@ use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 
 use super::bulk::Store;
+use super::logs::TRIM;
 use crate::faults::{Faults, Kind, Parties};
 use crate::{Amount, Cluster, Context, Helper, Node, ensure, ms, wait_for};
 
-/// How long servers get to execute a command and to take a snapshot.
+/// How long servers get to execute a command.
 const SETTLE: Duration = ms(500);
 
 /// How long a server gets to catch up, and then to win an election.
@@ -95,12 +96,22 @@ impl Restore {
 }
 
 fn restart_after<N: Node, T>(group: &Cluster<N>, change: impl FnOnce() -> T) -> T {
-    let result = change();
-    sleep(SETTLE);
-    group.context().cover("a group restarts from snapshots", group.snapshot_size() > 0);
-    (0..group.n()).for_each(|i| group.crash(i));
-    (0..group.n()).for_each(|i| group.restart(i));
+    let (result, is_in_snapshots) = change_and_restart(group, change);
+    group.context().cover("a group restarts from new snapshots", is_in_snapshots);
     result
+}
+
+/// Makes a change, and restarts the connected servers, so that they keep no entries in memory.
+/// This connects all servers. Also returns whether the restarted ones have new snapshots.
+fn change_and_restart<N: Node, T>(group: &Cluster<N>, change: impl FnOnce() -> T) -> (T, bool) {
+    let servers = group.connected();
+    let before = Vec::from_iter((0..group.n()).map(|i| group.snapshot_of(i)));
+    let result = change();
+    sleep(TRIM);
+    let is_in_snapshots = servers.iter().all(|&i| group.snapshot_of(i) != before[i]);
+    servers.iter().for_each(|&i| group.crash(i));
+    servers.iter().for_each(|&i| group.restart(i));
+    (result, is_in_snapshots)
 }
 
 #[track_caller]
@@ -111,12 +122,10 @@ fn install_after<N: Node, T>(group: &Cluster<N>, change: impl FnOnce() -> T) -> 
     // If the server has just won an election, it must not keep a client waiting.
     group.set_deaf(behind, true);
     group.disconnect(behind);
-    let result = change();
-    sleep(SETTLE);
+    let (result, is_in_snapshots) = change_and_restart(group, change);
     group.set_deaf(behind, false);
-    group.connect(behind);
     let leads = (0..TURNS).any(|_| elect(group, behind));
-    group.context().cover("a server leads after it has missed a snapshot", leads);
+    group.context().cover("a server leads with the snapshot of another", is_in_snapshots && leads);
     result
 }
 
