@@ -122,7 +122,10 @@ pub(crate) fn restores(run: &Run, call: usize, since: usize) -> Vec<usize> {
     let earlier = || (since..call).rev().filter(|&place| run[place].party == run[call].party);
     let restart = earlier().find(|&place| run[place].kind == Kind::Restart);
     let snapshot = earlier().find(|&place| run[place].snapshot.is_some());
-    snapshot.filter(|&place| Some(place) > restart).into_iter().chain(restart).collect()
+    // A new snapshot may have the size of the old one.
+    let offer = earlier().find(|&it| run[it].has_saved && run[it].sort.contains("Snapshot"));
+    let offer = offer.filter(|&place| Some(place) > snapshot);
+    offer.into_iter().chain(snapshot).filter(|&it| Some(it) > restart).chain(restart).collect()
 }
 
 impl<'a> Subject<'a> {

@@ -174,3 +174,30 @@ fn the_wrong_read_of_another_thread_shows_the_lost_question_of_its_server() {
     let finding = Finding::new(FailureKind::WrongResult).found("old");
     run.assert_tells(&finding, &["Ping 1 (never arrives)", r#"data="old""#]);
 }
+
+#[test]
+fn a_handler_that_saves_the_old_snapshot_is_not_said_to_restore_one() {
+    let mut run = Run::new();
+    run.operation(0, "precious", "");
+    for (term, snapshot) in [(1, 40), (2, 90), (3, 90)] {
+        let handler = run.t;
+        run.call(Some(1), 0, &format!(r#"Log.Snapshot {{"term":{term}}}"#), "true");
+        run.add(Some(0), json!({"kind": "persist", "of": handler, "snapshot": snapshot}));
+    }
+    run.operation(0, "", "");
+    let told = Told::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
+    let text = story::lines(&told.story, Length::Core).join("\n");
+    assert!(text.contains("term=2 ⇒ true (saves a snapshot of 90 bytes)\n"), "{text}");
+    assert!(text.contains("term=3 ⇒ true\n"), "{text}");
+}
+
+#[test]
+fn a_lost_append_is_shown_although_another_one_has_its_value() {
+    let mut run = Run::new();
+    for (n, value) in "axbxcdefgh".chars().enumerate() {
+        run.operation(if n == 3 { 2 } else { 0 }, &value.to_string(), "");
+    }
+    run.operation(0, "", "axbcdefgh");
+    let lost = r#"S2 Ask name="k", data="x""#;
+    run.assert_tells(&Finding::new(FailureKind::WrongHistory).key("k"), &[lost]);
+}

@@ -167,6 +167,21 @@ impl<'a> Operations<'a> {
         steps
     }
 
+    /// Returns whether a result lacks a value between those of the earlier and the later writes.
+    fn is_skipped(&self, write: &Operation, writes: &[&Operation], result: &str) -> bool {
+        let own = &self.run[write.place];
+        let mut range = 0..result.len();
+        for other in writes.iter().filter(|it| it.last.is_some() && it.value != write.value) {
+            let value = other.value.unwrap_or_default();
+            if self.run[other.place].answered < own.t {
+                range.start = range.start.max(result.find(value).map_or(0, |at| at + value.len()));
+            } else if own.answered < self.run[other.place].t && !value.is_empty() {
+                range.end = range.end.min(result.rfind(value).unwrap_or(result.len()));
+            }
+        }
+        result.get(range).is_some_and(|part| !part.contains(write.value.unwrap_or_default()))
+    }
+
     /// Returns the write that a read is wrong about, and the write whose value it has instead. It is
     /// wrong about a write if it has its value twice, or lacks it although it has an earlier one.
     pub(super) fn suspects<'b>(
@@ -194,7 +209,8 @@ impl<'a> Operations<'a> {
         let latest = writes.iter().rposition(|write| self.has_effect(write));
         let later = &writes[oldest.or(latest).unwrap_or_default()..];
         let mut lacking = later.iter().filter(|it| {
-            value(it).is_some() && count(it) == 0 && it.last.is_some() && self.has_effect(it)
+            let is_absent = count(it) == 0 || written(it) > 1 && self.is_skipped(it, later, result);
+            value(it).is_some() && is_absent && it.last.is_some() && self.has_effect(it)
         });
         let missing = lacking.clone().find(|it| run[it.place].answered <= began).or(lacking.next());
         let doubled = writes.iter().rfind(|it| count(it) > 1 && count(it) > written(it));

@@ -75,8 +75,8 @@ impl Steps {
             server.saved_by = step.or(server.saved_by);
             if let Some(call) = handled.map(|call| &mut self.all[call]) {
                 call.has_saved = true;
-                // A new snapshot may have the size of the old one.
-                if snapshot > 0 && (is_new || call.sort.contains("Snapshot")) {
+                // A handler that refuses a snapshot may save the old one again.
+                if snapshot > 0 && is_new {
                     call.snapshot = Some(snapshot);
                 }
             }
