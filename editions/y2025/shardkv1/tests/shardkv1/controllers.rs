@@ -1,7 +1,10 @@
 //! Controllers wait for groups, fail, and compete with each other (parts 5B and 5C).
 //!
-//! What differs from Go: the first wait of `join_leave_5B` is two seconds. In Go it is two
-//! nanoseconds, by mistake.
+//! What differs from Go:
+//!
+//! 1. The first wait of `join_leave_5B` is two seconds. In Go it is two nanoseconds, by mistake.
+//! 2. A controller that is to be cut off gets up to five more seconds to reach the group that is
+//!    down. Go assumes that one second is enough, and else fails a correct controller.
 
 use std::sync::Arc;
 
@@ -100,7 +103,13 @@ fn replace_controller(h: &Harness, comes_back: bool) -> Arc<Controller> {
     // Group 1 takes part in every change. Without it, the controller must wait.
     sleep(ms(1000 + labrt::rng().below(400)));
     h.shut_down(GID_1);
+    let calls = first.calls_to(GID_1);
     sleep(ms(1000));
+    // After lost messages, it may not even have stored its change, which nobody could complete.
+    let deadline = Instant::now() + ms(5000);
+    while first.calls_to(GID_1) == calls && Instant::now() < deadline {
+        sleep(ms(100));
+    }
     first.connect(false);
     if comes_back {
         sleep(ms(1000));

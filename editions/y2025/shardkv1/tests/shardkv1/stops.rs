@@ -3,6 +3,7 @@
 //! A controller makes dozens of calls during a change. These tests stop a controller before
 //! each of its calls in turn, while clients read and write.
 
+use labrt::time::Duration;
 use shardkv1::shardcfg::key2shard;
 use tester::{Context, Net, ensure_eq, wait_for};
 
@@ -10,6 +11,10 @@ use crate::harness::{Gid, Harness, Load, MakeServer, Stopped, join_or_leave, ms,
 
 /// How many clients read and write.
 const CLIENTS: usize = 5;
+
+/// The time limits of a round of [`stop_everywhere`], and of all its rounds.
+const ROUND: Duration = Duration::from_secs(120);
+const ALL_ROUNDS: Duration = Duration::from_secs(600);
 
 /// Begins changes, and stops the controller of each change one call later than the previous
 /// one. `proceed` gets the service, the stopped controller and the group that joins or
@@ -20,6 +25,8 @@ fn stop_everywhere(ctx: &Context, make: MakeServer, proceed: impl Fn(&Harness, S
     h.start_group(gid);
     let load = Load::start(&h, CLIENTS);
     for calls in 0.. {
+        // A controller with more calls has more rounds, so each round has its own time.
+        ctx.set_limit((ctx.elapsed() + ROUND).min(ALL_ROUNDS));
         let controller = h.controller();
         let mut next = controller.query();
         join_or_leave(&mut next, gid);

@@ -1,5 +1,6 @@
 //! Stops a controller at one of its calls, as a debugger stops a program.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
@@ -25,12 +26,18 @@ enum State {
 pub(super) struct Breakpoint {
     state: Mutex<State>,
     changed: Condvar,
+    /// How often the controller has called each group.
+    calls: Mutex<BTreeMap<Gid, u64>>,
 }
 
 impl Breakpoint {
     /// Creates a breakpoint that is off.
     pub(super) fn new() -> Arc<Self> {
-        Arc::new(Breakpoint { state: Mutex::new(State::Running), changed: Condvar::new() })
+        Arc::new(Breakpoint {
+            state: Mutex::new(State::Running),
+            changed: Condvar::new(),
+            calls: Mutex::default(),
+        })
     }
 
     /// Returns an end that asks the breakpoint before each call. It leads to the group `gid`.
@@ -76,8 +83,14 @@ impl Breakpoint {
         self.set(State::Running);
     }
 
+    /// Returns how many calls to a group the controller has begun.
+    pub(super) fn calls_to(&self, gid: Gid) -> u64 {
+        self.calls.lock().get(&gid).copied().unwrap_or(0)
+    }
+
     /// Decides about a call to the group `gid`.
     fn pass(&self, gid: Gid) {
+        *self.calls.lock().entry(gid).or_default() += 1;
         let mut state = self.state.lock();
         match *state {
             State::Visiting(visited) if gid == visited => {}

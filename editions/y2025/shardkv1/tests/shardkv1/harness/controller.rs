@@ -131,6 +131,11 @@ impl Controller {
         ctrler
     }
 
+    /// Returns how many calls to a group the controller has begun.
+    pub(crate) fn calls_to(&self, gid: Gid) -> u64 {
+        self.breakpoint.calls_to(gid)
+    }
+
     /// Connects the controller to all servers, or cuts it off from them.
     pub(crate) fn connect(&self, connected: bool) {
         self.log(if connected { "is connected" } else { "is cut off" });
