@@ -56,7 +56,7 @@ generic_test!(basic_3A, Generic { clients: 1, ..PART_A });
 #[test]
 fn speed_3A() {
     tester::test("Test: ops complete fast enough (3A)", |ctx| {
-        speed(&harness(ctx, reference(), 3, Net::Reliable, None))
+        speed(&harness(ctx, reference(), 3, Net::Reliable, None));
     });
 }
 
@@ -67,7 +67,7 @@ generic_test!(unreliable_3A, Generic { net: Net::Unreliable, ..PART_A });
 #[test]
 fn unreliable_one_key_3A() {
     tester::test("Test: concurrent append to same key, unreliable (3A)", |ctx| {
-        one_key(ctx, reference())
+        one_key(ctx, reference());
     });
 }
 

@@ -40,14 +40,14 @@ pub(crate) fn three_servers_2018(ctx: &Context, make: MakeServer) -> Harness {
 #[test]
 fn snapshot_rpc_3B() {
     tester::test("Test: InstallSnapshot RPC (3B)", |ctx| {
-        snapshot_rpc(&three_servers(ctx, reference()))
+        snapshot_rpc(&three_servers(ctx, reference()));
     });
 }
 
 #[test]
 fn snapshot_rpc_2018() {
     tester::test("Test: InstallSnapshot RPC (3B)", |ctx| {
-        snapshot_rpc(&three_servers_2018(ctx, reference()))
+        snapshot_rpc(&three_servers_2018(ctx, reference()));
     });
 }
 
@@ -87,14 +87,14 @@ fn snapshot_rpc(h: &Harness) {
 #[test]
 fn snapshot_size_3B() {
     tester::test("Test: snapshot size is reasonable (3B)", |ctx| {
-        snapshot_size(&three_servers(ctx, reference()))
+        snapshot_size(&three_servers(ctx, reference()));
     });
 }
 
 #[test]
 fn snapshot_size_2018() {
     tester::test("Test: snapshot size is reasonable (3B)", |ctx| {
-        snapshot_size(&three_servers_2018(ctx, reference()))
+        snapshot_size(&three_servers_2018(ctx, reference()));
     });
 }
 
@@ -114,7 +114,7 @@ pub(crate) fn snapshot_size(h: &Harness) {
 #[test]
 fn speed_3B() {
     tester::test("Test: ops complete fast enough (3B)", |ctx| {
-        speed(&three_servers(ctx, reference()))
+        speed(&three_servers(ctx, reference()));
     });
 }
 

@@ -39,7 +39,7 @@ generic_test!(unreliable_2, load(5, Net::Unreliable));
 #[test]
 fn unreliable_one_key_2() {
     tester::test("Test: concurrent append to same key, unreliable", |ctx| {
-        unreliable_one_key(ctx, reference())
+        unreliable_one_key(ctx, reference());
     });
 }
 

@@ -90,7 +90,7 @@ pub(crate) fn persist_2(ctx: &Context, make: MakeRaft, edition: Edition) {
 #[test]
 fn persist_3_2C() {
     tester::test("Test (2C): partitioned leader and one follower crash, leader restarts", |ctx| {
-        persist_3(ctx, reference(), Edition::Y2024)
+        persist_3(ctx, reference(), Edition::Y2024);
     });
 }
 
@@ -238,7 +238,7 @@ fn reliable_churn_2C() {
 #[test]
 fn unreliable_churn_2C() {
     tester::test("Test (2C): unreliable churn", |ctx| {
-        churn(ctx, reference(), Net::Unreliable, Edition::Y2024)
+        churn(ctx, reference(), Net::Unreliable, Edition::Y2024);
     });
 }
 

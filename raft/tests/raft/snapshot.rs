@@ -30,35 +30,35 @@ pub(crate) enum Fault {
 #[test]
 fn snapshot_basic_2D() {
     tester::test("Test (2D): snapshots basic", |ctx| {
-        snap_common(ctx, reference(), Fault::None, Net::Reliable, Edition::Y2024)
+        snap_common(ctx, reference(), Fault::None, Net::Reliable, Edition::Y2024);
     });
 }
 
 #[test]
 fn snapshot_install_2D() {
     tester::test("Test (2D): install snapshots (disconnect)", |ctx| {
-        snap_common(ctx, reference(), Fault::Disconnect, Net::Reliable, Edition::Y2024)
+        snap_common(ctx, reference(), Fault::Disconnect, Net::Reliable, Edition::Y2024);
     });
 }
 
 #[test]
 fn snapshot_install_unreliable_2D() {
     tester::test("Test (2D): install snapshots (disconnect+unreliable)", |ctx| {
-        snap_common(ctx, reference(), Fault::Disconnect, Net::Unreliable, Edition::Y2024)
+        snap_common(ctx, reference(), Fault::Disconnect, Net::Unreliable, Edition::Y2024);
     });
 }
 
 #[test]
 fn snapshot_install_crash_2D() {
     tester::test("Test (2D): install snapshots (crash)", |ctx| {
-        snap_common(ctx, reference(), Fault::Crash, Net::Reliable, Edition::Y2024)
+        snap_common(ctx, reference(), Fault::Crash, Net::Reliable, Edition::Y2024);
     });
 }
 
 #[test]
 fn snapshot_install_un_crash_2D() {
     tester::test("Test (2D): install snapshots (unreliable+crash)", |ctx| {
-        snap_common(ctx, reference(), Fault::Crash, Net::Unreliable, Edition::Y2024)
+        snap_common(ctx, reference(), Fault::Crash, Net::Unreliable, Edition::Y2024);
     });
 }
 
@@ -129,7 +129,7 @@ fn crash_all(h: &Harness) {
 #[test]
 fn snapshot_all_crash_2D() {
     tester::test("Test (2D): crash and restart all servers", |ctx| {
-        snapshot_all_crash(ctx, reference(), Net::Reliable, Edition::Y2024)
+        snapshot_all_crash(ctx, reference(), Net::Reliable, Edition::Y2024);
     });
 }
 
@@ -160,7 +160,7 @@ pub(crate) fn snapshot_all_crash(ctx: &Context, make: MakeRaft, net: Net, editio
 #[test]
 fn snapshot_init_2D() {
     tester::test("Test (2D): snapshot initialization after crash", |ctx| {
-        snapshot_init(ctx, reference(), Net::Reliable, Edition::Y2024)
+        snapshot_init(ctx, reference(), Net::Reliable, Edition::Y2024);
     });
 }
 

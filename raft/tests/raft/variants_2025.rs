@@ -25,14 +25,14 @@ use crate::snapshot::{Fault, snap_common, snapshot_all_crash, snapshot_init};
 #[test]
 fn persist_1_2025() {
     tester::test("Test (3C): basic persistence (reliable network)", |ctx| {
-        persist_1(ctx, reference(), Edition::Y2025)
+        persist_1(ctx, reference(), Edition::Y2025);
     });
 }
 
 #[test]
 fn persist_2_2025() {
     tester::test("Test (3C): more persistence (reliable network)", |ctx| {
-        persist_2(ctx, reference(), Edition::Y2025)
+        persist_2(ctx, reference(), Edition::Y2025);
     });
 }
 
@@ -47,48 +47,48 @@ fn persist_3_2025() {
 #[test]
 fn figure_8_2025() {
     tester::test("Test (3C): Figure 8 (reliable network)", |ctx| {
-        figure_8(ctx, reference(), Edition::Y2025)
+        figure_8(ctx, reference(), Edition::Y2025);
     });
 }
 
 #[test]
 fn reliable_churn_2025() {
     tester::test("Test (3C): churn (reliable network)", |ctx| {
-        churn(ctx, reference(), Net::Reliable, Edition::Y2025)
+        churn(ctx, reference(), Net::Reliable, Edition::Y2025);
     });
 }
 
 #[test]
 fn unreliable_churn_2025() {
     tester::test("Test (3C): unreliable churn (unreliable network)", |ctx| {
-        churn(ctx, reference(), Net::Unreliable, Edition::Y2025)
+        churn(ctx, reference(), Net::Unreliable, Edition::Y2025);
     });
 }
 
 #[test]
 fn snapshot_install_crash_2025() {
     tester::test("Test (3D): install snapshots (crash) (reliable network)", |ctx| {
-        snap_common(ctx, reference(), Fault::Crash, Net::Reliable, Edition::Y2025)
+        snap_common(ctx, reference(), Fault::Crash, Net::Reliable, Edition::Y2025);
     });
 }
 
 #[test]
 fn snapshot_install_un_crash_2025() {
     tester::test("Test (3D): install snapshots (crash) (unreliable network)", |ctx| {
-        snap_common(ctx, reference(), Fault::Crash, Net::Unreliable, Edition::Y2025)
+        snap_common(ctx, reference(), Fault::Crash, Net::Unreliable, Edition::Y2025);
     });
 }
 
 #[test]
 fn snapshot_all_crash_2025() {
     tester::test("Test (3D): crash and restart all servers (unreliable network)", |ctx| {
-        snapshot_all_crash(ctx, reference(), Net::Unreliable, Edition::Y2025)
+        snapshot_all_crash(ctx, reference(), Net::Unreliable, Edition::Y2025);
     });
 }
 
 #[test]
 fn snapshot_init_2025() {
     tester::test("Test (3D): snapshot initialization after crash (unreliable network)", |ctx| {
-        snapshot_init(ctx, reference(), Net::Unreliable, Edition::Y2025)
+        snapshot_init(ctx, reference(), Net::Unreliable, Edition::Y2025);
     });
 }

@@ -45,7 +45,7 @@ caught!(
 #[test]
 fn course_allows_to_reject_some() {
     tester::test("Test: some callers are rejected early", |ctx| {
-        leader_partition(ctx, broken(Mistake::RejectsSome))
+        leader_partition(ctx, broken(Mistake::RejectsSome));
     });
 }
 

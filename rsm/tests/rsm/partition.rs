@@ -35,7 +35,7 @@ fn leader_failure_4A() {
 #[test]
 fn leader_partition_4A() {
     tester::test("Test Leader Partition (reliable network)", |ctx| {
-        leader_partition(ctx, reference())
+        leader_partition(ctx, reference());
     });
 }
 

@@ -24,7 +24,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(11);
 #[test]
 fn restart_replay_4A() {
     tester::test("Test Restart (reliable network)", |ctx| {
-        replay(&Harness::new(ctx, reference(), None))
+        replay(&Harness::new(ctx, reference(), None));
     });
 }
 
@@ -44,7 +44,7 @@ fn replay(h: &Harness) {
 #[test]
 fn shutdown_4A() {
     tester::test("Test Shutdown (reliable network)", |ctx| {
-        shut_down_under_load(ctx, &Harness::new(ctx, reference(), None))
+        shut_down_under_load(ctx, &Harness::new(ctx, reference(), None));
     });
 }
 

@@ -25,7 +25,7 @@ fn check_log_size(h: &Harness, factor: usize) {
 #[test]
 fn snapshot_4C() {
     tester::test("Test creating and restoring snapshot (reliable network)", |ctx| {
-        snapshot(ctx, reference())
+        snapshot(ctx, reference());
     });
 }
 

@@ -12,7 +12,7 @@ use crate::harness::{Harness, KEYS, KvClerk, MakeServer, Table, ms, reference, s
 #[test]
 fn challenge_1_delete_4B() {
     tester::test("Test (4B): shard deletion (challenge 1)", |ctx| {
-        challenge_1_delete(ctx, reference())
+        challenge_1_delete(ctx, reference());
     });
 }
 
@@ -104,7 +104,7 @@ fn check_and_replace(client: &Client<KvClerk>, keys: &[String], value: &str, new
 #[test]
 fn challenge_2_unaffected_4B() {
     tester::test("Test (4B): unaffected shard access (challenge 2)", |ctx| {
-        challenge_2_unaffected(ctx, reference())
+        challenge_2_unaffected(ctx, reference());
     });
 }
 
@@ -131,7 +131,7 @@ pub(crate) fn challenge_2_unaffected(ctx: &Context, make: MakeServer) {
 #[test]
 fn challenge_2_partial_4B() {
     tester::test("Test (4B): partial migration shard access (challenge 2)", |ctx| {
-        challenge_2_partial(ctx, reference())
+        challenge_2_partial(ctx, reference());
     });
 }
 

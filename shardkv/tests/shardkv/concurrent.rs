@@ -20,7 +20,7 @@ pub(crate) fn begin_changes(h: &Harness) {
 #[test]
 fn concurrent_1_4B() {
     tester::test("Test (4B): concurrent puts and configuration changes", |ctx| {
-        concurrent_1(ctx, reference())
+        concurrent_1(ctx, reference());
     });
 }
 
@@ -55,7 +55,7 @@ pub(crate) fn concurrent_1(ctx: &Context, make: MakeServer) {
 #[test]
 fn concurrent_2_4B() {
     tester::test("Test (4B): more concurrent puts and configuration changes", |ctx| {
-        concurrent_2(ctx, reference())
+        concurrent_2(ctx, reference());
     });
 }
 
@@ -93,7 +93,7 @@ pub(crate) fn concurrent_2(ctx: &Context, make: MakeServer) {
 #[test]
 fn concurrent_3_4B() {
     tester::test("Test (4B): concurrent configuration change and restart", |ctx| {
-        concurrent_3(ctx, reference())
+        concurrent_3(ctx, reference());
     });
 }
 

@@ -139,7 +139,7 @@ fn snapshot(ctx: &Context, make: MakeServer, log_factor: usize) {
 #[test]
 fn miss_change_4B() {
     tester::test("Test (4B): servers miss configuration changes", |ctx| {
-        miss_change(ctx, reference())
+        miss_change(ctx, reference());
     });
 }
 

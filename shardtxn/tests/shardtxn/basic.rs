@@ -9,14 +9,14 @@ use crate::harness::{Calls, Harness, MakeServer, Shape, key, reference};
 #[test]
 fn single_basic_T() {
     tester::test("Test (T): one group, simple transactions", |ctx| {
-        simple_calls(ctx, reference(), 1)
+        simple_calls(ctx, reference(), 1);
     });
 }
 
 #[test]
 fn multi_basic_T() {
     tester::test("Test (T): two groups, simple transactions", |ctx| {
-        simple_calls(ctx, reference(), 2)
+        simple_calls(ctx, reference(), 2);
     });
 }
 

@@ -56,14 +56,14 @@ fn put_and_get(number: usize, client: &Client, max_wait: Duration) {
 #[test]
 fn repeated_puts_gets_T() {
     tester::test("Test (T): repeated writes and reads", |ctx| {
-        repeated_puts_gets(ctx, reference(), Net::Reliable, false)
+        repeated_puts_gets(ctx, reference(), Net::Reliable, false);
     });
 }
 
 #[test]
 fn repeated_puts_gets_unreliable_T() {
     tester::test("Test (T): repeated writes and reads, unreliable network", |ctx| {
-        repeated_puts_gets(ctx, reference(), Net::Unreliable, false)
+        repeated_puts_gets(ctx, reference(), Net::Unreliable, false);
     });
 }
 

@@ -88,14 +88,14 @@ fn multi_client_multi_group_search_T() {
 #[test]
 fn single_server_random_search_T() {
     tester::test("Test (T): random search, groups of one server", |ctx| {
-        random_search(ctx, reference(), 1)
+        random_search(ctx, reference(), 1);
     });
 }
 
 #[test]
 fn multi_server_random_search_T() {
     tester::test("Test (T): random search, groups of three servers", |ctx| {
-        random_search(ctx, reference(), 3)
+        random_search(ctx, reference(), 3);
     });
 }
 

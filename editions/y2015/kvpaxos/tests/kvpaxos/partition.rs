@@ -152,14 +152,14 @@ fn append(clerk: &Client<KvClerk>, key: &str, value: &mut String) {
 #[test]
 fn many_partition_3B() {
     tester::test("Test: Many clients, changing partitions", |ctx| {
-        many_partition(ctx, &harness(ctx, reference(), SERVERS), true, append)
+        many_partition(ctx, &harness(ctx, reference(), SERVERS), true, append);
     });
 }
 
 #[test]
 fn many_partition_2013() {
     tester::test("Test: Many clients with Put, changing partitions", |ctx| {
-        many_partition(ctx, &harness(ctx, reference(), SERVERS), true, put)
+        many_partition(ctx, &harness(ctx, reference(), SERVERS), true, put);
     });
 }
 

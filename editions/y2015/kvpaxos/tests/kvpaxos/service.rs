@@ -133,21 +133,21 @@ fn basic(ctx: &Context, make: MakeServer, edition: Edition) {
 #[test]
 fn unreliable_3B() {
     tester::test("Test: Basic put/get, unreliable", |ctx| {
-        unreliable(ctx, reference(), Edition::Last)
+        unreliable(ctx, reference(), Edition::Last);
     });
 }
 
 #[test]
 fn unreliable_2014() {
     tester::test("Test: Basic PutHash/get, unreliable", |ctx| {
-        unreliable(ctx, reference(), Edition::Hashes)
+        unreliable(ctx, reference(), Edition::Hashes);
     });
 }
 
 #[test]
 fn unreliable_2013() {
     tester::test("Test: Basic put/get, unreliable (2013)", |ctx| {
-        unreliable(ctx, reference(), Edition::First)
+        unreliable(ctx, reference(), Edition::First);
     });
 }
 

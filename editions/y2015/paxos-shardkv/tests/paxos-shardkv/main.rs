@@ -23,35 +23,35 @@ fn basic_4B() {
 #[test]
 fn move_4B() {
     tester::test("Test: Shards really move", |ctx| {
-        moves::shards_move(&service(ctx, reference(), SIZE))
+        moves::shards_move(&service(ctx, reference(), SIZE));
     });
 }
 
 #[test]
 fn limp_4B() {
     tester::test("Test: Reconfiguration with some dead replicas", |ctx| {
-        moves::limp(&service(ctx, reference(), SIZE))
+        moves::limp(&service(ctx, reference(), SIZE));
     });
 }
 
 #[test]
 fn concurrent_4B() {
     tester::test("Test: Concurrent Put/Get/Move", |ctx| {
-        moves::concurrent(&service(ctx, reference(), SIZE), true)
+        moves::concurrent(&service(ctx, reference(), SIZE), true);
     });
 }
 
 #[test]
 fn concurrent_unreliable_4B() {
     tester::test("Test: Concurrent Put/Get/Move (unreliable)", |ctx| {
-        moves::concurrent(&service(ctx, reference(), SIZE), false)
+        moves::concurrent(&service(ctx, reference(), SIZE), false);
     });
 }
 
 #[test]
 fn basic_2014() {
     tester::test("Test: Basic Join/Leave", |ctx| {
-        moves::basic_with(&service(ctx, reference(), SIZE), Write::PutHash(KvClerk::hashes))
+        moves::basic_with(&service(ctx, reference(), SIZE), Write::PutHash(KvClerk::hashes));
     });
 }
 
@@ -62,35 +62,35 @@ fn concurrent_2014() {
             &service(ctx, reference(), SIZE),
             true,
             Write::PutHash(KvClerk::hashes),
-        )
+        );
     });
 }
 
 #[test]
 fn concurrent_unreliable_2014() {
     tester::test("Test: Concurrent PutHash/Get/Move (unreliable)", |ctx| {
-        moves::concurrent_hashes(&service(ctx, reference(), SIZE), KvClerk::hashes)
+        moves::concurrent_hashes(&service(ctx, reference(), SIZE), KvClerk::hashes);
     });
 }
 
 #[test]
 fn basic_2013() {
     tester::test("Test: Basic Join/Leave", |ctx| {
-        moves::basic_with(&service(ctx, reference(), SIZE), Write::Put)
+        moves::basic_with(&service(ctx, reference(), SIZE), Write::Put);
     });
 }
 
 #[test]
 fn concurrent_2013() {
     tester::test("Test: Concurrent Put/Get/Move", |ctx| {
-        moves::concurrent_with(&service(ctx, reference(), SIZE), true, Write::Put)
+        moves::concurrent_with(&service(ctx, reference(), SIZE), true, Write::Put);
     });
 }
 
 #[test]
 fn concurrent_unreliable_2013() {
     tester::test("Test: Concurrent Put/Get/Move (unreliable)", |ctx| {
-        moves::concurrent_with(&service(ctx, reference(), SIZE), false, Write::Put)
+        moves::concurrent_with(&service(ctx, reference(), SIZE), false, Write::Put);
     });
 }
 

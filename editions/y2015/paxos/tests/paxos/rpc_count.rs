@@ -24,14 +24,14 @@ enum Edition {
 #[test]
 fn rpc_count_3A() {
     tester::test("Test: RPC counts aren't too high", |ctx| {
-        rpc_count(ctx, reference(), Edition::Later)
+        rpc_count(ctx, reference(), Edition::Later);
     });
 }
 
 #[test]
 fn rpc_count_2013() {
     tester::test("Test: RPC counts aren't too high (2013)", |ctx| {
-        rpc_count(ctx, reference(), Edition::First)
+        rpc_count(ctx, reference(), Edition::First);
     });
 }
 

@@ -32,14 +32,14 @@ fn values_of_both(h: &Harness, keys: &[&str]) -> [Vec<String>; 2] {
 #[test]
 fn concurrent_same_2B() {
     tester::test("Test: Concurrent Put()s to the same key", |ctx| {
-        concurrent_same(ctx, reference(), true)
+        concurrent_same(ctx, reference(), true);
     });
 }
 
 #[test]
 fn concurrent_same_unreliable_2B() {
     tester::test("Test: Concurrent Put()s to the same key; unreliable", |ctx| {
-        concurrent_same(ctx, reference(), false)
+        concurrent_same(ctx, reference(), false);
     });
 }
 

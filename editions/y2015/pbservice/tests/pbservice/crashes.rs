@@ -32,7 +32,7 @@ enum Work {
 #[test]
 fn repeated_crash_2B() {
     tester::test("Test: Repeated failures/restarts", |ctx| {
-        repeated_crash(ctx, reference(), true, Work::OwnKeys)
+        repeated_crash(ctx, reference(), true, Work::OwnKeys);
     });
 }
 
@@ -47,14 +47,14 @@ fn repeated_crash_unreliable_2B() {
 #[test]
 fn repeated_crash_unreliable_2013() {
     tester::test("Test: Repeated failures/restarts; unreliable", |ctx| {
-        repeated_crash(ctx, reference(), false, Work::OwnKeys)
+        repeated_crash(ctx, reference(), false, Work::OwnKeys);
     });
 }
 
 #[test]
 fn repeated_crash_unreliable_2014() {
     tester::test("Test: Repeated failures/restarts with PutHash; unreliable", |ctx| {
-        repeated_crash(ctx, reference(), false, Work::Hashes)
+        repeated_crash(ctx, reference(), false, Work::Hashes);
     });
 }
 

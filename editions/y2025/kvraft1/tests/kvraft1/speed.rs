@@ -28,7 +28,7 @@ fn speed_4B() {
 #[test]
 fn speed_4C() {
     tester::test("Test: snapshots, one client (4C speed)", |ctx| {
-        speed(ctx, reference(), Some(1000))
+        speed(ctx, reference(), Some(1000));
     });
 }
 

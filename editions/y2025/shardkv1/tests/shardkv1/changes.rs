@@ -157,14 +157,14 @@ fn join_leave_basic_5A() {
 #[test]
 fn many_join_leave_reliable_5A() {
     tester::test("Test (5A): many groups join/leave (reliable network)", |ctx| {
-        many_join_leave(ctx, reference(), Net::Reliable)
+        many_join_leave(ctx, reference(), Net::Reliable);
     });
 }
 
 #[test]
 fn many_join_leave_unreliable_5A() {
     tester::test("Test (5A): many groups join/leave (unreliable network)", |ctx| {
-        many_join_leave(ctx, reference(), Net::Unreliable)
+        many_join_leave(ctx, reference(), Net::Unreliable);
     });
 }
 

@@ -160,21 +160,21 @@ fn crash(controller: &Controller) {
 #[test]
 fn recover_ctrler_5B() {
     tester::test("Test (5B): recover controller (reliable network)", |ctx| {
-        replace_controllers(ctx, reference(), Net::Reliable, 5, false)
+        replace_controllers(ctx, reference(), Net::Reliable, 5, false);
     });
 }
 
 #[test]
 fn partition_recovery_reliable_no_clerk_5C() {
     tester::test("Test (5C): controllers with leased leadership (reliable network)", |ctx| {
-        replace_controllers(ctx, reference(), Net::Reliable, 5, true)
+        replace_controllers(ctx, reference(), Net::Reliable, 5, true);
     });
 }
 
 #[test]
 fn partition_recovery_unreliable_no_clerk_5C() {
     tester::test("Test (5C): controllers with leased leadership (unreliable network)", |ctx| {
-        replace_controllers(ctx, reference(), Net::Unreliable, 3, true)
+        replace_controllers(ctx, reference(), Net::Unreliable, 3, true);
     });
 }
 
@@ -193,14 +193,14 @@ fn replace_controllers(ctx: &Context, make: MakeServer, net: Net, rounds: usize,
 #[test]
 fn partition_recovery_reliable_clerks_5C() {
     tester::test("Test (5C): controllers with leased leadership (reliable network)", |ctx| {
-        replace_controllers_with_clerks(ctx, reference(), Net::Reliable, 5)
+        replace_controllers_with_clerks(ctx, reference(), Net::Reliable, 5);
     });
 }
 
 #[test]
 fn partition_recovery_unreliable_clerks_5C() {
     tester::test("Test (5C): controllers with leased leadership (unreliable network)", |ctx| {
-        replace_controllers_with_clerks(ctx, reference(), Net::Unreliable, 3)
+        replace_controllers_with_clerks(ctx, reference(), Net::Unreliable, 3);
     });
 }
 
@@ -221,14 +221,14 @@ fn replace_controllers_with_clerks(ctx: &Context, make: MakeServer, net: Net, ro
 #[test]
 fn concurrent_reliable_5C() {
     tester::test("Test (5C): Concurrent ctrlers (reliable network)", |ctx| {
-        concurrent(ctx, reference(), Net::Reliable)
+        concurrent(ctx, reference(), Net::Reliable);
     });
 }
 
 #[test]
 fn acquire_lock_concurrent_unreliable_5C() {
     tester::test("Test (5C): Concurrent ctrlers (unreliable network)", |ctx| {
-        concurrent(ctx, reference(), Net::Unreliable)
+        concurrent(ctx, reference(), Net::Unreliable);
     });
 }
 

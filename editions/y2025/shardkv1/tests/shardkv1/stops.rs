@@ -14,7 +14,7 @@ const CLIENTS: usize = 5;
 
 /// The time limits of a round of [`stop_everywhere`], and of all its rounds.
 const ROUND: Duration = Duration::from_secs(120);
-const ALL_ROUNDS: Duration = Duration::from_secs(600);
+const ALL_ROUNDS: Duration = Duration::from_secs(300);
 
 /// Begins changes, and stops the controller of each change one call later than the previous
 /// one. `proceed` gets the service, the stopped controller and the group that joins or
