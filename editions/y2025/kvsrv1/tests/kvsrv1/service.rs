@@ -71,7 +71,7 @@ fn unreliable_net_2() {
                 result,
                 expected,
                 WrongResult { key: "k" },
-                "a put at version {version}, repeated {repeats} times"
+                "a put at version {version}, after {repeats} results of Maybe"
             );
             client.check("k", "0", version + 1);
             is_any_unclear |= repeats > 0;

@@ -127,8 +127,8 @@ pub(super) fn a_vote_is_for_a_log_as_new(memory: &Memory, step: &Step, _: &Serve
     }
     let (index, term) = theirs.last();
     Err(step.broke(format!(
-        "it votes for S{candidate}, whose log is older than its own: it ends with entry {index} of \
-         term {term}"
+        "it votes for S{candidate}, whose log is older than its own: the log of S{candidate} ends \
+         with entry {index} of term {term}"
     )))
 }
 
