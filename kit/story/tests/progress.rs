@@ -58,6 +58,35 @@ impl Run {
         self.at(peer, line, What::State { peer, text, is_mixed: false });
     }
 
+    /// Names the servers, and lets the test wait for a key of this shard.
+    fn with_groups(names: &[&str], shard: u64) -> Self {
+        let mut run = Run::new();
+        for (peer, name) in (0..).zip(names) {
+            run.add(0, None, 0, What::Name { peer, name });
+        }
+        run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
+        run.add(0, None, 0, What::Shard { shard });
+        run
+    }
+
+    /// Gives a server these states, a second apart.
+    fn states(&mut self, peer: u64, texts: &[&str]) {
+        for text in texts {
+            self.state(peer, 40, text);
+            self.now += 1000 * MS;
+        }
+    }
+
+    fn restart(&mut self, peer: u64) {
+        self.fault(Fault::Crash { peer });
+        self.fault(Fault::Boot { peer });
+    }
+
+    /// Returns the report without its line breaks.
+    fn text(self) -> String {
+        Vec::from_iter(self.lines().iter().map(|line| line.trim())).join(" ")
+    }
+
     fn lines(self) -> Vec<String> {
         story::lines(&Told::of_stretch(self.progress, Steps::default()).story, Length::Core)
     }
@@ -80,7 +109,7 @@ fn calls_count_from_the_last_fault_and_the_server_that_is_behind_comes_first() {
         }
     }
     let expected = [
-        "at 5.00 s, S2 is connected again",
+        "at 5.00 s, S2 is connected again, after a cut at 0.00 s",
         "calls in the 5.00 s since 5.00 s:",
         "  50× S0 → S2 Append at a.rs:7, one per 100 ms (similar to S3)",
         "      term=4, prev=500 … 451 ⇒ 49× ok=false; 1× no reply",
@@ -216,10 +245,17 @@ fn a_call_without_its_effect_has_its_own_calls_in_order() {
 
 #[test]
 fn a_server_that_has_applied_everything_has_only_idle_threads() {
-    for (commit, is_named) in [(4, false), (5, true)] {
+    for (state, is_named) in [
+        ("commit=4 applied=4", false),
+        ("commit=5 applied=4", true),
+        ("commit=1 applied=1 log=[0, 1]", false),
+        ("commit=1 applied=1 log=[0, 1, 1]", true),
+        ("commit=1 applied=1 log=[0, 1, 1] role=Follower", false),
+        ("commit=8 applied=8 match_index=[9, 9, 0]", true),
+    ] {
         let mut run = Run::new();
         run.now = 10_000 * MS;
-        run.state(2, 1, &format!("commit={commit} applied=4"));
+        run.state(2, 1, state);
         run.at(2, 30, What::Alive { operation: "wait", since: Some(0), holder: None });
         assert_eq!(run.lines()[0].ends_with("waited 10.00 s in wait at a.rs:30"), is_named);
     }
@@ -270,11 +306,11 @@ fn a_stuck_shard_has_its_last_move_and_the_last_configuration_of_each_group() {
     let lines = run.lines();
     let expected = [
         "pending since 2.00 s: test: get(k) in shard 8",
-        "the last calls that name shard 8:",
+        "each group's last configuration, at a.rs:40:",
+        "  - S0 at 1.00 s: config.num 2 → 3",
+        "  - S1 at 2.00 s: config.num 3 → 2",
+        "the last calls and changes of shard 8:",
         "  - 2.00 s Push shards=[8, 9] ⇒ S1: false (a.rs:7)",
-        "the last change of each group's configuration:",
-        "  - S0 at 1.00 s at a.rs:40: config.num 2 → 3",
-        "  - S1 at 2.00 s at a.rs:40: config.num 3 → 2",
     ];
     assert_eq!(lines[..6], expected);
     for line in [
@@ -284,6 +320,134 @@ fn a_stuck_shard_has_its_last_move_and_the_last_configuration_of_each_group() {
     ] {
         assert!(lines.contains(&line.to_owned()), "{line}: {lines:#?}");
     }
+}
+
+#[test]
+fn a_call_names_a_shard_only_by_its_number() {
+    for (request, names_it) in [
+        (r#"{"shard":{"id":5,"data":{}}}"#, true),
+        (r#"{"shards":{"5":{"k":"v"}}}"#, true),
+        (r#"{"shard":{"id":3,"data":{"5":"v"}}}"#, false),
+        (r#"{"shard":{"num":5},"shard_version":5}"#, false),
+        (r#"{"shard_data":{"5":"v"}}"#, false),
+    ] {
+        let mut run = Run::with_groups(&["a-0", "b-0"], 5);
+        run.call([0, 1], "Kv.Push", request, None);
+        assert_eq!(run.text().contains("changes of shard 5"), names_it, "{request}");
+    }
+}
+
+#[test]
+fn a_move_that_has_not_returned_is_listed() {
+    let mut run = Run::with_groups(&["a-0", "b-0"], 5);
+    run.at(0, 7, What::Call { message: 1, method: "Kv.Pull", arguments: r#"{"shard":5}"# });
+    run.at(0, 7, What::Alive { operation: "call", since: Some(0), holder: None });
+    run.add(0, None, 9, What::Alive { operation: "sleep", since: Some(0), holder: None });
+    assert!(run.text().contains("- 0.00 s Pull shard=5 ⇒ no reply yet (a.rs:7)"));
+}
+
+#[test]
+fn only_counters_go_back_and_a_replay_is_no_new_configuration() {
+    let mut run = Run::with_groups(&["a-0", "a-1", "b-0"], 5);
+    run.states(0, &["config_num=6", "config_num=7"]);
+    run.states(2, &["pending_config_num=5 uncommitted=2", "pending_config_num=0 uncommitted=0"]);
+    run.states(2, &["last_applied=9", "last_applied=4"]);
+    run.restart(1);
+    run.states(1, &["config_num=2", "config_num=3"]);
+    let text = run.text();
+    assert!(text.contains("a.rs:40: - S0 at 1.00 s: config_num 6 → 7 at "), "{text}");
+    assert!(text.contains("S2: last_applied went back from 9 to 4"), "{text}");
+    assert_eq!(text.matches("went back").count(), 1, "{text}");
+}
+
+/// Describes a server by its configuration, and by its first two shards.
+fn sharded(num: u64, owners: &str, shards: &str) -> String {
+    let config = format!("C {{ num: {num}, shards: [{owners}{}] }}", ", 2".repeat(8));
+    format!("S {{ config: {config}, shards: [{shards}{}], waiting: {{}} }}", ", Away".repeat(8))
+}
+
+#[test]
+fn the_report_follows_the_shard_that_holds_up_a_group() {
+    let mut run = Run::with_groups(&["g-1-0", "g-2-0", "g-3-0", "g-1-1"], 5);
+    run.state(3, 40, &sharded(1, "1, 1", "Here, Here"));
+    run.states(1, &[&sharded(3, "2, 2", "Here, Here"), &sharded(4, "2, 2", "Here, Here")]);
+    let leaving = [sharded(2, "2, 2", "Leaving, Leaving"), sharded(2, "2, 2", "Away, Leaving")];
+    run.states(0, &[&sharded(1, "1, 1", "Here, Here"), &leaving[0], &leaving[1]]);
+    let text = run.text();
+    let expected = "g-1 is behind: its configuration 2 moves shard 1 from 1 to 2 \
+        the last calls and changes of shard 1: - S0: shards[1] Here → Leaving at 3.00 s \
+        at that line; not on S3";
+    assert!(text.contains(expected), "{text}");
+    assert!(!text.contains("g-3") && !text.contains("waiting"), "{text}");
+}
+
+#[test]
+fn a_state_that_does_not_come_back_after_a_restart_is_named() {
+    let [empty, full] = ["Away, Away", "Away, Here"].map(|shards| sharded(1, "1, 1", shards));
+    for (last, is_named) in [(&empty, true), (&full, false)] {
+        let mut run = Run::with_groups(&["g-1-0", "g-2-0"], 5);
+        run.states(0, &[&empty, &full]);
+        run.restart(0);
+        run.states(0, &[&empty, last]);
+        let lost =
+            "S0 restarted at 2.00 s and never got this back: shards[1] Away → Here at 1.00 s";
+        assert_eq!(run.text().contains(lost), is_named);
+    }
+}
+
+#[test]
+fn the_writes_of_controllers_are_told_one_by_one() {
+    let mut run = Run::with_groups(&["store-0", "g-1-0", "g-1-1"], 5);
+    for (key, version, reply) in
+        [("unread", 8, "true"), ("current", 2, "true"), ("current", 3, "false")]
+    {
+        let put = format!(
+            r#"{{"key":"{key}","value":"{{\"num\":4,\"shards\":{:?}}}","version":{version}}}"#,
+            [1; 30]
+        );
+        run.now += 1000 * MS;
+        run.call([3, 0], "Kv.Put", &put, Some(reply));
+        if key == "current" {
+            run.call([3, 0], "Kv.Get", r#"{"key":"current"}"#, Some("4"));
+        }
+    }
+    let expected = [
+        "the controllers' last calls to S0:",
+        r#"  - 2.00 s Put key="current", value={num=4 ..}, version=2 ⇒ S0: true"#,
+        r#"  - 3.00 s Put key="current", value={num=4 ..}, version=3 ⇒ S0: false"#,
+        r#"  - the last Get of "current" ⇒ 4"#,
+    ];
+    assert_eq!(run.lines()[1..5], expected);
+}
+
+#[test]
+fn a_young_call_is_not_blamed_and_an_old_one_is_not_called_the_last() {
+    let mut run = Run::with_groups(&[], 5);
+    run.send(2, "Kv.Put", "1");
+    run.add(0, None, 9, What::Return { message: 2, reply: None });
+    run.now = 2000 * MS;
+    run.at(1, 9, What::Call { message: 1, method: "Kv.Put", arguments: "2" });
+    run.now = 9980 * MS;
+    run.send(2, "Kv.Get", "1");
+    run.add(20, Some(2), 0, What::Deliver { call: 2 });
+    for thread in [0, 20] {
+        run.add(thread, None, 9, What::Alive { operation: "recv", since: None, holder: None });
+    }
+    let text = run.text();
+    assert!(!text.contains("has not answered") && text.contains("last Put at 2.00 s"), "{text}");
+}
+
+#[test]
+fn an_operation_that_breaks_a_limit_alone_is_shown() {
+    let mut finding = Finding::new(FailureKind::TooCostly).waiting("a put");
+    finding.key = Some("k".to_owned());
+    let mut run = Run::of(&finding);
+    for (text, millis) in [("get(x)", 900), ("put(k)", 600)] {
+        run.add(0, None, 0, What::Enter { text });
+        run.now += millis * MS;
+        run.add(0, None, 0, What::Leave);
+    }
+    assert_eq!(run.lines()[0], "the slow operation, put(k), takes 600.0 ms:");
 }
 
 #[test]
@@ -329,8 +493,11 @@ fn only_the_faults_that_last_are_in_force() {
     run.now = 10_000 * MS;
     run.fault(Fault::Kill { peer: 3 });
     assert_eq!(
-        run.lines()[0],
-        "at 0.00 s, S0 is connected again; faults now: partition S1 | S2 S3, loss (S0 against S1)"
+        run.lines()[..2],
+        [
+            "at 0.00 s, S0 is connected again, after a cut at 0.00 s;",
+            "  faults now: partition S1 | S2 S3, loss (S0 against S1)"
+        ]
     );
 }
 

@@ -1,94 +1,261 @@
 //! The changes of states that may have left a service stuck, long before the end.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use record::description;
 use record::step::Step;
 
-use super::{LONG, group, time};
+use super::fields::{Counter, counter, is_of_config, is_previous, shard_items};
+use super::states::States;
+use super::{LONG, group, servers, time};
+use crate::phrase::outline;
 use crate::words;
 
 /// A change shows values up to this length.
 const SHORT: usize = 24;
 
+/// A server, one of its fields, and the shard if only its item is meant.
+type Place = (u64, String, Option<u64>);
+
+/// When a value has changed, and from what to what.
+#[derive(Clone, Debug, Default)]
+struct Change {
+    at: u64,
+    site: Option<String>,
+    old: String,
+    new: String,
+}
+
 /// A server's new configuration.
 #[derive(Debug)]
 struct Adoption {
-    at: u64,
     number: u64,
+    /// Its values are the groups of the shards, if the description has them.
+    change: Change,
     text: String,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Changes {
     adoptions: BTreeMap<u64, Adoption>,
-    /// The latest change of each server.
-    latest: BTreeMap<u64, (u64, String)>,
+    /// The last change of each counter and each shard. A replay after a restart is none.
+    last: BTreeMap<Place, Change>,
     pub(super) boots: BTreeMap<u64, u64>,
-    /// A sentence about the first number that has decreased, of those that should only grow.
-    pub(super) step_back: Option<String>,
+    /// For each kind of counter, a sentence about the first one that has decreased.
+    pub(super) steps_back: BTreeMap<Counter, String>,
 }
 
 impl Changes {
     /// Takes the name, the old value and the new one of each changed field, and puts them in words.
     pub(super) fn take(&mut self, step: &Step<'_>, peer: u64, fields: &[[String; 3]]) -> String {
-        let place = match step.site {
-            Some(site) => format!("at {} at {site}", time(step.t)),
-            None => format!("by {}", time(step.t)),
-        };
-        let mut changes = Vec::new();
+        let site = step.site.map(|site| site.to_string());
+        let now = Change { at: step.t, site, ..Change::default() };
+        let mut texts = Vec::new();
         let mut adopted = None;
-        for [name, old, new] in fields {
-            let is_of_config = name.contains("config") || name.contains("cfg") || name == "num";
-            let grows = is_of_config || name.contains("commit") || name.contains("applied");
-            if let (Ok(old), Ok(new)) = (old.parse::<u64>(), new.parse::<u64>()) {
-                adopted = adopted.or(is_of_config.then_some(new));
-                if grows && new < old && self.step_back.is_none() {
-                    let sentence = format!("S{peer}: {name} went back from {old} to {new} {place}");
-                    self.step_back = Some(sentence);
+        let mut owners = now.clone();
+        for [name, old, new] in fields.iter().filter(|[name, ..]| !is_previous(name)) {
+            let change = Change { old: old.clone(), new: new.clone(), ..now.clone() };
+            if let (Some(kind), Ok(old), Ok(new)) = (counter(name), old.parse(), new.parse::<u64>())
+            {
+                if new < old {
+                    let when = now.when();
+                    let sentence = format!("S{peer}: {name} went back from {old} to {new} {when}");
+                    self.steps_back.entry(kind).or_insert(sentence);
                 }
-            } else if adopted.is_some() && is_of_config && name.contains('.') {
+                if self.note((peer, name.clone(), None), change) && kind == Counter::Config {
+                    adopted = Some(new);
+                }
+            } else if is_of_config(name) && name.contains('.') && adopted.is_some() {
+                if name.ends_with("shards") {
+                    owners = change;
+                }
                 // The number stands for the rest of its configuration.
                 continue;
+            } else if !is_of_config(name) {
+                self.note_shards(peer, name, &change);
             }
             if old.len().max(new.len()) <= SHORT {
-                changes.push(words::plain(&format!("{name} {old} → {new}")));
+                texts.push(words::plain(&format!("{name} {old} → {new}")));
             } else {
-                changes.push(name.clone());
+                texts.push(name.clone());
             }
         }
-        let changes = changes.join(", ");
-        let text = format!("S{peer} {place}: {changes}");
+        let text = texts.join(", ");
         if let Some(number) = adopted {
-            self.adoptions.insert(peer, Adoption { at: step.t, number, text: text.clone() });
+            self.adoptions.insert(peer, Adoption { number, change: owners, text: text.clone() });
         }
-        if !fields.is_empty() {
-            self.latest.insert(peer, (step.t, text));
-        }
-        changes
+        text
     }
 
-    /// Tells the last new configuration of each group, and then the last change in any of them.
-    pub(super) fn describe(&self, names: &[(u64, String)], end: u64) -> Option<Vec<String>> {
-        let mut groups: BTreeMap<&str, Vec<(u64, &Adoption)>> = BTreeMap::new();
-        for (id, name) in names {
-            if let Some(adoption) = self.adoptions.get(id) {
-                groups.entry(group(name)).or_default().push((*id, adoption));
+    fn note_shards(&mut self, peer: u64, name: &str, field: &Change) {
+        let before = shard_items(name, &field.old);
+        let after = shard_items(name, &field.new);
+        for shard in before.keys().chain(after.keys().filter(|it| !before.contains_key(it))) {
+            let [old, new] = [&before, &after].map(|it| it.get(shard).copied().unwrap_or("absent"));
+            if old != new {
+                let site = field.site.clone();
+                let change = Change { at: field.at, site, old: old.into(), new: new.into() };
+                self.note((peer, name.to_owned(), Some(*shard)), change);
             }
         }
-        let mut lines = vec!["the last change of each group's configuration:".to_owned()];
-        for servers in groups.values_mut() {
-            // The leader is mostly first, and may do more than its followers.
-            servers.sort_by_key(|(_, adoption)| adoption.at);
-            let number = servers.last()?.1.number;
-            let (id, first) = servers.iter().find(|(_, adoption)| adoption.number == number)?;
-            let boot = self.boots.get(id).filter(|&&at| at > first.at);
+    }
+
+    /// Keeps a change, unless a restarted server only catches up with its own past.
+    fn note(&mut self, place: Place, change: Change) -> bool {
+        if let Some(known) = self.last.get(&place).filter(|it| self.is_before_boot(place.0, it)) {
+            let is_replay = match (change.new.parse::<u64>(), known.new.parse()) {
+                (Ok(new), Ok(known)) if place.2.is_none() => new <= known,
+                _ => change.old != known.new,
+            };
+            if is_replay {
+                return false;
+            }
+        }
+        self.last.insert(place, change);
+        true
+    }
+
+    /// Returns whether a server has restarted since a change, and has had no new configuration.
+    fn is_before_boot(&self, peer: u64, change: &Change) -> bool {
+        let adopted = self.adoptions.get(&peer).map_or(0, |it| it.change.at);
+        self.boots.get(&peer).is_some_and(|&boot| change.at.max(adopted) < boot)
+    }
+
+    /// Tells of a change that a restart has undone for good, and returns its shard.
+    pub(super) fn undone(&self, states: &States, end: u64) -> Option<(String, Option<u64>)> {
+        let mut changes = Vec::from_iter(&self.last);
+        changes.sort_by_key(|(_, change)| Reverse(change.at));
+        for (place @ (peer, _, shard), change) in changes {
+            if self.is_before_boot(*peer, change)
+                && self.boots[peer] + LONG <= end
+                && change.is_missing(states, *peer, place)
+            {
+                let boot = time(self.boots[peer]);
+                let change = change.describe(place, None);
+                let text = format!("S{peer} restarted at {boot} and never got this back: {change}");
+                return Some((text, *shard));
+            }
+        }
+        None
+    }
+
+    /// Returns for each group the server that was first in its highest configuration. That is
+    /// mostly the leader, which may do more than its followers.
+    fn firsts<'a>(&self, names: &'a [(u64, String)]) -> BTreeMap<&'a str, (u64, &Adoption)> {
+        let mut all = Vec::new();
+        for (id, name) in names {
+            all.extend(self.adoptions.get(id).map(|adoption| (group(name), (*id, adoption))));
+        }
+        all.sort_by_key(|(_, (_, adoption))| (adoption.number, Reverse(adoption.change.at)));
+        all.into_iter().collect()
+    }
+
+    /// Tells which group is behind the others, and returns a shard that it may wait for.
+    pub(super) fn behind(&self, names: &[(u64, String)]) -> Option<(String, u64)> {
+        let firsts = self.firsts(names);
+        let highest = firsts.values().map(|(_, it)| it.number).max()?;
+        let (name, (peer, adoption)) = firsts.iter().min_by_key(|(_, (_, it))| it.number)?;
+        let Adoption { number, change, .. } = adoption;
+        let gid = name.rsplit(['-', ' ']).next()?;
+        let before = shard_items("shards", &change.old);
+        let mut moves = Vec::new();
+        for (shard, to) in shard_items("shards", &change.new) {
+            let from = *before.get(&shard)?;
+            if from != to && [from, to].contains(&gid) {
+                moves.push((shard, from, to));
+            }
+        }
+        // A shard that has not changed since is the likeliest to be stuck.
+        let has_changed = |shard| self.of_shard(*peer, shard).is_some_and(|it| it.1.at > change.at);
+        let (shard, from, to) = moves.into_iter().min_by_key(|it| has_changed(it.0))?;
+        let text = format!(
+            "{name} is behind: its configuration {number} moves shard {shard} from {from} to {to}"
+        );
+        (*number < highest).then_some((text, shard))
+    }
+
+    fn of_shard(&self, peer: u64, shard: u64) -> Option<(&Place, &Change)> {
+        let all = self.last.iter().filter(|(place, _)| place.0 == peer && place.2 == Some(shard));
+        all.max_by_key(|(_, change)| change.at)
+    }
+
+    /// Tells the last change of a shard in the two groups that have had it last.
+    pub(super) fn describe_shard(
+        &self,
+        names: &[(u64, String)],
+        shard: u64,
+        states: &States,
+    ) -> Vec<String> {
+        let mut changes = Vec::new();
+        for (name, (id, _)) in self.firsts(names) {
+            changes.extend(self.of_shard(id, shard).map(|(place, change)| (name, place, change)));
+        }
+        changes.sort_by_key(|(.., change)| change.at);
+        let mut lines = Vec::new();
+        for (name, place, change) in changes.split_off(changes.len().saturating_sub(2)) {
+            let mut line = format!("S{}: {}", place.0, change.describe(place, self.site(names)));
+            let ids = names.iter().filter(|it| group(&it.1) == name).map(|it| it.0);
+            let without = servers(ids.filter(|&id| change.is_missing(states, id, place)));
+            line.extend((!without.is_empty()).then(|| format!("; not on {without}")));
+            lines.push(line);
+        }
+        lines
+    }
+
+    /// Returns the line at which groups adopt configurations. The controller has its own.
+    fn site(&self, names: &[(u64, String)]) -> Option<&String> {
+        self.firsts(names).into_values().rev().find_map(|(_, it)| it.change.site.as_ref())
+    }
+
+    /// Tells the last new configuration of each group.
+    pub(super) fn describe(&self, names: &[(u64, String)]) -> Option<Vec<String>> {
+        let site = self.site(names);
+        let at = site.map(|site| format!(", at {site}")).unwrap_or_default();
+        let mut lines = vec![format!("each group's last configuration{at}:")];
+        for (id, Adoption { change, text, .. }) in self.firsts(names).values() {
+            let own = change.site.as_ref() != site;
+            let when = if own { change.when() } else { format!("at {}", time(change.at)) };
+            let boot = self.boots.get(id).filter(|&&at| at > change.at);
             let restart = boot.map(|&at| format!("; it restarts at {}", time(at)));
-            lines.push(first.text.clone() + &restart.unwrap_or_default());
+            lines.push(format!("S{id} {when}: {text}{}", restart.unwrap_or_default()));
         }
-        let (at, last) = groups.values().flatten().map(|(id, _)| &self.latest[id]).max()?;
-        if at + LONG <= end && self.adoptions.values().all(|adoption| adoption.at < *at) {
-            lines.push(format!("the last change of all: {last}"));
+        (lines.len() > 1).then_some(lines)
+    }
+}
+
+impl Change {
+    fn when(&self) -> String {
+        match &self.site {
+            Some(site) => format!("at {} at {site}", time(self.at)),
+            None => format!("by {}", time(self.at)),
         }
-        Some(lines)
+    }
+
+    /// Returns whether a server's state is as before this change.
+    fn is_missing(&self, states: &States, server: u64, (_, name, shard): &Place) -> bool {
+        states.value(server, name).is_some_and(|value| match shard {
+            Some(it) => *shard_items(name, value).get(it).unwrap_or(&"absent") == self.old,
+            None => value.parse::<u64>().ok() < self.new.parse().ok(),
+        })
+    }
+
+    /// Of a struct, only the fields that differ are shown. The reader has just seen the line `known`.
+    fn describe(&self, (_, name, shard): &Place, known: Option<&String>) -> String {
+        let before = description::fields(&self.old);
+        let after = description::fields(&self.new);
+        let mut parts = Vec::new();
+        if before.len() > 1 && before.len() == after.len() {
+            for ((name, old), (_, new)) in before.iter().zip(&after).filter(|(a, b)| a != b) {
+                parts.push(format!("{name} {} → {}", outline(old), outline(new)));
+            }
+        } else {
+            parts.push(format!("{} → {}", outline(&self.old), outline(&self.new)));
+        }
+        let index = shard.map(|shard| format!("[{shard}]")).unwrap_or_default();
+        let is_known = known.is_some() && known == self.site.as_ref();
+        let when =
+            if is_known { format!("at {} at that line", time(self.at)) } else { self.when() };
+        format!("{name}{index} {} {when}", words::plain(&parts.join(", ")))
     }
 }

@@ -10,6 +10,8 @@ use super::{servers, time};
 pub(super) struct Faults {
     down: BTreeSet<u64>,
     cut_off: BTreeSet<u64>,
+    /// When each server was last cut off or partitioned, since its start.
+    separated: BTreeMap<u64, u64>,
     /// The side of each server that is in a partition.
     sides: BTreeMap<u64, Parties>,
     /// The other faults, in words, each with the time at which it ends by itself.
@@ -30,13 +32,23 @@ impl Faults {
                 }
                 return false;
             }
-            Fault::Boot { peer } if self.down.remove(&peer) => format!("S{peer} restarts"),
+            Fault::Boot { peer } if self.down.remove(&peer) => {
+                self.separated.remove(&peer);
+                format!("S{peer} restarts")
+            }
             Fault::Disconnect { peer } if self.cut_off.insert(peer) => {
                 self.sides.remove(&peer);
+                self.separated.insert(peer, now);
                 format!("S{peer} is cut off")
             }
-            Fault::Connect { peer } if self.connect(peer) => format!("S{peer} is connected again"),
-            Fault::Partition { servers, sides } => self.partition(servers, sides > 1),
+            Fault::Connect { peer } if self.connect(peer) => match self.separated.get(&peer) {
+                Some(&at) => format!("S{peer} is connected again, after a cut at {}", time(at)),
+                None => format!("S{peer} is connected after its restart"),
+            },
+            Fault::Partition { servers, sides } => {
+                self.separated.extend(servers.servers().map(|peer| (peer, now)));
+                self.partition(servers, sides > 1)
+            }
             Fault::Stall { .. } => "a thread stalls".to_owned(),
             _ => match self.switch(fault) {
                 Some(change) => change,

@@ -88,6 +88,8 @@ pub(super) struct Typical {
     saving: Option<(u64, Option<u32>)>,
     /// By their milliseconds: the time of all operations, and the lines of the latest one.
     finished: BTreeMap<u64, (u64, Vec<String>)>,
+    /// The milliseconds of the last operation.
+    last: u64,
 }
 
 impl Typical {
@@ -153,19 +155,28 @@ impl Typical {
         let Some((_, journal)) = self.followed.take_if(|it| it.0 == step.thread) else { return };
         let Some(operation) = threads.operations.pending.get(&step.thread) else { return };
         let taken = step.t - journal.since;
-        let (total, lines) = self.finished.entry(taken / MOMENT).or_default();
+        self.last = taken / MOMENT;
+        let (total, lines) = self.finished.entry(self.last).or_default();
         *total += taken;
-        *lines =
-            vec![format!("a typical operation, {}, takes {} ms:", operation.name(), millis(taken))];
+        *lines = vec![format!("{}, takes {} ms:", operation.name(), millis(taken))];
         lines.extend(journal.entries.iter().take(LINES).map(|entry| journal.line(entry)));
         lines.extend((journal.entries.len() > LINES).then(|| "and further steps".to_owned()));
     }
 
+    /// Shows the last operation if it alone has broken a limit, and else a typical one.
+    pub(super) fn describe(mut self, is_single: bool) -> Option<Vec<String>> {
+        let (which, millis) =
+            if is_single { ("the slow", self.last) } else { ("a typical", self.typical()?) };
+        let (_, mut lines) = self.finished.remove(&millis)?;
+        lines[0] = format!("{which} operation, {}", lines[0]);
+        Some(lines)
+    }
+
     /// Half of the time goes to faster operations. The median would hide a few very slow ones.
-    pub(super) fn describe(self) -> Option<Vec<String>> {
+    fn typical(&self) -> Option<u64> {
         let mut left = self.finished.values().map(|(total, _)| total).sum::<u64>() / 2;
-        for (total, lines) in self.finished.into_values() {
-            let Some(rest) = left.checked_sub(total) else { return Some(lines) };
+        for (&millis, (total, _)) in &self.finished {
+            let Some(rest) = left.checked_sub(*total) else { return Some(millis) };
             left = rest;
         }
         None

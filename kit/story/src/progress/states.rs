@@ -7,15 +7,13 @@ use record::description;
 use record::progress::Field;
 use record::step::Step;
 
+use super::fields::{Counter, counter, leaf, shard_items};
 use super::{MOMENT, servers, time};
 use crate::phrase::outline;
 use crate::words;
 
 /// A value up to this length is shown whole.
 const WHOLE: usize = 64;
-
-/// No lab has fewer shards, so a shorter list is not indexed by them.
-const SHARDS: usize = 10;
 
 #[derive(Debug, Default)]
 struct State {
@@ -55,14 +53,29 @@ impl States {
         changes
     }
 
-    /// Returns whether a server's state shows that no committed entry waits to be applied.
-    pub(super) fn has_applied_all(&self, server: u64) -> bool {
-        let number = |word| {
-            let mut values = self.servers.get(&server)?.values.iter();
-            values
-                .find_map(|(name, value)| value.parse::<i64>().ok().filter(|_| name.contains(word)))
-        };
-        number("commit").is_some_and(|commit| number("applied") >= Some(commit))
+    pub(super) fn value(&self, server: u64, name: &str) -> Option<&str> {
+        Some(&self.servers.get(&server)?.values.iter().find(|it| it.0 == name)?.1)
+    }
+
+    /// Returns whether a server's state shows no entry that it could commit or apply.
+    pub(super) fn is_idle(&self, server: u64) -> bool {
+        let Some(State { values, .. }) = self.servers.get(&server) else { return false };
+        let number = |kind| values.iter().find(|it| counter(&it.0) == Some(kind))?.1.parse().ok();
+        let Some(commit) = number(Counter::Commit) else { return false };
+        let mut last: u64 = 0;
+        for (name, value) in values {
+            if leaf(name) == "log" && value.starts_with('[') {
+                // The first item may be a placeholder.
+                last = last.max(split(value.trim_matches(['[', ']'])).len().max(1) as u64 - 1);
+            } else if name == "last"
+                || ["match", "last_index", "last_log_i"].iter().any(|it| name.contains(it))
+            {
+                let numbers = value.split(|c: char| !c.is_ascii_digit()).flat_map(str::parse);
+                last = numbers.fold(last, u64::max);
+            }
+        }
+        let is_follower = values.iter().any(|(_, value)| value.eq_ignore_ascii_case("follower"));
+        number(Counter::Applied) >= Some(commit) && (is_follower || last <= commit)
     }
 
     pub(super) fn save(&mut self, server: u64, state: u64, snapshot: u64) {
@@ -83,7 +96,7 @@ impl States {
         Some(format!("{who} could not be read at the end: the state is as old as {}", time(oldest)))
     }
 
-    /// Returns the fields in the order of their descriptions. `shard` is that of the awaited key.
+    /// Returns the fields in the order of their descriptions. `shard` is the one that is stuck.
     pub(super) fn fields(&self, shard: Option<u64>) -> Vec<Field> {
         let mut fields = Vec::new();
         for (&id, state) in &self.servers {
@@ -133,16 +146,12 @@ fn shown(name: &str, value: &str, shard: Option<u64>) -> String {
     // Equal maps may list their keys in different orders.
     let is_small_map = value.starts_with('{') && value.len() <= 16 * WHOLE;
     let text = summary(&if is_small_map { canonical(value) } else { value.to_owned() });
-    let Some(shard) = shard.filter(|_| name.contains("shard") || name.contains("stat")) else {
-        return text;
-    };
-    let items = split(value.get(1..value.len().saturating_sub(1)).unwrap_or_default());
-    let item = match value.chars().next() {
-        Some('[') if items.len() >= SHARDS => items.get(shard as usize).map(|item| item.trim()),
-        Some('{') => items.iter().find_map(|it| it.trim().strip_prefix(&format!("{shard}: "))),
-        _ => None,
-    };
-    item.map_or(text.clone(), |item| format!("{text} with [{shard}]={}", shown("", item, None)))
+    let Some(shard) = shard else { return text };
+    match shard_items(name, value).get(&shard).map(|item| shown("", item, None)) {
+        Some(item) if text.ends_with(" items]") => format!("[{shard}]={item}"),
+        Some(item) => format!("{text} with [{shard}]={item}"),
+        None => text,
+    }
 }
 
 /// Makes a value short. Of a collection there remain its length, and its variants or keys.

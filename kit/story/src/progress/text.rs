@@ -15,6 +15,9 @@ const CALLS: usize = 7;
 const STATES: usize = 9;
 const THREADS: usize = 2;
 
+/// A history of this many sentences takes half of the room of the calls and the states.
+const HISTORY: usize = 7;
+
 /// The table of states has at most this many servers, and values of at most this length.
 const COLUMNS: usize = 7;
 const CELL: usize = 13;
@@ -38,12 +41,13 @@ pub(crate) fn lines(story: &Story, stretch: &Stretch, length: Length) -> Vec<Str
     for sentence in stretch.threads.iter().take(room(THREADS)) {
         lines.extend(paragraph("", sentence));
     }
-    for sentence in stretch.situation.iter().chain(&names(story)) {
+    for sentence in stretch.situation.iter().chain(&names(story, stretch)) {
         lines.extend(paragraph("", sentence));
     }
     if !stretch.has_returned {
-        lines.extend(calls(stretch, story.end, room(CALLS)));
-        lines.extend(states(&stretch.fields, story.end, room(STATES)));
+        let share = if stretch.history.concat().len() < HISTORY { 1 } else { 2 };
+        lines.extend(calls(stretch, story.end, room(CALLS / share)));
+        lines.extend(states(&stretch.fields, story.end, room(STATES / share)));
     }
     lines
 }
@@ -77,12 +81,16 @@ fn fit(blocks: Vec<Block>, room: usize) -> Vec<String> {
     lines
 }
 
-/// Says which servers form which group.
-fn names(story: &Story) -> Option<String> {
-    let mut named = Vec::new();
-    for (id, name) in &story.names {
-        named.push((*id, super::group(name)));
-    }
+/// Says which servers form which group, of those that the report mentions.
+fn names(story: &Story, stretch: &Stretch) -> Option<String> {
+    let links = stretch.links.iter().chain(&stretch.stopped).filter_map(|link| link.to);
+    let values = stretch.fields.iter().flat_map(|field| &field.values);
+    let shown = ordered::set(links.chain(values.map(|(id, _)| *id)));
+    let history = stretch.history.concat().concat();
+    let is_shown = |id: &u64| shown.contains(id) || history.contains(&format!("S{id}:"));
+    let mut named = Vec::from_iter(story.names.iter().map(|(id, name)| (*id, super::group(name))));
+    let wanted = ordered::set(named.iter().filter(|(id, _)| is_shown(id)).map(|(_, it)| *it));
+    named.retain(|(_, group)| wanted.contains(group));
     named.sort_unstable();
     let groups = Vec::from_iter(by_value(named).iter().map(|(who, it)| format!("{who} {it}")));
     (groups.len() > 1).then(|| format!("groups: {}", groups.join(", ")))
@@ -117,11 +125,15 @@ fn calls(stretch: &Stretch, end: u64, room: usize) -> Vec<String> {
     for link in &stretch.links {
         let name =
             format!("{}× {} {}", link.requests.count, route(&link.from, link.to), link.method);
-        let is_named = blocks.len() < room / 2 + 1;
-        let is_new = !earlier.iter().any(|known: &&Link| known.method == link.method);
+        let is_named = blocks.len() < CALLS.max(room) / 2 + 1;
+        let is_new = !earlier
+            .iter()
+            .any(|known: &&Link| known.method == link.method && known.site == link.site);
         // The history needs the room of a caller's further links, which mostly lead to followers.
-        let is_further = earlier.iter().any(|it| it.method == link.method && it.from == link.from);
-        if is_named && is_further && !stretch.history.is_empty() {
+        let is_further = earlier.iter().any(|it| it.site == link.site && it.from == link.from);
+        // In little room, the states stand for the controller's answers.
+        let is_query = room < CALLS && link.method == "Query" && !link.replies.is_empty();
+        if is_query || is_named && is_further && !stretch.history.is_empty() {
             blocks.push((name, Vec::new()));
         } else if is_named || is_new {
             blocks.push(block(name, &remarks(link, end), link));
@@ -229,7 +241,7 @@ fn states(fields: &[Field], end: u64, room: usize) -> Vec<String> {
     // Shards matter most, and tables of random ids least.
     long.sort_by_cached_key(|(name, block)| {
         let text = block.concat();
-        (!name.contains("shard"), text.contains('…'), text.len())
+        (!name.contains("shard"), name.ends_with("config.shards"), text.contains('…'), text.len())
     });
     let left = room.saturating_sub(lines.len()).max(2);
     lines.extend(fit(long, left));

@@ -63,9 +63,11 @@ impl Waits<'_> {
 
     /// Returns the latest handler that is slow to answer a call of this thread, and its sentence.
     fn handler_of(&self, caller: u64, operation: &Operation) -> Option<(u64, String)> {
+        // A young call is healthy, unless it takes most of the operation's time.
+        let slow = (self.end.saturating_sub(operation.since) / 2).clamp(MOMENT, LONG);
         for (thread, handling) in self.threads.operations.handlers_of(caller, operation.since) {
             if let Some(living) = self.threads.living.get(&thread)
-                && handling.since + MOMENT < self.end
+                && handling.since + slow < self.end
             {
                 let (server, since) = (&living.party, time(handling.since));
                 let sentence =
@@ -90,7 +92,7 @@ impl Waits<'_> {
             let has_gone_silent =
                 self.threads.callers.contains(&thread) && self.links.last() < lately;
             let is_suspect = server.is_some_and(|server| {
-                suspects.contains(&server) && (has_gone_silent || !states.has_applied_all(server))
+                suspects.contains(&server) && (has_gone_silent || !states.is_idle(server))
             });
             let is_busy =
                 self.links.call_of(thread).is_some() && !self.threads.operations.has_clients;

@@ -87,9 +87,10 @@ impl LatestRun {
         // Some tests count no operations.
         line.extend((ops > 0).then(|| format!(", {ops} operations")));
         // A run that is slower than real time mostly retries without a pause, and may need an
-        // hour to fail. One that finishes no operation may hang.
+        // hour to fail. One that has ceased to finish operations may hang.
         let before = self.shown.replace((now, ops));
-        let is_slow = before.is_some_and(|(time, done)| now < time + interval || done == ops);
+        let is_slow =
+            before.is_some_and(|(time, done)| now < time + interval || ops > 0 && done == ops);
         // `LAB_LIMIT` refuses 0.000.
         if is_slow && now >= Duration::from_millis(1) {
             line += &format!("; to stop here and see what repeats: LAB_SEED={seed:#x}");
@@ -137,7 +138,7 @@ mod tests {
         };
         assert_eq!(labrt::run(&labrt::Config::default(), body).result, Ok(()));
         let mut run = progress.0.with(Option::take).expect("the run has begun");
-        for (ops, has_advice) in [(1, false), (2, false), (2, true)] {
+        for (ops, has_advice) in [(0, false), (0, false), (1, false), (2, false), (2, true)] {
             run.ops.store(ops, Ordering::Relaxed);
             assert_eq!(run.state(Duration::ZERO).contains("LAB_LIMIT"), has_advice);
         }

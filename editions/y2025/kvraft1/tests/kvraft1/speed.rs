@@ -51,7 +51,7 @@ fn speed(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>) {
         let taken = start.elapsed();
         ensure!(
             taken < SINGLE_LIMIT,
-            TooCostly { expected: SINGLE_LIMIT, found: taken, waiting: "a put" },
+            TooCostly { expected: SINGLE_LIMIT, found: taken, key: "k", waiting: "a put" },
             "put {version} took {taken:?}, the limit is {SINGLE_LIMIT:?}"
         );
     }
