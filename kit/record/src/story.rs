@@ -41,6 +41,10 @@ pub struct Story {
 pub struct Life {
     /// The key, as messages show it.
     pub key: String,
+    /// Whether the service has keys. Then the empty key is one of them.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_keys: bool,
     /// Its shard, if the service has shards.
     pub shard: Option<u64>,
     /// The number of refused calls that are about the key or the shard.

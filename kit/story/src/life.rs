@@ -20,7 +20,7 @@ use record::{FailureKind, Finding};
 
 use crate::causes::latest_fault;
 use crate::run::Run;
-use crate::steps::Kind;
+use crate::steps::{Kind, Step};
 use crate::witnesses::Witnesses;
 use crate::words;
 use groups::Groups;
@@ -35,10 +35,15 @@ const FIRST_WRITES: usize = 2;
 /// In a service without keys, so many of the latest changes of the server are shown.
 const CHANGES: usize = 3;
 
+/// So many operations of a client count before its panic, or before its lost write.
+const OWN_OPERATIONS: usize = 4;
+
 /// What a life is about.
 #[derive(Clone, Copy)]
 struct Subject<'a> {
     key: &'a str,
+    /// Without keys, the empty key stands for the whole service.
+    has_keys: bool,
     shard: Option<u64>,
     /// The call whose reply the check has rejected.
     read: usize,
@@ -46,15 +51,18 @@ struct Subject<'a> {
 
 /// Returns the steps of the life, the most important one first. `None` if the failure has no key.
 pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Witnesses)> {
-    let subject = Subject::of(run, finding)?;
+    let Some(subject) = Subject::of(run, finding) else { return before_panic(run) };
     let groups = Groups::new(run);
     let all = Operations::new(run, &groups);
+    if let (false, Some(num), Some(_)) = (subject.has_keys, finding.index, finding.shard) {
+        return Some((origin(run, &all, num), Witnesses::default()));
+    }
     let operations = Vec::from_iter(all.of_key(subject.key));
     let wrong = operations.iter().copied().find(|it| it.calls.contains(&subject.read));
     let mut others = operations.clone();
     others.retain(|it| !it.calls.contains(&subject.read));
     let suspects = all.suspects(subject.read, &others, finding);
-    let moves = moves::find(run, &groups, &all, subject, suspects.first().copied());
+    let mut moves = moves::find(run, &groups, &all, subject, suspects.first().copied());
     if operations.is_empty() && moves.steps.is_empty() {
         return None;
     }
@@ -66,10 +74,31 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Witnes
     let since = steps.iter().copied().min()?;
     steps.extend(all.of_other_key(subject.read, subject.key));
     let writers = Vec::from_iter(suspects.iter().flat_map(|write| all.accepted(write)));
+    // A test may use a clerk without noting its operations.
+    let unnoted = moves.steps.iter().filter(|&&call| run[call].is_of_client());
+    let mut deposed = None;
+    for &call in writers.iter().chain(unnoted.take(FIRST_WRITES)).chain([&subject.read]) {
+        let Some(remark) = groups.election_before(call) else { continue };
+        moves.remarks.insert(call, remark);
+        steps.push(call);
+        if call != subject.read {
+            steps.extend(groups.beside(call));
+        }
+        deposed.get_or_insert(call);
+    }
     steps.extend(restores(run, subject.read, 0));
+    // A server that has missed one request of a client may drop the later ones.
+    let earlier = suspects.iter().take(1).flat_map(|it| all.before(it).take(OWN_OPERATIONS));
+    for call in earlier.filter(|_| deposed.is_none()) {
+        if let Some(remark) = groups.election_before(call) {
+            moves.remarks.insert(call, remark);
+            steps.push(call);
+            break;
+        }
+    }
     steps.extend(others.iter().rfind(|it| it.value.is_none() && it.last.is_some()).and_then(last));
     steps.extend(moves.steps.iter().take(FIRST_MOVES));
-    let changes = if subject.key.is_empty() { CHANGES } else { 1 };
+    let changes = if subject.has_keys { 1 } else { CHANGES };
     steps.extend(subject.changes(run, subject.read).rev().take(changes));
     for &call in &writers {
         steps.extend(subject.changes(run, call).filter(|&change| change > call).take(1));
@@ -81,25 +110,71 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Witnes
     steps.extend(writes.by_ref().take(FIRST_WRITES).flat_map(|write| all.accepted(write)));
     for &call in [subject.read].iter().chain(&writers) {
         steps.extend(latest_fault(run, &run[call].party, run[call].t));
-        steps.extend(groups.latest_question(call));
+        steps.extend(groups.latest_question(call).filter(|_| deposed.is_none()));
     }
     steps.extend(&moves.steps);
     steps.extend(writes.take(FIRST_WRITES).flat_map(|write| all.accepted(write)));
+    // What a server has done before the write does not explain the answer of a former leader.
+    if let Some(deposed) = deposed {
+        steps.retain(|&it| it >= since.min(deposed) || run[it].call.is_some());
+    }
 
     let calls = || operations.iter().flat_map(|operation| operation.calls.iter().copied());
     let mut refused = Vec::from_iter(calls().filter(|&call| all.is_refused(call)));
     refused.extend(&moves.refused);
-    let mut life = Life::default();
-    life.key = subject.key.to_owned();
-    life.shard = subject.shard;
+    let mut life = subject.life();
     life.refused = refused.iter().filter(|call| !steps.contains(call)).count();
     life.inside = groups.calls_inside(&run[subject.read].party);
     let mut values = Vec::from_iter(suspects.iter().filter_map(|it| it.value.map(str::to_owned)));
     // The change of a configuration keeps its number.
-    values.push(if life.key.is_empty() { "num " } else { &life.key }.to_owned());
+    values.push(if life.has_keys { &life.key } else { "num " }.to_owned());
     let witnesses =
         Witnesses { values, remarks: moves.remarks, life: Some(life), ..Witnesses::default() };
     Some((without_repetitions(steps), witnesses))
+}
+
+/// If a client panics in or after an operation, as a lock may, returns what its clerk has lately
+/// returned for that key, and the writes of others between.
+fn before_panic(run: &Run) -> Option<(Vec<usize>, Witnesses)> {
+    let panic = run.steps.all.iter().position(|step| step.sort == "panic")?;
+    let latest = (0..panic).rfind(|&it| run[it].thread == run[panic].thread)?;
+    let latest = run.operation_of(run.told_as(latest)).unwrap_or(latest);
+    let key = run[latest].key.as_deref().filter(|key| !key.is_empty())?;
+    let all = Operations::new(run, &Groups::new(run));
+    let (own, others): (Vec<_>, Vec<_>) =
+        all.of_key(key).partition(|it| run[it.place].party == run[panic].party);
+    let own = &own[own.len().saturating_sub(OWN_OPERATIONS)..];
+    let since = run[own.first()?.place].t;
+    let mut steps = vec![panic];
+    steps.extend(own.iter().rev().map(|it| it.place));
+    for write in own.iter().rev().filter(|it| it.value.is_some() || it.last.is_none()) {
+        steps.extend(all.whole(write));
+    }
+    let writes = others.iter().filter(|it| all.has_effect(it)).flat_map(|it| all.accepted(it));
+    steps.extend(writes.filter(|&call| run[call].t >= since));
+    let life = Subject { key, has_keys: true, shard: run[latest].shard, read: latest }.life();
+    Some((without_repetitions(steps), Witnesses { life: Some(life), ..Witnesses::default() }))
+}
+
+/// Returns the step in which a controller first shows a configuration, and the requests that were
+/// waiting then. Without a description, there is only the reply that has the configuration.
+fn origin(run: &Run, all: &Operations, num: u64) -> Vec<usize> {
+    let is_new = |it: &Change| {
+        it.new.parse() == Ok(num) && (it.path.ends_with("num") || it.path.ends_with("config"))
+    };
+    let made = run.steps.all.iter().position(|step| step.changes.iter().any(|it| is_new(&it.1)));
+    let Some(made) = made else {
+        return Vec::from_iter((0..run.facts.len()).find(|&it| has_configuration(&run[it], num)));
+    };
+    let writes = all.of_key("").filter(|it| it.value.is_some()).filter_map(|it| it.last);
+    let waiting = writes.filter(|&call| call < made && run[call].answered >= run[made].t);
+    let mut steps = Vec::from_iter(waiting.chain([made]));
+    steps.reverse();
+    without_repetitions(steps)
+}
+
+fn has_configuration(step: &Step, num: u64) -> bool {
+    step.texts().any(|it| it.contains(&format!("{{num={num},")))
 }
 
 fn last(operation: &&Operation) -> Option<usize> {
@@ -133,7 +208,7 @@ impl<'a> Subject<'a> {
         if finding.kind == FailureKind::Panic {
             let read = run.steps.all.iter().position(|step| step.has_panicked)?;
             let key = run[run.operation_of(read)?].key.as_deref()?;
-            return key.is_empty().then_some(Subject { key, shard: None, read });
+            return key.is_empty().then_some(Subject { key, has_keys: false, shard: None, read });
         }
         let is_of_key = finding.kind.is_about_result()
             || finding.kind == FailureKind::Violation && finding.key.is_some();
@@ -145,16 +220,30 @@ impl<'a> Subject<'a> {
         if let Some(operation) = run.operation_of(read) {
             let operation = &run[operation];
             let key = operation.key.as_deref()?;
+            let has_keys = !key.is_empty() || finding.key.is_some();
             // The latest operations say nothing about an old configuration.
-            let is_read = |num| run[read].texts().any(|it| it.contains(&format!("{{num={num},")));
-            let is_recent = !key.is_empty() || finding.index.is_none_or(is_read);
-            return is_recent.then_some(Subject { key, shard: operation.shard, read });
+            let is_recent = finding.index.is_none_or(|num| has_configuration(&run[read], num));
+            let subject = Subject { key, has_keys, shard: operation.shard, read };
+            return (has_keys || is_recent || finding.shard.is_some()).then_some(subject);
         }
         // If a request has nothing but a string, this is its key.
         let is_alone = record::debug::split(&run[read].text).len() == 1;
         let guess = words::strings(&run[read].text).next().filter(|_| is_alone);
         let key = finding.key.as_deref().or(guess)?;
-        words::mentions(&run[read].text, key).then_some(Subject { key, shard: None, read })
+        words::mentions(&run[read].text, key).then_some(Subject {
+            key,
+            has_keys: true,
+            shard: None,
+            read,
+        })
+    }
+
+    fn life(self) -> Life {
+        let mut life = Life::default();
+        life.key = self.key.to_owned();
+        life.has_keys = self.has_keys;
+        life.shard = self.shard;
+        life
     }
 
     /// Returns the steps that change the key or its shard in the description of a call's server.
@@ -167,7 +256,7 @@ impl<'a> Subject<'a> {
     }
 
     fn is_changed_by(self, change: &Change) -> bool {
-        if self.key.is_empty() {
+        if !self.has_keys {
             return change.path.contains("shards") || change.path.contains("groups");
         }
         let has_key = |text| words::has_key(text, self.key);
@@ -184,12 +273,17 @@ pub(crate) fn wrong_read(run: &Run, finding: &Finding) -> Option<usize> {
         return None;
     }
     let failed = run.steps.failed().filter(|_| finding.kind != FailureKind::WrongHistory);
+    let key = finding.key.as_deref().map(words::as_in_message);
     let calls = run.steps.all.iter().enumerate().filter_map(|(place, step)| {
         let call = step.call.as_ref().filter(|_| step.is_of_client())?;
         let (returned, _) =
             call.returned.filter(|&(t, has_reply)| has_reply && t <= run.steps.end + 1000)?;
-        let has_key = finding.key.as_ref().is_some_and(|key| words::mentions(&step.text, key));
-        let thread = run.operation_of(place).map_or(call.thread, |it| run[it].thread);
+        let operation = run.operation_of(place).map(|it| &run[it]);
+        let has_key = key.as_deref().is_some_and(|key| match key {
+            "" => operation.is_some_and(|it| it.key.as_deref() == Some("")),
+            _ => words::mentions(&step.text, key),
+        });
+        let thread = operation.map_or(call.thread, |it| it.thread);
         // The test may check what another thread has read.
         let found = finding.found.as_deref().filter(|it| it.starts_with('"') && it.len() > 2);
         let has_found =

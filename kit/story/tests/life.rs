@@ -201,3 +201,80 @@ fn a_lost_append_is_shown_although_another_one_has_its_value() {
     let lost = r#"S2 Ask name="k", data="x""#;
     run.assert_tells(&Finding::new(FailureKind::WrongHistory).key("k"), &[lost]);
 }
+
+#[test]
+fn a_refused_move_has_overtaken_nothing() {
+    let mut run = Run::new();
+    run.operation(0, "precious", "");
+    run.call(Some(2), 0, r#"Db.Freeze {"shard":7,"num":5}"#, r#"{"status":"NotMe"}"#);
+    run.call(Some(2), 0, r#"Db.Install {"shard":7,"num":4}"#, "false");
+    run.operation(0, "", "");
+    run.assert_tells(&Finding::new(FailureKind::WrongHistory).key("k"), &["⇒ false 8 "]);
+}
+
+#[test]
+fn a_lost_write_of_the_empty_key_names_the_leader_that_was_elected_before_its_answer() {
+    let mut run = Run::new();
+    run.call(Some(0), 1, r#"Log.AppendEntries {"term":1}"#, "true");
+    for (n, value) in ["a\0a", "b\0b", "c\0c", "d\0d", "e\0e", ""].into_iter().enumerate() {
+        if n == 1 {
+            run.call(Some(1), 0, r#"Log.AppendEntries {"term":2}"#, "true");
+        }
+        run.begin("", value);
+        let reply = json!({"data": if value.is_empty() { "a\0ac\0cd\0de\0e" } else { "" }});
+        run.call(None, u64::from(n > 1), &format!("Db.Ask {}", json!([value])), &reply.to_string());
+        run.add(None, json!({"kind": "result", "text": "done"}));
+    }
+    let lost = r#"["b\u0000b"] ⇒ data="" (S1 was elected before this answer: term 2, by 0.019)"#;
+    run.assert_tells(&Finding::new(FailureKind::WrongHistory).key(""), &["life of \"\"", lost]);
+}
+
+#[test]
+fn a_panic_of_a_client_shows_what_its_clerk_has_returned() {
+    let mut run = Run::new();
+    run.operation(0, "mine", "");
+    run.add(None, json!({"kind": "panic"}));
+    let texts = [r#"the life of "k""#, "an operation ⇒ done", r#"data="mine""#, "test panics"];
+    run.assert_tells(&Finding::new(FailureKind::Panic), &texts);
+}
+
+#[test]
+fn wrong_owners_show_the_request_that_has_made_them() {
+    let mut run = Run::new();
+    for num in 0..4 {
+        run.begin("", "a change");
+        run.call(None, 0, &format!(r#"Db.Join {{"gid":{num}}}"#), "true");
+        let text = format!("Config {{ num: {num} }}");
+        // The server changes in the moment of its answer.
+        run.t -= 2_000_000;
+        run.add(Some(0), json!({"kind": "state", "of": 9, "peer": 0, "text": text}));
+        run.t += 1_000_000;
+        run.add(None, json!({"kind": "result", "text": "done"}));
+    }
+    let told = Told::new(run.steps, &Finding::new(FailureKind::WrongResult).index(&2).shard(&0));
+    let [request, change] = &told.story.steps[..] else { panic!("{:#?}", told.story) };
+    assert!(request.text.contains("gid=2") && change.text.contains("num 1 → 2"));
+}
+
+#[test]
+fn repetitions_say_how_many_replies_were_lost() {
+    let mut run = Run::new();
+    for has_reply in [false, true] {
+        let id = run.t;
+        for kind in ["call", "send", "request"] {
+            run.add(
+                None,
+                json!({"kind": kind, "message": id, "call": id, "to": 0, "text": "A.B 1"}),
+            );
+        }
+        for kind in ["deliver", "response"] {
+            run.add(Some(0), json!({"kind": kind, "of": id, "call": id, "text": "2"}));
+        }
+        run.add(
+            None,
+            json!({"kind": "return", "message": id, "has_reply": has_reply, "text": "2"}),
+        );
+    }
+    let text = "⇒ 2 (2 times until 0.013, 1 with a lost reply)";
+    run.assert_tells(&Finding::new(FailureKind::Assertion), &[text]);
+}

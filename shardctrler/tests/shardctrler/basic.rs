@@ -4,7 +4,7 @@ use shardctrler::{Config, N_SHARDS};
 use tester::{Context, Net, ensure, ensure_eq};
 
 use crate::harness::{
-    Clerk, Controllers, Gid, Groups, MakeServer, SERVERS, check, check_kept, check_servers,
+    Clerk, Controllers, Gid, Groups, MakeServer, SERVERS, blame, check, check_kept, check_servers,
     controller, groups, make_clerk, reference, ten_clerks,
 };
 
@@ -48,7 +48,7 @@ pub(crate) fn basic(ctx: &Context, make: MakeServer, year: u16) {
         clerk.join(&Groups::from([(gid, names)]));
     }
     let joined = clerk.query(None);
-    check_kept(&joined, &before);
+    check_kept(&clerk, &joined, &before);
     ensure_eq!(joined.groups[&15], ["15a", "15b", "15b"], WrongResult, "the servers of group 15");
 
     ctx.next_part("Test (4A): Minimal transfers after leaves");
@@ -56,7 +56,7 @@ pub(crate) fn basic(ctx: &Context, make: MakeServer, year: u16) {
         clerk.leave(&[gid]);
     }
     let left = clerk.query(None);
-    check_kept(&joined, &left);
+    check_kept(&clerk, &joined, &left);
 }
 
 /// Makes groups join and leave, and returns configurations for
@@ -161,27 +161,20 @@ pub(crate) fn minimal_again(ctx: &Context, make: MakeServer) {
     clerk.join(&groups([(3, &["d", "e", "f"])]));
     let three = clerk.query(None);
     let moved = changed(&two, &three);
-    ensure!(
-        moved.iter().all(|(_, to)| *to == 3),
-        WrongResult { found: moved },
-        "moved between old groups: {moved:?}"
-    );
-    ensure!(
-        moved.len() <= MOST,
-        WrongResult { expected: MOST, found: moved.len() },
-        "too many shards moved: {moved:?}"
-    );
+    if moved.iter().any(|(_, to)| *to != 3) {
+        blame(&clerk, two.num, &three, &format!("moved between old groups: {moved:?}"));
+    }
+    if moved.len() > MOST {
+        blame(&clerk, two.num, &three, &format!("too many shards moved: {moved:?}"));
+    }
 
     clerk.leave(&[1]);
-    let moved = changed(&three, &clerk.query(None));
-    ensure!(
-        moved.iter().all(|(from, _)| *from == 1),
-        WrongResult { found: moved },
-        "moved from a group that stays: {moved:?}"
-    );
-    ensure!(
-        moved.len() <= MOST,
-        WrongResult { expected: MOST, found: moved.len() },
-        "too many shards moved: {moved:?}"
-    );
+    let left = clerk.query(None);
+    let moved = changed(&three, &left);
+    if moved.iter().any(|(from, _)| *from != 1) {
+        blame(&clerk, three.num, &left, &format!("moved from a group that stays: {moved:?}"));
+    }
+    if moved.len() > MOST {
+        blame(&clerk, three.num, &left, &format!("too many shards moved: {moved:?}"));
+    }
 }

@@ -37,7 +37,9 @@ use labrpc::ClientEnd;
 use labrt::time::Duration;
 use shardctrler::{Config, ShardCtrler};
 use tester::for_suites::note_without_key;
-use tester::{Cluster, Columns, Context, Factory, Net, Node, ensure, ensure_eq, fail};
+use tester::{Cluster, Columns, Context, Factory, Net, Node, ensure_eq, fail};
+
+use crate::model::check_changes;
 
 /// The number of servers of the controller in the course's tests.
 pub(crate) const SERVERS: usize = 3;
@@ -190,19 +192,28 @@ pub(crate) fn check(clerk: &Clerk, gids: &[Gid]) {
         return;
     }
     for (shard, owner) in config.shards.iter().enumerate() {
-        ensure!(
-            config.groups.contains_key(owner),
-            WrongResult { index: config.num, shard, found: owner },
-            "shard {shard} -> invalid group {owner}"
-        );
+        if !config.groups.contains_key(owner) {
+            blame(clerk, 0, &config, &format!("shard {shard} -> invalid group {owner}"));
+        }
     }
     let counts = gids.iter().map(|gid| config.shards.iter().filter(|&owner| owner == gid).count());
-    let (min, max) = (counts.clone().min(), counts.max());
-    ensure!(
-        max <= min.map(|min| min + 1),
-        WrongResult { index: config.num, found: (min, max) },
-        "max {max:?} too much larger than min {min:?}"
-    );
+    if let (Some(min), Some(max)) = (counts.clone().min(), counts.max())
+        && max > min + 1
+    {
+        blame(clerk, 0, &config, &format!("max {max} too much larger than min {min}"));
+    }
+}
+
+/// Fails the test because of the owners in `last`, and shows the first wrong change after the
+/// configuration `since`.
+#[track_caller]
+pub(crate) fn blame(clerk: &Clerk, since: u64, last: &Config, symptom: &str) -> ! {
+    // A wrong number must not make the test ask for ever.
+    let nums = since.max(last.num.saturating_sub(100))..last.num;
+    let list = Vec::from_iter(nums.map(|num| clerk.query(Some(num))).chain([last.clone()]));
+    check_changes(&list, &format!("{symptom}\n"));
+    let owners = last.shards;
+    fail!(WrongResult { index: last.num, found: owners }, "{symptom}\nowners {owners:?}")
 }
 
 /// Checks the names of a group's servers in the newest configuration.
@@ -221,16 +232,11 @@ pub(crate) fn check_servers(clerk: &Clerk, gid: Gid, servers: &[&str]) {
 /// to move. `more` has all groups of `fewer`, and additional groups. In
 /// `fewer`, a group must still own all shards that it owns in `more`.
 #[track_caller]
-pub(crate) fn check_kept(more: &Config, fewer: &Config) {
+pub(crate) fn check_kept(clerk: &Clerk, more: &Config, fewer: &Config) {
+    let (first, last) = if more.num < fewer.num { (more, fewer) } else { (fewer, more) };
     for (shard, owner) in more.shards.iter().enumerate() {
-        if fewer.groups.contains_key(owner) {
-            let other = fewer.shards[shard];
-            ensure_eq!(
-                *owner,
-                other,
-                WrongResult { shard },
-                "non-minimal transfer of shard {shard}"
-            );
+        if fewer.groups.contains_key(owner) && fewer.shards[shard] != *owner {
+            blame(clerk, first.num, last, &format!("non-minimal transfer of shard {shard}"));
         }
     }
 }

@@ -5,7 +5,7 @@ use shardctrler::Config;
 use tester::{CheckResult, Context, Finding, ensure_eq, fail};
 
 use crate::harness::{Clerk, Controllers, make_clerk};
-use crate::model::{Call, Controller, check_change};
+use crate::model::{Call, Controller, check_changes};
 
 /// The calls of some clients, with what the queries returned.
 pub(crate) type History = Vec<Operation<Call, Option<Config>>>;
@@ -98,17 +98,7 @@ fn check_list(list: &[Config], history: &History) {
             );
         }
     }
-    for (before, after) in list.iter().zip(&list[1..]) {
-        if let Err(rule) = check_change(before, after) {
-            fail!(
-                WrongResult { index: after.num, found: after.shards },
-                "configuration {} breaks {rule}\nowners before {:?}\nowners after  {:?}",
-                after.num,
-                before.shards,
-                after.shards
-            );
-        }
-    }
+    check_changes(list, "");
 }
 
 /// Checks a history.

@@ -6,6 +6,7 @@
 //! the clients' calls can have created this list.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use porcupine::NondeterministicModel;
 use shardctrler::{Config, N_SHARDS};
@@ -79,7 +80,7 @@ fn leads_to(before: &Config, change: &Call, after: &Config) -> bool {
 
 /// Checks what holds between two configurations, whichever call has made the change.
 /// The error names the rule.
-pub(crate) fn check_change(before: &Config, after: &Config) -> Result<(), String> {
+fn check_change(before: &Config, after: &Config) -> Result<(), String> {
     if before.groups != after.groups {
         return check_balance(before, after);
     }
@@ -87,6 +88,55 @@ pub(crate) fn check_change(before: &Config, after: &Config) -> Result<(), String
         0 | 1 => Ok(()),
         moved => Err(format!("rule 5 or 8: it moves {moved} shards, but no group joins or leaves")),
     }
+}
+
+/// Fails the test at the first configuration that breaks a rule. The message begins with `symptom`.
+#[track_caller]
+pub(crate) fn check_changes(list: &[Config], symptom: &str) {
+    for (before, after) in list.iter().zip(&list[1..]) {
+        if let Err(rule) = check_change(before, after) {
+            let moved = (0..N_SHARDS).find(|&it| before.shards[it] != after.shards[it]);
+            tester::fail!(
+                WrongResult { index: after.num, shard: moved.unwrap_or(0), found: after.shards },
+                "{symptom}configuration {} breaks {rule}\n{}",
+                after.num,
+                comparison(before, after)
+            );
+        }
+    }
+}
+
+/// Returns the lines that compare a configuration with the one before it.
+fn comparison(before: &Config, after: &Config) -> String {
+    let mut lines = Vec::new();
+    for (request, with, without) in [("Join", after, before), ("Leave", before, after)] {
+        let gids = Vec::from_iter(with.groups.keys().filter(|it| !without.groups.contains_key(it)));
+        if !gids.is_empty() {
+            lines.push(format!("the change is a {request} of {gids:?}"));
+        }
+    }
+    lines.push(format!("owners before {:?}\nowners after  {:?}", before.shards, after.shards));
+    let gids = BTreeSet::from_iter(before.groups.keys().chain(after.groups.keys()));
+    let counts = gids.iter().map(|it| format!("{it}: {}→{}", count(before, it), count(after, it)));
+    lines.push(format!("shards of each group: {}", Vec::from_iter(counts).join(", ")));
+    // A group can keep a shard in place of one that it gets, or that a larger group gets.
+    let moved = Vec::from_iter((0..N_SHARDS).filter(|&it| before.shards[it] != after.shards[it]));
+    let mut needless = Vec::new();
+    for &shard in moved.iter().filter(|&&it| after.groups.contains_key(&before.shards[it])) {
+        let giver = &before.shards[shard];
+        let mut takers = moved.iter().map(|&it| &after.shards[it]);
+        if takers.any(|it| it == giver || count(after, it) > count(after, giver)) {
+            needless.push(format!("{shard} ({giver}→{})", after.shards[shard]));
+        }
+    }
+    if !needless.is_empty() {
+        lines.push(format!("any one of these shards could have stayed: {}", needless.join(", ")));
+    }
+    lines.join("\n")
+}
+
+fn count(config: &Config, gid: &Gid) -> usize {
+    config.shards.iter().filter(|&owner| owner == gid).count()
 }
 
 fn moves(before: &Config, after: &Config) -> usize {
@@ -106,10 +156,7 @@ fn check_balance(before: &Config, after: &Config) -> Result<(), String> {
     if n == 0 {
         return Ok(());
     }
-    let owned = |config: &Config| -> Vec<usize> {
-        let count = |gid| config.shards.iter().filter(|owner| *owner == gid).count();
-        after.groups.keys().map(count).collect()
-    };
+    let owned = |config| Vec::from_iter(after.groups.keys().map(|gid| count(config, gid)));
     let (share, one_more) = (N_SHARDS / n, N_SHARDS % n);
     let counts = owned(after);
     if !counts.iter().all(|count| (share..=share + 1).contains(count)) {
@@ -152,6 +199,10 @@ mod tests {
         ] {
             let error = check_change(&before, &config(shards, gids)).unwrap_err();
             assert!(error.starts_with(&format!("rule {expected}")), "{error}");
+        }
+        let text = comparison(&before, &config([1, 1, 1, 1, 3, 3, 2, 2, 2, 3], &[1, 2, 3]));
+        for part in ["a Join of [3]", "1: 7→4, 2: 3→3, 3: 0→3", "have stayed: 9 (2→3)"] {
+            assert!(text.contains(part), "{text}");
         }
     }
 }

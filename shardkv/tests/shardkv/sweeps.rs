@@ -3,7 +3,7 @@
 use tester::faults::{Crashes, Faults, Walk, one_of};
 use tester::{Helper, Net};
 
-use crate::harness::{Harness, Mix, ms, reference};
+use crate::harness::{Harness, Mix, gid, ms, reference};
 use crate::walk::repetitive_call;
 
 /// How many clients there are, and how many keys.
@@ -29,7 +29,7 @@ fn sweep_handover_X() {
         let mut readers = Vec::new();
         // The test's own thread calls the controller, which no fault of this walk can delay.
         walk.sweep(35, |scene| {
-            for (old, new, state) in [(0, 1, "a shard has left"), (1, 0, "this shard is back")] {
+            for (old, new) in [(0, 1), (1, 0)] {
                 h.ctrler().join(&[new]);
                 h.ctrler().leave(&[old]);
                 // A new clerk knows only the new owner, so its reply proves the handover.
@@ -38,7 +38,8 @@ fn sweep_handover_X() {
                     client.get("0");
                 }));
                 scene.run(ms(500));
-                scene.reach(state, ms(500), || readers.iter().all(Helper::is_finished));
+                let state = format!("a new client has read a key after the leave of {}", gid(old));
+                scene.reach(&state, ms(500), || readers.iter().all(Helper::is_finished));
             }
         });
         mix.join();

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use record::story::Inside;
 
-use crate::run::Run;
+use super::moves::fields;
+use crate::run::{LATE, Run};
 use crate::steps::{Party, Step};
 
 pub(crate) struct Groups<'a> {
@@ -58,6 +59,49 @@ impl<'a> Groups<'a> {
     pub(crate) fn layer_below(&self) -> Option<&'a str> {
         let call = self.below().find(|step| !step.is_of_client())?.call.as_ref()?;
         Some(&call.service)
+    }
+
+    /// If Raft has replaced the server of a call before its answer, says by whom. A leader is known
+    /// by its first `AppendEntries`.
+    pub(super) fn election_before(&self, place: usize) -> Option<String> {
+        let own = &self.run[place];
+        let mut own_term = 0;
+        let mut newest = None;
+        for step in self.below().filter(|step| step.sort.to_lowercase().contains("append")) {
+            let call = step.call.as_ref()?;
+            if call.since > own.answered || self.of(&call.caller) != self.of(&own.party) {
+                continue;
+            }
+            let term: u64 = fields(step).iter().find(|it| it.0 == "term")?.1.parse().ok()?;
+            if call.caller != own.party && newest.is_none_or(|(_, known)| term > known) {
+                newest = Some((call, term));
+            } else if call.caller == own.party && call.since <= own.t + LATE {
+                own_term = own_term.max(term);
+            }
+        }
+        let (first, term) = newest.filter(|&(_, term)| term > own_term)?;
+        let time = crate::text::seconds(first.since);
+        Some(format!("{} was elected before this answer: term {term}, by {time}", first.caller))
+    }
+
+    /// Returns what else a group has done when it answered a call: the latest such answer to
+    /// another request, and the change of that server.
+    pub(super) fn beside(&self, place: usize) -> impl Iterator<Item = usize> {
+        let run = self.run;
+        let own = &run[place];
+        let other = run.distinct.iter().copied().rfind(|&it| {
+            let step = &run[it];
+            (&step.sort, &step.reply) == (&own.sort, &own.reply)
+                && step.text != own.text
+                && (own.t..=own.answered).contains(&step.answered)
+                && self.of(&step.party) == self.of(&own.party)
+        });
+        let change = run.of_party[&own.party].iter().copied().rfind(|&it| {
+            let step = &run[it];
+            let is_then = (step.t..step.t + LATE).contains(&own.answered);
+            is_then && step.call.is_none() && !step.changes.is_empty()
+        });
+        other.into_iter().chain(change)
     }
 
     /// Counts the calls of the layer below in a server's group.

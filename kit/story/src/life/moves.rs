@@ -135,20 +135,22 @@ impl Moves {
     /// Says of each call which calls with a higher configuration number its group had answered
     /// before. For the call at the position `lost`, an earlier copy counts too.
     fn add_overtaking(&mut self, run: &Run, groups: &Groups, lost: Option<usize>) {
+        let mut answered: Vec<(u64, &Step)> = Vec::new();
         for (at, &call) in self.steps.iter().enumerate() {
             let step = &run[call];
             let Some(own) = configuration(step).filter(|_| step.reply.is_some()) else { continue };
             let mut methods: BTreeMap<u64, Vec<&str>> = BTreeMap::new();
-            for earlier in self.steps[..at].iter().map(|&earlier| &run[earlier]) {
+            for &(number, earlier) in &answered {
                 let is_copy = lost == Some(at) && earlier.sort == step.sort;
-                if let Some(number) = configuration(earlier)
-                    && (number > own || number == own && is_copy)
-                    && earlier.reply.is_some()
+                if (number > own || number == own && is_copy)
                     && earlier.answered <= step.t
                     && groups.of(&earlier.party) == groups.of(&step.party)
                 {
                     methods.entry(number).or_default().push(&earlier.sort);
                 }
+            }
+            if !self.refused.contains(&call) {
+                answered.push((own, step));
             }
             if let Some((number, mut methods)) = methods.pop_last() {
                 methods.dedup();
@@ -194,7 +196,7 @@ fn methods_with_data<'a>(run: &'a Run, calls: &[usize], all: &Operations) -> BTr
 }
 
 /// Returns the names and values of a request's fields. In a tuple, the position is the name.
-fn fields(step: &Step) -> Vec<(String, &str)> {
+pub(super) fn fields(step: &Step) -> Vec<(String, &str)> {
     let tuple = step.text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
     let mut all = Vec::new();
     for (at, field) in debug::split(tuple.unwrap_or(&step.text)).into_iter().enumerate() {

@@ -123,6 +123,13 @@ impl<'a> Operations<'a> {
         self.all.values().rfind(is_source)?.last
     }
 
+    /// Returns the calls that have ended the earlier operations of its client, the latest first.
+    pub(super) fn before(&self, operation: &Operation) -> impl Iterator<Item = usize> {
+        let client = &self.run[operation.place].party;
+        let earlier = self.all.range(..operation.place).rev().map(|(_, it)| it);
+        earlier.filter(move |it| self.run[it.place].party == *client).filter_map(|it| it.last)
+    }
+
     /// Returns whether a call belongs to an operation on its key.
     pub(super) fn has(&self, call: usize) -> bool {
         self.owners.contains_key(&call)

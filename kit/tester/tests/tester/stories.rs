@@ -222,6 +222,19 @@ fn a_copy_does_not_look_like_a_call() {
 }
 
 #[test]
+fn only_a_note_that_can_matter_is_printed() {
+    fn body(ctx: &Context) {
+        for rule in [tester::ONE_SERVER_RULE, tester::LateRequests::RULE, "patience", "luck"] {
+            ctx.asks_more(rule);
+        }
+        misses_a_write(ctx);
+    }
+    let report = report!(body);
+    assert_eq!(report.matches("asks for more").count(), 1, "{report}");
+    assert_tells(&report, &["than the course: patience"]);
+}
+
+#[test]
 fn a_variable_switches_the_story_off() {
     let report = report!(misses_a_write, "LAB_STORY" => "0");
     assert!(report.contains("--- FAIL") && !report.contains("the life of"), "{report}");

@@ -90,7 +90,11 @@ fn check_transfers(from: &Config, to: &Config) {
         ensure!(
             !is_old || from.shards[shard] == *owner,
             WrongResult { shard, index: from.num },
-            "non-minimal transfer of shard {shard}"
+            "non-minimal transfer of shard {shard}\nowners in {}: {:?}\nowners in {}: {:?}",
+            from.num,
+            from.shards,
+            to.num,
+            to.shards
         );
     }
 }

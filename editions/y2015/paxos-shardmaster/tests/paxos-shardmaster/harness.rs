@@ -111,7 +111,8 @@ pub(crate) fn check(clerk: &Clerk, groups: impl IntoIterator<Item = u64>) -> Con
         ensure!(
             *max <= min + 1,
             WrongResult { index: config.num, expected: min + 1, found: max },
-            "max {max} too much larger than min {min}"
+            "max {max} too much larger than min {min}\nowners {:?}",
+            config.shards
         );
     }
     config

@@ -82,7 +82,7 @@ fn one_partition_4B() {
             written.unwrap_or_else(|error| {
                 fail!(
                     NoProgress { key: "1", waiting: "the reply to a put" },
-                    "Put did not complete: {error}"
+                    "Put did not complete: {error:?}"
                 )
             }),
         );

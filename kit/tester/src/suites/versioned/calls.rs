@@ -60,6 +60,7 @@ type Call = Operation<VersionedInput, VersionedOutput>;
 fn conflict(history: &[Call], one: &Call, put: &Call) -> Option<String> {
     let VersionedInput::Put { value, version, .. } = &put.input else { return None };
     let is_earlier = put.ret < one.call;
+    let stale;
     let (what, result) = match (&one.input, &one.output, &put.output) {
         (_, Value(read, its), WrongVersion | NoKey)
             if read == value && its.checked_sub(1) == Some(*version) =>
@@ -71,7 +72,8 @@ fn conflict(history: &[Call], one: &Call, put: &Call) -> Option<String> {
             ("reads the value of", if put.output == NoKey { "NoKey" } else { "WrongVersion" })
         }
         (_, Value(_, its), Written) if is_earlier && its <= version => {
-            ("reads a value older than", "Ok before the get began")
+            stale = format!("reads version {its} after");
+            (stale.as_str(), "Ok before the get began")
         }
         (_, NoKey, Written) if is_earlier => ("finds no key after", "Ok"),
         (VersionedInput::Put { version: its, .. }, Written, Written)
@@ -95,7 +97,7 @@ mod tests {
         let get = VersionedInput::Get { key: "k".into() };
         for (of_put, call, input, output, expected) in [
             (WrongVersion, 1, &get, Value("v".into(), 2), "client 1 reads the value of client 0's"),
-            (Written, 3, &get, Value("u".into(), 1), "reads a value older"),
+            (Written, 3, &get, Value("v".into(), 1), "reads version 1 after client 0's put"),
             (Written, 3, &get, NoKey, "finds no key"),
             (Written, 1, &put, Written, "the same version"),
             (Written, 1, &get, Value("u".into(), 1), "nothing to say"),

@@ -109,7 +109,7 @@ impl<C: Clerk> Client<C> {
         });
         match &found {
             Ok((value, version)) => self.done(&format_args!("{}, {version}", Brief(value))),
-            Err(error) => self.done(error),
+            Err(error) => self.done(&format_args!("{error:?}")),
         }
         found
     }
@@ -128,7 +128,7 @@ impl<C: Clerk> Client<C> {
             Ok(()) => self.done(&"ok"),
             Err(error) => {
                 note_rejection();
-                self.done(error);
+                self.done(&format_args!("{error:?}"));
             }
         }
         done

@@ -99,7 +99,7 @@ fn put_once<C: Clerk>(client: &Client<C>, number: usize, key: &str, version: &mu
             );
         }
         let (found, now) = client.get(key).unwrap_or_else(|error| {
-            fail!(WrongResult { key, client: number, found: error }, "get({key:?}): {error}")
+            fail!(WrongResult { key, client: number, found: error }, "get({key:?}): {error:?}")
         });
         ensure!(
             result != Ok(()) || now != *version + 1 || found == value,

@@ -43,7 +43,7 @@ impl<N: Node, C: Clerk> Service<N, C> {
         self.join(1);
         let mut readers = Vec::new();
         walk.sweep(runs, |scene| {
-            for (owner, state) in [(1, "the shard has left"), (0, "the shard is back")] {
+            for owner in [1, 0] {
                 self.admin().move_shard(shard, gid(owner));
                 // A new clerk knows only the new owner, so its reply proves the handover.
                 readers.extend(self.clerks.spawn_clients(1, move |_, client| {
@@ -53,7 +53,8 @@ impl<N: Node, C: Clerk> Service<N, C> {
                 cast.start(self.clerks.all(), keep_appending);
                 scene.run(HANDOVER);
                 cast.run(scene, self.clerks.all(), keep_busy);
-                scene.reach(state, HANDOVER, || readers.iter().all(Helper::is_finished));
+                let state = format!("a new client has read {BUSY:?} from group {}", gid(owner));
+                scene.reach(&state, HANDOVER, || readers.iter().all(Helper::is_finished));
             }
         });
         afterwards();
