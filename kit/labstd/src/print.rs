@@ -3,9 +3,12 @@
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __line {
-    ($macro:ident, $($argument:tt)*) => {{
+    ($macro:ident,) => { $crate::__line!($macro, "") };
+    ($macro:ident, $($argument:tt)+) => {{
         let _line = $crate::__private::Line::begin();
-        $crate::__private::real::$macro!($($argument)*);
+        $crate::__private::print_once($crate::__private::real::format_args!($($argument)+), |text| {
+            $crate::__private::real::$macro!("{text}")
+        });
     }};
 }
 
