@@ -1,9 +1,13 @@
 //! The lists of parts and chapters that a handout gets from the table of the course.
 
+use std::path::Path;
+
 use crate::choice::Handout;
 use crate::course::{COURSE, Part};
 use crate::edition::Edition;
+use crate::item::Item;
 use crate::names::{Modules, Names};
+use crate::originals::README;
 
 /// Replaces the placeholders in the README or the workflow.
 pub(crate) fn fill(handout: &Handout, template: &str) -> String {
@@ -25,23 +29,39 @@ pub(crate) fn fill(handout: &Handout, template: &str) -> String {
             // Without the colons, `basic_5A` would also skip `join_basic_5A`.
             job += &format!(" -- --skip ::{}", optional.join(" --skip ::"));
         }
-        let chapter = format!("book/src/labs/{}.md", edition.with_words(lab, part.chapter()));
+        let chapter = chapter(edition, part);
         rows +=
             &format!("| [{title}]({chapter}){given} | `cargo test -p {selection}` | {count} |\n");
         if optional.len() < tests.len() {
             jobs += &format!("          part {job}\n");
         }
     }
-    let mut parts = handout.parts();
-    let first = parts.find(|part| !handout.is_solved(part.lab.package));
-    let first = first.or(handout.parts().next()).expect("a handout has a lab");
     template
         .replace("{{year}}", &edition.year.to_string())
         .replace("{{handouts}}", edition.handouts.unwrap_or_default())
         .replace("{{parts}}\n", &rows)
         .replace("{{jobs}}\n", &jobs)
-        .replace("{{first package}}", &edition.package(first.lab))
-        .replace("{{first part}}", first.filter())
+}
+
+/// Gives the README the command with which the chapter of the student's first part opens.
+pub(crate) fn add_first_command(handout: &Handout, items: &mut [Item]) {
+    let first = handout.parts().find(|part| !handout.is_solved(part.lab.package));
+    let first = first.or(handout.parts().next()).expect("a handout has a lab");
+    let chapter =
+        items.iter().find(|item| item.path == Path::new(&chapter(handout.edition, first)));
+    let text = chapter.map(|item| String::from_utf8_lossy(&item.contents)).unwrap_or_default();
+    let command =
+        text.lines().find_map(|line| Some(line[line.find("cargo test -p ")?..].to_owned()));
+    let of_part =
+        format!("cargo test -p {} {}", handout.edition.package(first.lab), first.filter());
+    if let Some(readme) = items.iter_mut().find(|item| item.path == Path::new(README)) {
+        let text = String::from_utf8_lossy(&readme.contents);
+        readme.contents = text.replace("{{first command}}", &command.unwrap_or(of_part)).into();
+    }
+}
+
+fn chapter(edition: &Edition, part: &Part) -> String {
+    format!("book/src/labs/{}.md", edition.with_words(part.lab, part.chapter()))
 }
 
 /// Returns the contents of the handbook with one section for the labs, in the order of the year.

@@ -35,6 +35,14 @@ fn few_words_come_before_the_first_line_of_raft() {
     }
 }
 
+#[test]
+fn the_readme_begins_with_the_first_test_of_the_chapter() {
+    for (lab, test) in [("kvsrv1", "service::reliable_put"), ("raft", "initial_election_3A")] {
+        let readme = Workspace::new(&format!("--year 2026 --lab {lab}")).read("README.md");
+        assert!(readme.contains(&format!("```sh\ncargo test -p {lab} {test}\n")), "{readme}");
+    }
+}
+
 /// Returns the name and the text of each lab's chapter.
 fn chapters() -> Vec<(String, String)> {
     let mut chapters = Vec::new();

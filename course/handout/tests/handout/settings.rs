@@ -119,7 +119,7 @@ fn mapreduce_has_json_and_temporary_files_also_after_an_update() {
 fn an_update_brings_the_file_for_searches_and_keeps_the_students_own() {
     let workspace = Workspace::new("--lab kvraft");
     let fresh = workspace.read(".ignore");
-    assert!(fresh.contains("\n/kit/*\n"), "{fresh}");
+    assert!(fresh.contains("\n/kit/*\n") && fresh.contains("\n!/kit/tester/\n"), "{fresh}");
     // An older workspace has neither the file nor its entry.
     let record = workspace.read(".handout.json").replace("\".ignore\"", "\"gone\"");
     workspace.write(".handout.json", &record);
@@ -141,8 +141,9 @@ fn cargo_tests_only_the_labs() {
     let mut tested = Vec::new();
     for package in metadata["packages"].as_array().unwrap() {
         for target in package["targets"].as_array().unwrap() {
-            assert_eq!(target["doctest"], false, "{target}");
-            if target["test"] == true && target["kind"][0] != "test" {
+            let has_unit_tests = target["test"] == true && target["kind"][0] != "test";
+            assert_eq!(target["doctest"], has_unit_tests, "{target}");
+            if has_unit_tests {
                 tested.push(target["name"].as_str().unwrap());
             }
         }
