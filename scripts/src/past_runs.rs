@@ -6,6 +6,7 @@ use std::fs;
 use std::path::Path;
 use std::time::SystemTime;
 
+use record::FailureKind;
 use record::batch::{Batch, Failure, OF_DSTEST, OF_TESTER};
 
 use crate::cargo::Folders;
@@ -94,6 +95,16 @@ impl Total {
     /// Returns whether the test has run, and has passed all these runs.
     pub(crate) fn has_passed(&self) -> bool {
         self.runs > 0 && self.failed == 0
+    }
+
+    pub(crate) fn fails_with(&self, kind: FailureKind) -> bool {
+        self.failure.as_ref().is_some_and(|failure| failure.finding().kind == kind)
+    }
+
+    /// Returns whether another run can change the result: the code has changed, or the only
+    /// failure may be due to a busy machine.
+    pub(crate) fn is_due(&self) -> bool {
+        self.is_outdated || (self.failed == 1 && self.fails_with(FailureKind::TimedOut))
     }
 
     fn add(&mut self, batch: &Batch) {

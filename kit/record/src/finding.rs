@@ -147,6 +147,9 @@ pub struct Finding {
     /// time, a busy machine can then fail correct code.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub timed: bool,
+    /// Whether the test has rules for a state view, but no server has shown one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_view: bool,
 }
 
 /// A step that has broken a rule.

@@ -38,17 +38,18 @@ pub(super) fn run(watches: bool, skips: bool) -> Result<Ending> {
     let root = root::find()?.folder;
     let folders = cargo::folders(&root)?;
     let progress = Progress::read(&root, &folders)?;
+    let stop = Stop::on_signals()?;
     if skips {
         let torture = progress.open_torture().context("there is no torture test to skip")?;
-        for test in torture.open() {
-            progress.skipped.add(&torture.package, &test.name)?;
+        if torture.failing().next().is_none() {
+            Round::new(&root, &folders, stop.clone(), false)?.run(&[])?;
         }
+        Progress::read(&root, &folders)?.skip_failures()?;
     }
-    let stop = Stop::on_signals()?;
     if watches {
         return watch(&root, &folders, &progress.packages(), &stop).map(|()| Ending::Done);
     }
-    stdout::print(Round::new(&root, &folders, stop.clone(), false)?.run(None)?)?;
+    stdout::print(Round::new(&root, &folders, stop.clone(), false)?.run(&[])?)?;
     Ok(if stop.interrupted() { Ending::Incomplete } else { Ending::Done })
 }
 
@@ -57,7 +58,13 @@ fn watch(root: &Path, folders: &Folders, packages: &[String], signals: &Stop) ->
     let look = || BTreeSet::from_iter(packages.iter().flat_map(|it| sources(&root.join(it))));
     let mut files = look();
     let mut saved = None;
+    let mut in_work = None;
     while !signals.interrupted() {
+        // The round reports an error.
+        if let Ok(progress) = Progress::read(root, folders) {
+            in_work = progress.package_in_work(in_work.as_deref(), saved);
+        }
+        let first = Vec::from_iter(saved.into_iter().chain(in_work.as_deref()));
         let stop = signals.for_next_batch();
         let round = Round::new(root, folders, stop.clone(), true)?;
         let written = thread::scope(|scope| {
@@ -67,7 +74,7 @@ fn watch(root: &Path, folders: &Folders, packages: &[String], signals: &Stop) ->
                 }
                 stop.end_batch();
             });
-            let text = round.run(saved).unwrap_or_else(|error| format!("error: {error:#}\n"));
+            let text = round.run(&first).unwrap_or_else(|error| format!("error: {error:#}\n"));
             if stop.requested() {
                 return Ok(());
             }
@@ -96,9 +103,8 @@ struct Round<'a> {
     folders: &'a Folders,
     watches: bool,
     runner: Runner,
-    began: SystemTime,
-    /// The tests of each package that is built.
-    built: BTreeMap<String, Vec<Test>>,
+    /// For each package that is built, when its build began, and its tests.
+    built: BTreeMap<String, (SystemTime, Vec<Test>)>,
     /// The packages and names of the tests that have run.
     tried: BTreeSet<(String, String)>,
 }
@@ -108,16 +114,15 @@ impl<'a> Round<'a> {
         let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop)
             .context("cannot create a temporary folder")?;
         runner.has_stories = watches;
-        let began = SystemTime::now();
-        Ok(Round { root, folders, watches, runner, began, built: [].into(), tried: [].into() })
+        Ok(Round { root, folders, watches, runner, built: [].into(), tried: [].into() })
     }
 
-    /// Runs tests until some fail, and returns the next step. `saved` is the package that the
-    /// student has just changed.
-    fn run(mut self, saved: Option<&str>) -> Result<String> {
+    /// Runs tests until some fail, and returns the next step. The packages `first` come before
+    /// that of the next part.
+    fn run(mut self, first: &[&str]) -> Result<String> {
         loop {
             let progress = Progress::read(self.root, self.folders)?;
-            match self.advance(&progress, saved) {
+            match self.advance(&progress, first) {
                 Ok(true) => {}
                 Ok(false) => break,
                 // The compiler's message is the next step.
@@ -132,21 +137,21 @@ impl<'a> Round<'a> {
     }
 
     /// Runs the tests that come next. Returns whether there were some, and all have passed.
-    fn advance(&mut self, progress: &Progress, saved: Option<&str>) -> Result<bool> {
+    fn advance(&mut self, progress: &Progress, first: &[&str]) -> Result<bool> {
         if let Some(torture) = progress.open_torture() {
             let package = &torture.package;
-            let mut tests = self.untried(package, torture.tests.iter().filter(|it| it.is_outdated));
+            let mut tests = self.untried(package, torture.tests.iter().filter(|it| it.is_due()));
             // Those that have passed come last: the new part or a fix may have broken them.
             tests.sort_by_key(|test| test.has_passed());
             let is_due = tests.first().is_some_and(|test| !test.has_passed());
-            return Ok(is_due && self.run_tests(progress, package, &tests, "torture test")?);
+            return Ok(is_due && self.run_tests(package, &tests, "torture test")?);
         }
         if self.watches {
-            for package in saved.into_iter().chain(progress.next_package()) {
+            for package in first.iter().copied().chain(progress.next_package()) {
                 let mut tests = self.untried(package, progress.tests_so_far(package).into_iter());
                 tests.sort_by_key(|test| test.failed == 0);
                 if !tests.is_empty() {
-                    return self.run_tests(progress, package, &tests, "test");
+                    return self.run_tests(package, &tests, "test");
                 }
             }
         }
@@ -158,20 +163,17 @@ impl<'a> Round<'a> {
     }
 
     /// Runs each test once, and keeps the results. Returns whether all have passed.
-    fn run_tests(
-        &mut self,
-        progress: &Progress,
-        package: &str,
-        tests: &[&Total],
-        kind: &str,
-    ) -> Result<bool> {
+    fn run_tests(&mut self, package: &str, tests: &[&Total], kind: &str) -> Result<bool> {
         let workspace = Workspace::at(self.root);
         if !self.built.contains_key(package) {
+            let began = SystemTime::now();
             let mut labs = workspace.labs()?;
             labs.retain(|lab| lab.package == package);
             let built = workspace.tests(&labs).map_err(|_| anyhow!("cannot build {package}"))?;
-            self.built.insert(package.to_owned(), built);
+            self.built.insert(package.to_owned(), (began, built));
         }
+        let (began, built) = &self.built[package];
+        let any = built.first().with_context(|| format!("{package} has no tests"))?;
         let variable = |name: &str| std::env::var(name).ok();
         let replay = replay::Command::new(Clock::Virtual, &workspace, None, variable);
         let spinner = ProgressBar::new_spinner();
@@ -184,22 +186,27 @@ impl<'a> Round<'a> {
             self.tried.insert((package.to_owned(), total.name.clone()));
             let is_it =
                 |test: &&Test| test.name() == total.name && !test.path.starts_with("mine::");
-            let Some(test) = self.built[package].iter().find(is_it) else {
-                error_line!("note: {package} has no test {} here", total.name);
-                progress.skipped.add(package, &total.name)?;
-                continue;
-            };
+            // A test that the build has left out fails, because it does not run.
+            let missing = Test { path: total.name.clone(), ..any.clone() };
+            let found = built.iter().find(is_it);
+            let test = found.unwrap_or(&missing);
             spinner.set_message(format!("{package}: {}", total.name));
             let seeds = Seeds { start: seed(total), count: 1 };
-            let outcome = self.runner.run(test, seeds, Purpose::Batch)?;
-            let Some(run) = outcome.runs.first() else { return Ok(false) };
+            let mut outcome = self.runner.run(test, seeds, Purpose::Batch)?;
+            let Some(run) = outcome.runs.first_mut() else { return Ok(false) };
+            if let (None, Some(failure)) = (found, &mut run.failure) {
+                failure.message = "it is not in the test program".to_owned();
+            }
             let only = std::slice::from_ref(test);
             let mut results = Results::new(Clock::Virtual, only);
             results.tests[0].run(run);
             if run.failure.is_some() {
                 results.tests[0].failure(replay.failed(test, run.clone()));
             }
-            latest::save(self.root, &self.folders.target_directory, self.began, only, &results);
+            let target = &self.folders.target_directory;
+            let timeout =
+                total.failure.as_ref().filter(|_| total.fails_with(FailureKind::TimedOut));
+            latest::save(self.root, target, *began, only, &results, timeout);
             let Some(failure) = &run.failure else { continue };
             have_passed = false;
             if self.watches {

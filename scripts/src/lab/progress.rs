@@ -1,5 +1,7 @@
 //! What a student has done so far, for `lab status` and `lab next`.
 
+mod step;
+
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -8,31 +10,17 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Error, Result};
-use printing::escaped;
-use record::batch::{Batch, Failure};
-use record::{FailureKind, name};
+use record::batch::Batch;
+use record::name;
 
 use super::torture::{Skipped, Torture};
 use crate::cargo::{self, Folders};
 use crate::past_runs::{self, Total};
-use crate::wording::counted;
 use crate::{go_times, root, stdout};
 use handout::contents::Handout;
 use handout::course::{Entry, Lab, USUAL_YEAR};
 use handout::edition::Edition;
 use handout::record::Record;
-
-/// The command for batches. PowerShell cannot start a launcher.
-const DSTEST: &str = if cfg!(windows) { "cargo dstest" } else { "scripts/dstest" };
-
-/// This program, in the same form.
-const LAB: &str = if cfg!(windows) { "cargo lab" } else { "scripts/lab" };
-
-/// The number of failed torture tests that `lab next` describes.
-const SHOWN_FAILURES: usize = 5;
-
-/// The number of runs that `lab next` suggests for a part.
-const ENOUGH_RUNS: u64 = 100;
 
 /// The state of a workspace.
 pub(super) struct Progress {
@@ -40,7 +28,7 @@ pub(super) struct Progress {
     parts: Vec<Part>,
     tortures: Vec<Torture>,
     batches: Vec<Batch>,
-    pub(super) skipped: Skipped,
+    skipped: Skipped,
 }
 
 /// A part of a lab.
@@ -171,7 +159,7 @@ impl Progress {
             }
             let is_own = |it: &&Batch| it.package == *package && name::leaf(&it.test) == test;
             let total = Total::of(test.to_owned(), self.batches.iter().filter(is_own), *changed);
-            if self.skipped.has(package, test) {
+            if total.failed > 0 && self.skipped.has(package, test, self.finished()) {
                 torture.skipped.push(total);
             } else {
                 torture.tests.push(total);
@@ -183,6 +171,37 @@ impl Progress {
     /// Returns the first lab whose torture tests come before the next part.
     pub(super) fn open_torture(&self) -> Option<&Torture> {
         self.tortures.iter().find(|torture| torture.open().next().is_some())
+    }
+
+    /// Skips the tests of the open lab that fail with the present code.
+    pub(super) fn skip_failures(&self) -> Result<()> {
+        let Some(torture) = self.open_torture() else { return Ok(()) };
+        for test in torture.failing() {
+            self.skipped.add(&torture.package, &test.name, self.finished())?;
+        }
+        Ok(())
+    }
+
+    fn finished(&self) -> usize {
+        self.parts.iter().filter(|part| part.is_done()).count()
+    }
+
+    /// Returns the package on which the student works, given the one before a save. A change of
+    /// a finished lab, or of a lab below, is no move to that lab.
+    pub(super) fn package_in_work(
+        &self,
+        before: Option<&str>,
+        saved: Option<&str>,
+    ) -> Option<String> {
+        let open =
+            |package| self.parts.iter().find(|it| Some(&*it.package) == package && !it.is_done());
+        let part = match (open(before), open(saved)) {
+            (Some(before), Some(saved)) if before.lab.builds_on.contains(&saved.lab.package) => {
+                before
+            }
+            (before, saved) => saved.or(before).or(next_part(&self.parts))?,
+        };
+        Some(part.package.clone())
     }
 
     pub(super) fn packages(&self) -> Vec<String> {
@@ -206,47 +225,6 @@ impl Progress {
         }
         tests
     }
-
-    /// Returns what the student should do next.
-    pub(super) fn next_step(&self) -> String {
-        let doubts: String = self.parts.iter().filter_map(Part::doubt).collect();
-        let (lab, step) = match (self.open_torture(), next_part(&self.parts)) {
-            (Some(torture), _) => (Some(torture.lab), torture_step(torture)),
-            (None, Some(part)) => (Some(part.lab), part_step(part)),
-            (None, None) => (None, format!("all parts are done; look for rare bugs: {DSTEST} X\n")),
-        };
-        doubts + &self.failures_before(lab) + &step
-    }
-
-    /// Returns a note for each lab before this one that fails a test, and for each lab that fails
-    /// a skipped test.
-    fn failures_before(&self, current: Option<&Lab>) -> String {
-        let mut text = String::new();
-        let mut is_earlier = true;
-        for of_lab in self.parts.chunk_by(|one, next| one.lab == next.lab) {
-            let Part { lab, package, .. } = &of_lab[0];
-            is_earlier &= current != Some(lab);
-            let is_below = current.is_some_and(|it| it.builds_on.contains(&lab.package));
-            let own = of_lab.iter().filter(|_| is_earlier).flat_map(|part| &part.tests);
-            let torture = self.tortures.iter().filter(|torture| torture.lab == *lab);
-            let mut failed = failures(own.chain(torture.flat_map(|torture| &torture.skipped)));
-            // A student may leave out a lab that the current one does not need.
-            failed.retain(|(_, failure)| is_below || failure.finding().kind != FailureKind::Todo);
-            let Some((test, failure)) = failed.first() else { continue };
-            let _ = write!(text, "note: {package} has failed {}", test.name);
-            if failed.len() > 1 {
-                let _ = write!(text, " and {}", counted(failed.len() as u64 - 1, "other test"));
-            }
-            let effect = if is_below { ", and your next lab runs on it" } else { "" };
-            let _ = writeln!(text, "{effect}\n  repeat it:  {}", failure.replay);
-        }
-        text
-    }
-}
-
-/// Returns the tests that have failed, each with its failure.
-fn failures<'a>(tests: impl Iterator<Item = &'a Total>) -> Vec<(&'a Total, &'a Failure)> {
-    tests.filter_map(|test| Some((test, test.failure.as_ref()?))).collect()
 }
 
 fn parts_of(handout: &Handout, root: &Path, batches: &[Batch]) -> Vec<Part> {
@@ -337,17 +315,6 @@ impl Part {
         self.is_solved || self.tests.iter().all(Total::has_passed)
     }
 
-    /// Returns a line if runs count as passed only because their checks gave up.
-    fn doubt(&self) -> Option<String> {
-        let checks = match self.ran().map(|test| test.unknown).fold(0, u64::saturating_add) {
-            0 => return None,
-            1 => "1 check".to_owned(),
-            unknown => format!("{unknown} checks"),
-        };
-        let note = "could not be decided; such a run counts as passed, but may be wrong";
-        Some(format!("{}: {checks} {note}\n", self.name()))
-    }
-
     /// Returns whether the student has changed the code since the last run of a test.
     fn is_outdated(&self) -> bool {
         self.ran().any(|test| test.is_outdated)
@@ -393,66 +360,6 @@ fn next_part(parts: &[Part]) -> Option<&Part> {
     undone.or_else(|| parts.iter().find(|part| part.is_outdated()))
 }
 
-/// Returns the step for torture tests that have failed, or have not run yet.
-fn torture_step(torture: &Torture) -> String {
-    let mut text =
-        format!("next: {}, the torture tests of your finished parts\n", torture.lab.title);
-    let mut failed = failures(torture.open());
-    if failed.iter().any(|(test, _)| !test.is_outdated) {
-        failed.retain(|(test, _)| !test.is_outdated);
-    } else if !failed.is_empty() {
-        text.push_str("  before your last change:\n");
-    }
-    for (test, failure) in failed.iter().take(SHOWN_FAILURES) {
-        let _ = writeln!(text, "  {} fails: {}", test.name, escaped(&failure.headline()));
-    }
-    if failed.len() > SHOWN_FAILURES {
-        let _ = writeln!(text, "  and {} more", failed.len() - SHOWN_FAILURES);
-    }
-    if let Some((_, failure)) = failed.first() {
-        let _ = writeln!(text, "  repeat it:  {}", failure.replay);
-        text.push_str("  debug it:   book/src/debugging.md\n");
-    }
-    let _ = writeln!(text, "  test:       {LAB} next");
-    let _ = writeln!(text, "  or go on:   {LAB} next --skip");
-    text
-}
-
-/// Returns the step for a part that is not done, or has changed since.
-fn part_step(part: &Part) -> String {
-    let Part { package, word, lab, chapter, .. } = part;
-    let mut text = format!("next: {}, part {word}\n", lab.title);
-    if let Some((test, first)) = failures(part.ran()).first() {
-        let headline = escaped(&first.headline()).into_owned();
-        let finding = first.finding();
-        if let (FailureKind::Todo, Some(task)) = (finding.kind, finding.waiting.first()) {
-            let place = finding.check.as_ref().or(first.place.as_ref());
-            let place = place.map(|place| format!(" (at {place})")).unwrap_or_default();
-            let missing = escaped(&format!("{task}{place}")).into_owned();
-            let _ = writeln!(text, "  write:      {missing}");
-        } else {
-            let Total { name, failed, runs, .. } = test;
-            let _ = writeln!(text, "  {name} fails in {failed} of {runs} runs: {headline}");
-            let _ = writeln!(text, "  repeat it:  {}", first.replay);
-            text.push_str("  debug it:   book/src/debugging.md\n");
-        }
-        if test.is_outdated {
-            text.push_str("  this was before your last change; run the tests again\n");
-        }
-    } else if part.is_done() {
-        text.push_str("  its tests passed before your last change; run them again\n");
-    }
-    let _ = writeln!(text, "  read:       {}", chapter.display());
-    if let Some(view) = part.view.filter(|_| !part.is_done()) {
-        let _ = writeln!(text, "  view:       add {view} to `view`, so that reports name the rule");
-    }
-    let _ = writeln!(text, "  test:       cargo test -p {package} {word}");
-    // Tests in real time take seconds, so a few runs must do.
-    let runs = if lab.real_time.contains(&word.as_str()) { 3 } else { ENOUGH_RUNS };
-    let _ = writeln!(text, "  then:       {DSTEST} -n {runs} {package}:{word}");
-    text
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -486,6 +393,8 @@ mod tests {
     fn a_torture_test_waits_for_the_parts_that_it_needs() {
         for (year, lab, finished, allowed, waiting) in [
             (2026, "raft", "3A", "late_vote_X", "late_append_X"),
+            (2026, "raft", "3A", "one_server_elects_X", "one_server_commits_X"),
+            (2026, "raft", "3A 3B", "one_server_commits_X", "one_server_X"),
             (2023, "raft", "2A 2C 2D", "late_vote_X", "late_append_X"),
             (2020, "raft", "2A 2B 2C 3A", "figure_8_X", "late_snapshot_X"),
             (2020, "raft", "2A 2B 2C 3A 3B", "late_snapshot_X", ""),
@@ -532,6 +441,34 @@ mod tests {
     }
 
     #[test]
+    fn a_skip_holds_for_one_part_and_fresh_failures_come_first() {
+        let folder = tempfile::tempdir().unwrap();
+        let edition = Edition::of(2023).unwrap();
+        let labs = edition.choose(&["raft".to_owned()]).unwrap();
+        let handout = Handout { edition, labs, solved: Vec::new() };
+        fs::create_dir_all(folder.path().join("raft/tests")).unwrap();
+        fs::write(folder.path().join("raft/tests/a.rs"), "#[test]\nfn late_vote_X() {}").unwrap();
+        let state = |batches: &[Batch]| progress(&handout, folder.path(), batches);
+        let mut batches = passed(&handout, "2A");
+        state(&batches).skip_failures().unwrap();
+        batches.push(latest("raft", "late_vote_X", Some("not yet implemented: 2A: vote")));
+        assert!(state(&batches).open_torture().is_some(), "it had not run");
+        for word in ["2B", "2C", "2D"] {
+            state(&batches).skip_failures().unwrap();
+            assert!(state(&batches).next_step().starts_with("note: raft has failed late_vote_X\n"));
+            batches.extend(passed(&handout, word));
+            assert!(state(&batches).open_torture().is_some(), "{word}");
+        }
+        state(&batches).skip_failures().unwrap();
+        assert!(state(&batches).next_step().contains("done, but you have skipped late_vote_X"));
+
+        let mut stale = latest("raft", "initial_election_2A", Some("old"));
+        stale.began = SystemTime::UNIX_EPOCH;
+        let text = state(&[stale, latest("raft", "re_election_2A", Some("new"))]).next_step();
+        assert!(text.contains("\n  re_election_2A fails") && !text.contains("old"), "{text}");
+    }
+
+    #[test]
     fn the_next_step_follows_the_student() {
         // A workspace of 2024, in which Raft has the parts 3A to 3D.
         let folder = tempfile::tempdir().unwrap();
@@ -569,6 +506,12 @@ mod tests {
         let text = after("no leader");
         assert!(text.contains("  backup_3B fails in 1 of 1 runs: no leader\n  repeat it:"));
 
+        assert!(!text.contains("view:"), "{text}");
+        let mut finding = record::Finding::default();
+        finding.lacks_view = true;
+        let mut blind = latest("raft", "backup_3B", Some(""));
+        blind.failures[0] = Failure::new(0, "", None, String::new(), finding);
+        let text = next(&[&batches[..], &[blind]].concat());
         assert!(text.contains("\n  view:       add the log's terms"), "{text}");
         let earlier = |failure| {
             next(

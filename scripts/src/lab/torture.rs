@@ -19,7 +19,7 @@ pub(super) struct Torture {
     /// The package in this workspace.
     pub(super) package: String,
     pub(super) tests: Vec<Total>,
-    /// The tests that `lab next` neither runs nor waits for.
+    /// The failed tests that `lab next` neither runs nor waits for.
     pub(super) skipped: Vec<Total>,
 }
 
@@ -29,9 +29,14 @@ impl Torture {
     pub(super) fn open(&self) -> impl Iterator<Item = &Total> {
         self.tests.iter().filter(|test| !test.has_passed())
     }
+
+    /// Returns the tests that fail with the present code.
+    pub(super) fn failing(&self) -> impl Iterator<Item = &Total> {
+        self.tests.iter().filter(|test| test.failed > 0 && !test.is_outdated)
+    }
 }
 
-/// The list of skipped tests.
+/// The list of skipped tests. A skip holds until the student finishes another part.
 pub(super) struct Skipped {
     file: PathBuf,
     /// Workspaces can share a target folder.
@@ -46,15 +51,17 @@ impl Skipped {
         Skipped { file, workspace: escaped_name(root).into_owned(), text }
     }
 
-    pub(super) fn has(&self, package: &str, test: &str) -> bool {
+    /// Returns whether a test is skipped while this number of parts is finished.
+    pub(super) fn has(&self, package: &str, test: &str, finished: usize) -> bool {
         let own = self.line(package, test);
-        self.text.lines().any(|line| line == own)
+        let mut lines = self.text.lines().filter_map(|line| line.split_once(' '));
+        lines.any(|(then, line)| line == own && then.parse().is_ok_and(|then| finished <= then))
     }
 
     /// Adds a test to the file.
-    pub(super) fn add(&self, package: &str, test: &str) -> Result<()> {
+    pub(super) fn add(&self, package: &str, test: &str, finished: usize) -> Result<()> {
         let file = fs::File::options().create(true).append(true).open(&self.file);
-        let line = self.line(package, test) + "\n";
+        let line = format!("{finished} {}\n", self.line(package, test));
         file.and_then(|mut file| file.write_all(line.as_bytes()))
             .with_context(|| format!("cannot write {}", escaped_name(&self.file)))
     }

@@ -50,8 +50,15 @@ fn batch_of(tally: &Tally, began: SystemTime) -> Batch {
 }
 
 /// Adds the results of a batch with these tests, and removes the results that earlier builds of
-/// their binaries had in them.
-pub(crate) fn save(root: &Path, target: &Path, began: SystemTime, tests: &[Test], batch: &Results) {
+/// their binaries had in them. If the batch has `repeated` a failed run, it replaces that run.
+pub(crate) fn save(
+    root: &Path,
+    target: &Path,
+    began: SystemTime,
+    tests: &[Test],
+    batch: &Results,
+    repeated: Option<&Failure>,
+) {
     let file = target.join(OF_DSTEST);
     // Batches that end together must not drop each other's results.
     let lock = std::fs::File::create(file.with_extension("lock"));
@@ -69,6 +76,10 @@ pub(crate) fn save(root: &Path, target: &Path, began: SystemTime, tests: &[Test]
         };
         new.batch.workspace = Some(root.to_owned());
         entries.retain(|old| old.owner() != new.owner() || old.built == new.built);
+        entries.retain(|old| {
+            let is_repeated = repeated.is_some() && old.batch.failures.first() == repeated;
+            old.owner() != new.owner() || old.batch.failed > 1 || !is_repeated
+        });
         entries.push(new);
     }
     // Ignore an error, because the results only inform the user of `lab status`.
@@ -88,7 +99,7 @@ mod tests {
         let tests = std::slice::from_ref(test);
         let mut results = Results::new(Clock::Virtual, tests);
         results.tests[0].runs = runs;
-        save(root.as_ref(), target, SystemTime::now(), tests, &results);
+        save(root.as_ref(), target, SystemTime::now(), tests, &results, None);
     }
 
     fn runs(root: &str, target: &Path, test: &Test) -> u64 {

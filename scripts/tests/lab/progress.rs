@@ -59,6 +59,24 @@ impl Workspace {
         lab
     }
 
+    /// Returns the steps of `--watch`: the first one, and one after a save of each file.
+    fn watch(&self, files: &[&str]) -> Vec<String> {
+        let mut watch = self.lab("next --watch");
+        let mut watch = watch.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+        let mut lines = BufReader::new(watch.stdout.take().unwrap()).lines().map(Result::unwrap);
+        let mut step = || {
+            Vec::from_iter(lines.by_ref().take_while(|it| !it.starts_with("waiting"))).join("\n")
+        };
+        let mut steps = vec![step()];
+        for file in files {
+            self.write(file, "");
+            steps.push(step());
+        }
+        watch.kill().unwrap();
+        watch.wait().unwrap();
+        steps
+    }
+
     fn output(&self, arguments: &str) -> String {
         let output = self.lab(arguments).output().unwrap();
         assert!(output.status.success(), "{output:?}");
@@ -111,5 +129,51 @@ fn torture_tests_come_between_two_parts() {
     assert!(text.starts_with("note: raft has failed late_vote_X\n"), "{text}");
     assert!(text.contains("\nnext: Raft, part 2B\n"), "{text}");
     workspace.plant("late_vote_X split_vote_X");
-    assert_eq!(workspace.output("next"), text, "no test runs again");
+    let stale = text.replacen("late_vote_X\n", "late_vote_X before your last change\n", 1);
+    assert_eq!(workspace.output("next"), stale, "no test runs again");
+}
+
+#[test]
+fn a_missing_test_fails_and_a_timeout_is_repeated() {
+    let workspace = Workspace::new();
+    workspace.plant("");
+    let add = |test| workspace.write("raft/tests/raft.rs", &format!("{TESTS}{test}"));
+    add("#[cfg(false)]\n#[test]\nfn leader_again_X() {}");
+    let step = &workspace.watch(&[])[0];
+    assert!(step.contains("\n  leader_again_X fails: it is not in the test program\n"), "{step}");
+
+    add("#[test]\nfn leader_again_X() { std::fs::read(\"idle\").unwrap(); }");
+    assert!(workspace.output("next").contains("\n  test a fix: "));
+    let results = fs::read_to_string(workspace.0.path().join("target/dstest.json")).unwrap();
+    workspace.write("target/dstest.json", &results.replace("\"panic\"", "\"timed_out\""));
+    workspace.write("raft/idle", "");
+    let text = workspace.output("next");
+    assert!(text.starts_with("next: Raft, part 2B\n"), "{text}");
+}
+
+#[test]
+fn a_save_in_a_lab_below_returns_to_the_lab_in_work() {
+    let workspace = Workspace::new();
+    let record = fs::read_to_string(workspace.0.path().join(".handout.json")).unwrap();
+    workspace.write(".handout.json", &record.replace("\"raft\"", r#""raft", "kvraft", "shardkv""#));
+    workspace.write("Cargo.toml", "workspace.members = ['raft', 'kvraft', 'shardkv']");
+    let mut tests = String::new();
+    let edition = handout::edition::Edition::of(2023).unwrap();
+    for part in edition.parts_of(handout::course::Lab::of("raft").unwrap()) {
+        for test in &part.tests {
+            tests += &format!("#[test] fn {}() {{}}\n", edition.test_name(part.lab, test.name));
+        }
+    }
+    workspace.write("raft/tests/raft.rs", &tests);
+    for (lab, test) in [("kvraft", "basic_3A"), ("shardkv", "static_shards_4B")] {
+        workspace.write(&format!("{lab}/Cargo.toml"), &format!("package.name = '{lab}'"));
+        workspace.write(
+            &format!("{lab}/tests/{lab}.rs"),
+            &format!("#[test] fn {test}() {{ panic!() }}"),
+        );
+    }
+    let steps = workspace.watch(&["shardkv/src/lib.rs", "raft/src/lib.rs"]);
+    assert!(steps[0].contains("\n  basic_3A fails"), "{steps:?}");
+    let last = &steps[2];
+    assert!(last.contains("\n  static_shards_4B fails") && !last.contains("this was"), "{last}");
 }

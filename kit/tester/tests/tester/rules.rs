@@ -179,6 +179,19 @@ fn without_a_view_a_failure_offers_one_X() {
 }
 
 #[test]
+fn a_finding_says_whether_the_view_is_missing_X() {
+    const HAS_VIEW: &str = "HAS_VIEW";
+    let view = |node: &Single| std::env::var_os(HAS_VIEW).and(node.0.view());
+    let report = tempfile::NamedTempFile::new().unwrap();
+    for child in [ChildTest::new().env(HAS_VIEW, "1"), ChildTest::new()] {
+        let Some(_) = run(child.env("LAB_REPORT", report.path()), view, &[5], true) else { return };
+    }
+    let lines = std::fs::read_to_string(report.path()).unwrap();
+    let lacks = Vec::from_iter(lines.lines().map(|line| line.contains("\"lacks_view\":true")));
+    assert_eq!(lacks, [false, true], "{lines}");
+}
+
+#[test]
 fn a_rule_can_blame_the_step_whose_reply_a_restart_has_undone_X() {
     let body = |ctx: &Context| {
         let cluster = Cluster::new(ctx, 1, Net::Reliable, |_| Single(Arc::default()));

@@ -1,0 +1,162 @@
+//! Tells a student what to do next.
+
+use std::fmt::Write;
+
+use handout::course::Lab;
+use printing::escaped;
+use record::FailureKind;
+use record::batch::Failure;
+
+use super::{Part, Progress, Torture, next_part};
+use crate::past_runs::Total;
+use crate::wording::counted;
+
+/// The command for batches. PowerShell cannot start a launcher.
+const DSTEST: &str = if cfg!(windows) { "cargo dstest" } else { "scripts/dstest" };
+
+/// This program, in the same form.
+const LAB: &str = if cfg!(windows) { "cargo lab" } else { "scripts/lab" };
+
+/// The number of failed torture tests that `lab next` describes.
+const SHOWN_FAILURES: usize = 5;
+
+/// The number of runs that `lab next` suggests for a part.
+const ENOUGH_RUNS: u64 = 100;
+
+impl Progress {
+    /// Returns what the student should do next.
+    pub(in crate::lab) fn next_step(&self) -> String {
+        let doubts: String = self.parts.iter().filter_map(Part::doubt).collect();
+        let (lab, step) = match (self.open_torture(), next_part(&self.parts)) {
+            (Some(torture), _) => (Some(torture.lab), torture_step(torture)),
+            (None, Some(part)) => (Some(part.lab), part_step(part)),
+            (None, None) => (None, self.last_step()),
+        };
+        doubts + &self.failures_before(lab) + &step
+    }
+
+    fn last_step(&self) -> String {
+        let mut text = "all parts are done".to_owned();
+        for Torture { package, skipped, .. } in &self.tortures {
+            for test in skipped {
+                let _ = write!(text, ", but you have skipped {} of {package}", test.name);
+            }
+        }
+        format!("{text}; look for rare bugs: {DSTEST} X\n")
+    }
+
+    /// Returns a note for each lab before this one that fails a test, and for each lab that fails
+    /// a skipped test.
+    fn failures_before(&self, current: Option<&Lab>) -> String {
+        let mut text = String::new();
+        let mut is_earlier = true;
+        for of_lab in self.parts.chunk_by(|one, next| one.lab == next.lab) {
+            let Part { lab, package, .. } = &of_lab[0];
+            is_earlier &= current != Some(lab);
+            let is_below = current.is_some_and(|it| it.builds_on.contains(&lab.package));
+            let own = of_lab.iter().filter(|_| is_earlier).flat_map(|part| &part.tests);
+            let torture = self.tortures.iter().filter(|torture| torture.lab == *lab);
+            // A student may leave out a lab that the current one does not need.
+            let own = own.filter(|test| is_below || !test.fails_with(FailureKind::Todo));
+            let failed = failures(own.chain(torture.flat_map(|torture| &torture.skipped)));
+            let Some((test, failure)) = failed.first() else { continue };
+            let _ = write!(text, "note: {package} has failed {}", test.name);
+            if failed.len() > 1 {
+                let _ = write!(text, " and {}", counted(failed.len() as u64 - 1, "other test"));
+            }
+            if test.is_outdated {
+                text.push_str(" before your last change");
+            } else if is_below {
+                text.push_str(", and your next lab runs on it");
+            }
+            let _ = writeln!(text, "\n  repeat it:  {}", failure.replay);
+        }
+        text
+    }
+}
+
+impl Part {
+    /// Returns a line if runs count as passed only because their checks gave up.
+    fn doubt(&self) -> Option<String> {
+        let checks = match self.ran().map(|test| test.unknown).fold(0, u64::saturating_add) {
+            0 => return None,
+            1 => "1 check".to_owned(),
+            unknown => format!("{unknown} checks"),
+        };
+        let note = "could not be decided; such a run counts as passed, but may be wrong";
+        Some(format!("{}: {checks} {note}\n", self.name()))
+    }
+}
+
+/// Returns the tests that have failed, each with its failure. If some fail with the present code,
+/// returns only these.
+fn failures<'a>(tests: impl Iterator<Item = &'a Total>) -> Vec<(&'a Total, &'a Failure)> {
+    let mut failed = Vec::from_iter(tests.filter_map(|test| Some((test, test.failure.as_ref()?))));
+    if failed.iter().any(|(test, _)| !test.is_outdated) {
+        failed.retain(|(test, _)| !test.is_outdated);
+    }
+    failed
+}
+
+/// Returns the step for torture tests that have failed, or have not run yet.
+fn torture_step(torture: &Torture) -> String {
+    let mut text =
+        format!("next: {}, the torture tests of your finished parts\n", torture.lab.title);
+    let failed = failures(torture.open());
+    if failed.iter().any(|(test, _)| test.is_outdated) {
+        text.push_str("  before your last change:\n");
+    }
+    for (test, failure) in failed.iter().take(SHOWN_FAILURES) {
+        let _ = writeln!(text, "  {} fails: {}", test.name, escaped(&failure.headline()));
+    }
+    if failed.len() > SHOWN_FAILURES {
+        let _ = writeln!(text, "  and {} more", failed.len() - SHOWN_FAILURES);
+    }
+    if let Some((_, failure)) = failed.first() {
+        let _ = writeln!(text, "  repeat it:  {}", failure.replay);
+        text.push_str("  debug it:   book/src/debugging.md\n");
+    }
+    let label = if torture.open().any(Total::is_due) { "test:" } else { "test a fix:" };
+    let _ = writeln!(text, "  {label:<11} {LAB} next");
+    if !failed.is_empty() {
+        let _ = writeln!(text, "  or go on:   {LAB} next --skip");
+    }
+    text
+}
+
+/// Returns the step for a part that is not done, or has changed since.
+fn part_step(part: &Part) -> String {
+    let Part { package, word, lab, chapter, .. } = part;
+    let mut text = format!("next: {}, part {word}\n", lab.title);
+    let mut lacks_view = false;
+    if let Some((test, first)) = failures(part.ran()).first() {
+        let headline = escaped(&first.headline()).into_owned();
+        let finding = first.finding();
+        lacks_view = finding.lacks_view && !test.is_outdated;
+        if let (FailureKind::Todo, Some(task)) = (finding.kind, finding.waiting.first()) {
+            let place = finding.check.as_ref().or(first.place.as_ref());
+            let place = place.map(|place| format!(" (at {place})")).unwrap_or_default();
+            let missing = escaped(&format!("{task}{place}")).into_owned();
+            let _ = writeln!(text, "  write:      {missing}");
+        } else {
+            let Total { name, failed, runs, .. } = test;
+            let _ = writeln!(text, "  {name} fails in {failed} of {runs} runs: {headline}");
+            let _ = writeln!(text, "  repeat it:  {}", first.replay);
+            text.push_str("  debug it:   book/src/debugging.md\n");
+        }
+        if test.is_outdated {
+            text.push_str("  this was before your last change; run the tests again\n");
+        }
+    } else if part.is_done() {
+        text.push_str("  its tests passed before your last change; run them again\n");
+    }
+    let _ = writeln!(text, "  read:       {}", chapter.display());
+    if let Some(view) = part.view.filter(|_| lacks_view) {
+        let _ = writeln!(text, "  view:       add {view} to `view`, so that reports name the rule");
+    }
+    let _ = writeln!(text, "  test:       cargo test -p {package} {word}");
+    // Tests in real time take seconds, so a few runs must do.
+    let runs = if lab.real_time.contains(&word.as_str()) { 3 } else { ENOUGH_RUNS };
+    let _ = writeln!(text, "  then:       {DSTEST} -n {runs} {package}:{word}");
+    text
+}
