@@ -66,6 +66,10 @@ fn run(command: Subcommands) -> Result<Ending> {
         Subcommands::Play(options) => {
             return Ok(if crate::play::run(&options)? { Ending::Done } else { Ending::Incomplete });
         }
+        Subcommands::Search(options) => {
+            let has_found = crate::play::search::run(&options)?;
+            return Ok(if has_found { Ending::Incomplete } else { Ending::Done });
+        }
         #[cfg(feature = "grade")]
         Subcommands::Grade(options) => return grader::grade(&options),
         #[cfg(feature = "grade")]

@@ -19,6 +19,7 @@
 //! | `player` | plays a file |
 //! | `transcript` | what has happened in a line |
 //! | `as_test`, `request` | run the player for `cargo test`, and for `lab play` |
+//! | `moves`, `tries` | draw random lines, and play them for `lab search` |
 
 mod as_test;
 mod commands;
@@ -26,6 +27,7 @@ mod exchange;
 mod form;
 mod lab;
 mod mail;
+mod moves;
 mod party;
 mod player;
 mod request;
@@ -34,6 +36,7 @@ mod stage;
 #[cfg(test)]
 mod tests;
 mod transcript;
+mod tries;
 
 pub use as_test::{test_own, test_text};
 pub use commands::Command;
@@ -42,6 +45,8 @@ pub use form::Arguments;
 pub use lab::{Lab, States};
 pub use labrpc::Message;
 pub use mail::Messages;
+#[doc(hidden)]
+pub use moves::Moves;
 pub use party::{client, name};
 pub use stage::Stage;
 

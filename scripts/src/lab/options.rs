@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Parser, Subcommand};
 
-use crate::shared_options::{Explain, Play};
+use crate::shared_options::{Explain, Play, Search};
 
 /// Shows the next step in the labs, explains failures, and grades the code of students.
 #[derive(Debug, Parser)]
@@ -37,6 +37,8 @@ pub(super) enum Subcommands {
     Explain(Explain),
     /// Play a scenario on your code: you run each clock and deliver each message.
     Play(Play),
+    /// Search for a short scenario that breaks your Raft or Paxos.
+    Search(Search),
     /// Grade the code of students with the tests of this repository.
     Grade(Options),
     /// Show the course's points for the tests that have passed with your present code.

@@ -8,9 +8,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context, Result, bail, ensure};
 use printing::escaped_name;
 use record::FailureKind;
-use record::scenario::{self, EXTENSION, OWN_FOLDER, PLAYER};
+use record::scenario;
 use rustyline::error::ReadlineError;
+use rustyline::history::DefaultHistory;
+use rustyline::{CompletionType, Config, Editor};
 
+use super::completion::Completion;
 use super::player::Player;
 use super::run::Run;
 use super::{LARGEST, Source, print};
@@ -70,11 +73,20 @@ pub(super) fn run(player: &Player, source: &mut Source, run: Run) -> Result<bool
 
 impl Session<'_> {
     fn read_terminal(&mut self) -> Result<()> {
-        let mut editor = rustyline::DefaultEditor::new()?;
+        let config = Config::builder().completion_type(CompletionType::List).build();
+        let mut editor = Editor::<Completion<'_>, DefaultHistory>::with_config(config)?;
         signal_hook::flag::register(signal_hook::consts::SIGINT, Arc::clone(&self.is_interrupted))?;
         let first = if self.source.lines.is_empty() { "Begin with `servers 3`. " } else { "" };
-        print(&format!("{first}`help` lists the commands, and `quit` ends.\n"))?;
+        print(&format!(
+            "{first}`help` lists the commands, Tab completes them, and `quit` ends.\n"
+        ))?;
         while !self.has_quit {
+            let own = Vec::from(OWN.map(|(form, _)| scenario::words(form)[0]));
+            editor.set_helper(Some(Completion {
+                player: self.player,
+                scenario: self.source.text(),
+                own,
+            }));
             let text = match editor.readline(&format!("{}> ", self.player.package())) {
                 Err(ReadlineError::Interrupted) => continue,
                 Err(ReadlineError::Eof) => "quit".to_owned(),
@@ -194,26 +206,9 @@ impl Session<'_> {
         Ok(format!("undone: {line}\n{state}"))
     }
 
-    /// Writes the scenario. A bare name is one in the folder of the student's scenarios.
     fn save(&mut self, name: &Path) -> Result<String> {
         ensure!(self.run.last_line() > 0, "there is nothing to save");
-        let mut path = name.to_owned();
-        let mut note = String::new();
-        if name.parent() == Some(Path::new("")) {
-            ensure!(
-                !name.to_string_lossy().starts_with('.'),
-                "tests skip a name that begins with a dot"
-            );
-            let folder = self.player.own_folder();
-            std::fs::create_dir_all(&folder).with_context(|| files::cannot("create", &folder))?;
-            path = folder.join(name);
-        }
-        if path.parent().is_some_and(|folder| folder.ends_with(OWN_FOLDER)) {
-            if path.extension().is_none_or(|extension| extension != EXTENSION) {
-                path.as_mut_os_string().push(format!(".{EXTENSION}"));
-            }
-            note = format!("`cargo test -p {} {PLAYER}` plays it\n", self.player.package());
-        }
+        let (path, note) = self.player.place_for(name)?;
         let present = std::fs::read_to_string(&path).unwrap_or_default();
         let shown = escaped_name(&path).into_owned();
         ensure!(

@@ -19,6 +19,19 @@ fn in_src_2A() {
 }
 "#;
 
+/// What the student adds to `start`.
+const IN_START: &str = r#"
+eprint!("open line");
+if command.ends_with(b"abort") || crate::has_bug("aborts") {
+    std::process::abort()
+}
+assert!(!crate::has_bug("panics"), "a planted panic");
+while crate::has_bug("spins") {}
+if crate::has_bug("unwritten") {
+    todo!("2B")
+}
+"#;
+
 static ROOT: LazyLock<PathBuf> = LazyLock::new(|| {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("play");
     let root = folder.join("labs");
@@ -34,8 +47,7 @@ static ROOT: LazyLock<PathBuf> = LazyLock::new(|| {
     let [lib, raft] = ["lib.rs", "raft.rs"].map(|name| root.join("raft/src").join(name));
     fs::write(&lib, fs::read_to_string(&lib).unwrap() + IN_SRC).unwrap();
     let start = "command: Bytes) -> Option<(u64, u64)> {";
-    let noise = r#"eprint!("open line"); if command.ends_with(b"abort") { std::process::abort() }"#;
-    let noisy = fs::read_to_string(&raft).unwrap().replace(start, &format!("{start}{noise}"));
+    let noisy = fs::read_to_string(&raft).unwrap().replace(start, &format!("{start}{IN_START}"));
     fs::write(raft, noisy).unwrap();
     root
 });
@@ -48,11 +60,13 @@ fn command(program: &str, bug: &str) -> Command {
     command
 }
 
-/// Runs dstest, to which a student's `lab` hands over. Returns its status and all its output.
+/// Runs `lab search`, or else dstest, which also plays. Returns its status and all its output.
 fn run(arguments: &str, bug: &str, input: &str) -> (i32, String) {
     let mut stdin = tempfile::tempfile().unwrap();
     stdin.write_all(input.as_bytes()).and_then(|()| stdin.rewind()).unwrap();
-    let mut command = command(env!("CARGO_BIN_EXE_dstest"), bug);
+    let is_search = arguments.starts_with("search");
+    let program = if is_search { env!("CARGO_BIN_EXE_lab") } else { env!("CARGO_BIN_EXE_dstest") };
+    let mut command = command(program, bug);
     let output = command.args(arguments.split(' ')).stdin(stdin).output().unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     (output.status.code().unwrap(), text)
@@ -232,5 +246,52 @@ fn random_sessions_never_panic_and_undo_and_save_reproduce_them() {
         let traces = Vec::from_iter(text.split(", trace ").skip(1).map(|rest| &rest[..16]));
         let [first, longer, undone, saved] = traces[..] else { panic!("{text}") };
         assert!(first != longer && first == undone && first == saved, "{text}");
+    }
+}
+
+#[test]
+fn a_search_shrinks_a_run_that_panics_aborts_or_spins() {
+    for (bug, failure) in [
+        ("panics", "# a planted panic\n# at raft/src/raft.rs:"),
+        ("aborts", "# the process has ended"),
+        ("spins", "# a thread runs or waits without end"),
+    ] {
+        let path = ROOT.join(bug);
+        let _ = fs::remove_file(&path);
+        let search = format!("search raft --tries 2 --seed 1 --save ./{bug}");
+        check(run(&search, bug, ""), 1, &[failure, "FAIL ", "cargo lab play raft"]);
+        let script = fs::read_to_string(&path).unwrap();
+        let lines = script.lines().filter(|line| !line.starts_with('#'));
+        // The seed, the servers, the mark, an election and a start.
+        assert!(lines.count() <= 5, "{script}");
+        check(run(&format!("play raft {bug}"), "", ""), 0, &["passed with seed"]);
+        check(run(&search, bug, ""), 2, &["exists: choose another name"]);
+        assert_eq!(fs::read_to_string(&path).unwrap(), script);
+    }
+}
+
+#[test]
+fn a_search_leaves_out_the_parts_that_are_not_written() {
+    let search = "search raft --tries 60 --seed 1";
+    for seed in 1..=8 {
+        let search = format!("search raft --tries 5 --seed {seed}");
+        check(
+            run(&search, "unwritten", ""),
+            0,
+            &["proves nothing", "because of a `todo!`: ", "start"],
+        );
+    }
+    check(run(search, "raft-before-2c2", ""), 0, &["None of 60 random scripts"]);
+    check(run(search, "unwritten,raft-2a:2", ""), 1, &["Its play"]);
+}
+
+#[test]
+fn the_summary_suggests_the_search_only_after_a_failure_of_safety() {
+    for (bug, is_suggested) in [("raft-2a:2", true), ("no-applier", false)] {
+        let mut cargo = command(env!("CARGO"), bug);
+        cargo.args(["test", "-p", "raft", "--", "split_vote_X", "basic_agree_2B"]);
+        let text = String::from_utf8(cargo.env("LAB_SEED", "1").output().unwrap().stderr).unwrap();
+        assert!(text.contains("causes of the failures"), "{text}");
+        assert_eq!(text.contains("cargo lab search raft"), is_suggested, "{text}");
     }
 }

@@ -71,6 +71,8 @@ struct Group {
     headline: String,
     command: String,
     difficulty: Difficulty,
+    /// The command that may find a shorter form of the failure.
+    search: Option<String>,
     tests: Vec<TestName>,
     /// The run whose report waits for the end of the process.
     held: Option<Outcome>,
@@ -199,12 +201,15 @@ impl Group {
         if !places.is_empty() {
             headline += &format!(" ({})", places.join(", "));
         }
+        let is_safety = class(outcome.finding.kind).0 == 0;
+        let is_searchable = is_safety && outcome.has_search && outcome.test.is_of_lab();
         Group {
             cause,
             kind: outcome.finding.kind,
             headline,
             command: outcome.replay_line(),
             difficulty: Difficulty::of(outcome),
+            search: is_searchable.then(|| format!("cargo lab search {}", outcome.test.package)),
             tests: vec![outcome.test.clone()],
             held: None,
         }
@@ -268,6 +273,10 @@ fn list(groups: &[Group], slips: &[String]) -> String {
             Style::Advice,
             "one mistake can cause several of these: fix the first, then test again",
         );
+    }
+    if let Some(search) = groups.iter().find_map(|group| group.search.as_ref()) {
+        text.line(Style::Advice, "to search for a script of a few lines that breaks safety:");
+        text.command(search);
     }
     text.finish() + "\n"
 }

@@ -20,7 +20,7 @@ pub(crate) struct EarlyEnd;
 
 impl EarlyEnd {
     pub(crate) fn raise(self) -> ! {
-        Cause::Own(Arc::new(self)).raise("the run has ended early, as LAB_EDITS demands".to_owned())
+        Cause::Own(Arc::new(self)).raise("the run has ended early".to_owned())
     }
 }
 

@@ -71,11 +71,14 @@ impl TestName {
         replay
     }
 
+    /// Returns whether the commands of `lab` know this test and its package.
+    pub(crate) fn is_of_lab(&self) -> bool {
+        (self.is_students() || name::tag(&self.path).is_some()) && !self.package.ends_with("-tests")
+    }
+
     /// Returns the command that explains a failure, if `lab explain` knows this test and run.
     pub(crate) fn explain_line(&self, options: &RunOptions) -> Option<String> {
-        let is_of_lab = (self.is_students() || name::tag(&self.path).is_some())
-            && !self.package.ends_with("-tests");
-        if is_of_lab { self.replay(options).explain_line() } else { None }
+        if self.is_of_lab() { self.replay(options).explain_line() } else { None }
     }
 
     /// Returns what runs this test of a test binary.

@@ -10,8 +10,8 @@ use record::scenario::{EMPTY, EXTENSION, FOLDER, Invalid, OWN_FOLDER, REQUEST};
 
 use super::Lab;
 use super::player::{Audience, Player};
-use super::request;
 use super::script::Script;
+use super::{request, tries};
 use crate::driver::attempt::Test;
 use crate::driver::playlist::Playlist;
 use crate::driver::{must_be_alone, run_test};
@@ -33,7 +33,7 @@ pub fn test_text<L: Lab>(test: impl Fn(), rules: &'static str, file: &str, text:
 
 /// Runs the test that plays all files in a lab's folder `scenarios/mine`, up to the first failure.
 /// `test` is the test function, which must be in the folder of the lab's `main.rs`. If its name is
-/// `my_scenarios`, `lab play` uses it as its player.
+/// `my_scenarios`, `lab play` and `lab search` use it as their player.
 ///
 /// # Panics
 ///
@@ -42,6 +42,7 @@ pub fn test_text<L: Lab>(test: impl Fn(), rules: &'static str, file: &str, text:
 pub fn test_own<L: Lab>(test: impl Fn()) {
     let name = TestName::of(std::any::type_name_of_val(&test), "Test: your own scenarios");
     match std::env::var_os(REQUEST) {
+        _ if std::env::var_os(record::search::SERVE).is_some() => tries::serve::<L>(&name),
         Some(path) => request::serve(name, &Player::of::<L>(), Path::new(&path)),
         None => run_own(name, &Player::of::<L>(), &folder_of_lab()),
     }

@@ -77,6 +77,11 @@ pub(super) fn of<L: Lab>() -> Vec<Command<L>> {
             help: "run all clocks, and deliver all messages",
             run: |lab, with| lab.stage().run(with.time),
         },
+        Command {
+            form: record::search::ALLOW_REFUSALS,
+            help: "pass at the first command that cannot reach its goal",
+            run: |lab, _| lab.stage().allows_refusals.with(|allows| *allows = true),
+        },
         Command { form: SHOW, help: "print the states and the messages", run: |lab, _| show(lab) },
     ];
     all.extend(L::COMMANDS.iter().map(|command| Command { ..*command }));

@@ -48,7 +48,19 @@ pub(super) fn read(
         }
         furthest.merge(reader.mismatch);
     }
-    Err(furthest.describe(words, &nearest_forms))
+    let guess = furthest.with_missing_word(forms, words, cast).or_else(|| furthest.nearest(words));
+    Err(furthest.describe(words, &nearest_forms, guess))
+}
+
+/// Returns the keywords and parties that some form has after these words.
+pub(super) fn next_words(forms: &[&str], words: &[&str], cast: Cast) -> Vec<String> {
+    let mut next = Mismatch { at: words.len(), ..Mismatch::default() };
+    for form in forms {
+        let mut reader = Reader { words, at: 0, cast, mismatch: Mismatch::default() };
+        reader.read(form);
+        next.merge(reader.mismatch);
+    }
+    next.words
 }
 
 /// The first word that does not fit, and what could stand there.
@@ -73,20 +85,50 @@ impl Mismatch {
         }
     }
 
-    fn describe(&self, words: &[&str], forms: &[&str]) -> String {
-        let choices = [&self.words[..], &self.kinds].concat().join(", ");
-        let usage = format!("the form is `{}`", forms.join("` or `"));
-        let Some(word) = words.get(self.at) else {
-            return format!("the line ends too early: {usage}");
-        };
+    /// Returns the line with a keyword that it lacks before a party, if that is its only mistake.
+    fn with_missing_word(&self, forms: &[&str], words: &[&str], cast: Cast) -> Option<String> {
+        let word = words.get(self.at).filter(|_| self.at > 0)?;
+        if !cast.all().into_iter().any(|party| name(party).eq_ignore_ascii_case(word)) {
+            return None;
+        }
+        for keyword in self.words.iter().filter(|word| word.starts_with(char::is_lowercase)) {
+            let words = &[&words[..self.at], &[keyword], &words[self.at..]].concat();
+            for form in forms {
+                let mut reader = Reader { words, at: 0, cast, mismatch: Mismatch::default() };
+                if reader.read(form).is_some() {
+                    return Some(words.join(" "));
+                }
+            }
+        }
+        None
+    }
+
+    /// Returns the choice of which the wrong word may be a misspelling.
+    fn nearest(&self, words: &[&str]) -> Option<String> {
+        let word = words.get(self.at)?.to_lowercase();
+        let slips = |choice: &&String| strsim::damerau_levenshtein(&choice.to_lowercase(), &word);
         // Among equally near servers, the last one is nearest to a number that is too high.
-        let nearest = self.words.iter().rev().min_by_key(|choice| {
-            strsim::damerau_levenshtein(&choice.to_lowercase(), &word.to_lowercase())
-        });
-        let guess = nearest.map(|word| format!("; did you mean `{word}`?")).unwrap_or_default();
-        match self.at {
-            0 => format!("`{word}` is not a command{guess}"),
-            _ => format!("`{word}` does not fit here (choices: {choices}){guess}"),
+        let nearest = self.words.iter().rev().min_by_key(slips)?;
+        let is_near = slips(&nearest) <= (word.len() / 3).max(1);
+        let is_short_for = word.len() >= 3 && nearest.starts_with(&word);
+        (is_near || is_short_for).then(|| nearest.clone())
+    }
+
+    fn describe(&self, words: &[&str], forms: &[&str], guess: Option<String>) -> String {
+        let choices = [&self.words[..], &self.kinds].concat().join(", ");
+        let Some(word) = words.get(self.at) else {
+            return format!("the line ends too early: the form is `{}`", forms.join("` or `"));
+        };
+        let guess = guess.map(|guess| format!("; did you mean `{guess}`?"));
+        match (self.at, guess) {
+            (0, Some(guess)) => format!("`{word}` is not a command{guess}"),
+            (0, None) => format!("`{word}` is not a command (choices: {choices})"),
+            (_, guess) => {
+                format!(
+                    "`{word}` does not fit here (choices: {choices}){}",
+                    guess.unwrap_or_default()
+                )
+            }
         }
     }
 }

@@ -7,6 +7,7 @@ use labrt::clocks;
 use super::commands::Command;
 use super::exchange::Fate;
 use super::mail::Messages;
+use super::moves::Moves;
 use super::party::Cast;
 use super::stage::Stage;
 use crate::{Cluster, Context, Node};
@@ -35,6 +36,30 @@ pub trait Lab: Sized + 'static {
     /// [words](super::Arguments::words) of all other commands must be introduced ones.
     #[doc(hidden)]
     const ORIGIN: Option<&'static str> = None;
+
+    /// The sizes of the clusters that `lab search` tries. A size that comes twice is twice as likely.
+    /// Without any, the lab has no search.
+    #[doc(hidden)]
+    const SIZES: &'static [usize] = &[];
+
+    /// For each part of the lab after the first, the first word of the commands that need it.
+    #[doc(hidden)]
+    const LATER_PARTS: &'static [&'static str] = &[];
+
+    /// Adds the lines that make sense now, apart from those for the waiting messages. This runs beside
+    /// the run, so it must not call a server: use what [`states`](Self::states) has seen.
+    #[doc(hidden)]
+    fn moves(&self, _moves: &mut Moves) {}
+
+    /// Adds the lines that may end a try, such as a check that the cluster still works.
+    #[doc(hidden)]
+    fn endings(&self, _moves: &mut Moves) {}
+
+    /// Returns lines that are easier to read than this one, and may have the same effect.
+    #[doc(hidden)]
+    fn plainer(_line: &str) -> Vec<String> {
+        Vec::new()
+    }
 
     /// Starts a cluster of [`Stage::servers`] servers on a new network. Keep the stage in the first
     /// field, so that it is dropped first.
@@ -99,9 +124,16 @@ pub trait Lab: Sized + 'static {
         if !self.campaign(server, voters) {
             let servers = self.stage().servers();
             let count = 1 + voters.iter().filter(|&&voter| voter != server).count();
-            self.stage().refuse(&format!(
+            let mut why = format!(
                 "S{server} does not become the leader; {count} of {servers} servers take part"
-            ));
+            );
+            if voters.is_empty() && servers > 1 {
+                why += &format!(
+                    "; name its voters, as in `elect S{server} by S{}`",
+                    (server + 1) % servers
+                );
+            }
+            self.stage().refuse(&why);
         }
     }
 }

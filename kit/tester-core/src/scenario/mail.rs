@@ -82,6 +82,8 @@ impl fmt::Display for Letter {
 #[derive(Default)]
 pub(super) struct Mail {
     pub(super) letters: Vec<Letter>,
+    /// How many messages there have been.
+    pub(super) count: u64,
     last_number: u64,
 }
 

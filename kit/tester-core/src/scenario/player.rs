@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use record::scenario::{Event, Invalid};
 
-use super::commands;
 use super::lab::{self, Lab, States};
 use super::party::Cast;
 use super::script::{Line, OPENING, Script};
 use super::stage::Stage;
 use super::transcript::Transcript;
+use super::{commands, form};
 use crate::Context;
 use crate::run::shared::Shared;
 
@@ -44,6 +44,15 @@ impl Player {
         Ok(script)
     }
 
+    /// Returns the words that can continue the next line of a scenario.
+    pub(super) fn next_words(&self, scenario: &str, words: &[String]) -> Vec<String> {
+        let servers = self.read("", scenario).ok().and_then(|script| script.servers());
+        let commands = if servers.is_some() { &self.commands[..] } else { &OPENING };
+        let forms = Vec::from_iter(commands.iter().map(|(form, _)| *form));
+        let cast = Cast { servers: servers.unwrap_or(0), clients: self.clients };
+        form::next_words(&forms, &Vec::from_iter(words.iter().map(String::as_str)), cast)
+    }
+
     pub(super) fn help(&self) -> Vec<(String, String)> {
         OPENING
             .iter()
@@ -69,6 +78,11 @@ fn play<L: Lab>(context: &Context, script: &Script, audience: &Audience) {
         }
         let command = &commands[line.command];
         (command.run)(&lab, &line.arguments);
+        // A look at the states is a part of the run, which must be the same without this line.
+        if command.form == record::search::ALLOW_REFUSALS {
+            audience.flush();
+            continue;
+        }
         let states = lab.states();
         audience.end(lab.stage(), (command.form != commands::SHOW).then_some(&shown), &states);
         shown = states;

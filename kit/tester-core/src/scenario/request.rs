@@ -120,6 +120,9 @@ fn end(audience: &Audience, outcome: &Outcome) -> String {
         ) {
             report.extend(failure_report::place(outcome, failure));
         }
+    } else {
+        // A line that was allowed to be refused has not ended.
+        audience.flush();
     }
     let report = report.join("\n");
     send(&Event::End(Ending {

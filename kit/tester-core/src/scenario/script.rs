@@ -41,9 +41,9 @@ pub(super) struct Line {
 }
 
 impl Line {
-    /// Returns its words if its command begins with `origin`.
+    /// Returns its words if its command begins with `origin`, perhaps after `try`.
     fn introduced(&self, origin: &str) -> &[String] {
-        match self.text.split(' ').next() {
+        match self.text.split(' ').find(|word| !word.eq_ignore_ascii_case("try")) {
             Some(first) if first.eq_ignore_ascii_case(origin) => &self.arguments.words,
             _ => &[],
         }

@@ -9,8 +9,9 @@ use record::Finding;
 
 use super::mail::{Letter, Mail, Messages};
 use super::party::{Cast, MOST_SERVERS, name};
-use super::transcript::Transcript;
+use super::transcript::{Refusal, Transcript};
 use crate::run::context::{Context, OnLeak};
+use crate::run::edits::EarlyEnd;
 use crate::run::shared::Shared;
 use crate::{finding, ms};
 
@@ -39,6 +40,9 @@ pub struct Stage {
     pub(super) cast: Cast,
     pub(super) mail: Arc<Shared<Mail>>,
     pub(super) is_down: Shared<Vec<bool>>,
+    pub(super) allows_refusals: Shared<bool>,
+    /// The most messages of the whole scenario.
+    pub(super) most_messages: u64,
     transcript: Arc<Shared<Transcript>>,
 }
 
@@ -59,12 +63,23 @@ impl Stage {
         let inbox = Arc::downgrade(&mail);
         let receive = Box::new(move |message| {
             if let Some(mail) = inbox.upgrade() {
-                mail.with(|mail| mail.letters.push(Letter::new(message)));
+                mail.with(|mail| {
+                    mail.count += 1;
+                    mail.letters.push(Letter::new(message));
+                });
             }
         });
         context.inbox().with(|inbox| *inbox = Some(receive));
         let is_down = Shared::new(vec![false; cast.servers]);
-        Stage { context: context.clone(), cast, mail, is_down, transcript }
+        Stage {
+            context: context.clone(),
+            cast,
+            mail,
+            is_down,
+            allows_refusals: Shared::new(false),
+            most_messages: u64::MAX,
+            transcript,
+        }
     }
 
     /// The test.
@@ -129,6 +144,12 @@ impl Stage {
         self.mail.with(|mail| mail.letters.iter().any(|it| !it.is_held && is_wanted(&it.message)))
     }
 
+    /// Returns whether a message of one of this party's calls is held.
+    #[doc(hidden)]
+    pub fn holds_call_of(&self, party: usize) -> bool {
+        self.mail.with(|mail| mail.letters.iter().any(|it| it.is_held && it.call().0 == party))
+    }
+
     /// Starts a thread of a party, and waits until all threads wait.
     pub fn spawn(&self, party: usize, work: impl FnOnce() + Send + 'static) {
         let server = (party < self.cast.servers).then_some(party);
@@ -177,8 +198,22 @@ impl Stage {
     }
 
     /// Fails the test because a command cannot reach its goal. The report has the latest replies.
+    /// After `allow refusals`, the test ends here instead, and passes.
     #[track_caller]
     pub fn refuse(&self, why: &str) -> ! {
+        if self.allows_refusals.get() {
+            let note = format!("note: the scenario ends at this line, and passes: {why}");
+            self.say(&note);
+            let place = self.transcript.with(|transcript| transcript.place.clone());
+            self.context.print(&format!("{}\n    {note}", place.unwrap_or_default()));
+            EarlyEnd.raise();
+        }
+        self.give_up(Refusal::OfGoal, why)
+    }
+
+    #[track_caller]
+    fn give_up(&self, refusal: Refusal, why: &str) -> ! {
+        self.transcript.with(|transcript| transcript.refusal = Some(refusal));
         self.context.explain_in_replay();
         for reply in self.transcript.with(|transcript| transcript.replies()) {
             self.context.explain(reply);
@@ -222,7 +257,11 @@ impl Stage {
             thread::sleep(GLANCE);
             self.context.check();
             if self.mail.with(|mail| mail.letters.len()) > MOST_WAITING {
-                self.refuse(&format!("more than {MOST_WAITING} messages wait, which is the limit"));
+                let why = format!("more than {MOST_WAITING} messages wait, which is the limit");
+                self.give_up(Refusal::OfLimit, &why);
+            }
+            if self.mail.with(|mail| mail.count) > self.most_messages {
+                self.give_up(Refusal::OfLimit, "the servers have sent too many messages");
             }
             let Some(busy) = clocks::busy_threads().pop() else { break };
             if glance == GLANCES {
@@ -233,7 +272,8 @@ impl Stage {
             }
         }
         if labrt::time::peek() > TIME_LIMIT {
-            self.refuse(&format!("the clocks have run for {TIME_LIMIT:?}, which is the limit"));
+            let why = format!("the clocks have run for {TIME_LIMIT:?}, which is the limit");
+            self.give_up(Refusal::OfLimit, &why);
         }
     }
 

@@ -156,6 +156,10 @@ fn a_wrong_line_gets_its_number_and_the_nearest_choice() {
         ("servers 3\ntick S3", 2, "(choices: S0, S1, S2); did you mean `S2`?"),
         ("servers 3\ntick 1", 2, "did you mean `S1`?"),
         ("servers 3\ndrop S0 too S1", 2, "did you mean `to`?"),
+        ("servers 3\ndrop S0 S1", 2, "did you mean `drop S0 to S1`?"),
+        ("servers 3\ndrop S0 nobody", 2, "(choices: to)"),
+        ("servers 3\ndel 1", 2, "did you mean `deliver`?"),
+        ("servers 3\npartition S0", 2, "`partition` is not a command (choices: tick, deliver,"),
         ("servers 3\ntick", 2, "`tick PARTY` or `tick PARTY TIME`"),
         ("servers 3\nshow S0", 2, "the end of the line"),
         ("servers 3\nrun 61s", 2, "up to 60s"),
@@ -171,6 +175,29 @@ fn a_wrong_line_gets_its_number_and_the_nearest_choice() {
     ] {
         let invalid = Player::of::<Toy>().read("f", text).unwrap_err();
         assert!(invalid.line == line && invalid.message.contains(expected), "{invalid:?}");
+    }
+}
+
+#[test]
+fn a_line_is_completed_with_keywords_and_the_servers_of_its_scenario() {
+    for (scenario, line, expected) in [
+        ("", "", "servers seed"),
+        ("servers 2", "crash", "S0 S1"),
+        ("servers 3", "drop", "S0 S1 S2 all copies"),
+        ("servers 3", "DROP s2", "to"),
+        ("servers 3", "run", ""),
+        ("servers 3", "partition S0", ""),
+    ] {
+        let words = Vec::from_iter(line.split_whitespace().map(str::to_owned));
+        assert_eq!(Player::of::<Toy>().next_words(scenario, &words).join(" "), expected, "{line}");
+    }
+}
+
+#[test]
+fn an_allowed_refusal_passes_but_a_check_or_a_limit_does_not() {
+    assert_eq!(play("allow refusals; deliver all; expect S0 1", 1, false).failure(), None);
+    for commands in ["expect S0 1; deliver all", &"run 60s;".repeat(9)] {
+        assert!(play(&format!("allow refusals; {commands}"), 1, false).failure().is_some());
     }
 }
 

@@ -5,8 +5,19 @@ use super::mail::Letter;
 /// A line shows at most this many different messages that have arrived or were lost.
 const MOST_MESSAGES: usize = 40;
 
+/// Why a command could not go on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Refusal {
+    /// It cannot reach its goal. That can happen to correct servers.
+    OfGoal,
+    /// The scenario has exceeded a limit.
+    OfLimit,
+}
+
 #[derive(Default)]
 pub(super) struct Transcript {
+    /// Why the run has failed, unless a check has.
+    pub(super) refusal: Option<Refusal>,
     /// `FILE:LINE: command`, unless the scenario is Rust code or a failure has named it already.
     pub(super) place: Option<String>,
     /// Each text with the number of times that it has happened.

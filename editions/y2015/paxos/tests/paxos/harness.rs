@@ -142,6 +142,7 @@ impl Group {
     pub(crate) fn new(ctx: &Context, make: MakePeer, n: usize) -> Self {
         let group = Self::without_rules(ctx, make, n);
         group.cluster.check_rules(rules::all(), |peer| peer.view());
+        ctx.suggest_search();
         group
     }
 

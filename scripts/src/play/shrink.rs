@@ -1,0 +1,305 @@
+//! Shrinks a script that fails, until it can lose no line, no peer and no server.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use record::FailureKind;
+use record::search::{End, Line};
+
+use super::worker::Script;
+
+/// A script should fail with these seeds, and not only by the luck of its own.
+const SEEDS: [u64; 3] = [1, 2, 3];
+
+/// No cluster gets smaller than this, because the papers' cases need a minority.
+const FEWEST_SERVERS: usize = 3;
+
+/// Better names take only a few runs, so they get this time even after the deadline.
+const RENAMING: Duration = Duration::from_secs(2);
+
+/// A script that fails.
+#[derive(Clone, Debug)]
+pub(super) struct Found {
+    pub(super) script: Script,
+    /// The seeds with which it is known to fail.
+    pub(super) seeds: Vec<u64>,
+    /// How it fails with the first of them.
+    pub(super) failure: String,
+}
+
+impl Found {
+    /// Says how hard the script is to learn from. Much can happen in a line that runs all clocks.
+    pub(super) fn weight(&self) -> usize {
+        let lines = &self.script.lines;
+        let vague = lines.iter().filter(|it| matches!(verb(it), "run" | "expect")).count();
+        let lucky = SEEDS.iter().filter(|seed| !self.seeds.contains(seed)).count();
+        self.script.servers + lines.len() + 3 * vague + 5 * lucky
+    }
+}
+
+/// Plays a script with a seed, and returns the lines that have begun.
+pub(super) type Play<'a> = &'a mut dyn FnMut(&Script, u64) -> Result<(Script, End)>;
+
+struct Shrinker<'a> {
+    play: Play<'a>,
+    deadline: Option<Instant>,
+    best: Found,
+    tried: BTreeSet<(usize, Vec<String>)>,
+}
+
+/// Returns the shortest form that is found before the deadline.
+pub(super) fn shrink(found: Found, play: Play<'_>, deadline: Option<Instant>) -> Result<Found> {
+    let mut shrinker = Shrinker { play, deadline, best: found, tried: BTreeSet::new() };
+    loop {
+        let before = shrinker.best.script.clone();
+        shrinker.add_seeds()?;
+        shrinker.drop_lines()?;
+        for change in [fewer_servers, plainer_lines, fewer_peers] {
+            while shrinker.offer_any(change(&shrinker.best.script))? {}
+        }
+        if shrinker.best.script == before {
+            break;
+        }
+    }
+    shrinker.deadline = deadline.map(|_| Instant::now() + RENAMING);
+    shrinker.offer(with_words_in_order(&shrinker.best.script))?;
+    shrinker.offer(with_servers_in_order(&shrinker.best.script))?;
+    Ok(shrinker.best)
+}
+
+impl Shrinker<'_> {
+    fn is_late(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() > deadline)
+    }
+
+    /// From now on, demands each of the usual seeds with which the script fails. The seed that has
+    /// found it counts only while there is no other.
+    fn add_seeds(&mut self) -> Result<()> {
+        for seed in SEEDS {
+            if self.best.seeds.contains(&seed) || self.is_late() {
+                continue;
+            }
+            let (script, end) = (self.play)(&self.best.script, seed)?;
+            let Some(failure) = failure_of(end) else { continue };
+            self.best.seeds.retain(|seed| SEEDS.contains(seed));
+            if self.best.seeds.is_empty() {
+                self.best.script = script;
+                self.best.failure = failure;
+            }
+            self.best.seeds.push(seed);
+        }
+        Ok(())
+    }
+
+    /// Drops runs of lines from the end on, because early lines mostly prepare the later ones.
+    fn drop_lines(&mut self) -> Result<()> {
+        for size in [8, 4, 2, 1] {
+            let mut end = self.best.script.lines.len();
+            while end >= size {
+                let mut script = self.best.script.clone();
+                script.lines.drain(end - size..end);
+                self.offer(script)?;
+                // Two lines often stand or fall together, wherever the pair begins.
+                end -= if size > 2 { size } else { 1 };
+                end = end.min(self.best.script.lines.len());
+            }
+        }
+        Ok(())
+    }
+
+    fn offer_any(&mut self, scripts: Vec<Script>) -> Result<bool> {
+        for script in scripts {
+            if self.offer(script)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Keeps a script if it fails with all seeds. Leaves out the lines after the failure, and those
+    /// that are refused, such as a `start` whose `elect` is gone.
+    fn offer(&mut self, mut script: Script) -> Result<bool> {
+        let (played, end) = loop {
+            if self.is_late() || !self.tried.insert((script.servers, script.texts())) {
+                return Ok(false);
+            }
+            match (self.play)(&script, self.best.seeds[0])? {
+                (played, End::Refused) if !played.lines.is_empty() => {
+                    script.lines.remove(played.lines.len() - 1);
+                }
+                other => break other,
+            }
+        };
+        let Some(failure) = failure_of(end) else { return Ok(false) };
+        for &seed in &self.best.seeds[1..] {
+            if failure_of((self.play)(&played, seed)?.1).is_none() {
+                return Ok(false);
+            }
+        }
+        self.best.script = played;
+        self.best.failure = failure;
+        Ok(true)
+    }
+}
+
+fn failure_of(end: End) -> Option<String> {
+    match end {
+        End::Failed(kind, failure) if kind != FailureKind::Todo => Some(failure),
+        _ => None,
+    }
+}
+
+fn verb(line: &Line) -> &str {
+    line.text.split(' ').next().unwrap_or_default()
+}
+
+fn server(word: &str) -> Option<usize> {
+    word.strip_prefix('S')?.parse().ok()
+}
+
+fn with_line(script: &Script, at: usize, text: String) -> Script {
+    let mut script = script.clone();
+    script.lines[at].text = text;
+    script
+}
+
+/// Changes or removes each word.
+fn with_words(script: &Script, change: impl Fn(&str) -> Option<String>) -> Script {
+    let mut script = script.clone();
+    for line in &mut script.lines {
+        line.text = Vec::from_iter(line.text.split(' ').filter_map(&change)).join(" ");
+    }
+    script
+}
+
+fn plainer_lines(script: &Script) -> Vec<Script> {
+    let mut scripts = Vec::new();
+    for (at, line) in script.lines.iter().enumerate() {
+        scripts.extend(line.plainer.iter().map(|text| with_line(script, at, text.clone())));
+    }
+    scripts
+}
+
+/// Removes one server from a list of several.
+fn fewer_peers(script: &Script) -> Vec<Script> {
+    let mut scripts = Vec::new();
+    for (at, line) in script.lines.iter().enumerate() {
+        let words = Vec::from_iter(line.text.split(' '));
+        // The second word is the line's subject.
+        let peers = Vec::from_iter((2..words.len()).filter(|&i| server(words[i]).is_some()));
+        if peers.len() < 2 {
+            continue;
+        }
+        for peer in peers {
+            scripts.push(with_line(
+                script,
+                at,
+                [&words[..peer], &words[peer + 1..]].concat().join(" "),
+            ));
+        }
+    }
+    scripts
+}
+
+/// Removes two servers, which keeps the parity, or one. A line that loses its subject is refused.
+fn fewer_servers(script: &Script) -> Vec<Script> {
+    let mut scripts = Vec::new();
+    for first in 0..script.servers {
+        for second in 0..=first {
+            let kept =
+                Vec::from_iter((0..script.servers).filter(|&it| it != first && it != second));
+            if kept.len() >= FEWEST_SERVERS {
+                scripts.push(with_servers(script, &kept));
+            }
+        }
+    }
+    scripts.sort_by_key(|script| script.servers);
+    scripts
+}
+
+/// Keeps these servers, and numbers them in this order.
+fn with_servers(script: &Script, kept: &[usize]) -> Script {
+    let script = with_words(script, |word| match server(word) {
+        Some(old) => kept.iter().position(|&it| it == old).map(|new| format!("S{new}")),
+        None => Some(word.to_owned()),
+    });
+    Script { servers: kept.len(), ..script }
+}
+
+/// Returns the different words of a script, in the order in which they first appear.
+fn words_of(script: &Script) -> Vec<&str> {
+    let mut words = Vec::new();
+    for word in script.lines.iter().flat_map(|line| line.text.split(' ')) {
+        if !words.contains(&word) {
+            words.push(word);
+        }
+    }
+    words
+}
+
+fn with_servers_in_order(script: &Script) -> Script {
+    let mut order = Vec::from_iter(words_of(script).into_iter().filter_map(server));
+    order.extend(Vec::from_iter((0..script.servers).filter(|it| !order.contains(it))));
+    with_servers(script, &order)
+}
+
+/// Replaces the words that the player has made up, such as `c17`, by `a`, `b` and so on.
+fn with_words_in_order(script: &Script) -> Script {
+    let mut made_up = words_of(script);
+    made_up.retain(|word| word.strip_prefix('c').is_some_and(|it| it.parse::<u32>().is_ok()));
+    with_words(script, |word| {
+        let letter = made_up.iter().zip('a'..='z').find(|(old, _)| **old == word);
+        Some(letter.map_or(word.to_owned(), |(_, letter)| letter.to_string()))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A `start` needs the election of its server. A `release` fails if a `start` came before, or
+    /// by luck: after a `run`, with any seed but 2.
+    fn play(script: &Script, seed: u64) -> Result<(Script, End)> {
+        let mut played = Script { servers: script.servers, lines: Vec::new() };
+        for line in &script.lines {
+            played.lines.push(line.clone());
+            let has = |start: &str| played.lines.iter().any(|it| it.text.starts_with(start));
+            let is_valid = match Vec::from_iter(line.text.split(' '))[..] {
+                ["start", server, _] => has(&format!("elect {server} ")),
+                ["elect", _, "by", _, ..] | ["tick", _] | ["run", _] => true,
+                ["release"] if has("start") || has("run") && seed != 2 => {
+                    return Ok((played, End::Failed(FailureKind::Disagreement, String::new())));
+                }
+                _ => line.text == "release",
+            };
+            if !is_valid {
+                return Ok((played, End::Refused));
+            }
+        }
+        Ok((played, End::Passed))
+    }
+
+    fn found() -> Found {
+        let lines = "tick S0;run 1s;elect S4 by S1 S3;tick S2;start S4 c4;start S4 c5;release";
+        let lines =
+            lines.split(';').map(|text| Line { text: text.to_owned(), plainer: Vec::new() });
+        let script = Script { servers: 5, lines: lines.collect() };
+        Found { script, seeds: vec![77], failure: String::new() }
+    }
+
+    #[test]
+    fn a_script_keeps_only_what_fails_with_all_seeds() {
+        let short = shrink(found(), &mut play, None).unwrap();
+        assert_eq!((short.script.servers, &short.seeds[..]), (3, &[1, 2, 3][..]));
+        assert_eq!(short.script.texts(), ["elect S0 by S1", "start S0 a", "release"]);
+    }
+
+    #[test]
+    fn after_the_deadline_a_script_only_gets_its_names() {
+        let past = Instant::now().checked_sub(Duration::from_millis(1));
+        let same = shrink(found(), &mut play, past).unwrap();
+        let expected = "tick S0;run 1s;elect S1 by S2 S3;tick S4;start S1 a;start S1 b;release";
+        assert_eq!(same.script.texts().join(";"), expected);
+    }
+}

@@ -1,0 +1,139 @@
+//! A process of the test program that answers many questions. Unfinished code may abort it, hang
+//! it or fill it with leaks, so it is replaced whenever that is needed.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::process::{Child, Stdio};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+use record::FailureKind;
+use record::search::{Answer, End, Line, Question, SERVE};
+
+use super::player::Player;
+
+/// The time limit of an answer on the wall clock. Usual runs take some milliseconds.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// A run that fails or is refused does not free its threads, so a process makes only this many.
+const RUNS_OF_PROCESS: u32 = 100;
+
+/// Output without a line end is cut into lines of this many bytes.
+const LONGEST_LINE: u64 = 1 << 20;
+
+/// A scenario, with its size apart from its other lines.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Script {
+    pub(super) servers: usize,
+    pub(super) lines: Vec<Line>,
+}
+
+impl Script {
+    pub(super) fn texts(&self) -> Vec<String> {
+        self.lines.iter().map(|line| line.text.clone()).collect()
+    }
+}
+
+pub(super) struct Worker<'a> {
+    player: &'a Player,
+    /// The time limit of a run on the wall clock.
+    pub(super) patience: Duration,
+    process: Option<Process>,
+}
+
+struct Process {
+    child: Child,
+    answers: Receiver<Answer>,
+    runs: u32,
+}
+
+impl<'a> Worker<'a> {
+    pub(super) fn new(player: &'a Player) -> Self {
+        Worker { player, patience: PATIENCE, process: None }
+    }
+
+    /// Returns the words that can continue the next line of a scenario.
+    pub(super) fn next_words(&mut self, scenario: &str, words: &[String]) -> Result<Vec<String>> {
+        let question = Question::Complete { scenario: scenario.to_owned(), words: words.to_vec() };
+        match self.ask(&question)?.answers.recv_timeout(PATIENCE)? {
+            Answer::Words(words) => Ok(words),
+            other => bail!("the test program has answered {other:?}"),
+        }
+    }
+
+    /// Makes a run. Returns the lines that have begun, and its end.
+    pub(super) fn run(&mut self, question: &Question) -> Result<(Script, End)> {
+        let package = self.player.package();
+        let deadline = Instant::now() + self.patience;
+        let process = self.ask(question)?;
+        let mut script = Script::default();
+        let end = loop {
+            match process.answers.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
+                Ok(Answer::Servers(servers)) => script.servers = servers,
+                Ok(Answer::Line(line)) => script.lines.push(line),
+                Ok(Answer::End(end)) => break end,
+                Ok(_) => bail!("{package} has scenarios, but no search; raft and paxos have one"),
+                Err(RecvTimeoutError::Timeout) => break End::Flooded,
+                Err(RecvTimeoutError::Disconnected) => {
+                    let status = process.child.wait()?;
+                    if script.servers == 0 {
+                        bail!(
+                            "the test program has ended ({status}); `cargo test -p {package}` may say why"
+                        );
+                    }
+                    let why = format!("the process has ended ({status})");
+                    break End::Failed(FailureKind::Crashed, why);
+                }
+            }
+        };
+        process.runs += 1;
+        let may_be_broken =
+            matches!(end, End::Flooded | End::Failed(FailureKind::Crashed | FailureKind::Stuck, _));
+        if may_be_broken || process.runs == RUNS_OF_PROCESS {
+            self.process = None;
+        }
+        Ok((script, end))
+    }
+
+    fn ask(&mut self, question: &Question) -> Result<&mut Process> {
+        let process = match self.process.take() {
+            Some(process) => process,
+            None => Process::start(self.player)?,
+        };
+        let process = self.process.insert(process);
+        let line = serde_json::to_string(question)? + "\n";
+        // If the process has ended, so do its answers.
+        let _ =
+            process.child.stdin.as_mut().expect("the input is a pipe").write_all(line.as_bytes());
+        Ok(process)
+    }
+}
+
+impl Process {
+    fn start(player: &Player) -> Result<Self> {
+        let mut command = player.program();
+        // Each refusal is a panic, whose backtrace would take longer than the run.
+        command.env(SERVE, "1").env_remove("RUST_BACKTRACE").env_remove("LAB_BACKTRACE");
+        command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
+        let mut child = command.spawn().context("cannot start the test program")?;
+        let mut output = BufReader::new(child.stderr.take().expect("the output is a pipe"));
+        let (sender, answers) = mpsc::channel();
+        std::thread::spawn(move || {
+            let mut line = Vec::new();
+            while let Ok(1..) = output.by_ref().take(LONGEST_LINE).read_until(b'\n', &mut line) {
+                if let Some(answer) = Answer::of(&String::from_utf8_lossy(&line)) {
+                    let _ = sender.send(answer);
+                }
+                line.clear();
+            }
+        });
+        Ok(Process { child, answers, runs: 0 })
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
