@@ -376,7 +376,7 @@ fn the_report_follows_the_shard_that_holds_up_a_group() {
     let text = run.text();
     let expected = "g-1 is behind: its configuration 2 moves shard 1 from 1 to 2 \
         the last calls and changes of shard 1: - S0: shards[1] Here → Leaving at 3.00 s \
-        at that line; not on S3";
+        at the configurations' line; not on S3";
     assert!(text.contains(expected), "{text}");
     assert!(!text.contains("g-3") && !text.contains("waiting"), "{text}");
 }

@@ -254,8 +254,11 @@ impl Change {
         }
         let index = shard.map(|shard| format!("[{shard}]")).unwrap_or_default();
         let is_known = known.is_some() && known == self.site.as_ref();
-        let when =
-            if is_known { format!("at {} at that line", time(self.at)) } else { self.when() };
+        let when = if is_known {
+            format!("at {} at the configurations' line", time(self.at))
+        } else {
+            self.when()
+        };
         format!("{name}{index} {} {when}", words::plain(&parts.join(", ")))
     }
 }

@@ -153,7 +153,7 @@ fn lonely_crashes_X() {
             cut_off(&[0]);
             let reader = h.client();
             let read = ctx.spawn("reader", move || {
-                check_concurrent_appends(&reader.get("k"), &[changes + 1])
+                check_concurrent_appends(&reader.get("k"), &[changes + 1]);
             });
             walk.run(ms(500));
             walk.heal();

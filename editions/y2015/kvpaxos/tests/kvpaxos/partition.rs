@@ -204,7 +204,7 @@ fn many_partition_2014() {
         let h = harness(ctx, reference(), SERVERS);
         let hashes = KvClerk::hashes(&h.make_clerk(h.all()));
         many_partition(ctx, &h, false, move |clerk, key, value| {
-            hashes.write_random(clerk, key, value)
+            hashes.write_random(clerk, key, value);
         });
     });
 }

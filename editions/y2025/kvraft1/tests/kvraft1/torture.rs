@@ -68,7 +68,7 @@ fn restored_state_X() {
         Faults::new(ctx);
         let h = harness(ctx, reference(), 3, Net::Reliable, Restore::MAX_RAFT_STATE);
         Restore::each(ctx, |restore| {
-            check_restored_puts(restore, h.cluster(), h.make_clerk(h.all()))
+            check_restored_puts(restore, h.cluster(), h.make_clerk(h.all()));
         });
     });
 }
