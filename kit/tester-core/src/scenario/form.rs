@@ -103,15 +103,18 @@ impl Mismatch {
         None
     }
 
-    /// Returns the choice of which the wrong word may be a misspelling.
+    /// Returns the choice of which the wrong word may be the beginning or a misspelling.
     fn nearest(&self, words: &[&str]) -> Option<String> {
         let word = words.get(self.at)?.to_lowercase();
+        if word.len() >= 3
+            && let Some(longer) = self.words.iter().find(|choice| choice.starts_with(&word))
+        {
+            return Some(longer.clone());
+        }
         let slips = |choice: &&String| strsim::damerau_levenshtein(&choice.to_lowercase(), &word);
         // Among equally near servers, the last one is nearest to a number that is too high.
         let nearest = self.words.iter().rev().min_by_key(slips)?;
-        let is_near = slips(&nearest) <= (word.len() / 3).max(1);
-        let is_short_for = word.len() >= 3 && nearest.starts_with(&word);
-        (is_near || is_short_for).then(|| nearest.clone())
+        (slips(&nearest) <= (word.len() / 3).max(1)).then(|| nearest.clone())
     }
 
     fn describe(&self, words: &[&str], forms: &[&str], guess: Option<String>) -> String {
