@@ -3,12 +3,9 @@
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __line {
-    ($macro:ident,) => { $crate::__line!($macro, "") };
-    ($macro:ident, $($argument:tt)+) => {{
+    ($macro:ident, $($argument:tt)*) => {{
         let _line = $crate::__private::Line::begin();
-        $crate::__private::print_once($crate::__private::real::format_args!($($argument)+), |text| {
-            $crate::__private::real::$macro!("{text}")
-        });
+        $crate::__private::real::$macro!($($argument)*);
     }};
 }
 
