@@ -287,7 +287,7 @@ fn a_search_leaves_out_the_parts_that_are_not_written() {
 
 #[test]
 fn the_summary_suggests_the_search_only_after_a_failure_of_safety() {
-    for (bug, is_suggested) in [("raft-2a:2", true), ("no-applier", false)] {
+    for (bug, is_suggested) in [("raft-2a:3", true), ("no-applier", false)] {
         let mut cargo = command(env!("CARGO"), bug);
         cargo.args(["test", "-p", "raft", "--", "split_vote_X", "basic_agree_2B"]);
         let text = String::from_utf8(cargo.env("LAB_SEED", "1").output().unwrap().stderr).unwrap();
