@@ -207,7 +207,7 @@ impl<T: ?Sized> RwLock<T> {
     /// Reads the value like [`Mutex::peek`](super::Mutex::peek). Returns `None`
     /// if a writer holds the lock.
     pub fn peek<R>(&self, read: impl FnOnce(&T) -> R) -> Option<R> {
-        super::peeking::noted(self.inner.try_read()).map(|value| read(&value))
+        self.state.noted(self.inner.try_read()).map(|value| read(&value))
     }
 
     /// Returns the value without locking, because the caller has exclusive

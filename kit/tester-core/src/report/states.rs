@@ -2,6 +2,7 @@
 //! [`Node::describe`](crate::Node::describe), so this works with any code.
 
 use std::collections::BTreeMap;
+use std::panic::Location;
 
 use labrt::time::Duration;
 use labrt::trace::{Declared, Event, Moment, Origin, Recorder};
@@ -14,7 +15,7 @@ use crate::run::steps::{is_own, step_of};
 
 labrt::trace_events! {
     /// Under the lock at `site`, the thread has changed the state of a server, which is now `text`.
-    /// If `is_mixed`, other threads may have made some of the changes.
+    /// If `is_mixed`, other steps may have made some of the changes.
     State = "state" { peer: usize, is_mixed: bool }
 }
 
@@ -42,6 +43,8 @@ struct Seen {
     text: String,
     /// The first thread that has written since `text`, and whether there have been other steps.
     unseen: Option<(u32, bool)>,
+    /// The thread and the line of the lock that has hidden the state since `text`.
+    blocker: Option<(u32, &'static Location<'static>)>,
     skipped: usize,
     /// Whether `text` is from the end of the window.
     is_last: bool,
@@ -146,9 +149,18 @@ impl States {
         }
         let sampler = self.context.sampler();
         let state = sampler.sample(Form::Description, peer, now, || self.context.state_of(peer));
+        let seen = self.servers.entry(peer).or_default();
+        // Hidden writes belong to a later step only if they were made under that step's lock.
+        let lock = match state {
+            Some(_) => moment.event.site.map(|site| (moment.event.thread, site)),
+            None => labrt::sync::blocker(),
+        };
+        if let Some((_, is_mixed)) = &mut seen.unseen {
+            *is_mixed |= lock.is_none() || seen.blocker.is_some_and(|known| Some(known) != lock);
+        }
+        seen.blocker = lock;
         let Some(text) = state else { return };
         self.budget.spend(text.len());
-        let seen = self.servers.entry(peer).or_default();
         if seen.text != text || seen.is_last != is_last {
             let is_mixed = seen.unseen.is_some_and(|(_, is_mixed)| is_mixed);
             let numbers = State { peer, is_mixed }.numbers();

@@ -157,6 +157,46 @@ fn the_last_state_of_a_locked_server_has_its_own_time() {
     assert_tells(&report!(body), &["S2 at 1.000: count="]);
 }
 
+/// S2 changes `first` while its description is locked: by another thread, or by the writer itself.
+fn writes_unseen(ctx: &Context, is_own_lock: bool) {
+    let _cluster = start(ctx);
+    let locks = Arc::new([Mutex::new(0), Mutex::new(0)]);
+    let shown = Arc::clone(&locks);
+    ctx.describe_server(2, move || {
+        Some(format!("first={} second={}", shown[0].lock(), shown[1].lock()))
+    });
+    labrt::thread::on_behalf_of(Some(2), || {
+        *locks[1].lock() += 1;
+        let mut own = is_own_lock.then(|| locks[1].lock());
+        let other = Arc::clone(&locks);
+        labrt::thread::spawn(move || other[1].try_lock().map(|_guard| sleep(ms(20))));
+        sleep(ms(10));
+        *locks[0].lock() += 1;
+        sleep(ms(20));
+        *own.take().unwrap_or_else(|| locks[1].lock()) += 1;
+    });
+    sleep(ms(10));
+    panic!("the end");
+}
+
+#[test]
+fn a_hidden_change_is_not_given_to_a_later_lock() {
+    fn body(ctx: &Context) {
+        writes_unseen(ctx, false);
+    }
+    assert_tells(&report!(body), &["S2, in the steps until now", "first 0 → 1"]);
+}
+
+#[test]
+fn a_hidden_change_belongs_to_the_lock_around_it() {
+    fn body(ctx: &Context) {
+        writes_unseen(ctx, true);
+    }
+    let report = report!(body);
+    let line = include_str!("stories.rs").lines().position(|it| it.contains("let mut own"));
+    assert_tells(&report, &[&format!("stories.rs:{}", line.unwrap() + 1), "first 0 → 1"]);
+}
+
 #[test]
 fn a_description_that_panics_is_reported() {
     fn body(ctx: &Context) {
