@@ -83,6 +83,34 @@ fn a_repeated_failure_has_its_message_and_no_replay() {
     assert!(!output.contains("replay of b_2B"), "{output}");
 }
 
+/// Runs a test of this file with `AS_LAB`, in a process whose filter selects several tests.
+fn output_among_several(test: &str) -> String {
+    // A `ChildTest` has only one test. libtest selects the second one here, but ignores it.
+    let mut program = Command::new(std::env::current_exe().unwrap());
+    program.args([test, "filters::lab::my_votes"]).env("AS_LAB", "1");
+    for name in ["LAB_BACKTRACE", "LAB_BUNDLE", "LAB_CLOCK", "LAB_REPORT", "RUST_LOG", "VERBOSE"] {
+        program.env_remove(name);
+    }
+    String::from_utf8(program.output().unwrap().stderr).unwrap()
+}
+
+#[test]
+#[cfg(unix)]
+fn a_killed_process_has_told_how_to_get_its_held_report() {
+    if std::env::var_os("AS_LAB").is_some() {
+        run_as("a_2B", hangs);
+        let kill = format!("kill -KILL {}", std::process::id());
+        let _ = Command::new("sh").args(["-c", &kill]).status();
+    }
+    let output = output_among_several("a_killed_process_has_told");
+    assert!(!output.contains("--- FAIL: a_2B at "), "the report is not held: {output}");
+    for part in
+        ["--- FAIL: a_2B, seed 0x", "\n    no agreement\n", "LAB_SEED=0x", " a_2B -- --exact"]
+    {
+        assert!(output.contains(part), "{part:?} is missing in:\n{output}");
+    }
+}
+
 #[test]
 fn of_several_tests_the_simplest_gets_the_report() {
     if std::env::var_os("AS_LAB").is_some() {
@@ -95,13 +123,7 @@ fn of_several_tests_the_simplest_gets_the_report() {
         run_as("z_X", hangs);
         std::panic::resume_unwind(Box::new(()));
     }
-    // A `ChildTest` has only one test. libtest selects the second one here, but ignores it.
-    let mut program = Command::new(std::env::current_exe().unwrap());
-    program.args(["of_several_tests_the_simplest", "filters::lab::my_votes"]).env("AS_LAB", "1");
-    for name in ["LAB_BACKTRACE", "LAB_BUNDLE", "LAB_CLOCK", "LAB_REPORT", "RUST_LOG", "VERBOSE"] {
-        program.env_remove(name);
-    }
-    let output = String::from_utf8(program.output().unwrap().stderr).unwrap();
+    let output = output_among_several("of_several_tests_the_simplest");
     let reports = output.lines().filter(|line| line.ends_with(" at 0.000 s"));
     assert_eq!(Vec::from_iter(reports), ["--- FAIL: simple_2B at 0.000 s"], "{output}");
     assert!(output.contains("--- FAIL: a_X, seed "), "{output}");
