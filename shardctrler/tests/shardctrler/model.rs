@@ -129,7 +129,9 @@ fn comparison(before: &Config, after: &Config) -> String {
             needless.push(format!("{shard} ({giver}→{})", after.shards[shard]));
         }
     }
-    if !needless.is_empty() {
+    // If the result is uneven, fewer moves need not make it better.
+    let is_even = check_balance(after, after).is_ok();
+    if is_even && !needless.is_empty() {
         lines.push(format!("any one of these shards could have stayed: {}", needless.join(", ")));
     }
     lines.join("\n")
@@ -204,5 +206,7 @@ mod tests {
         for part in ["a Join of [3]", "1: 7→4, 2: 3→3, 3: 0→3", "have stayed: 9 (2→3)"] {
             assert!(text.contains(part), "{text}");
         }
+        let text = comparison(&before, &config([1, 1, 1, 2, 2, 2, 2, 2, 2, 2], &[1, 2, 3]));
+        assert!(!text.contains("stayed"), "{text}");
     }
 }
