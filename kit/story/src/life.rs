@@ -91,7 +91,7 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Witnes
     let earlier = suspects.iter().take(1).flat_map(|it| all.before(it).take(OWN_OPERATIONS));
     for call in earlier.filter(|_| deposed.is_none()) {
         if let Some(remark) = groups.election_before(call) {
-            moves.remarks.insert(call, remark);
+            moves.remarks.insert(call, format!("an earlier request of the writer; {remark}"));
             steps.push(call);
             break;
         }
@@ -119,6 +119,15 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Witnes
         steps.retain(|&it| it >= since.min(deposed) || run[it].call.is_some());
     }
 
+    let steps = without_repetitions(steps);
+    for &step in steps.iter().filter(|&&it| run[it].is_of_client()) {
+        let key = run.operation_of(step).and_then(|it| run[it].key.as_deref());
+        if key.is_some_and(|key| key != subject.key) {
+            let remark = moves.remarks.entry(step).or_default();
+            *remark = format!("another key; {remark}").trim_end_matches("; ").to_owned();
+        }
+    }
+
     let calls = || operations.iter().flat_map(|operation| operation.calls.iter().copied());
     let mut refused = Vec::from_iter(calls().filter(|&call| all.is_refused(call)));
     refused.extend(&moves.refused);
@@ -130,7 +139,7 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Witnes
     values.push(if life.has_keys { &life.key } else { "num " }.to_owned());
     let witnesses =
         Witnesses { values, remarks: moves.remarks, life: Some(life), ..Witnesses::default() };
-    Some((without_repetitions(steps), witnesses))
+    Some((steps, witnesses))
 }
 
 /// If a client panics in or after an operation, as a lock may, returns what its clerk has lately

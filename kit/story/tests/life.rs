@@ -139,7 +139,10 @@ fn a_value_of_another_key_comes_with_its_write() {
     run.call(None, 0, r#"Db.Ask {"name":"j","data":"foreign"}"#, "true");
     run.add(None, json!({"kind": "result", "text": "done"}));
     run.operation(0, "", "foreign");
-    run.assert_tells(&Finding::new(FailureKind::WrongHistory).key("k"), &[r#"name="j""#]);
+    run.assert_tells(
+        &Finding::new(FailureKind::WrongHistory).key("k"),
+        &[r#"name="j""#, "(another key)"],
+    );
 }
 
 #[test]
@@ -254,6 +257,22 @@ fn wrong_owners_show_the_request_that_has_made_them() {
     let told = Told::new(run.steps, &Finding::new(FailureKind::WrongResult).index(&2).shard(&0));
     let [request, change] = &told.story.steps[..] else { panic!("{:#?}", told.story) };
     assert!(request.text.contains("gid=2") && change.text.contains("num 1 → 2"));
+}
+
+#[test]
+fn a_change_long_after_a_reply_is_not_its_arrival() {
+    for (millis, text) in [(1, "S0 gets S2's reply to Ask"), (36, "S0, 36 ms after S2's reply")] {
+        let mut run = Run::new();
+        run.add(Some(0), json!({"kind": "state", "of": 9, "peer": 0, "text": "n=0"}));
+        let caller = run.t + 1;
+        run.call(Some(0), 2, "Db.Ask 1", "2");
+        run.t += (millis - 1) * 1_000_000;
+        // Another change comes between, so that this one needs a step of its own.
+        run.add(Some(0), json!({"kind": "state", "of": 9, "peer": 0, "text": "n=1"}));
+        run.t -= 1_000_000;
+        run.add(Some(0), json!({"kind": "state", "of": caller, "peer": 0, "text": "n=2"}));
+        run.assert_tells(&Finding::new(FailureKind::Assertion), &[text]);
+    }
 }
 
 #[test]

@@ -202,7 +202,7 @@ fn a_hang_leads_from_the_operation_to_its_handler_and_has_no_idle_threads() {
         "pending since 0.00 s: test: get(k)",
         "  - S2 has not answered its Get at a.rs:9, sent at 0.00 s",
         "  - its handler polls at a.rs:50, 10 times since 1.00 s",
-        "calls in the 10.00 s since 0.00 s:",
+        "only the calls inside groups go on, counted since 0.00 s:",
     ];
     let lines = hangs_in_a_handler(r#"{"ok":true}"#);
     assert_eq!(lines[..4], expected);
@@ -306,17 +306,15 @@ fn a_stuck_shard_has_its_last_move_and_the_last_configuration_of_each_group() {
     let lines = run.lines();
     let expected = [
         "pending since 2.00 s: test: get(k) in shard 8",
-        "each group's last configuration, at a.rs:40:",
-        "  - S0 at 1.00 s: config.num 2 → 3",
-        "  - S1 at 2.00 s: config.num 3 → 2",
+        "last configurations: S0 2 → 3 at 1.00 s; S1 3 → 2 at 2.00 s",
         "the last calls and changes of shard 8:",
-        "  - 2.00 s Push shards=[8, 9] ⇒ S1: false (a.rs:7)",
+        "  - S0 at 2.00 s Push shards=[8, 9] ⇒ S1: false (a.rs:7)",
     ];
-    assert_eq!(lines[..6], expected);
+    assert_eq!(lines[..4], expected);
     for line in [
         "S1: config.num went back from 3 to 2 at 2.00 s at a.rs:40",
         "S0: the last known state is shown",
-        "  S0 S1: old={num=1, shards=[7×8, 100, 7] with [8]=100}",
+        "  S0 S1: old={num=1, shards[8]=100}",
     ] {
         assert!(lines.contains(&line.to_owned()), "{line}: {lines:#?}");
     }
@@ -355,7 +353,7 @@ fn only_counters_go_back_and_a_replay_is_no_new_configuration() {
     run.restart(1);
     run.states(1, &["config_num=2", "config_num=3"]);
     let text = run.text();
-    assert!(text.contains("a.rs:40: - S0 at 1.00 s: config_num 6 → 7 at "), "{text}");
+    assert!(text.contains("configurations: S0 6 → 7 at 1.00 s at "), "{text}");
     assert!(text.contains("S2: last_applied went back from 9 to 4"), "{text}");
     assert_eq!(text.matches("went back").count(), 1, "{text}");
 }
@@ -376,7 +374,7 @@ fn the_report_follows_the_shard_that_holds_up_a_group() {
     let text = run.text();
     let expected = "g-1 is behind: its configuration 2 moves shard 1 from 1 to 2 \
         the last calls and changes of shard 1: - S0: shards[1] Here → Leaving at 3.00 s \
-        at the configurations' line; not on S3";
+        at a.rs:40; not on S3";
     assert!(text.contains(expected), "{text}");
     assert!(!text.contains("g-3") && !text.contains("waiting"), "{text}");
 }
@@ -413,11 +411,91 @@ fn the_writes_of_controllers_are_told_one_by_one() {
     }
     let expected = [
         "the controllers' last calls to S0:",
-        r#"  - 2.00 s Put key="current", value={num=4 ..}, version=2 ⇒ S0: true"#,
-        r#"  - 3.00 s Put key="current", value={num=4 ..}, version=3 ⇒ S0: false"#,
+        r#"  - 2.00 s Put key="current", value={num=4 ..}, version=2 ⇒ true"#,
+        r#"  - 3.00 s Put key="current", value={num=4 ..}, version=3 ⇒ false"#,
         r#"  - the last Get of "current" ⇒ 4"#,
     ];
     assert_eq!(run.lines()[1..5], expected);
+}
+
+#[test]
+fn a_change_that_other_steps_may_have_made_has_no_line_and_no_exact_time() {
+    let mut run = Run::with_groups(&["g-1-0", "g-2-0"], 1);
+    run.states(0, &[&sharded(1, "1, 1", "Here, Here")]);
+    let text = &sharded(2, "1, 2", "Here, Away");
+    run.at(0, 40, What::State { peer: 0, text, is_mixed: true });
+    let text = run.text();
+    assert!(text.contains("1 → 2 by 1.00 s") && text.contains("Away by 1.00 s"), "{text}");
+    assert!(!text.contains("a.rs:40"), "{text}");
+}
+
+#[test]
+fn the_numbers_of_several_clerks_are_no_sequence() {
+    for (ids, expected) in [
+        ([1, 1, 1], "seq=9 … 1, client=…00001 ⇒"),
+        ([1, 2, 3], "seq=1, client=…00003 (the last of several) ⇒"),
+    ] {
+        let mut run = Run::new();
+        run.now = 9900 * MS;
+        for (id, seq) in ids.into_iter().zip([9, 1, 1]) {
+            run.call(
+                [0, 2],
+                "R.Go",
+                &format!(r#"{{"seq":{seq},"client":700000000000{id}}}"#),
+                None,
+            );
+        }
+        let text = run.text();
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn a_leader_that_cannot_commit_older_entries_is_named() {
+    for (last_term, commit, is_named) in [(1, 8, true), (1, 9, false), (2, 8, false)] {
+        let mut run = Run::with_groups(&["g-1-0", "g-1-1"], 5);
+        let log = format!(r#""prev_log_index":9,"prev_log_term":{last_term},"entries":[]"#);
+        for _ in 0..10 {
+            run.now += 1000 * MS;
+            let request = format!(r#"{{"term":2,{log},"leader_commit":{commit}}}"#);
+            run.call([0, 1], "R.Append", &request, Some(r#"{"success":true}"#));
+        }
+        assert_eq!(run.text().contains("the leader S0 has added no entry in its term 2"), is_named);
+    }
+}
+
+#[test]
+fn a_sharded_hang_tells_each_thing_once() {
+    let mut run = Run::with_groups(&["g-1-0", "g-1-1", "g-2-0", "g-2-1"], 1);
+    let state = |num, second| format!("config={num} shards=on,{second}{}", ",on".repeat(8));
+    run.states(0, &[&state(1, "on"), &state(2, "going")]);
+    run.call([0, 3], "Kv.Push", r#"{"shard":1}"#, Some(r#"{"Err":"WrongLeader"}"#));
+    for from in [0, 1].repeat(8) {
+        run.now += 500 * MS;
+        run.call([from, 2], "Kv.Push", r#"{"shard":1}"#, Some("false"));
+        run.send(0, "Kv.Get", "1");
+        run.add(0, None, 9, What::Return { message: 2, reply: Some("false") });
+        for line in [21, 20] {
+            run.add(0, None, line, What::Timer);
+        }
+    }
+    run.state(0, 40, &state(2, "going"));
+    let expected = [
+        "pending since 0.00 s: test: get(k) in shard 1",
+        "  - it polls at a.rs:20, 16 times since 2.50 s",
+        "last configurations: S0 1 → 2 at 1.00 s",
+        "the last calls and changes of shard 1:",
+        "  - S0 at 2.00 s 8× Push shard=1 ⇒ S2: false (a.rs:7)",
+        "  - S0: shards[1] on → going at 1.00 s at a.rs:40",
+        "groups: S0 S1 g-1, S2 S3 g-2",
+        "calls in the 10.00 s since 0.00 s:",
+        "  16× test → S0 Get at a.rs:9",
+        "      1 ⇒ 16× false",
+        "  also: 8× S0 → S2 Push",
+        "state at 10.00 s:",
+        "  S0: config=2, shards[1]=going",
+    ];
+    assert_eq!(run.lines(), expected);
 }
 
 #[test]

@@ -33,7 +33,8 @@ struct Adoption {
     number: u64,
     /// Its values are the groups of the shards, if the description has them.
     change: Change,
-    text: String,
+    /// The number before.
+    old: u64,
 }
 
 #[derive(Debug, Default)]
@@ -59,12 +60,12 @@ impl Changes {
             if let (Some(kind), Ok(old), Ok(new)) = (counter(name), old.parse(), new.parse::<u64>())
             {
                 if new < old {
-                    let when = now.when();
+                    let when = now.when(true);
                     let sentence = format!("S{peer}: {name} went back from {old} to {new} {when}");
                     self.steps_back.entry(kind).or_insert(sentence);
                 }
                 if self.note((peer, name.clone(), None), change) && kind == Counter::Config {
-                    adopted = Some(new);
+                    adopted = Some((old, new));
                 }
             } else if is_of_config(name) && name.contains('.') && adopted.is_some() {
                 if name.ends_with("shards") {
@@ -81,11 +82,10 @@ impl Changes {
                 texts.push(name.clone());
             }
         }
-        let text = texts.join(", ");
-        if let Some(number) = adopted {
-            self.adoptions.insert(peer, Adoption { number, change: owners, text: text.clone() });
+        if let Some((old, number)) = adopted {
+            self.adoptions.insert(peer, Adoption { number, change: owners, old });
         }
-        text
+        texts.join(", ")
     }
 
     fn note_shards(&mut self, peer: u64, name: &str, field: &Change) {
@@ -132,7 +132,7 @@ impl Changes {
                 && change.is_missing(states, *peer, place)
             {
                 let boot = time(self.boots[peer]);
-                let change = change.describe(place, None);
+                let change = change.describe(place, true);
                 let text = format!("S{peer} restarted at {boot} and never got this back: {change}");
                 return Some((text, *shard));
             }
@@ -193,8 +193,10 @@ impl Changes {
         }
         changes.sort_by_key(|(.., change)| change.at);
         let mut lines = Vec::new();
+        let mut told = None;
         for (name, place, change) in changes.split_off(changes.len().saturating_sub(2)) {
-            let mut line = format!("S{}: {}", place.0, change.describe(place, self.site(names)));
+            let is_new = told.replace(&change.site) != Some(&change.site);
+            let mut line = format!("S{}: {}", place.0, change.describe(place, is_new));
             let ids = names.iter().filter(|it| group(&it.1) == name).map(|it| it.0);
             let without = servers(ids.filter(|&id| change.is_missing(states, id, place)));
             line.extend((!without.is_empty()).then(|| format!("; not on {without}")));
@@ -203,31 +205,26 @@ impl Changes {
         lines
     }
 
-    /// Returns the line at which groups adopt configurations. The controller has its own.
-    fn site(&self, names: &[(u64, String)]) -> Option<&String> {
-        self.firsts(names).into_values().rev().find_map(|(_, it)| it.change.site.as_ref())
-    }
-
     /// Tells the last new configuration of each group.
-    pub(super) fn describe(&self, names: &[(u64, String)]) -> Option<Vec<String>> {
-        let site = self.site(names);
-        let at = site.map(|site| format!(", at {site}")).unwrap_or_default();
-        let mut lines = vec![format!("each group's last configuration{at}:")];
-        for (id, Adoption { change, text, .. }) in self.firsts(names).values() {
-            let own = change.site.as_ref() != site;
-            let when = if own { change.when() } else { format!("at {}", time(change.at)) };
-            let boot = self.boots.get(id).filter(|&&at| at > change.at);
-            let restart = boot.map(|&at| format!("; it restarts at {}", time(at)));
-            lines.push(format!("S{id} {when}: {text}{}", restart.unwrap_or_default()));
+    pub(super) fn describe(&self, names: &[(u64, String)]) -> Option<String> {
+        let mut parts = Vec::new();
+        for (id, Adoption { number, change, old }) in self.firsts(names).values() {
+            let mut part = format!("S{id} {old} → {number} {}", change.when(false));
+            if let Some(&boot) = self.boots.get(id).filter(|&&at| at > change.at) {
+                part += &format!(", restart at {}", time(boot));
+            }
+            parts.push(part);
         }
-        (lines.len() > 1).then_some(lines)
+        (!parts.is_empty()).then(|| format!("last configurations: {}", parts.join("; ")))
     }
 }
 
 impl Change {
-    fn when(&self) -> String {
+    /// Without a line, the change may be that of an earlier step.
+    fn when(&self, with_site: bool) -> String {
         match &self.site {
-            Some(site) => format!("at {} at {site}", time(self.at)),
+            Some(site) if with_site => format!("at {} at {site}", time(self.at)),
+            Some(_) => format!("at {}", time(self.at)),
             None => format!("by {}", time(self.at)),
         }
     }
@@ -240,8 +237,8 @@ impl Change {
         })
     }
 
-    /// Of a struct, only the fields that differ are shown. The reader has just seen the line `known`.
-    fn describe(&self, (_, name, shard): &Place, known: Option<&String>) -> String {
+    /// Of a struct, only the fields that differ are shown.
+    fn describe(&self, (_, name, shard): &Place, with_site: bool) -> String {
         let before = description::fields(&self.old);
         let after = description::fields(&self.new);
         let mut parts = Vec::new();
@@ -253,12 +250,7 @@ impl Change {
             parts.push(format!("{} → {}", outline(&self.old), outline(&self.new)));
         }
         let index = shard.map(|shard| format!("[{shard}]")).unwrap_or_default();
-        let is_known = known.is_some() && known == self.site.as_ref();
-        let when = if is_known {
-            format!("at {} at the configurations' line", time(self.at))
-        } else {
-            self.when()
-        };
+        let when = self.when(with_site);
         format!("{name}{index} {} {when}", words::plain(&parts.join(", ")))
     }
 }

@@ -47,8 +47,10 @@ pub(super) fn shard_items<'a>(name: &str, value: &'a str) -> BTreeMap<u64, &'a s
     if !leaf(name).contains("shard") && !leaf(name).contains("stat") {
         return BTreeMap::new();
     }
-    let items = split(value.get(1..value.len().saturating_sub(1)).unwrap_or_default());
-    if value.starts_with('[') && items.len() >= SHARDS {
+    // A `Display` may write a list without brackets.
+    let inner = value.strip_prefix(['[', '{']).and_then(|rest| rest.strip_suffix([']', '}']));
+    let items = split(inner.unwrap_or(value));
+    if !value.starts_with('{') && items.len() >= SHARDS {
         return (0..).zip(items.into_iter().map(str::trim)).collect();
     }
     let entries = items.into_iter().filter_map(|item| item.trim().split_once(": "));

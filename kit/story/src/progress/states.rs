@@ -101,12 +101,8 @@ impl States {
         let mut fields = Vec::new();
         for (&id, state) in &self.servers {
             for (name, value) in state.values.iter().filter(|(name, _)| !is_of_names(name)) {
-                self.add(
-                    &mut fields,
-                    name,
-                    id,
-                    shown(name, &words::plain_field(name, value), shard),
-                );
+                let (name, value) = shown(name, &words::plain_field(name, value), shard);
+                self.add(&mut fields, &name, id, value);
             }
         }
         for (&id, [state, snapshot]) in &self.saved {
@@ -124,7 +120,8 @@ impl States {
         let mut field = Field::default();
         name.clone_into(&mut field.name);
         field.values = vec![(server, value)];
-        field.sites = self.sites.get(name).cloned().unwrap_or_default();
+        field.sites =
+            self.sites.get(name.split('[').next().unwrap_or(name)).cloned().unwrap_or_default();
         fields.push(field);
     }
 }
@@ -135,22 +132,30 @@ fn is_of_names(field: &str) -> bool {
 }
 
 /// Makes a field short, but looks into a long struct or option, and at the item of the `shard`.
-fn shown(name: &str, value: &str, shard: Option<u64>) -> String {
+/// Returns its name and its value.
+fn shown(name: &str, value: &str, shard: Option<u64>) -> (String, String) {
     let inner = value.strip_prefix("Some(").and_then(|rest| rest.strip_suffix(')'));
     let fields = description::fields(inner.unwrap_or(value));
     if value.len() > WHOLE && fields.len() > 1 {
-        let fields = fields.iter().filter(|(name, _)| name != "groups");
-        let fields = fields.map(|(name, value)| format!("{name}={}", shown(name, value, shard)));
-        return format!("{{{}}}", Vec::from_iter(fields).join(", "));
+        let mut pairs = Vec::new();
+        for (name, value) in fields.iter().filter(|(name, _)| name != "groups") {
+            let (name, value) = shown(name, value, shard);
+            pairs.push(format!("{name}={value}"));
+        }
+        return (name.to_owned(), format!("{{{}}}", pairs.join(", ")));
     }
     // Equal maps may list their keys in different orders.
     let is_small_map = value.starts_with('{') && value.len() <= 16 * WHOLE;
     let text = summary(&if is_small_map { canonical(value) } else { value.to_owned() });
-    let Some(shard) = shard else { return text };
-    match shard_items(name, value).get(&shard).map(|item| shown("", item, None)) {
-        Some(item) if text.ends_with(" items]") => format!("[{shard}]={item}"),
-        Some(item) => format!("{text} with [{shard}]={item}"),
-        None => text,
+    let item = shard.and_then(|shard| shard_items(name, value).remove_entry(&shard));
+    let Some((shard, item)) = item else { return (name.to_owned(), text) };
+    let (_, item) = shown("", item, None);
+    // The keys of a map and the variants in a list may show that another shard is stuck.
+    let has_variants = text.starts_with('[') && text.contains(char::is_uppercase);
+    if value.starts_with('{') || has_variants {
+        (name.to_owned(), format!("{text} with [{shard}]={item}"))
+    } else {
+        (format!("{name}[{shard}]"), item)
     }
 }
 

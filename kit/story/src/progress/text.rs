@@ -41,13 +41,20 @@ pub(crate) fn lines(story: &Story, stretch: &Stretch, length: Length) -> Vec<Str
     for sentence in stretch.threads.iter().take(room(THREADS)) {
         lines.extend(paragraph("", sentence));
     }
-    for sentence in stretch.situation.iter().chain(&names(story, stretch)) {
+    let groups = names(story, stretch);
+    for sentence in stretch.situation.iter().chain(&groups) {
         lines.extend(paragraph("", sentence));
     }
     if !stretch.has_returned {
-        let share = if stretch.history.concat().len() < HISTORY { 1 } else { 2 };
-        lines.extend(calls(stretch, story.end, room(CALLS / share)));
-        lines.extend(states(&stretch.fields, story.end, room(STATES / share)));
+        // The history of a shard takes most of the room.
+        let is_brief = length == Length::Core && groups.is_some() && stretch.history.len() > 1;
+        let share = if is_brief || stretch.history.concat().len() >= HISTORY { 2 } else { 1 };
+        if is_brief && !stretch.links.is_empty() {
+            lines.extend(brief_calls(stretch, story.end));
+        } else {
+            lines.extend(calls(stretch, story.end, room(CALLS / share)));
+        }
+        lines.extend(states(&stretch.fields, story.end, room(STATES / share), !is_brief));
     }
     lines
 }
@@ -65,7 +72,7 @@ fn paragraph(head: &str, text: &str) -> Vec<String> {
 }
 
 /// Returns the first blocks until their lines fill the room, and the names of the others.
-fn fit(blocks: Vec<Block>, room: usize) -> Vec<String> {
+fn fit(blocks: Vec<Block>, room: usize, names_rest: bool) -> Vec<String> {
     let mut lines = Vec::new();
     let mut rest = Vec::new();
     for (name, block) in blocks {
@@ -75,7 +82,7 @@ fn fit(blocks: Vec<Block>, room: usize) -> Vec<String> {
             rest.push(name);
         }
     }
-    if !rest.is_empty() {
+    if names_rest && !rest.is_empty() {
         lines.extend(paragraph("  also: ", &rest.join("; ")));
     }
     lines
@@ -86,8 +93,7 @@ fn names(story: &Story, stretch: &Stretch) -> Option<String> {
     let links = stretch.links.iter().chain(&stretch.stopped).filter_map(|link| link.to);
     let values = stretch.fields.iter().flat_map(|field| &field.values);
     let shown = ordered::set(links.chain(values.map(|(id, _)| *id)));
-    let history = stretch.history.concat().concat();
-    let is_shown = |id: &u64| shown.contains(id) || history.contains(&format!("S{id}:"));
+    let is_shown = |id: &u64| shown.contains(id) || is_in_history(stretch, &format!("S{id}"));
     let mut named = Vec::from_iter(story.names.iter().map(|(id, name)| (*id, super::group(name))));
     let wanted = ordered::set(named.iter().filter(|(id, _)| is_shown(id)).map(|(_, it)| *it));
     named.retain(|(_, group)| wanted.contains(group));
@@ -108,35 +114,57 @@ fn by_value<'a>(values: impl IntoIterator<Item = (u64, &'a str)>) -> Vec<(String
     groups.into_iter().map(|(ids, value)| (servers(ids), value)).collect()
 }
 
-fn calls(stretch: &Stretch, end: u64, room: usize) -> Vec<String> {
-    let mut lines = vec![match (&stretch.links[..], &stretch.stopped[..]) {
-        ([], []) if stretch.inside.is_none() => "no calls between connected parties".to_owned(),
-        ([], _) if stretch.inside.is_none() => {
-            "the calls between connected parties have stopped:".to_owned()
+fn heading(stretch: &Stretch, end: u64) -> String {
+    let (length, since) = (time(end.saturating_sub(stretch.since)), time(stretch.since));
+    match (&stretch.links[..], &stretch.stopped[..], &stretch.inside) {
+        ([], [], None) => "no calls between connected parties".to_owned(),
+        ([], _, None) => "the calls between connected parties have stopped:".to_owned(),
+        ([], ..) => format!("only the calls inside groups go on, counted since {since}:"),
+        _ => format!("calls in the {length} since {since}:"),
+    }
+}
+
+fn name(link: &Link) -> String {
+    format!("{}× {} {}", link.requests.count, route(&link.from, link.to), link.method)
+}
+
+fn is_in_history(stretch: &Stretch, word: &str) -> bool {
+    stretch.history.iter().flatten().any(|it| it.split([' ', ':']).any(|found| found == word))
+}
+
+/// Shows the first link of each line, and only names those that would repeat the history.
+fn brief_calls(stretch: &Stretch, end: u64) -> Vec<String> {
+    let mut blocks = Vec::new();
+    for (place, link) in stretch.links.iter().enumerate() {
+        if stretch.links[..place].iter().any(|it| it.site == link.site) {
+            continue;
         }
-        _ => format!(
-            "calls in the {} since {}:",
-            time(end.saturating_sub(stretch.since)),
-            time(stretch.since)
-        ),
-    }];
+        // The states stand for the controller's answers.
+        let is_query = link.method == "Query" && !link.replies.is_empty();
+        if is_query || place > 0 && is_in_history(stretch, &link.method) {
+            blocks.push((name(link), Vec::new()));
+        } else {
+            blocks.push(block(name(link), &similar(link, 1), link));
+        }
+    }
+    [vec![heading(stretch, end)], fit(blocks, CALLS / 2, true)].concat()
+}
+
+fn calls(stretch: &Stretch, end: u64, room: usize) -> Vec<String> {
+    let mut lines = vec![heading(stretch, end)];
     let mut blocks = Vec::new();
     let mut earlier = Vec::new();
     for link in &stretch.links {
-        let name =
-            format!("{}× {} {}", link.requests.count, route(&link.from, link.to), link.method);
         let is_named = blocks.len() < CALLS.max(room) / 2 + 1;
         let is_new = !earlier
             .iter()
             .any(|known: &&Link| known.method == link.method && known.site == link.site);
         // The history needs the room of a caller's further links, which mostly lead to followers.
         let is_further = earlier.iter().any(|it| it.site == link.site && it.from == link.from);
-        // In little room, the states stand for the controller's answers.
-        let is_query = room < CALLS && link.method == "Query" && !link.replies.is_empty();
-        if is_query || is_named && is_further && !stretch.history.is_empty() {
-            blocks.push((name, Vec::new()));
+        if is_named && is_further && !stretch.history.is_empty() {
+            blocks.push((name(link), Vec::new()));
         } else if is_named || is_new {
-            blocks.push(block(name, &remarks(link, end), link));
+            blocks.push(block(name(link), &remarks(link, end), link));
         }
         earlier.push(link);
     }
@@ -149,7 +177,7 @@ fn calls(stretch: &Stretch, end: u64, room: usize) -> Vec<String> {
         let name = format!("last {} at {} ({route}{result})", link.method, time(link.last));
         blocks.push(if blocks.len() < detailed { block(name, "", link) } else { (name, vec![]) });
     }
-    lines.extend(fit(blocks, room));
+    lines.extend(fit(blocks, room, true));
     lines.extend(stretch.inside.iter().flat_map(|sentence| paragraph("  ", sentence)));
     lines
 }
@@ -178,17 +206,21 @@ fn remarks(link: &Link, end: u64) -> String {
     if (3..link.requests.count).contains(&link.equal) {
         text += &format!(", the last {} equal", link.equal);
     }
+    text + &similar(link, SIMILAR)
+}
+
+/// Names up to `named` similar links of other callers.
+fn similar(link: &Link, named: usize) -> String {
     let similar = &link.similar;
     if similar.is_empty() {
-        return text;
-    }
-    if similar.iter().all(|(from, to)| *from == link.from && to.is_some()) {
-        format!("{text} (similar to {})", servers(similar.iter().filter_map(|(_, to)| *to)))
-    } else if similar.len() <= SIMILAR {
+        String::new()
+    } else if similar.iter().all(|(from, to)| *from == link.from && to.is_some()) {
+        format!(" (similar to {})", servers(similar.iter().filter_map(|(_, to)| *to)))
+    } else if similar.len() <= named {
         let routes = Vec::from_iter(similar.iter().map(|(from, to)| route(from, *to)));
-        format!("{text} (similar: {})", routes.join(", "))
+        format!(" (similar: {})", routes.join(", "))
     } else {
-        format!("{text} ({} similar links)", similar.len())
+        format!(" ({} similar links)", similar.len())
     }
 }
 
@@ -209,7 +241,7 @@ fn exchange(link: &Link) -> String {
 }
 
 /// Short values that differ make a table. Equal values share a line, and long ones have their own.
-fn states(fields: &[Field], end: u64, room: usize) -> Vec<String> {
+fn states(fields: &[Field], end: u64, room: usize, names_rest: bool) -> Vec<String> {
     let ids = ordered::set(fields.iter().flat_map(|field| &field.values).map(|(id, _)| *id));
     let mut short = Vec::new();
     let mut equal: Vec<(String, Vec<String>)> = Vec::new();
@@ -241,10 +273,10 @@ fn states(fields: &[Field], end: u64, room: usize) -> Vec<String> {
     // Shards matter most, and tables of random ids least.
     long.sort_by_cached_key(|(name, block)| {
         let text = block.concat();
-        (!name.contains("shard"), name.ends_with("config.shards"), text.contains('…'), text.len())
+        (!name.contains("shard"), name.contains("config.shards"), text.contains('…'), text.len())
     });
     let left = room.saturating_sub(lines.len()).max(2);
-    lines.extend(fit(long, left));
+    lines.extend(fit(long, left, names_rest));
     lines
 }
 

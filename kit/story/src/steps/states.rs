@@ -10,6 +10,9 @@ use crate::words;
 /// A thread's changes belong to one step only within this time.
 const MOMENT: u64 = 1_000_000;
 
+/// The scheduler alone may delay a thread by so many of these.
+const PROMPT: u64 = 2;
+
 impl Steps {
     /// Takes a new description of a server.
     pub(super) fn change(&mut self, event: &Event, peer: u64, state: &str, is_mixed: bool) {
@@ -126,7 +129,12 @@ impl Steps {
         if let Some(place) = thread.has_reply_of.or(thread.handles) {
             let call = &self.all[place];
             let reply = thread.has_reply_of.and(call.reply.as_deref());
+            let returned = call.call.as_ref().and_then(|call| call.returned);
+            let waited = returned.map_or(0, |(t, _)| event.t - t) / MOMENT;
             let head = match reply {
+                Some(_) if waited > PROMPT => {
+                    format!("{party}, {waited} ms after {}'s reply to {} ", call.party, call.sort)
+                }
                 Some(_) => format!("{party} gets {}'s reply to {} ", call.party, call.sort),
                 None => format!("{party} still handles {} ", call.sort),
             };
