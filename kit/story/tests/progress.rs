@@ -479,6 +479,7 @@ fn a_sharded_hang_tells_each_thing_once() {
             run.add(0, None, line, What::Timer);
         }
     }
+    run.call([3, 2], "Kv.Push", r#"{"shard":1}"#, Some("true"));
     run.state(0, 40, &state(2, "going"));
     let expected = [
         "pending since 0.00 s: test: get(k) in shard 1",
@@ -486,6 +487,7 @@ fn a_sharded_hang_tells_each_thing_once() {
         "last configurations: S0 1 → 2 at 1.00 s",
         "the last calls and changes of shard 1:",
         "  - S0 at 2.00 s 8× Push shard=1 ⇒ S2: false (a.rs:7)",
+        "  - S3 at 10.00 s Push shard=1 ⇒ S2: true",
         "  - S0: shards[1] on → going at 1.00 s at a.rs:40",
         "groups: S0 S1 g-1, S2 S3 g-2",
         "calls in the 10.00 s since 0.00 s:",

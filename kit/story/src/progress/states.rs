@@ -136,7 +136,7 @@ fn is_of_names(field: &str) -> bool {
 fn shown(name: &str, value: &str, shard: Option<u64>) -> (String, String) {
     let inner = value.strip_prefix("Some(").and_then(|rest| rest.strip_suffix(')'));
     let fields = description::fields(inner.unwrap_or(value));
-    if value.len() > WHOLE && fields.len() > 1 {
+    if (value.len() > WHOLE || value.starts_with("Shard {")) && fields.len() > 1 {
         let mut pairs = Vec::new();
         for (name, value) in fields.iter().filter(|(name, _)| name != "groups") {
             let (name, value) = shown(name, value, shard);

@@ -54,7 +54,7 @@ pub(crate) fn lines(story: &Story, stretch: &Stretch, length: Length) -> Vec<Str
         } else {
             lines.extend(calls(stretch, story.end, room(CALLS / share)));
         }
-        lines.extend(states(&stretch.fields, story.end, room(STATES / share), !is_brief));
+        lines.extend(states(&stretch.fields, story.end, room(STATES / share)));
     }
     lines
 }
@@ -72,7 +72,7 @@ fn paragraph(head: &str, text: &str) -> Vec<String> {
 }
 
 /// Returns the first blocks until their lines fill the room, and the names of the others.
-fn fit(blocks: Vec<Block>, room: usize, names_rest: bool) -> Vec<String> {
+fn fit(blocks: Vec<Block>, room: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let mut rest = Vec::new();
     for (name, block) in blocks {
@@ -82,7 +82,7 @@ fn fit(blocks: Vec<Block>, room: usize, names_rest: bool) -> Vec<String> {
             rest.push(name);
         }
     }
-    if names_rest && !rest.is_empty() {
+    if !rest.is_empty() {
         lines.extend(paragraph("  also: ", &rest.join("; ")));
     }
     lines
@@ -147,7 +147,7 @@ fn brief_calls(stretch: &Stretch, end: u64) -> Vec<String> {
             blocks.push(block(name(link), &similar(link, 1), link));
         }
     }
-    [vec![heading(stretch, end)], fit(blocks, CALLS / 2, true)].concat()
+    [vec![heading(stretch, end)], fit(blocks, CALLS / 2)].concat()
 }
 
 fn calls(stretch: &Stretch, end: u64, room: usize) -> Vec<String> {
@@ -177,7 +177,7 @@ fn calls(stretch: &Stretch, end: u64, room: usize) -> Vec<String> {
         let name = format!("last {} at {} ({route}{result})", link.method, time(link.last));
         blocks.push(if blocks.len() < detailed { block(name, "", link) } else { (name, vec![]) });
     }
-    lines.extend(fit(blocks, room, true));
+    lines.extend(fit(blocks, room));
     lines.extend(stretch.inside.iter().flat_map(|sentence| paragraph("  ", sentence)));
     lines
 }
@@ -241,7 +241,7 @@ fn exchange(link: &Link) -> String {
 }
 
 /// Short values that differ make a table. Equal values share a line, and long ones have their own.
-fn states(fields: &[Field], end: u64, room: usize, names_rest: bool) -> Vec<String> {
+fn states(fields: &[Field], end: u64, room: usize) -> Vec<String> {
     let ids = ordered::set(fields.iter().flat_map(|field| &field.values).map(|(id, _)| *id));
     let mut short = Vec::new();
     let mut equal: Vec<(String, Vec<String>)> = Vec::new();
@@ -276,7 +276,7 @@ fn states(fields: &[Field], end: u64, room: usize, names_rest: bool) -> Vec<Stri
         (!name.contains("shard"), name.contains("config.shards"), text.contains('…'), text.len())
     });
     let left = room.saturating_sub(lines.len()).max(2);
-    lines.extend(fit(long, left, names_rest));
+    lines.extend(fit(long, left));
     lines
 }
 
