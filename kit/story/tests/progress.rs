@@ -468,6 +468,7 @@ fn a_leader_that_cannot_commit_older_entries_is_named() {
 fn a_sharded_hang_tells_each_thing_once() {
     let mut run = Run::with_groups(&["g-1-0", "g-1-1", "g-2-0", "g-2-1"], 1);
     let state = |num, second| format!("config={num} shards=on,{second}{}", ",on".repeat(8));
+    run.call([3, 2], "Kv.Push", r#"{"shard":1}"#, Some("true"));
     run.states(0, &[&state(1, "on"), &state(2, "going")]);
     run.call([0, 3], "Kv.Push", r#"{"shard":1}"#, Some(r#"{"Err":"WrongLeader"}"#));
     for from in [0, 1].repeat(8) {
@@ -479,15 +480,14 @@ fn a_sharded_hang_tells_each_thing_once() {
             run.add(0, None, line, What::Timer);
         }
     }
-    run.call([3, 2], "Kv.Push", r#"{"shard":1}"#, Some("true"));
     run.state(0, 40, &state(2, "going"));
     let expected = [
         "pending since 0.00 s: test: get(k) in shard 1",
         "  - it polls at a.rs:20, 16 times since 2.50 s",
         "last configurations: S0 1 → 2 at 1.00 s",
         "the last calls and changes of shard 1:",
-        "  - S0 at 2.00 s 8× Push shard=1 ⇒ S2: false (a.rs:7)",
-        "  - S3 at 10.00 s Push shard=1 ⇒ S2: true",
+        "  - S3 at 0.00 s Push shard=1 ⇒ S2: true (a.rs:7)",
+        "  - S0 at 2.00 s 8× Push shard=1 ⇒ S2: false",
         "  - S0: shards[1] on → going at 1.00 s at a.rs:40",
         "groups: S0 S1 g-1, S2 S3 g-2",
         "calls in the 10.00 s since 0.00 s:",
