@@ -23,7 +23,7 @@ const RETRY: Duration = Duration::from_millis(100);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Stamped {
     /// Higher than that of every write which ended before this one began.
-    version: u64,
+    pub version: u64,
     /// Decides between two writes of the same version.
     value: Option<i64>,
 }

@@ -51,7 +51,7 @@ pub use run::lab_test::run_body;
 pub use run::libtest::is_uncaptured;
 #[doc(hidden)]
 pub use run::notes::note_call;
-pub use run::notes::{note_action, note_result, note_wait};
+pub use run::notes::{note_action, note_change, note_result, note_wait};
 pub use run::options::RunOptions;
 pub use run::output::Columns;
 pub use run::parts::assert_parts;

@@ -122,6 +122,7 @@ impl Steps {
         }
         let site = site_of(event);
         let mut text = match event.server {
+            Some(_) if site.is_empty() => self.actor(event),
             Some(_) => format!("{} at {site}", self.actor(event)),
             None => format!("{party}, called by {}, at {site}", self.party(event)),
         };

@@ -10,6 +10,7 @@ use record::step::{Step, What};
 
 use crate::run::budget::Budget;
 use crate::run::context::Context;
+use crate::run::notes::Change;
 use crate::run::sampler::Form;
 use crate::run::steps::{is_own, step_of};
 
@@ -65,6 +66,9 @@ pub(crate) fn recorder(context: Context, window: Window, mut record: Recorder) -
     context.describe_detail(context.sampler().add_budget(&budget, effect));
     let mut states = States { context, window, servers: BTreeMap::new(), steps: 0, budget };
     Box::new(move |moment| {
+        if moment.event.kind.name() == Change::KIND.name() {
+            return states.follow_change(moment, &mut record);
+        }
         record(moment);
         if window.follows_roles && matches!(moment.event.kind.name(), "role" | "view_role") {
             states.follow_role(moment, &mut record);
@@ -115,6 +119,17 @@ impl States {
         seen.skipped = seen.text.len();
         if seen.unseen.is_some() {
             self.look(peer, moment, record);
+        }
+    }
+
+    /// Reads the state of a server after [`note_change`](crate::note_change), whose line has not
+    /// made the change.
+    fn follow_change(&mut self, moment: &Moment<'_>, record: &mut Recorder) {
+        if let Some(peer) = moment.server
+            && self.is_due(peer, moment.event)
+        {
+            let event = Event { site: None, ..*moment.event };
+            self.look(peer, &Moment { event: &event, ..*moment }, record);
         }
     }
 

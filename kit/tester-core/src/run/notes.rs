@@ -30,6 +30,9 @@ labrt::trace_events! {
     /// That function returns.
     Leave = "leave" {}
 
+    /// The thread may have changed the state of its server.
+    Change = "change" {}
+
     /// A check fails, but its thread goes on.
     Failure = "failure" {}
 }
@@ -45,6 +48,12 @@ pub fn note_action(text: impl FnOnce() -> String) {
 /// [result](note_result), the story begins there.
 pub fn note_wait(server: usize, text: impl FnOnce() -> String) {
     trace::note(Operation { peer: Some(server) }, text);
+}
+
+/// Says that the thread may have changed its server's [description](crate::Node::describe). Stories
+/// notice this by themselves only if the code under test has released a lock.
+pub fn note_change() {
+    trace::note(Change {}, String::new);
 }
 
 /// Adds a result to the thread's latest [action](note_action) or [wait](note_wait).

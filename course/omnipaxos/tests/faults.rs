@@ -1,0 +1,26 @@
+//! Clients use a register on OmniPaxos while servers crash and the network fails.
+
+use on_omnipaxos::Omni;
+use replica::Links;
+use tester::ChildTest;
+
+#[test]
+fn without_snapshots() {
+    replica::test::<Omni<false>>(3, Links::Sessions);
+}
+
+#[test]
+#[ignore = "version 0.2.4 loses decided entries"]
+fn with_snapshots() {
+    replica::test::<Omni<true>>(3, Links::Sessions);
+}
+
+/// A follower that catches up by a delta snapshot loses the entries before it.
+#[test]
+fn snapshots_lose_decided_entries() {
+    let child = ChildTest::new().env("LAB_RUNS", "20");
+    let Some(output) = child.run(|| replica::test::<Omni<true>>(3, Links::Sessions)) else {
+        return;
+    };
+    output.assert_contains(&["the servers disagree", " lacks ", "with its snapshot at src/lib.rs"]);
+}

@@ -1,0 +1,55 @@
+//! The client of the register.
+
+use labrpc::ClientEnd;
+use serde::{Deserialize, Serialize};
+use tester::register::Register;
+
+use crate::links::TIMEOUT;
+use crate::server::TICK;
+
+/// The argument of a read. A report would show `()` as `null`.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Read {}
+
+/// The result of a request.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Reply {
+    /// The value of the register after the request.
+    Value(Option<i64>),
+    NotLeader,
+    Timeout,
+}
+
+pub(crate) struct Clerk {
+    servers: Vec<ClientEnd>,
+}
+
+impl Clerk {
+    pub(crate) fn new(servers: Vec<ClientEnd>) -> Self {
+        Clerk { servers }
+    }
+
+    /// Tries until a leader answers. It does not remember the leader, so that a deposed one gets
+    /// requests too.
+    fn call(&self, method: &str, argument: &impl Serialize) -> Option<i64> {
+        loop {
+            for end in &self.servers {
+                if let Some(Reply::Value(value)) = end.with_timeout(TIMEOUT).call(method, argument)
+                {
+                    return value;
+                }
+            }
+            labrt::thread::sleep(TICK);
+        }
+    }
+}
+
+impl Register for Clerk {
+    fn read(&self) -> Option<i64> {
+        self.call("Register.Read", &Read {})
+    }
+
+    fn write(&self, value: i64) {
+        self.call("Register.Write", &value);
+    }
+}

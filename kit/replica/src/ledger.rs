@@ -1,0 +1,167 @@
+//! The commands that the servers have decided, and the checks of safety. The servers must agree, so
+//! the register needs only this one copy.
+
+use std::collections::BTreeSet;
+
+use labrt::time::{self, Duration};
+use tester::{FailureKind, Finding};
+
+use crate::Command;
+use crate::ambush::Ambush;
+use crate::io::Site;
+
+/// In a report, a command must not look like an index, a term or a value.
+const FIRST: Command = 700_001;
+
+#[derive(Default)]
+pub(crate) struct Ledger {
+    /// The value that each proposed command writes. A read has none.
+    proposed: Vec<Option<i64>>,
+    decided: Vec<Decision>,
+    /// A client may propose a write again, but only the first one counts.
+    written: BTreeSet<i64>,
+    /// The latest write that some server has shown to a client.
+    shown: Option<Shown>,
+}
+
+/// The first decision for an index.
+struct Decision {
+    command: Command,
+    by: Decider,
+    time: Duration,
+    /// The register after the command, and the number of commands up to its write.
+    value: Option<(i64, usize)>,
+}
+
+/// Who applies a command.
+#[derive(Clone, Copy)]
+pub(crate) struct Decider {
+    pub(crate) server: usize,
+    pub(crate) site: Site,
+    /// The line that has restored a snapshot, if this has the command or ends right before it.
+    pub(crate) snapshot: Option<Site>,
+}
+
+/// A write that no later read may miss.
+#[derive(Clone, Copy)]
+pub(crate) struct Shown {
+    value: i64,
+    /// The number of commands up to the write.
+    commands: usize,
+    server: usize,
+    time: Duration,
+}
+
+impl Ledger {
+    /// The number of decided commands.
+    pub(crate) fn len(&self) -> usize {
+        self.decided.len()
+    }
+
+    /// Returns a new command, which writes this value or else reads.
+    pub(crate) fn propose(&mut self, write: Option<i64>) -> Command {
+        self.proposed.push(write);
+        FIRST + self.proposed.len() as u64 - 1
+    }
+
+    /// Checks the command that a server applies after `applied` others.
+    pub(crate) fn decide(
+        &mut self,
+        by: Decider,
+        applied: usize,
+        command: Command,
+        ambush: &Ambush,
+    ) {
+        let place = command.checked_sub(FIRST).and_then(|place| usize::try_from(place).ok());
+        let Some(&write) = place.and_then(|place| self.proposed.get(place)) else {
+            let Decider { server, site, .. } = by;
+            let message = format!("S{server} applies {command} at {site}, which nobody proposed");
+            site.fail(Finding::new(FailureKind::Violation).servers([server]), message);
+        };
+        match self.decided.get(applied) {
+            Some(first) if first.command == command => {}
+            Some(_) => self.disagree(by, applied, command, ambush),
+            None => {
+                let new = write.filter(|&value| self.written.insert(value));
+                let value = new.map(|value| (value, applied + 1)).or(self.value_after(applied));
+                self.decided.push(Decision { command, by, time: time::peek(), value });
+            }
+        }
+    }
+
+    /// Returns the value with which a server answers a client, after it has applied so many commands.
+    pub(crate) fn answer(&mut self, server: usize, applied: usize) -> Option<i64> {
+        let (value, commands) = self.value_after(applied)?;
+        if self.shown.is_none_or(|shown| shown.commands < commands) {
+            self.shown = Some(Shown { value, commands, server, time: time::peek() });
+        }
+        Some(value)
+    }
+
+    /// Returns the write that a read which begins now must see.
+    pub(crate) fn shown(&self) -> Option<Shown> {
+        self.shown
+    }
+
+    fn value_after(&self, commands: usize) -> Option<(i64, usize)> {
+        self.decided[..commands].last()?.value
+    }
+
+    fn disagree(&self, by: Decider, applied: usize, command: Command, ambush: &Ambush) -> ! {
+        let Decider { server, site, snapshot } = by;
+        let first = &self.decided[applied];
+        let number = applied + 1;
+        let mut lines = vec![format!(
+            "the servers disagree about command number {number}: S{server} applies {command} at \
+             {site}, but S{} has applied {} at {:.3} s",
+            first.by.server,
+            first.command,
+            first.time.as_secs_f64()
+        )];
+        if first.by.snapshot.is_some_and(|restore| restore.0 == first.by.site.0) {
+            lines.push(format!(
+                "S{} has had it from a snapshot, at {}",
+                first.by.server, first.by.site
+            ));
+        }
+        if let Some(other) = self.decided.iter().position(|it| it.command == command) {
+            let (verb, count) = if other > applied {
+                ("lacks", other - applied)
+            } else {
+                ("repeats", applied - other)
+            };
+            let cause = snapshot.map(|site| format!(", with its snapshot at {site}"));
+            lines.push(format!(
+                "{command} is number {}, so S{server} {verb} {count} of the commands{}",
+                other + 1,
+                cause.unwrap_or_default()
+            ));
+        }
+        lines.extend(ambush.lines(first.time));
+        let finding = Finding::new(FailureKind::Disagreement)
+            .servers([server, first.by.server])
+            .expected(first.command)
+            .found(command);
+        site.fail(finding, lines.join("\n"))
+    }
+}
+
+impl Shown {
+    /// Checks a read that has begun after this write was shown. The check of the history would
+    /// find it too, but could not name the line.
+    pub(crate) fn check_read(self, server: usize, applied: usize, site: Site) {
+        let Shown { value, commands, .. } = self;
+        if applied >= commands {
+            return;
+        }
+        let message = format!(
+            "a read is not linearizable: S{server} allows it at {site}, after {applied} commands\n\
+             before the read began, S{} had answered with write({value}), which is command number \
+             {commands}, at {:.3} s",
+            self.server,
+            self.time.as_secs_f64()
+        );
+        let finding = Finding::new(FailureKind::Violation).servers([server, self.server]);
+        site.fail(finding.expected(value), message);
+    }
+}

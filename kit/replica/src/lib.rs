@@ -1,0 +1,122 @@
+//! Tests a consensus library that has no threads and no I/O.
+//!
+//! Implement [`Replica`] for the library's node, and call [`test()`]. Clients then use a register on
+//! the nodes while servers crash and the network fails. The kit's guide `docs/your-own-system.md`
+//! has the steps, and says what is not covered.
+//!
+//! ```
+//! use replica::{Command, Io, Links, Replica};
+//!
+//! /// The smallest consensus: one node, which agrees with itself.
+//! struct Alone(Io<Self>);
+//!
+//! impl Replica for Alone {
+//!     type Message = ();
+//!     type Record = Command;
+//!
+//!     fn start(io: Io<Self>, saved: Vec<Command>) -> Self {
+//!         io.restore(saved);
+//!         Alone(io)
+//!     }
+//!
+//!     fn tick(&mut self) {}
+//!
+//!     fn receive(&mut self, _from: usize, (): ()) {}
+//!
+//!     fn propose(&mut self, command: Command) {
+//!         self.0.save(command);
+//!         self.0.decide(command);
+//!     }
+//!
+//!     fn is_leader(&self) -> bool {
+//!         true
+//!     }
+//! }
+//!
+//! replica::test::<Alone>(1, Links::Datagrams);
+//! ```
+//!
+//! | file | contents |
+//! |---|---|
+//! | `io` | the effects that an adapter asks for |
+//! | `run` | the rounds of faults, and the check of progress |
+//! | `ambush` | crashes that are aimed at an election, a save or a decision |
+//! | `server` | calls a node, and carries out its effects |
+//! | `clerk` | the client of the register |
+//! | `ledger` | the decided commands, and the checks of safety |
+//! | `disks` | the saved records |
+//! | `links` | messages, sessions and the limit on storms |
+//! | `text` | the name and the fields of a message, for reports |
+
+// Clippy accepts this only for a whole crate.
+#![expect(clippy::disallowed_types, reason = "an adapter may hold real locks when it calls `Io`")]
+
+mod ambush;
+mod clerk;
+mod disks;
+mod io;
+mod ledger;
+mod links;
+mod run;
+mod server;
+mod text;
+
+use std::fmt::Debug;
+
+pub use io::Io;
+pub use links::Links;
+pub use run::test;
+
+/// What the nodes agree on. Each proposal has a new number, which is never 0.
+pub type Command = u64;
+
+/// The adapter for one node of a library.
+///
+/// The calls of a node never overlap. Each call of [`start`](Self::start) or of a method with
+/// `&mut self` is followed by one of [`flush`](Self::flush).
+pub trait Replica: Send + Sized + 'static {
+    /// What nodes send to each other. It needs no encoding; reports show its `Debug` text.
+    type Message: Clone + Debug + Send;
+    /// What a node saves in one atomic write. It needs no encoding.
+    type Record: Clone + Send;
+
+    /// Names for the messages in reports: a message has the first of these words in its `Debug`
+    /// text. Without one, it has the name of its struct or variant.
+    const KINDS: &[&str] = &[];
+
+    /// Starts a node, for the first time or after a crash. It gets all records that it has saved,
+    /// the oldest first.
+    fn start(io: Io<Self>, saved: Vec<Self::Record>) -> Self;
+
+    /// Says that 20 ms have passed. An election timeout should have 10 to 50 ticks.
+    fn tick(&mut self);
+
+    /// Delivers a message.
+    fn receive(&mut self, from: usize, message: Self::Message);
+
+    /// Proposes a command to a node that [leads](Self::is_leader). The library may drop it.
+    fn propose(&mut self, command: Command);
+
+    /// Returns whether the node believes that it leads. Without leaders, return `true`.
+    fn is_leader(&self) -> bool;
+
+    /// Passes on to the [`Io`] what the library wants to save, send and apply.
+    fn flush(&mut self) {}
+
+    /// Asks a node that leads for a read that bypasses the log. It answers with
+    /// [`Io::allow_read`], or never. If this returns `false`, the read is proposed as a command.
+    /// No two reads of a run have the same number.
+    fn read(&mut self, _read: u64) -> bool {
+        false
+    }
+
+    /// With [`Links::Sessions`], says that a new session with this peer has begun. The last
+    /// messages of the old one may be lost, in both directions.
+    fn reconnected(&mut self, _peer: usize) {}
+
+    /// Describes the node as `key=value` pairs, such as its role, term and vote. Reports show
+    /// which step has changed each value.
+    fn describe(&self) -> String {
+        String::new()
+    }
+}

@@ -1,0 +1,180 @@
+//! The name and the fields of a message, for reports. They come from its `Debug` text, which may be
+//! derived or in the text format of Protocol Buffers.
+
+use std::mem::take;
+
+use record::debug::{self, Group, Item, Part, Shape};
+use serde::{Deserialize, Serialize, Serializer};
+
+/// What stands for a message in the network. The trace shows it as a variant with fields.
+#[derive(Deserialize)]
+pub(crate) struct Ticket {
+    pub(crate) number: usize,
+    /// Empty unless the run is recorded.
+    #[serde(skip)]
+    text: String,
+    #[serde(skip)]
+    kinds: &'static [&'static str],
+}
+
+/// A value with its name, which is empty in a tuple or a list.
+type Field<'a> = (&'a str, Value<'a>);
+
+enum Value<'a> {
+    Word(&'a str),
+    List(Vec<Field<'a>>),
+    /// The name before the brackets, and what is inside.
+    Tuple(&'a str, Vec<Field<'a>>),
+    Struct(&'a str, Vec<Field<'a>>),
+}
+
+impl Ticket {
+    pub(crate) fn new(number: usize, text: String, kinds: &'static [&'static str]) -> Self {
+        Ticket { number, text, kinds }
+    }
+}
+
+impl Serialize for Ticket {
+    fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
+        if !out.is_human_readable() {
+            return self.number.serialize(out);
+        }
+        let items = debug::parse(&self.text);
+        let mut fields = fields(&items);
+        let own = own_name(&fields);
+        let name = lift(&mut fields, self.kinds).or_else(|| lift(&mut fields, own.as_slice()));
+        out.collect_map([(name.unwrap_or("Message"), Value::Struct("", fields))])
+    }
+}
+
+impl Serialize for Value<'_> {
+    fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Value::Word("None") => out.serialize_none(),
+            Value::Word(word @ ("true" | "false")) => out.serialize_bool(*word == "true"),
+            Value::Word(word) => match word.parse() {
+                Ok(number) => out.serialize_i128(number),
+                Err(_) => out.serialize_str(word.trim_matches('"')),
+            },
+            Value::List(items) => out.collect_seq(items.iter().map(|(_, value)| value)),
+            Value::Tuple(name, items) => match (*name, &items[..]) {
+                // The name of a wrapper such as `Term(3)` says nothing new.
+                ("Some", [(_, value)]) | (_, [(_, value @ Value::Word(_))]) => value.serialize(out),
+                (_, [(_, value)]) => out.collect_map([(name, value)]),
+                _ => out.collect_seq(items.iter().map(|(_, value)| value)),
+            },
+            Value::Struct(_, fields) => {
+                let named = |name: &str| if name.is_empty() { "value" } else { name }.to_owned();
+                out.collect_map(fields.iter().map(|(name, value)| (named(name), value)))
+            }
+        }
+    }
+}
+
+/// Returns the name of a message: the inner one for `Outer(Inner { .. })`, else the outer one.
+fn own_name<'a>(message: &[Field<'a>]) -> Option<&'a str> {
+    let name = match &message.first()?.1 {
+        Value::Tuple(outer, items) => match items.first() {
+            Some((_, Value::Struct(inner, _))) => inner,
+            _ => outer,
+        },
+        Value::Word(name) | Value::Struct(name, _) => name,
+        Value::List(_) => return None,
+    };
+    Some(*name).filter(|name| name.starts_with(char::is_uppercase))
+}
+
+/// Finds the first value with one of these names, and returns the name. Its fields, and those of
+/// the values around it, move up into `fields`.
+fn lift<'a>(fields: &mut Vec<Field<'a>>, names: &[&str]) -> Option<&'a str> {
+    for at in 0..fields.len() {
+        let (found, mut inner) = match &mut fields[at].1 {
+            Value::Word(name) if names.contains(name) => (*name, Vec::new()),
+            Value::Tuple(name, inner) | Value::Struct(name, inner) => {
+                let own = Some(*name).filter(|name| names.contains(name));
+                let Some(found) = own.or_else(|| lift(inner, names)) else { continue };
+                (found, take(inner))
+            }
+            Value::Word(_) | Value::List(_) => continue,
+        };
+        if let [("", Value::Struct(_, of_struct))] = &mut inner[..] {
+            inner = take(of_struct);
+        }
+        fields.splice(at..=at, inner);
+        return Some(found);
+    }
+    None
+}
+
+/// Protocol Buffers have no commas, so one item may have many fields.
+fn fields<'a>(items: &'a [Item<'a>]) -> Vec<Field<'a>> {
+    let mut fields = Vec::new();
+    for item in items {
+        let mut label = "";
+        // The word before a bracket is no value of its own.
+        let mut name = "";
+        for (at, part) in item.parts.iter().enumerate() {
+            match part {
+                Part::Plain(text) => {
+                    let mut words = Vec::from_iter(text.split_whitespace());
+                    if matches!(item.parts.get(at + 1), Some(Part::Group(_))) {
+                        name = words.pop_if(|word| !word.ends_with(':')).unwrap_or_default();
+                    }
+                    for word in words {
+                        match word.strip_suffix(':') {
+                            Some(new) => label = new,
+                            None => fields.push((take(&mut label), Value::Word(word))),
+                        }
+                    }
+                }
+                Part::Quoted(text) => fields.push((take(&mut label), Value::Word(text))),
+                Part::Group(group) => {
+                    // Protocol Buffers have no colon before a nested message.
+                    if name.starts_with(char::is_lowercase) && label.is_empty() {
+                        label = name;
+                    }
+                    fields.push((take(&mut label), value(take(&mut name), group)));
+                }
+            }
+        }
+    }
+    fields
+}
+
+fn value<'a>(name: &'a str, group: &'a Group<'a>) -> Value<'a> {
+    let inner = fields(&group.items);
+    match group.shape {
+        Shape::Tuple => Value::Tuple(name, inner),
+        Shape::List if inner.iter().all(|(label, _)| label.is_empty()) => Value::List(inner),
+        Shape::List | Shape::Struct => Value::Struct(name, inner),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_has_its_name_and_its_fields() {
+        for (text, expected) in [
+            ("Vote { term: Term(3), ok: true }", r#"{"Vote":{"term":3,"ok":true}}"#),
+            ("Raft(Append { log: [] }, [7])", r#"{"Append":{"log":[],"value":[7]}}"#),
+            ("Vote(Some(-1), None)", r#"{"Vote":{"value":-1,"value":null}}"#),
+            ("Ping", r#"{"Ping":{}}"#),
+            ("Letter { term: 1, body: Sync }", r#"{"Sync":{"term":1}}"#),
+            ("(1, \"a, b:\")", r#"{"Message":{"value":[1,"a, b:"]}}"#),
+            ("", r#"{"Message":{}}"#),
+            (
+                "Paxos(Sent { to: 2, body: Sync(Sync { at: Some(Delta([1, 2])) }) })",
+                r#"{"Sync":{"to":2,"at":{"Delta":[1,2]}}}"#,
+            ),
+            (
+                "msg_type: MsgAppend to: 2 entries {index: 5 data: \"71\"} commit: 4",
+                r#"{"MsgAppend":{"to":2,"entries":{"index":5,"data":"71"},"commit":4}}"#,
+            ),
+        ] {
+            let ticket = Ticket::new(0, text.to_owned(), &["Sync", "MsgAppend"]);
+            assert_eq!(serde_json::to_string(&ticket).unwrap(), expected, "{text}");
+        }
+    }
+}

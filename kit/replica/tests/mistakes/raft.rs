@@ -1,0 +1,250 @@
+//! A small Raft. The variable `MISTAKE` plants a bug in it.
+
+use std::collections::BTreeSet;
+
+use replica::{Command, Io, Replica};
+
+/// A follower that lacks more committed entries gets a snapshot.
+const FAR: usize = 10;
+
+/// A term and a command. There are no other entries, so an index counts commands.
+type Entry = (u64, Command);
+
+#[derive(Clone, Debug)]
+pub(crate) enum Body {
+    Ask { last: (u64, usize) },
+    Grant,
+    Append { after: usize, after_term: u64, entries: Vec<Entry>, commit: usize },
+    Snapshot { entries: Vec<Entry> },
+    Has { length: usize },
+    Lacks { commit: usize },
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Message {
+    /// Counts the messages of a link in one session.
+    number: u64,
+    term: u64,
+    body: Body,
+}
+
+#[derive(Clone)]
+pub(crate) enum Record {
+    Vote(u64, Option<usize>),
+    Entries(usize, Vec<Entry>),
+}
+
+#[derive(Clone, Copy, Default)]
+struct Peer {
+    next: usize,
+    matched: usize,
+    sent: u64,
+    heard: u64,
+}
+
+/// With `ORDERED`, it checks that no message of a session is lost, repeated or overtaken.
+pub(crate) struct Raft<const ORDERED: bool> {
+    io: Io<Self>,
+    mistake: String,
+    term: u64,
+    vote: Option<usize>,
+    log: Vec<Entry>,
+    commit: usize,
+    /// Empty for a follower.
+    voters: BTreeSet<usize>,
+    peers: Vec<Peer>,
+    ticks_left: u64,
+}
+
+impl<const ORDERED: bool> Raft<ORDERED> {
+    fn send(&mut self, to: usize, body: Body) {
+        self.peers[to].sent += 1;
+        self.io.send(to, Message { number: self.peers[to].sent, term: self.term, body });
+    }
+
+    fn others(&self) -> Vec<usize> {
+        (0..self.io.nodes).filter(|&peer| peer != self.io.me).collect()
+    }
+
+    fn term_at(&self, length: usize) -> Option<u64> {
+        Some(self.log.get(..length)?.last().map_or(0, |entry| entry.0))
+    }
+
+    fn last(&self) -> (u64, usize) {
+        (self.log.last().map_or(0, |entry| entry.0), self.log.len())
+    }
+
+    fn set_vote(&mut self, term: u64, vote: Option<usize>) {
+        self.term = term;
+        self.vote = vote;
+        self.io.save(Record::Vote(term, vote.filter(|_| self.mistake != "vote")));
+    }
+
+    fn wait(&mut self) {
+        self.ticks_left = 15 + self.io.random(15);
+    }
+
+    fn replicate(&mut self, to: usize) {
+        let after = self.peers[to].next;
+        if after + FAR < self.commit {
+            self.peers[to].next = self.commit;
+            return self.send(to, Body::Snapshot { entries: self.log[..self.commit].to_vec() });
+        }
+        self.peers[to].next = self.log.len();
+        let after_term = self.term_at(after).unwrap();
+        let entries = self.log[after..].to_vec();
+        self.send(to, Body::Append { after, after_term, entries, commit: self.commit });
+    }
+
+    /// Takes the leader's entries, and confirms them.
+    fn accept(&mut self, leader: usize, after: usize, entries: &[Entry]) {
+        let confirmation = Body::Has { length: after + entries.len() };
+        if self.mistake == "send" {
+            self.send(leader, confirmation.clone());
+        }
+        let known = self.log[after..].iter().zip(entries).take_while(|(a, b)| a.0 == b.0).count();
+        if known < entries.len() {
+            self.log.truncate(after + known);
+            self.log.extend(&entries[known..]);
+            self.io.save(Record::Entries(after + known, entries[known..].to_vec()));
+        }
+        self.send(leader, confirmation);
+    }
+
+    fn commit_to(&mut self, length: usize) {
+        while self.commit < length {
+            self.io.decide(self.log[self.commit].1);
+            self.commit += 1;
+        }
+    }
+
+    fn handle(&mut self, from: usize, body: Body) {
+        match body {
+            Body::Ask { last } if last >= self.last() && self.vote.is_none_or(|it| it == from) => {
+                self.set_vote(self.term, Some(from));
+                self.wait();
+                self.send(from, Body::Grant);
+            }
+            Body::Grant if !self.voters.is_empty() && !self.is_leader() => {
+                self.voters.insert(from);
+                for peer in &mut self.peers {
+                    peer.next = self.log.len();
+                    peer.matched = 0;
+                }
+            }
+            Body::Append { after, after_term, entries, commit } => {
+                self.voters.clear();
+                self.wait();
+                if self.term_at(after) != Some(after_term) {
+                    return self.send(from, Body::Lacks { commit: self.commit });
+                }
+                self.accept(from, after, &entries);
+                self.commit_to(commit.min(after + entries.len()));
+            }
+            Body::Snapshot { entries } if entries.len() > self.commit => {
+                self.voters.clear();
+                self.accept(from, 0, &entries);
+                self.commit = entries.len();
+                let kept = entries.len() - usize::from(self.mistake == "snapshot");
+                self.io.restore(entries[..kept].iter().map(|entry| entry.1).collect());
+            }
+            Body::Has { length } if self.is_leader() => {
+                self.peers[from].matched = self.peers[from].matched.max(length);
+                let holders = 1 + self.peers.iter().filter(|peer| peer.matched >= length).count();
+                if 2 * holders > self.io.nodes && self.term_at(length) == Some(self.term) {
+                    self.commit_to(length);
+                }
+                if self.mistake == "storm" {
+                    self.others().into_iter().for_each(|peer| self.replicate(peer));
+                }
+            }
+            Body::Lacks { commit } if self.is_leader() && self.mistake != "stuck" => {
+                self.peers[from].next = commit.min(self.log.len());
+            }
+            _ => {}
+        }
+    }
+}
+
+impl<const ORDERED: bool> Replica for Raft<ORDERED> {
+    type Message = Message;
+    type Record = Record;
+
+    const KINDS: &[&str] = &["Ask", "Grant", "Append", "Snapshot", "Has", "Lacks"];
+
+    fn start(io: Io<Self>, saved: Vec<Record>) -> Self {
+        let mut raft = Raft {
+            mistake: std::env::var("MISTAKE").unwrap_or_default(),
+            term: 0,
+            vote: None,
+            log: Vec::new(),
+            commit: 0,
+            voters: BTreeSet::new(),
+            peers: vec![Peer::default(); io.nodes],
+            ticks_left: 0,
+            io,
+        };
+        for record in saved {
+            match record {
+                Record::Vote(term, vote) => (raft.term, raft.vote) = (term, vote),
+                Record::Entries(after, entries) => drop(raft.log.splice(after.., entries)),
+            }
+        }
+        raft.wait();
+        raft
+    }
+
+    fn tick(&mut self) {
+        if self.is_leader() {
+            return self.others().into_iter().for_each(|peer| self.replicate(peer));
+        }
+        self.ticks_left -= 1;
+        if self.ticks_left == 0 {
+            self.wait();
+            self.set_vote(self.term + 1, Some(self.io.me));
+            self.voters = BTreeSet::from([self.io.me]);
+            for peer in self.others() {
+                self.send(peer, Body::Ask { last: self.last() });
+            }
+        }
+    }
+
+    fn receive(&mut self, from: usize, Message { number, term, body }: Message) {
+        self.peers[from].heard += 1;
+        assert!(!ORDERED || number == self.peers[from].heard, "the session is out of order");
+        if term > self.term {
+            self.voters.clear();
+            self.set_vote(term, None);
+        }
+        if term == self.term {
+            self.handle(from, body);
+        } else if matches!(body, Body::Append { .. }) {
+            self.send(from, Body::Lacks { commit: self.commit });
+        }
+    }
+
+    fn propose(&mut self, command: Command) {
+        self.io.save(Record::Entries(self.log.len(), vec![(self.term, command)]));
+        self.log.push((self.term, command));
+    }
+
+    fn is_leader(&self) -> bool {
+        2 * self.voters.len() > self.io.nodes
+    }
+
+    fn read(&mut self, read: u64) -> bool {
+        if self.mistake == "read" {
+            self.io.allow_read(read);
+        }
+        self.mistake == "read"
+    }
+
+    fn reconnected(&mut self, peer: usize) {
+        self.peers[peer] = Peer { sent: 0, heard: 0, ..self.peers[peer] };
+    }
+
+    fn describe(&self) -> String {
+        let Raft { term, vote, log, .. } = self;
+        format!("leads={} term={term} vote={vote:?} log={}", self.is_leader(), log.len())
+    }
+}
