@@ -68,7 +68,12 @@ impl<const SNAPSHOTS: bool> Replica for Omni<SNAPSHOTS> {
             ..Default::default()
         };
         let disk = Disk { saved: saved.pop().unwrap_or_default(), io: io.clone() };
-        let node = cluster.build_for_server(config, disk).expect("the configuration is valid");
+        let mut node = cluster.build_for_server(config, disk).expect("the configuration is valid");
+        // The others may never have heard of this ballot. Without a new election they would keep
+        // a lower one, which this node refuses forever.
+        if node.get_promise().pid == io.me as u64 + 1 {
+            node.try_become_leader();
+        }
         Omni { node, io, applied: 0 }
     }
 

@@ -22,7 +22,7 @@ pub(crate) const TIMEOUT: Duration = ms(200);
 const PACE: Duration = ms(1);
 
 /// So many more messages are a storm. To catch up, a server needs far fewer.
-const BURST: u32 = 5000;
+const BURST: u32 = 15_000;
 
 /// What the library expects of the network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
