@@ -11,6 +11,8 @@ use real_parking_lot::Mutex;
 use tester::faults::{Faults, Kind, Parties, Walk};
 use tester::{Cluster, Node, ms};
 
+use crate::ledger::Clue;
+
 /// How long a round waits for its moment, and then for the other side.
 const PATIENCE: Duration = ms(1500);
 
@@ -31,7 +33,7 @@ pub(crate) enum Moment {
 pub(crate) struct Ambush {
     faults: Faults,
     plan: Mutex<Option<Plan>>,
-    crashes: Mutex<Vec<Crash>>,
+    crash: Mutex<Option<Crash>>,
 }
 
 struct Plan {
@@ -43,20 +45,19 @@ struct Plan {
     witness: Option<(usize, String)>,
 }
 
-/// An aimed crash, for the report.
+/// An aimed crash whose server has not restarted yet.
 struct Crash {
     moment: Moment,
     time: Duration,
     server: usize,
     helped: Parties,
-    /// The descriptions of the server.
+    /// The last description of the server.
     before: String,
-    after: Option<String>,
 }
 
 impl Ambush {
     pub(crate) fn new(faults: Faults) -> Self {
-        Ambush { faults, plan: Mutex::default(), crashes: Mutex::default() }
+        Ambush { faults, plan: Mutex::default(), crash: Mutex::default() }
     }
 
     /// Plays a round with at least three servers, and heals.
@@ -105,45 +106,29 @@ impl Ambush {
         self.faults.inject(Kind::Crash.of(plan.middle), DOWN);
         if let Some((server, before)) = plan.witness {
             let time = time::peek();
-            self.crashes.lock().push(Crash { moment, time, server, helped, before, after: None });
+            *self.crash.lock() = Some(Crash { moment, time, server, helped, before });
         }
     }
 
-    /// Says that a running server has made a step, whose effects come next.
-    pub(crate) fn observe(&self, server: usize, describe: impl Fn() -> String) {
-        if let Some(crash) = self.crashes.lock().last_mut().filter(|it| it.server == server) {
-            crash.after.get_or_insert_with(&describe);
-        }
+    /// Says that a running server has made a step, whose effects come next. If this is its first
+    /// one after an aimed crash, returns what it has lost.
+    pub(crate) fn observe(&self, server: usize, describe: impl Fn() -> String) -> Option<Clue> {
+        let describe = || labrt::sync::peek_at(time::peek(), &describe).unwrap_or_default();
         if let Some(plan) = self.plan.lock().as_mut().filter(|it| it.middle.has(Some(server))) {
             plan.witness = Some((server, describe()));
         }
-    }
-
-    /// Describes the aimed crash of the round that was going on at this time, if any.
-    pub(crate) fn lines(&self, at: Duration) -> Vec<String> {
-        let crashes = self.crashes.lock();
-        let is_then = |crash: &&Crash| crash.time <= at + DOWN && at <= crash.time + PATIENCE;
-        let Some(crash) = crashes.iter().find(is_then) else { return Vec::new() };
-        let Crash { moment, time, server, helped, before, after } = crash;
-        let mut lines = vec![format!(
-            "at {:.3} s, S{server} has crashed {}, and has been cut off from {helped}",
-            time.as_secs_f64(),
-            moment.words()
-        )];
-        if let Some(after) = after.as_ref().filter(|after| *after != before) {
-            lines.push(format!("  before the crash   {before}"));
-            lines.push(format!("  after the restart  {after}"));
-        }
-        lines
-    }
-}
-
-impl Moment {
-    fn words(self) -> &'static str {
-        match self {
+        let crash = self.crash.lock().take_if(|crash| crash.server == server)?;
+        let Crash { moment, time, helped, before, .. } = crash;
+        let when = match moment {
             Moment::Election => "right after an election",
             Moment::Save => "right before a save",
             Moment::Decision => "right after a decision",
+        };
+        let mut text = format!("S{server} has crashed {when}, and has been cut off from {helped}");
+        let after = describe();
+        if after != before {
+            text += &format!("\n  before the crash   {before}\n  after the restart  {after}");
         }
+        Some(Clue { time, text })
     }
 }

@@ -1,11 +1,16 @@
 //! The client of the register.
 
 use labrpc::ClientEnd;
+use labrt::time::Duration;
 use serde::{Deserialize, Serialize};
 use tester::register::Register;
 
 use crate::links::TIMEOUT;
 use crate::server::TICK;
+
+/// How long a library may take to decide a command. A client waits so long only now and then,
+/// because it should not miss much while it waits at a server that is cut off.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The argument of a read. A report would show `()` as `null`.
 #[derive(Serialize, Deserialize)]
@@ -32,9 +37,12 @@ impl Clerk {
     /// Tries until a leader answers. It does not remember the leader, so that a deposed one gets
     /// requests too.
     fn call(&self, method: &str, argument: &impl Serialize) -> Option<i64> {
+        let mut tries = 0;
         loop {
+            tries += 1;
+            let timeout = if tries % 5 == 0 { PATIENCE } else { TIMEOUT };
             for end in &self.servers {
-                if let Some(Reply::Value(value)) = end.with_timeout(TIMEOUT).call(method, argument)
+                if let Some(Reply::Value(value)) = end.with_timeout(timeout).call(method, argument)
                 {
                     return value;
                 }

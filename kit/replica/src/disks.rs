@@ -3,63 +3,52 @@
 
 use labrt::storage::Persister;
 use real_parking_lot::Mutex;
-use tester::Context;
 
-use crate::io::Site;
+use crate::ledger::Clue;
 
-pub(crate) struct Disks<T> {
-    context: Context,
-    disks: Mutex<Vec<Disk<T>>>,
-}
+pub(crate) struct Disks<T>(Mutex<Vec<Disk<T>>>);
 
 struct Disk<T> {
     /// Only this incarnation of the server may append.
     incarnation: u64,
     records: Vec<T>,
-    /// The send that has come before the latest save in its step, and that save.
-    early: Option<(Site, Site)>,
+    /// What it means if a crash undoes the latest save.
+    if_undone: Option<Clue>,
 }
 
 impl<T: Clone> Disks<T> {
-    pub(crate) fn new(context: &Context, nodes: usize) -> Self {
-        let empty = |_| Disk { incarnation: 0, records: Vec::new(), early: None };
-        Disks { context: context.clone(), disks: Mutex::new((0..nodes).map(empty).collect()) }
+    pub(crate) fn new(nodes: usize) -> Self {
+        let empty = |_| Disk { incarnation: 0, records: Vec::new(), if_undone: None };
+        Disks(Mutex::new((0..nodes).map(empty).collect()))
     }
 
-    /// Gives the disk to a new incarnation. Returns the records that have survived.
-    pub(crate) fn load(&self, server: usize, incarnation: u64, storage: &Persister) -> Vec<T> {
-        let survivors = storage.log_size();
-        let disk = &mut self.disks.lock()[server];
-        if let Some((send, save)) = disk.early.take()
-            && survivors < disk.records.len()
-        {
-            self.context.explain(format!(
-                "a server that did not lead has sent a message at {send}, and then a crash has \
-                 undone its save at {save}"
-            ));
-        }
-        disk.incarnation = incarnation;
+    /// Gives the disk to a new incarnation. Returns the records that have survived, and the clue of
+    /// one that has not.
+    pub(crate) fn load(&self, setup: &tester::Setup) -> (Vec<T>, Option<Clue>) {
+        let survivors = setup.persister.log_size();
+        let disk = &mut self.0.lock()[setup.me];
+        let clue = disk.if_undone.take().filter(|_| survivors < disk.records.len());
+        disk.incarnation = setup.incarnation;
         disk.records.truncate(survivors);
-        disk.records.clone()
+        (disk.records.clone(), clue)
     }
 
-    /// Saves a record, unless the server crashes. `early` has a send that may rely on it, and the
-    /// line of the save.
+    /// Saves a record, unless the server crashes.
     pub(crate) fn append(
         &self,
         (server, incarnation): (usize, u64),
         storage: &Persister,
         record: T,
-        early: Option<(Site, Site)>,
+        if_undone: Option<Clue>,
     ) {
-        let mut disks = self.disks.lock();
+        let mut disks = self.0.lock();
         let disk = &mut disks[server];
         if disk.incarnation != incarnation {
             return;
         }
         let kept = disk.records.len();
         disk.records.push(record);
-        disk.early = early;
+        disk.if_undone = if_undone;
         // The save may let other threads run.
         drop(disks);
         storage.save_delta(&[], kept, None, |log| log.push(0));

@@ -47,7 +47,7 @@ impl<R: Replica> Io<R> {
         self.push(Effect::Save(record));
     }
 
-    /// Sends a message.
+    /// Sends a message. One to this node itself arrives at once.
     ///
     /// # Panics
     ///

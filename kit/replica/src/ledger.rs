@@ -7,11 +7,16 @@ use labrt::time::{self, Duration};
 use tester::{FailureKind, Finding};
 
 use crate::Command;
-use crate::ambush::Ambush;
 use crate::io::Site;
 
 /// In a report, a command must not look like an index, a term or a value.
 const FIRST: Command = 700_001;
+
+/// A clue can explain a decision that comes within this time after it.
+const AFTERMATH: Duration = Duration::from_secs(2);
+
+/// A decision can also rely on a message that has left so long before its sender's crash.
+const IN_FLIGHT: Duration = Duration::from_millis(5);
 
 #[derive(Default)]
 pub(crate) struct Ledger {
@@ -22,6 +27,16 @@ pub(crate) struct Ledger {
     written: BTreeSet<i64>,
     /// The latest write that some server has shown to a client.
     shown: Option<Shown>,
+    pub(crate) clues: Vec<Clue>,
+    /// How many reads have bypassed the log, and whether one of them has been allowed.
+    pub(crate) reads: usize,
+    pub(crate) has_allowed_read: bool,
+}
+
+/// What a server has lost in a crash. It may explain a disagreement.
+pub(crate) struct Clue {
+    pub(crate) time: Duration,
+    pub(crate) text: String,
 }
 
 /// The first decision for an index.
@@ -65,13 +80,7 @@ impl Ledger {
     }
 
     /// Checks the command that a server applies after `applied` others.
-    pub(crate) fn decide(
-        &mut self,
-        by: Decider,
-        applied: usize,
-        command: Command,
-        ambush: &Ambush,
-    ) {
+    pub(crate) fn decide(&mut self, by: Decider, applied: usize, command: Command) {
         let place = command.checked_sub(FIRST).and_then(|place| usize::try_from(place).ok());
         let Some(&write) = place.and_then(|place| self.proposed.get(place)) else {
             let Decider { server, site, .. } = by;
@@ -80,7 +89,7 @@ impl Ledger {
         };
         match self.decided.get(applied) {
             Some(first) if first.command == command => {}
-            Some(_) => self.disagree(by, applied, command, ambush),
+            Some(_) => self.disagree(by, applied, command),
             None => {
                 let new = write.filter(|&value| self.written.insert(value));
                 let value = new.map(|value| (value, applied + 1)).or(self.value_after(applied));
@@ -99,7 +108,8 @@ impl Ledger {
     }
 
     /// Returns the write that a read which begins now must see.
-    pub(crate) fn shown(&self) -> Option<Shown> {
+    pub(crate) fn begin_read(&mut self) -> Option<Shown> {
+        self.reads += 1;
         self.shown
     }
 
@@ -107,8 +117,8 @@ impl Ledger {
         self.decided[..commands].last()?.value
     }
 
-    fn disagree(&self, by: Decider, applied: usize, command: Command, ambush: &Ambush) -> ! {
-        let Decider { server, site, snapshot } = by;
+    fn disagree(&self, by: Decider, applied: usize, command: Command) -> ! {
+        let Decider { server, site, .. } = by;
         let first = &self.decided[applied];
         let number = applied + 1;
         let mut lines = vec![format!(
@@ -118,31 +128,43 @@ impl Ledger {
             first.command,
             first.time.as_secs_f64()
         )];
-        if first.by.snapshot.is_some_and(|restore| restore.0 == first.by.site.0) {
-            lines.push(format!(
-                "S{} has had it from a snapshot, at {}",
-                first.by.server, first.by.site
-            ));
+        lines.extend(self.shift(by, applied, command));
+        for Decider { server, snapshot, .. } in [by, first.by] {
+            if let Some(site) = snapshot {
+                lines.push(format!("S{server} has got there by a snapshot, at {site}"));
+            }
         }
-        if let Some(other) = self.decided.iter().position(|it| it.command == command) {
-            let (verb, count) = if other > applied {
-                ("lacks", other - applied)
-            } else {
-                ("repeats", applied - other)
-            };
-            let cause = snapshot.map(|site| format!(", with its snapshot at {site}"));
-            lines.push(format!(
-                "{command} is number {}, so S{server} {verb} {count} of the commands{}",
-                other + 1,
-                cause.unwrap_or_default()
-            ));
+        for Clue { time, text } in &self.clues {
+            if *time <= first.time + IN_FLIGHT && first.time <= *time + AFTERMATH {
+                lines.push(format!("at {:.3} s, {text}", time.as_secs_f64()));
+            }
         }
-        lines.extend(ambush.lines(first.time));
         let finding = Finding::new(FailureKind::Disagreement)
             .servers([server, first.by.server])
             .expected(first.command)
             .found(command);
         site.fail(finding, lines.join("\n"))
+    }
+
+    /// Says so if one side of a disagreement has only repeated or left out commands.
+    fn shift(&self, by: Decider, applied: usize, command: Command) -> Option<String> {
+        let index_of = |command| self.decided.iter().position(|it| it.command == command);
+        let first = &self.decided[applied];
+        for (server, command) in [(by.server, command), (first.by.server, first.command)] {
+            if let Some(earlier) = index_of(command).filter(|&index| index < applied) {
+                return Some(format!(
+                    "S{server} repeats {command}, which is number {}",
+                    earlier + 1
+                ));
+            }
+        }
+        let later = index_of(command)?;
+        let lacking = later - applied;
+        Some(format!(
+            "{command} is number {}, so S{} lacks {lacking} of the commands",
+            later + 1,
+            by.server
+        ))
     }
 }
 

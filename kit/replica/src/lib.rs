@@ -72,8 +72,8 @@ pub type Command = u64;
 
 /// The adapter for one node of a library.
 ///
-/// The calls of a node never overlap. Each call of [`start`](Self::start) or of a method with
-/// `&mut self` is followed by one of [`flush`](Self::flush).
+/// The calls of a node never overlap. [`flush`](Self::flush) follows its start, and each tick,
+/// message, new session and request of a client.
 pub trait Replica: Send + Sized + 'static {
     /// What nodes send to each other. It needs no encoding; reports show its `Debug` text.
     type Message: Clone + Debug + Send;
@@ -94,7 +94,8 @@ pub trait Replica: Send + Sized + 'static {
     /// Delivers a message.
     fn receive(&mut self, from: usize, message: Self::Message);
 
-    /// Proposes a command to a node that [leads](Self::is_leader). The library may drop it.
+    /// Proposes a command to a node that [leads](Self::is_leader). The library must decide it
+    /// within a second, or may drop it.
     fn propose(&mut self, command: Command);
 
     /// Returns whether the node believes that it leads. Without leaders, return `true`.

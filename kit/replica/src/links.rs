@@ -1,7 +1,7 @@
 //! Messages between servers. They stay in memory, so they need no encoding, and only their numbers
 //! go through the network and its faults.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
 use std::sync::Arc;
 
@@ -77,6 +77,8 @@ pub(crate) struct Port<M> {
     me: usize,
     post: Arc<Post<M>>,
     peers: Vec<Peer<M>>,
+    /// The node's messages to itself, which need no network.
+    own: VecDeque<M>,
 }
 
 struct Peer<M> {
@@ -115,9 +117,13 @@ impl<M: Clone + Debug + Send + 'static> Post<M> {
 
     /// Returns whether the letter has certainly arrived.
     fn deliver(&self, end: &ClientEnd, letter: Letter<M>) -> bool {
-        let text = labrt::trace::is_recorded().then(|| format!("{:?}", letter.message));
+        let mut text = String::new();
+        if labrt::trace::is_recorded() {
+            let shown = labrt::sync::peek_at(time::peek(), || format!("{:?}", letter.message));
+            text = shown.unwrap_or_default();
+        }
         let mut letters = self.letters.lock();
-        let ticket = Ticket::new(letters.len(), text.unwrap_or_default(), self.kinds);
+        let ticket = Ticket::new(letters.len(), text, self.kinds);
         letters.push(letter);
         drop(letters);
         end.call::<_, ()>("Peer.Send", &ticket).is_some()
@@ -150,7 +156,7 @@ impl<M: Clone + Debug + Send + 'static> Port<M> {
         for (to, end) in setup.ends.iter().enumerate() {
             let end = end.with_timeout(TIMEOUT);
             let mut queue = None;
-            if post.links == Links::Sessions {
+            if post.links == Links::Sessions && to != setup.me {
                 let pair = pair(setup.me, to);
                 if setup.incarnation > 1 {
                     post.end(pair, post.session(pair));
@@ -164,7 +170,7 @@ impl<M: Clone + Debug + Send + 'static> Port<M> {
             let session = Session::default();
             peers.push(Peer { end, queue, session, heard: None, busy_until: Duration::ZERO });
         }
-        Port { me: setup.me, post: Arc::clone(post), peers }
+        Port { me: setup.me, post: Arc::clone(post), peers, own: VecDeque::new() }
     }
 
     pub(crate) fn send(&mut self, to: usize, message: M, site: Site) {
@@ -178,6 +184,9 @@ impl<M: Clone + Debug + Send + 'static> Port<M> {
                  of one per {PACE:?}"
             );
             site.fail(Finding::new(FailureKind::TooCostly).servers([me, to]), message);
+        }
+        if to == me {
+            return self.own.push_back(message);
         }
         let letter = Letter { from: me, session: peer.session, message };
         if let Some(queue) = &peer.queue {
@@ -204,6 +213,10 @@ impl<M: Clone + Debug + Send + 'static> Port<M> {
         Some((from, message))
     }
 
+    pub(crate) fn next_own(&mut self) -> Option<M> {
+        self.own.pop_front()
+    }
+
     /// Tries to connect the pending sessions. The lower server of a pair does that.
     pub(crate) fn connect(&self) {
         for (to, peer) in self.peers.iter().enumerate().skip(self.me) {
@@ -221,9 +234,7 @@ impl<M: Clone + Debug + Send + 'static> Port<M> {
             let session = self.post.session(pair(self.me, to));
             if !session.is_pending && session != peer.session {
                 peer.session = session;
-                if to != self.me {
-                    return Some(to);
-                }
+                return Some(to);
             }
         }
         None

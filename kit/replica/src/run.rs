@@ -46,7 +46,7 @@ fn run<R: Replica>(ctx: &Context, nodes: usize, links: Links) {
     ctx.outside_course();
     // `lab explain` tries fewer servers, but many libraries need three.
     let nodes = Amount::Servers.up_to(nodes).max(nodes.min(3));
-    let world = Arc::new(World::<R>::new(ctx, Faults::new(ctx), nodes, links));
+    let world = Arc::new(World::<R>::new(Faults::new(ctx), nodes, links));
     let shared = Arc::clone(&world);
     let cluster = Cluster::new(ctx, nodes, Net::Reliable, move |setup| Node::start(setup, &shared));
     let harness = Harness::new(cluster, Clerk::new);
@@ -84,6 +84,13 @@ fn check_progress<R: Replica>(cluster: &Cluster<Node<R>>, world: &World<R>, when
                 behind.push(format!("S{i} has {applied}"));
             }
         }
-        if behind.is_empty() { Ok(()) } else { Err(behind.join(", ")) }
+        if behind.is_empty() {
+            return Ok(());
+        }
+        let ledger = world.ledger.lock();
+        if ledger.reads > 0 && !ledger.has_allowed_read {
+            behind.push(format!("and none of {} reads has got its `allow_read`", ledger.reads));
+        }
+        Err(behind.join(", "))
     });
 }

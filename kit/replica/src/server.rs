@@ -9,16 +9,16 @@ use labrt::channel::{self, Sender};
 use labrt::storage::Persister;
 use labrt::sync::Mutex;
 use labrt::thread;
-use labrt::time::Duration;
+use labrt::time::{self, Duration};
 use tester::faults::{Faults, Machine};
-use tester::{Context, Setup, ms};
+use tester::{Setup, ms};
 
 use crate::ambush::{Ambush, Moment};
-use crate::clerk::{Read, Reply};
+use crate::clerk::{PATIENCE, Read, Reply};
 use crate::disks::Disks;
 use crate::io::{Effect, Site};
-use crate::ledger::{Decider, Ledger, Shown};
-use crate::links::{Port, Post, TIMEOUT};
+use crate::ledger::{Clue, Decider, Ledger, Shown};
+use crate::links::{Port, Post};
 use crate::text::Ticket;
 use crate::{Command, Io, Links, Replica};
 
@@ -64,13 +64,13 @@ struct State<R: Replica> {
 }
 
 impl<R: Replica> World<R> {
-    pub(crate) fn new(context: &Context, faults: Faults, nodes: usize, links: Links) -> Self {
+    pub(crate) fn new(faults: Faults, nodes: usize, links: Links) -> Self {
         World {
             ledger: Default::default(),
             ambush: Ambush::new(faults.clone()),
             faults,
             post: Arc::new(Post::new(links, R::KINDS)),
-            disks: Disks::new(context, nodes),
+            disks: Disks::new(nodes),
         }
     }
 }
@@ -78,7 +78,8 @@ impl<R: Replica> World<R> {
 impl<R: Replica> Node<R> {
     pub(crate) fn start(setup: Setup, world: &Arc<World<R>>) -> Self {
         let io = Io::new(setup.me, setup.ends.len());
-        let saved = world.disks.load(setup.me, setup.incarnation, &setup.persister);
+        let (saved, clue) = world.disks.load(&setup);
+        world.ledger.lock().clues.extend(clue);
         let state = Mutex::new(State {
             replica: R::start(io.clone(), saved),
             port: Port::open(&world.post, &setup),
@@ -97,7 +98,8 @@ impl<R: Replica> Node<R> {
             is_leader: AtomicBool::new(false),
             applied: AtomicUsize::new(0),
         });
-        server.flush(&mut server.state.lock());
+        // The start has effects too.
+        server.call(&mut server.state.lock(), |_| ());
         let ticker = Arc::clone(&server);
         thread::go("ticker", move || ticker.tick_until_down());
         Node(server)
@@ -168,40 +170,41 @@ impl<R: Replica> Server<R> {
             }
             let command = self.world.ledger.lock().propose(write);
             if write.is_none() && state.replica.read(command) {
-                state.reads.insert(command, (handler, self.world.ledger.lock().shown()));
+                let shown = self.world.ledger.lock().begin_read();
+                state.reads.insert(command, (handler, shown));
             } else {
                 state.replica.propose(command);
                 state.proposals.insert(command, handler);
             }
         });
         // The client must still be there for the reply.
-        reply.recv_timeout(TIMEOUT - TICK).unwrap_or(Reply::Timeout)
+        reply.recv_timeout(PATIENCE - TICK).unwrap_or(Reply::Timeout)
     }
 
-    /// Makes a call of the node, unless the server is down.
+    /// Makes a call of the node, and those that its port has for it.
     fn step(&self, call: impl FnOnce(&mut State<R>)) {
         let mut state = self.state.lock();
-        if self.is_down() {
-            return;
-        }
         while let Some(peer) = state.port.next_reconnected() {
-            state.replica.reconnected(peer);
-            self.flush(&mut state);
+            self.call(&mut state, |state| state.replica.reconnected(peer));
         }
-        call(&mut state);
-        self.flush(&mut state);
+        self.call(&mut state, call);
+        while let Some(message) = state.port.next_own() {
+            self.call(&mut state, |state| state.replica.receive(self.io.me, message));
+        }
         drop(state);
         tester::note_change();
     }
 
-    /// Carries out the node's effects, until the server crashes.
-    fn flush(&self, state: &mut State<R>) {
+    /// Makes one call of the node and carries out its effects, until the server crashes.
+    fn call(&self, state: &mut State<R>, call: impl FnOnce(&mut State<R>)) {
         let me = self.io.me;
         if self.is_down() {
             return;
         }
+        call(state);
         state.replica.flush();
-        self.world.ambush.observe(me, || state.replica.describe());
+        let clue = self.world.ambush.observe(me, || state.replica.describe());
+        self.world.ledger.lock().clues.extend(clue);
         let is_leader = state.replica.is_leader();
         if !self.is_leader.swap(is_leader, Relaxed) && is_leader {
             self.world.ambush.reach(Moment::Election, me);
@@ -229,13 +232,17 @@ impl<R: Replica> Server<R> {
 
     /// `sent` is the line of a message that comes before this save.
     fn save(&self, record: R::Record, site: Site, sent: Option<Site>) {
+        let me = self.io.me;
         if sent.is_some() {
             thread::sleep(DEPARTURE);
         }
-        self.world.ambush.reach(Moment::Save, self.io.me);
+        self.world.ambush.reach(Moment::Save, me);
         // A leader may send its entries while it saves them.
-        let early = sent.filter(|_| !self.is_leader.load(Relaxed)).map(|sent| (sent, site));
-        self.world.disks.append((self.io.me, self.incarnation), &self.storage, record, early);
+        let if_undone = sent.filter(|_| !self.is_leader.load(Relaxed)).map(|sent| Clue {
+            time: time::peek(),
+            text: format!("S{me} has sent a message at {sent}, and then lost its save at {site}"),
+        });
+        self.world.disks.append((me, self.incarnation), &self.storage, record, if_undone);
     }
 
     fn apply(&self, state: &mut State<R>, command: Command, site: Site) {
@@ -244,8 +251,7 @@ impl<R: Replica> Server<R> {
         let handler = state.proposals.remove(&command);
         let mut ledger = self.world.ledger.lock();
         let is_new = applied == ledger.len();
-        let by = Decider { server, site, snapshot: state.snapshot };
-        ledger.decide(by, applied, command, &self.world.ambush);
+        ledger.decide(Decider { server, site, snapshot: state.snapshot }, applied, command);
         let value = handler.as_ref().and_then(|_| ledger.answer(server, applied + 1));
         drop(ledger);
         self.applied.store(applied + 1, Relaxed);
@@ -268,6 +274,7 @@ impl<R: Replica> Server<R> {
         // A library may confirm a read twice, or one from before a crash.
         let Some((handler, shown)) = state.reads.remove(&read) else { return };
         let applied = self.applied.load(Relaxed);
+        self.world.ledger.lock().has_allowed_read = true;
         if let Some(shown) = shown {
             shown.check_read(self.io.me, applied, site);
         }

@@ -58,10 +58,12 @@ impl Serialize for Value<'_> {
             },
             Value::List(items) => out.collect_seq(items.iter().map(|(_, value)| value)),
             Value::Tuple(name, items) => match (*name, &items[..]) {
-                // The name of a wrapper such as `Term(3)` says nothing new.
-                ("Some", [(_, value)]) | (_, [(_, value @ Value::Word(_))]) => value.serialize(out),
-                (_, [(_, value)]) => out.collect_map([(name, value)]),
-                _ => out.collect_seq(items.iter().map(|(_, value)| value)),
+                ("Some", [(_, value)]) => value.serialize(out),
+                ("", _) => out.collect_seq(items.iter().map(|(_, value)| value)),
+                (_, [(_, Value::Word(word))]) => out.collect_str(&format_args!("{name}({word})")),
+                // As a map with one key, this variant would become the name of the message.
+                (_, [(_, value)]) => (name, value).serialize(out),
+                _ => (name, Vec::from_iter(items.iter().map(|(_, value)| value))).serialize(out),
             },
             Value::Struct(_, fields) => {
                 let named = |name: &str| if name.is_empty() { "value" } else { name }.to_owned();
@@ -133,7 +135,8 @@ fn fields<'a>(items: &'a [Item<'a>]) -> Vec<Field<'a>> {
                     if name.starts_with(char::is_lowercase) && label.is_empty() {
                         label = name;
                     }
-                    fields.push((take(&mut label), value(take(&mut name), group)));
+                    let value = value(label, take(&mut name), group);
+                    fields.push((take(&mut label), value));
                 }
             }
         }
@@ -141,9 +144,15 @@ fn fields<'a>(items: &'a [Item<'a>]) -> Vec<Field<'a>> {
     fields
 }
 
-fn value<'a>(name: &'a str, group: &'a Group<'a>) -> Value<'a> {
-    let inner = fields(&group.items);
+fn value<'a>(label: &str, name: &'a str, group: &'a Group<'a>) -> Value<'a> {
+    let mut inner = fields(&group.items);
+    // In `last_term: Term(3)`, the name of the type says nothing new.
+    let is_wrapper = label
+        .rsplit('_')
+        .next()
+        .is_some_and(|word| !word.is_empty() && name.to_lowercase().ends_with(word));
     match group.shape {
+        Shape::Tuple if is_wrapper && inner.len() == 1 => inner.remove(0).1,
         Shape::Tuple => Value::Tuple(name, inner),
         Shape::List if inner.iter().all(|(label, _)| label.is_empty()) => Value::List(inner),
         Shape::List | Shape::Struct => Value::Struct(name, inner),
@@ -160,13 +169,14 @@ mod tests {
             ("Vote { term: Term(3), ok: true }", r#"{"Vote":{"term":3,"ok":true}}"#),
             ("Raft(Append { log: [] }, [7])", r#"{"Append":{"log":[],"value":[7]}}"#),
             ("Vote(Some(-1), None)", r#"{"Vote":{"value":-1,"value":null}}"#),
+            ("Reply { result: Refused(7) }", r#"{"Reply":{"result":"Refused(7)"}}"#),
             ("Ping", r#"{"Ping":{}}"#),
             ("Letter { term: 1, body: Sync }", r#"{"Sync":{"term":1}}"#),
             ("(1, \"a, b:\")", r#"{"Message":{"value":[1,"a, b:"]}}"#),
             ("", r#"{"Message":{}}"#),
             (
                 "Paxos(Sent { to: 2, body: Sync(Sync { at: Some(Delta([1, 2])) }) })",
-                r#"{"Sync":{"to":2,"at":{"Delta":[1,2]}}}"#,
+                r#"{"Sync":{"to":2,"at":["Delta",[1,2]]}}"#,
             ),
             (
                 "msg_type: MsgAppend to: 2 entries {index: 5 data: \"71\"} commit: 4",

@@ -2,8 +2,10 @@
 
 mod raft;
 
+use std::collections::VecDeque;
+
 use raft::Raft;
-use replica::Links;
+use replica::{Command, Io, Links, Replica};
 use tester::{ChildOutput, ChildTest};
 
 #[test]
@@ -37,9 +39,10 @@ fn each_mistake_is_found_within_20_seeds_and_replays() {
     let decide = line_of("io.decide");
     for (mistake, parts) in [
         ("vote", vec!["the servers disagree", &decide, "right after an election", "vote=None"]),
-        ("send", vec!["a crash has undone its save", &line_of("Record::Entries(after + known")]),
+        ("send", vec!["and then lost its save", &line_of("Record::Entries(after + known")]),
         ("read", vec!["a read is not linearizable", &line_of("io.allow_read")]),
         ("snapshot", vec!["lacks 1 of the commands", &line_of("io.restore")]),
+        ("unanswered", vec!["reads has got its `allow_read`"]),
         ("storm", vec!["a storm of messages", &line_of("io.send"), "Send(Append)"]),
         ("stuck", vec!["each server to apply more than", "Send(Lacks)"]),
     ] {
@@ -62,4 +65,50 @@ fn datagrams_lose_their_order() {
         return;
     };
     assert!(report(&output).1.contains(&line_of("the session is out of order")));
+}
+
+/// One node, which decides a command through a message to itself, half a second late.
+struct Slow {
+    io: Io<Self>,
+    ticks: u64,
+    proposed: VecDeque<(u64, Command)>,
+}
+
+impl Replica for Slow {
+    type Message = Command;
+    type Record = Command;
+
+    fn start(io: Io<Self>, saved: Vec<Command>) -> Self {
+        io.restore(saved);
+        Slow { io, ticks: 0, proposed: VecDeque::new() }
+    }
+
+    fn tick(&mut self) {
+        self.ticks += 1;
+        while self.proposed.front().is_some_and(|(due, _)| *due <= self.ticks) {
+            self.io.send(0, self.proposed.pop_front().unwrap().1);
+        }
+    }
+
+    fn receive(&mut self, _from: usize, command: Command) {
+        self.io.save(command);
+        self.io.decide(command);
+    }
+
+    fn propose(&mut self, command: Command) {
+        self.proposed.push_back((self.ticks + 25, command));
+    }
+
+    fn is_leader(&self) -> bool {
+        true
+    }
+
+    fn reconnected(&mut self, peer: usize) {
+        panic!("there is no session with node {peer}");
+    }
+}
+
+#[test]
+fn a_slow_library_passes() {
+    replica::test::<Slow>(1, Links::Sessions);
 }

@@ -236,7 +236,7 @@ impl<const ORDERED: bool> Replica for Raft<ORDERED> {
         if self.mistake == "read" {
             self.io.allow_read(read);
         }
-        self.mistake == "read"
+        self.mistake == "read" || self.mistake == "unanswered"
     }
 
     fn reconnected(&mut self, peer: usize) {
