@@ -80,13 +80,19 @@ impl Replay {
     /// Returns the command that explains the failure, if `lab explain` can find the run from its
     /// seed.
     pub fn explain_line(&self) -> Option<String> {
+        self.explain_line_of("cargo lab")
+    }
+
+    /// Does the same for another command that starts `lab`.
+    #[doc(hidden)]
+    pub fn explain_line_of(&self, lab: &str) -> Option<String> {
         if self.get("LAB_CLOCK") == Some("real") || self.get("LAB_EDITS").is_some() {
             return None;
         }
         let Replay { package, seed, .. } = self;
         let test = name::leaf(self.test.as_ref()?);
         let build = self.build_options();
-        let command = format!("cargo lab explain {package}:{test} --seed {seed:#x}{build}");
+        let command = format!("{lab} explain {package}:{test} --seed {seed:#x}{build}");
         let variables = self.variables_except(&["LAB_SEED", "VERBOSE"]);
         Some(Shell::HERE.line(variables.iter().map(String::as_str), &command))
     }

@@ -12,7 +12,7 @@ use crate::io::Site;
 /// In a report, a command must not look like an index, a term or a value.
 const FIRST: Command = 700_001;
 
-/// A clue can explain a decision that comes within this time after it.
+/// A clue can explain what happens within this time after it.
 const AFTERMATH: Duration = Duration::from_secs(2);
 
 /// A decision can also rely on a message that has left so long before its sender's crash.
@@ -33,7 +33,7 @@ pub(crate) struct Ledger {
     pub(crate) has_allowed_read: bool,
 }
 
-/// What a server has lost in a crash. It may explain a disagreement.
+/// What a server has lost in a crash. It may explain a failure.
 pub(crate) struct Clue {
     pub(crate) time: Duration,
     pub(crate) text: String,
@@ -113,6 +113,17 @@ impl Ledger {
         self.shown
     }
 
+    /// Describes the crashes that may explain what has happened at this time.
+    pub(crate) fn clues_before(&self, at: Duration) -> Vec<String> {
+        let mut lines = Vec::new();
+        for Clue { time, text } in &self.clues {
+            if *time <= at + IN_FLIGHT && at <= *time + AFTERMATH {
+                lines.push(format!("at {:.3} s, {text}", time.as_secs_f64()));
+            }
+        }
+        lines
+    }
+
     fn value_after(&self, commands: usize) -> Option<(i64, usize)> {
         self.decided[..commands].last()?.value
     }
@@ -134,11 +145,7 @@ impl Ledger {
                 lines.push(format!("S{server} has got there by a snapshot, at {site}"));
             }
         }
-        for Clue { time, text } in &self.clues {
-            if *time <= first.time + IN_FLIGHT && first.time <= *time + AFTERMATH {
-                lines.push(format!("at {:.3} s, {text}", time.as_secs_f64()));
-            }
-        }
+        lines.extend(self.clues_before(first.time));
         let finding = Finding::new(FailureKind::Disagreement)
             .servers([server, first.by.server])
             .expected(first.command)
@@ -159,6 +166,9 @@ impl Ledger {
             }
         }
         let later = index_of(command)?;
+        if applied == 0 {
+            return Some("after a start, a node must decide or restore all commands again".into());
+        }
         let lacking = later - applied;
         Some(format!(
             "{command} is number {}, so S{} lacks {lacking} of the commands",

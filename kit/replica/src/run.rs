@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use labrt::time::Duration;
+use labrt::time::{self, Duration};
 use tester::clients::Harness;
 use tester::faults::{Crashes, Faults, Walk};
 use tester::{Amount, Cluster, Context, Net, register};
@@ -45,7 +45,8 @@ pub fn test<R: Replica>(nodes: usize, links: Links) {
 fn run<R: Replica>(ctx: &Context, nodes: usize, links: Links) {
     ctx.outside_course();
     // `lab explain` tries fewer servers, but many libraries need three.
-    let nodes = Amount::Servers.up_to(nodes).max(nodes.min(3));
+    Amount::Servers.need(nodes.min(3));
+    let nodes = Amount::Servers.up_to(nodes);
     let world = Arc::new(World::<R>::new(Faults::new(ctx), nodes, links));
     let shared = Arc::clone(&world);
     let cluster = Cluster::new(ctx, nodes, Net::Reliable, move |setup| Node::start(setup, &shared));
@@ -74,6 +75,7 @@ fn run<R: Replica>(ctx: &Context, nodes: usize, links: Links) {
 
 /// Waits until each server has applied a command that none has now.
 fn check_progress<R: Replica>(cluster: &Cluster<Node<R>>, world: &World<R>, when: &str) {
+    let begin = time::peek();
     let decided = world.ledger.lock().len();
     let what = format!("each server to apply more than {decided} commands {when}");
     tester::wait_for_ok(&what, RECOVERY, || {
@@ -87,10 +89,17 @@ fn check_progress<R: Replica>(cluster: &Cluster<Node<R>>, world: &World<R>, when
         if behind.is_empty() {
             return Ok(());
         }
+        let mut text = behind.join(", ");
+        let has_leader = cluster.leader().is_some();
         let ledger = world.ledger.lock();
-        if ledger.reads > 0 && !ledger.has_allowed_read {
-            behind.push(format!("and none of {} reads has got its `allow_read`", ledger.reads));
+        if !has_leader {
+            text += "\n`is_leader` is false on all servers";
+        } else if ledger.reads > 0 && !ledger.has_allowed_read {
+            text += &format!("\nnone of {} reads has got its `allow_read`", ledger.reads);
         }
-        Err(behind.join(", "))
+        for line in ledger.clues_before(begin) {
+            text += &format!("\n{line}");
+        }
+        Err(text)
     });
 }

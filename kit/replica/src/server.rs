@@ -262,8 +262,11 @@ impl<R: Replica> Server<R> {
     }
 
     fn restore(&self, state: &mut State<R>, commands: Vec<Command>, site: Site) {
-        tester::note_action(|| format!("restores {} commands at {site}", commands.len()));
-        state.snapshot = Some(site);
+        // Many adapters restore an empty list at each start.
+        if !commands.is_empty() {
+            tester::note_action(|| format!("restores {} commands at {site}", commands.len()));
+            state.snapshot = Some(site);
+        }
         self.applied.store(0, Relaxed);
         for command in commands {
             self.apply(state, command, site);

@@ -47,6 +47,7 @@ fn a_missing_line_is_reported_once_with_its_remedy() {
         [format!("{start}, and the dependency labstd to kv/Cargo.toml")]
     );
     assert!(uses("", LINE, server).is_empty());
+    assert!(slips("replica.git = 'kit'", &files).of_machine.is_empty());
 }
 
 #[test]

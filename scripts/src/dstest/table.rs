@@ -40,6 +40,9 @@ fn fitted(results: &Results, timing: bool, paint: Paint, terminal: Option<u16>) 
         // In real time the column `Time` already shows what `Virtual s` would show.
         extras.retain(|&extra| extra != Extra::Virtual);
     }
+    if results.tests.iter().all(|tally| tally.go_seconds().is_none()) {
+        extras.retain(|&extra| extra != Extra::Go);
+    }
     if results.tests.iter().any(|tally| tally.unknown > 0) {
         extras.insert(0, Extra::Undecided);
     }

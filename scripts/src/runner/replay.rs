@@ -72,10 +72,16 @@ impl Command {
             && measured.is_simulation()
         {
             replay.swept.clone_from(&measured.edits);
-            explain = replay.explain_line();
+            explain = replay.explain_line_of(if is_installed() { "lab" } else { "cargo lab" });
         }
         Failed { explain, ..Failed::new(run, replay.line()) }
     }
+}
+
+/// Returns whether this program comes from `cargo install`. Its projects lack the kit's aliases.
+fn is_installed() -> bool {
+    let program = std::env::current_exe().unwrap_or_default();
+    program.ancestors().nth(2).is_some_and(|root| root.join(".crates.toml").exists())
 }
 
 /// Repeats a failed run in virtual time. The second run writes a log with debug lines,

@@ -43,6 +43,7 @@ fn each_mistake_is_found_within_20_seeds_and_replays() {
         ("read", vec!["a read is not linearizable", &line_of("io.allow_read")]),
         ("snapshot", vec!["lacks 1 of the commands", &line_of("io.restore")]),
         ("unanswered", vec!["reads has got its `allow_read`"]),
+        ("restart", vec!["after a start, a node must decide"]),
         ("storm", vec!["a storm of messages", &line_of("io.send"), "Send(Append)"]),
         ("stuck", vec!["each server to apply more than", "Send(Lacks)"]),
     ] {

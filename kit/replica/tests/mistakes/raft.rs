@@ -190,6 +190,9 @@ impl<const ORDERED: bool> Replica for Raft<ORDERED> {
                 Record::Entries(after, entries) => drop(raft.log.splice(after.., entries)),
             }
         }
+        if raft.mistake == "restart" {
+            raft.commit = raft.log.len().min(1);
+        }
         raft.wait();
         raft
     }

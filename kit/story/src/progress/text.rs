@@ -291,8 +291,10 @@ fn table(heading: &str, fields: &[&Field]) -> Vec<String> {
     }
     for count in (1..=3).rev() {
         let mut wide = lines.clone();
-        let cells = fields.iter().map(|field| sites(field, count));
-        add_column(&mut wide, "written at".to_owned(), cells.collect());
+        let cells = Vec::from_iter(fields.iter().map(|field| sites(field, count)));
+        if cells.iter().any(|cell| !cell.is_empty()) {
+            add_column(&mut wide, "written at".to_owned(), cells);
+        }
         if wide.iter().all(|line| line.chars().count() <= WIDTH) {
             return wide;
         }

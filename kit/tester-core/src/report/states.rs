@@ -45,7 +45,7 @@ struct Seen {
     /// The first thread that has written since `text`, and whether there have been other steps.
     unseen: Option<(u32, bool)>,
     /// The thread and the line of the lock that has hidden the state since `text`.
-    blocker: Option<(u32, &'static Location<'static>)>,
+    blocker: Option<(u32, Option<&'static Location<'static>>)>,
     skipped: usize,
     /// Whether `text` is from the end of the window.
     is_last: bool,
@@ -167,8 +167,8 @@ impl States {
         let seen = self.servers.entry(peer).or_default();
         // Hidden writes belong to a later step only if they were made under that step's lock.
         let lock = match state {
-            Some(_) => moment.event.site.map(|site| (moment.event.thread, site)),
-            None => labrt::sync::blocker(),
+            Some(_) => Some((moment.event.thread, moment.event.site)),
+            None => labrt::sync::blocker().map(|(thread, site)| (thread, Some(site))),
         };
         if let Some((_, is_mixed)) = &mut seen.unseen {
             *is_mixed |= lock.is_none() || seen.blocker.is_some_and(|known| Some(known) != lock);
