@@ -166,7 +166,7 @@ impl Ledger {
             }
         }
         let later = index_of(command)?;
-        if applied == 0 {
+        if applied == 0 && by.snapshot.is_none() {
             return Some("after a start, a node must decide or restore all commands again".into());
         }
         let lacking = later - applied;
