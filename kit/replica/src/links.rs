@@ -173,7 +173,7 @@ impl<M: Clone + Debug + Send + 'static> Port<M> {
         Port { me: setup.me, post: Arc::clone(post), peers, own: VecDeque::new() }
     }
 
-    pub(crate) fn send(&mut self, to: usize, message: M, site: Site) {
+    pub(crate) fn send(&mut self, to: usize, message: &M, site: Site) {
         let me = self.me;
         let peer = &mut self.peers[to];
         let now = time::peek();
@@ -185,6 +185,8 @@ impl<M: Clone + Debug + Send + 'static> Port<M> {
             );
             site.fail(Finding::new(FailureKind::TooCostly).servers([me, to]), message);
         }
+        // A list in the message may have far more room than items, and we keep all messages.
+        let message = message.clone();
         if to == me {
             return self.own.push_back(message);
         }

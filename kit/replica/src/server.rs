@@ -217,7 +217,7 @@ impl<R: Replica> Server<R> {
             match effect {
                 Effect::Save(record) => self.save(record, site, sent.take()),
                 Effect::Send(to, message) => {
-                    state.port.send(to, message, site);
+                    state.port.send(to, &message, site);
                     sent = Some(site);
                 }
                 Effect::Decide(command) => {
