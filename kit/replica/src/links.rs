@@ -21,8 +21,9 @@ pub(crate) const TIMEOUT: Duration = ms(200);
 /// A link carries one message in this time on average, which is about a round trip.
 const PACE: Duration = ms(1);
 
-/// So many more messages are a storm. To catch up, a server needs far fewer.
-const BURST: u32 = 15_000;
+/// So many more messages are a storm. A run has fewer commands, so a server may catch up with one
+/// message for each.
+const BURST: u32 = 10_000;
 
 /// What the library expects of the network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
