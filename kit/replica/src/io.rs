@@ -21,8 +21,10 @@ pub struct Io<R: Replica> {
     /// The number of nodes.
     pub nodes: usize,
     /// A real lock, so that no other thread runs while the library holds a real lock of its own.
-    effects: Arc<Mutex<Vec<(Effect<R>, Site)>>>,
+    effects: Arc<Mutex<Effects<R>>>,
 }
+
+type Effects<R> = Vec<(Effect<R>, Site)>;
 
 pub(crate) enum Effect<R: Replica> {
     Save(R::Record),
@@ -96,7 +98,7 @@ impl<R: Replica> Io<R> {
         effects.push((effect, Site(Location::caller())));
     }
 
-    pub(crate) fn take(&self) -> Vec<(Effect<R>, Site)> {
+    pub(crate) fn take(&self) -> Effects<R> {
         std::mem::take(&mut self.effects.lock())
     }
 }
