@@ -51,7 +51,8 @@ fn waiting_calls_X() {
         let caller = |number| {
             let ends = cluster.clerk_ends();
             ends.connect(0..cluster.n());
-            let (ctx, history) = (ctx.clone(), Arc::clone(&history));
+            let ctx = ctx.clone();
+            let history = Arc::clone(&history);
             move |call| {
                 let mut client = Client::new(&ctx, number, Clerk::new(ends.ends()));
                 client.call(call);

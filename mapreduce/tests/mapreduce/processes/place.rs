@@ -88,7 +88,8 @@ impl Place {
     /// test leaves a bundle.
     pub(crate) fn recorded_for(mut self, context: &Context) -> Self {
         self.is_recorded = context.keeps_bundle();
-        let (root, trace) = (Arc::clone(&self.root), self.trace());
+        let root = Arc::clone(&self.root);
+        let trace = self.trace();
         context.attach("trace.jsonl", move || {
             // Keep the folder until the tester has read the file, after the test.
             let _root = root;
