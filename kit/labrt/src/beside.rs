@@ -29,6 +29,7 @@ pub(crate) enum Mode {
     View {
         time: Duration,
         run: Option<u32>,
+        is_replay: bool,
     },
 }
 
@@ -65,7 +66,7 @@ pub(crate) fn enter_watcher() -> Option<Entered> {
 /// Begins a view, whose clock stands at `time`.
 pub(crate) fn enter_view(time: Duration) -> Entered {
     let run = sim::current().map(Sim::id).or(viewed_run()).or(LATEST_RUN.get());
-    Entered(MODE.replace(Mode::View { time, run }))
+    Entered(MODE.replace(Mode::View { time, run, is_replay: crate::replaying() }))
 }
 
 /// Returns the time at which the clock stands, if the caller is in a view.

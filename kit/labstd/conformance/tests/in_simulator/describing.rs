@@ -1,7 +1,7 @@
 //! A report may read a server with ordinary code, and the run does not notice.
 
 use std::collections::HashSet;
-use std::sync::{Arc, Mutex, RwLock};
+use std::sync::{Arc, Condvar, Mutex, RwLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -71,6 +71,8 @@ fn the_clock_stands_and_no_lock_is_awaited() {
         assert_eq!(peek_at(later, || start.elapsed().as_secs()), Ok(5));
         let both = || *free.lock().unwrap() + *held.lock().unwrap();
         assert_eq!(peek_at(later, both), Err("its state is locked".to_owned()));
+        let waits = || drop(Condvar::new().wait_timeout(free.lock().unwrap(), Duration::ZERO));
+        assert_eq!(peek_at(later, waits), Err("its state is locked".to_owned()));
         assert!(!free.is_poisoned());
     });
     assert_eq!(run.result, Ok(()));
