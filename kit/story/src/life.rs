@@ -83,8 +83,9 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Witnes
     if wrong.is_empty() && others.is_empty() && moves.steps.is_empty() {
         return None;
     }
-    let (groups, all, wrong) = (&groups, &all, wrong.first().copied());
-    let mut clues = Clues { run, groups, all, subject, wrong, others, suspects, writers, moves };
+    let wrong = wrong.first().copied();
+    let mut clues =
+        Clues { run, groups: &groups, all: &all, subject, wrong, others, suspects, writers, moves };
     let steps = clues.ranked();
     let witnesses = clues.witnesses(&steps);
     Some((steps, witnesses))

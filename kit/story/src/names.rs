@@ -11,9 +11,6 @@ use record::debug::split;
 /// The fewest and the most shards of a lab.
 pub(crate) const SHARDS: RangeInclusive<usize> = 10..=12;
 
-/// The field that orders the leaders of a group.
-pub(crate) const TERM: &str = "term";
-
 /// The field with the number of a configuration.
 pub(crate) const NUM: &str = "num";
 
@@ -81,11 +78,6 @@ pub(crate) fn is_own_number(name: &str) -> bool {
 /// `Debug` and JSON write a `Vec<u8>` like any other list.
 pub(crate) fn has_bytes(name: &str) -> bool {
     ["command", "cmd", "snapshot", "bytes", "payload"].contains(&name)
-}
-
-/// Returns whether only leaders call this method.
-pub(crate) fn replicates(method: &str) -> bool {
-    method.to_lowercase().contains("append")
 }
 
 pub(crate) fn offers_snapshot(method: &str) -> bool {

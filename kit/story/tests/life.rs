@@ -245,20 +245,20 @@ fn a_refused_move_has_overtaken_nothing() {
 }
 
 #[test]
-fn a_lost_write_of_the_empty_key_quotes_the_new_leader() {
+fn a_lost_write_of_the_empty_key_names_the_new_leader() {
     let mut run = Run::new();
-    run.call(Some(0), 1, r#"Log.AppendEntries {"term":1}"#, "true");
+    run.add(Some(0), json!({"kind": "leads", "peer": 0}));
     for (n, value) in ["a\0a", "b\0b", "c\0c", "d\0d", "e\0e", ""].into_iter().enumerate() {
         if n == 1 {
-            run.call(Some(1), 0, r#"Log.AppendEntries {"term":2}"#, "true");
+            run.add(Some(1), json!({"kind": "leads", "peer": 1}));
+            run.add(Some(2), json!({"kind": "leads", "peer": 2}));
         }
         run.begin("", value);
         let reply = json!({"data": if value.is_empty() { "a\0ac\0cd\0de\0e" } else { "" }});
         run.call(None, u64::from(n > 1), &format!("Db.Ask {}", json!([value])), &reply.to_string());
         run.add(None, json!({"kind": "result", "text": "done"}));
     }
-    let lost =
-        r#"["b\u0000b"] ⇒ data="" (before this answer, at 0.019, S1 sent AppendEntries term=2)"#;
+    let lost = r#"["b\u0000b"] ⇒ data="" (before this answer, at 0.014, S1 became a leader)"#;
     run.assert_tells(&Finding::new(FailureKind::WrongHistory).key(""), &["life of \"\"", lost]);
 }
 

@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 
 use record::story::Inside;
 
-use super::moves::fields;
-use crate::names::{self, TERM};
 use crate::run::{LATE, Run};
 use crate::steps::{Party, Step, group};
 
@@ -62,27 +60,17 @@ impl<'a> Groups<'a> {
         Some(&call.service)
     }
 
-    /// If another server seems to have become the leader before the answer to a call, quotes its
-    /// first request as such.
+    /// Tells if the latest leader of the group before the answer to a call is another server.
     pub(super) fn election_before(&self, place: usize) -> Option<String> {
         let own = &self.run[place];
-        let mut own_term = 0;
-        let mut newest = None;
-        for step in self.below().filter(|step| names::replicates(&step.sort)) {
-            let call = step.call.as_ref()?;
-            if call.since > own.answered || self.of(&call.caller) != self.of(&own.party) {
-                continue;
-            }
-            let term: u64 = fields(step).iter().find(|it| it.0 == TERM)?.1.parse().ok()?;
-            if call.caller != own.party && newest.is_none_or(|(_, known)| term > known) {
-                newest = Some(((call, &step.sort), term));
-            } else if call.caller == own.party && call.since <= own.t + LATE {
-                own_term = own_term.max(term);
-            }
-        }
-        let ((first, method), term) = newest.filter(|&(_, term)| term > own_term)?;
-        let time = crate::text::seconds(first.since);
-        Some(format!("before this answer, at {time}, {} sent {method} {TERM}={term}", first.caller))
+        let (t, leader) = self.run.steps.elections.iter().rfind(|(t, leader)| {
+            // A server that leads again much later has still answered for its former time.
+            let until = if *leader == own.party { own.t + LATE } else { own.answered };
+            *t <= until && self.of(leader) == self.of(&own.party)
+        })?;
+        let time = crate::text::seconds(*t);
+        (*leader != own.party)
+            .then(|| format!("before this answer, at {time}, {leader} became a leader"))
     }
 
     /// Returns what else a group has done when it answered a call: the latest such answer to

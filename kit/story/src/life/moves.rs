@@ -199,7 +199,7 @@ fn methods_with_data<'a>(run: &'a Run, calls: &[usize], all: &Operations) -> BTr
 }
 
 /// Returns the names and values of a request's fields. In a tuple, the position is the name.
-pub(super) fn fields(step: &Step) -> Vec<(String, &str)> {
+fn fields(step: &Step) -> Vec<(String, &str)> {
     let tuple = step.text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
     let mut all = Vec::new();
     for (at, field) in debug::split(tuple.unwrap_or(&step.text)).into_iter().enumerate() {

@@ -30,7 +30,8 @@ pub trait Node: Send + Sync + 'static {
     /// end soon after.
     fn kill(&self);
 
-    /// Returns whether the server believes that it is the leader now.
+    /// Returns whether the server believes that it is the leader now. For a report, the tester
+    /// also asks [replicas](Self::replica_rule) between two steps, unless they would have to wait.
     fn is_leader(&self) -> bool;
 
     /// The objects that must be freed after the server is killed. Usually this

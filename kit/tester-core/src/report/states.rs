@@ -36,6 +36,8 @@ pub(crate) struct Window {
     pub(crate) budget: usize,
     /// Whether a state is also read for each new role, because a page shows both together.
     pub(crate) follows_roles: bool,
+    /// Whether the run also has its [leaders](super::leaders).
+    pub(crate) has_leaders: bool,
 }
 
 /// What is known about a server.
@@ -61,6 +63,9 @@ struct States {
 
 /// Returns a recorder that also gives the states to `record`.
 pub(crate) fn recorder(context: Context, window: Window, mut record: Recorder) -> Recorder {
+    if window.has_leaders {
+        record = super::leaders::recorder(context.clone(), record);
+    }
     let budget = Budget::new(window.budget);
     let effect = "states were read only now and then";
     context.describe_detail(context.sampler().add_budget(&budget, effect));

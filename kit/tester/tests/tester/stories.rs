@@ -36,6 +36,12 @@ impl Store {
         vec![service]
     }
 
+    /// A server leads when it has the key `takeover`.
+    fn is_leader(&self) -> bool {
+        log::info!("is asked for its role");
+        self.data.lock().contains_key("takeover")
+    }
+
     fn describe(&self) -> String {
         let data = self.data.try_lock().map(|data| format!("data={:?}", *data));
         data.unwrap_or_default()
@@ -43,7 +49,8 @@ impl Store {
 }
 
 tester::node! {
-    struct StoreNode(Store) without kill, is_leader;
+    struct StoreNode(Store) without kill;
+    replicas "copies agree";
 }
 
 /// Starts two servers. Returns them, and the ends of a client.
@@ -113,6 +120,22 @@ fn a_wrong_value_leads_to_its_write_and_to_the_message_that_should_have_carried_
     assert!(!report.contains("raft_state") && !report.contains("describe"), "{report}");
     let lines = report.lines().skip_while(|line| !line.contains("the life of"));
     assert!(lines.take_while(|line| !line.starts_with("seed ")).count() <= 15, "{report}");
+}
+
+fn reads_from_the_former_primary(ctx: &Context) {
+    let (_cluster, ends) = start(ctx);
+    append(&ends[0], "k", "first");
+    append(&ends[1], "takeover", "now");
+    append(&ends[1], "k", "second");
+    let value: Option<String> = ends[0].call("Store.Get", "k").expect("a reply");
+    ensure_eq!(value.as_deref(), Some("firstsecond"), WrongResult { key: "k" });
+}
+
+#[test]
+fn the_servers_tell_who_leads_without_a_debug_line() {
+    let report = report!(reads_from_the_former_primary, "VERBOSE" => "1");
+    assert_tells(&report, &[r#""first" (before this answer, at 0.003, S1 became a leader)"#]);
+    assert!(!report.contains("is asked for its role"), "{report}");
 }
 
 #[test]
