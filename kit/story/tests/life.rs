@@ -258,7 +258,7 @@ fn a_lost_write_of_the_empty_key_names_the_new_leader() {
         run.call(None, u64::from(n > 1), &format!("Db.Ask {}", json!([value])), &reply.to_string());
         run.add(None, json!({"kind": "result", "text": "done"}));
     }
-    let lost = r#"["b\u0000b"] ⇒ data="" (before this answer, at 0.014, S1 became a leader)"#;
+    let lost = r#"["b\u0000b"] ⇒ data="" (S1 was a leader by 0.014, before this answer)"#;
     run.assert_tells(&Finding::new(FailureKind::WrongHistory).key(""), &["life of \"\"", lost]);
 }
 

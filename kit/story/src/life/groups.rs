@@ -70,7 +70,7 @@ impl<'a> Groups<'a> {
         })?;
         let time = crate::text::seconds(*t);
         (*leader != own.party)
-            .then(|| format!("before this answer, at {time}, {leader} became a leader"))
+            .then(|| format!("{leader} was a leader by {time}, before this answer"))
     }
 
     /// Returns what else a group has done when it answered a call: the latest such answer to

@@ -134,7 +134,7 @@ fn reads_from_the_former_primary(ctx: &Context) {
 #[test]
 fn the_servers_tell_who_leads_without_a_debug_line() {
     let report = report!(reads_from_the_former_primary, "VERBOSE" => "1");
-    assert_tells(&report, &[r#""first" (before this answer, at 0.003, S1 became a leader)"#]);
+    assert_tells(&report, &[r#""first" (S1 was a leader by 0.003, before this answer)"#]);
     assert!(!report.contains("is asked for its role"), "{report}");
 }
 
