@@ -14,6 +14,7 @@
 
 use std::cell::Cell;
 use std::panic::Location;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -123,4 +124,16 @@ impl Line {
 /// Returns the cell that gets a sentence about the first line of this run that becomes ordinary code.
 pub fn first_change() -> Arc<OnceLock<String>> {
     sim::current().map(Sim::first_change).unwrap_or_default()
+}
+
+static SHOWS_REPLAYED: AtomicBool = AtomicBool::new(false);
+
+/// Sets whether a replay shows its lines, because no earlier run has shown them.
+pub fn show_replayed(is_on: bool) {
+    SHOWS_REPLAYED.store(is_on, Relaxed);
+}
+
+/// Returns whether an earlier run has already shown the caller's line.
+pub fn is_repeated() -> bool {
+    crate::replaying() && !SHOWS_REPLAYED.load(Relaxed)
 }

@@ -63,9 +63,6 @@ static KEEPS_REPLAYED: Shared<bool> = Shared::new(false);
 /// Whether that part has the lines of all levels.
 static RECORDS_ALL_LEVELS: Shared<bool> = Shared::new(false);
 
-/// Whether a replay shows its lines, because no earlier run has shown them.
-static SHOWS_REPLAYED: Shared<bool> = Shared::new(false);
-
 /// The last lines of a real-time run, at all levels, if it may need a bundle.
 static TAIL: Shared<Option<VecDeque<u8>>> = Shared::new(None);
 
@@ -146,7 +143,7 @@ impl Log for Dispatcher {
             let line = line(since_start(), record);
             outside_run(|| keep(line.as_bytes()));
         }
-        let is_new = if replaying { SHOWS_REPLAYED.get() } else { !IS_MUTED.get() };
+        let is_new = if replaying { !labrt::beside::is_repeated() } else { !IS_MUTED.get() };
         if is_new && (record.level() <= self.verbose || RUST_LOG.matches(record)) {
             let line = line(since_start(), record);
             if self.streams {
@@ -273,11 +270,6 @@ pub(crate) fn keep_replayed(is_on: bool) {
     KEEPS_REPLAYED.with(|keeps| *keeps = is_on);
     let has_all = is_on && RECORDS_ALL_LEVELS.get();
     set_level(if has_all { LevelFilter::Trace } else { level(RunOptions::from_env()) });
-}
-
-/// Sets whether a replay shows its lines, as a first run does.
-pub(crate) fn show_replayed(is_on: bool) {
-    SHOWS_REPLAYED.with(|shows| *shows = is_on);
 }
 
 /// A log that is being recorded.

@@ -40,9 +40,9 @@ pub(super) fn serve(name: TestName, player: &Player, request: &Path) {
     // Only a recorded run has the contents of the messages.
     let replay = Replay { recorder: Box::new(|_| {}), states: None, brief_bytes: 0 };
     let on_stuck: StuckReporter = Box::new(move |outcome| _ = end(&of_watchdog, &outcome));
-    logging::show_replayed(true);
+    labrt::beside::show_replayed(true);
     let outcome = run_once(&test, &options, Arc::default(), Some(replay), Some(on_stuck));
-    logging::show_replayed(false);
+    labrt::beside::show_replayed(false);
     let report = end(&audience, &outcome);
     if let Some(folder) = &options.bundle {
         let written = write_bundle(folder, &test, &outcome, &request.name, &report);
