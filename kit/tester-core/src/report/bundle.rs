@@ -68,7 +68,7 @@ pub(crate) struct Draft {
     folder: PathBuf,
     /// The final name of the bundle in the folder.
     name: String,
-    hidden: DraftFolder,
+    hidden: Shared<Option<DraftFolder>>,
     /// The folder in `hidden` that becomes the bundle.
     working: PathBuf,
 }
@@ -79,6 +79,7 @@ impl Draft {
         let hidden = DraftFolder::new(folder)?;
         let working = hidden.path().join("new");
         fs::create_dir(&working)?;
+        let hidden = Shared::new(Some(hidden));
         Ok(Draft { folder: folder.to_owned(), name: name(run), hidden, working })
     }
 
@@ -130,7 +131,7 @@ impl Draft {
     /// `latest` cannot be changed, the bundle is still complete.
     pub(crate) fn finish(&self) -> io::Result<(PathBuf, io::Result<()>)> {
         let path = self.folder.join(&self.name);
-        let old = self.hidden.path().join("old");
+        let old = self.working.with_file_name("old");
         loop {
             remove(&old)?;
             match fs::rename(&path, &old) {
@@ -146,7 +147,7 @@ impl Draft {
         }
         let pointed = self.point_latest_here();
         // After a stuck run, the process ends without dropping the draft.
-        let _ = fs::remove_dir_all(self.hidden.path());
+        drop(self.hidden.with(Option::take));
         Ok((path, pointed))
     }
 
@@ -155,7 +156,7 @@ impl Draft {
         if !platform::may_be_link(&latest) {
             return Err(io::Error::other("not a symlink; left unchanged"));
         }
-        let link = self.hidden.path().join(LATEST);
+        let link = self.working.with_file_name(LATEST);
         platform::link(&self.name, &link)?;
         fs::rename(link, latest)
     }

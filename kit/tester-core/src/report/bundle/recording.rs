@@ -40,7 +40,7 @@ impl Recording {
         let totals = first.totals.filter(|_| first.run.stats.lab_time <= end);
         let skipped = totals.map_or(0, |totals| totals.rpcs.saturating_sub(CALLS));
         let until = end.as_nanos() as u64;
-        let scratch = draft.hidden.path();
+        let scratch = draft.working.parent().expect("it is in the hidden folder");
         let trace = Arc::new(Shared::new(TraceFile::new(scratch, until)?));
         let log = Tail::new(scratch.join(LOG), logging::TAIL_BYTES, until)?;
         let log = logging::record(log, has_all_levels);
