@@ -175,7 +175,6 @@ fn new_folder(kit: &Path, folder: &Path) -> Result<PathBuf, String> {
 fn fill(handout: &Handout, kit: &Path, folder: &Path) -> Result<String, String> {
     let (mut items, note) = handout.published(kit)?;
     settings::remove_services(kit, &mut items)?;
-    settings::skip_unit_tests(folder, &mut items)?;
     items.iter().try_for_each(|item| item.write(folder))?;
     remove_other_packages(folder);
     Record::new(handout, &items, folder)?.write(folder)?;

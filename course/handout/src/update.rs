@@ -51,7 +51,6 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
     if !settings::has_services(folder) {
         settings::remove_services(kit, &mut items)?;
     }
-    settings::skip_unit_tests(folder, &mut items)?;
     let on_lines = old.fit_debug_lines(kit, &mut items, options.debug_lines)?;
     old_names::keep(folder, &mut items);
     old.check_kit(&items)?;

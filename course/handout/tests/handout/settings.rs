@@ -41,12 +41,11 @@ fn tests_keep_the_dependencies_of_the_releases() {
 }
 
 #[test]
-fn only_an_older_raft_has_the_crates_for_clients_and_runs_unit_tests() {
+fn only_an_older_raft_has_the_crates_for_clients() {
     const RAFT: &str = "raft/Cargo.toml";
     let workspace = Workspace::new("--lab kvraft");
     let fresh = workspace.read(RAFT);
     assert!(fresh.contains("default-features = false") && !fresh.contains("porcupine"), "{fresh}");
-    assert!(fresh.contains("[lib]\ntest = false"), "{fresh}");
     workspace.update("");
     assert_eq!(workspace.read(RAFT), fresh);
 
@@ -59,7 +58,7 @@ fn only_an_older_raft_has_the_crates_for_clients_and_runs_unit_tests() {
     workspace.write(".handout.json", &record);
     workspace.update("");
     let updated = workspace.read(RAFT);
-    assert!(updated.starts_with("[package]") && !updated.contains("[lib]"), "{updated}");
+    assert!(updated.starts_with("[package]"), "{updated}");
     assert!(older.lines().all(|line| updated.contains(line)), "{updated}");
 }
 
@@ -142,8 +141,9 @@ fn cargo_tests_only_the_labs() {
     let mut tested = Vec::new();
     for package in metadata["packages"].as_array().unwrap() {
         for target in package["targets"].as_array().unwrap() {
-            assert_eq!(target["test"], target["kind"][0] == "test", "{target}");
-            if target["doctest"] == true {
+            let has_unit_tests = target["test"] == true && target["kind"][0] != "test";
+            assert_eq!(target["doctest"], has_unit_tests, "{target}");
+            if has_unit_tests {
                 tested.push(target["name"].as_str().unwrap());
             }
         }

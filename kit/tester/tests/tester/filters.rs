@@ -49,19 +49,3 @@ fn a_filter_for_other_years_runs_exactly_their_tests() {
         assert_eq!(output.status.success(), failed == 0, "{arguments}");
     }
 }
-
-#[test]
-fn unit_tests_that_are_switched_off_get_a_note() {
-    let lab = tempfile::tempdir().unwrap();
-    fs::create_dir(lab.path().join("src")).unwrap();
-    for (switch, source, has_note) in
-        [("false", "#[test]", true), ("true", "#[test]", false), ("false", "", false)]
-    {
-        fs::write(lab.path().join("Cargo.toml"), format!("[lib]\r\ntest = {switch}")).unwrap();
-        fs::write(lab.path().join("src/lib.rs"), source).unwrap();
-        let mut program = Command::new(std::env::current_exe().unwrap());
-        program.arg("my_unit_test").current_dir(&lab).env("CARGO_PKG_NAME", "tester");
-        let text = String::from_utf8(program.output().unwrap().stderr).unwrap();
-        assert_eq!(text.contains("your unit tests have not run: add --lib"), has_note, "{text}");
-    }
-}
