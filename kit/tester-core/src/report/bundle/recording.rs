@@ -21,7 +21,8 @@ const CALLS: u64 = 40_000;
 const LAST_STEP: Duration = Duration::from_millis(1);
 
 pub(crate) struct Recording {
-    trace: Arc<Shared<TraceFile>>,
+    /// `finish` takes it, because Windows does not remove a folder with an open file.
+    trace: Arc<Shared<Option<TraceFile>>>,
     log: logging::Recording,
     /// The number of calls before the part that is recorded in full.
     skipped: u64,
@@ -41,7 +42,7 @@ impl Recording {
         let skipped = totals.map_or(0, |totals| totals.rpcs.saturating_sub(CALLS));
         let until = end.as_nanos() as u64;
         let scratch = draft.working.parent().expect("it is in the hidden folder");
-        let trace = Arc::new(Shared::new(TraceFile::new(scratch, until)?));
+        let trace = Arc::new(Shared::new(Some(TraceFile::new(scratch, until)?)));
         let log = Tail::new(scratch.join(LOG), logging::TAIL_BYTES, until)?;
         let log = logging::record(log, has_all_levels);
         Ok(Recording { trace, log, skipped })
@@ -53,7 +54,11 @@ impl Recording {
         let mut to_skip = self.skipped;
         logging::keep_replayed(to_skip == 0);
         Box::new(move |moment| {
-            trace.with(|trace| trace.add(moment, to_skip > 0));
+            trace.with(|trace| {
+                if let Some(trace) = trace {
+                    trace.add(moment, to_skip > 0);
+                }
+            });
             if to_skip > 0 && moment.event.kind.name() == "send" {
                 to_skip -= 1;
                 if to_skip == 0 {
@@ -65,7 +70,8 @@ impl Recording {
 
     /// Writes both files.
     pub(crate) fn finish(&self, draft: &Draft) -> io::Result<()> {
-        draft.write(TRACE, self.trace.with(TraceFile::finish)?)?;
+        let mut trace = self.trace.with(Option::take).expect("a recording ends once");
+        draft.write(TRACE, trace.finish()?)?;
         let kept = self.log.take().finish()?;
         let mut log = kept.lines;
         if kept.lacks_beginning || self.skipped > 0 {
