@@ -19,7 +19,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 type Pairs = Vec<(String, String)>;
 
 /// Works until the job is done or the coordinator does not reply.
-pub fn work(end: ClientEnd, app: &dyn App, env: &(dyn Env + Sync), folder: &Path) {
+pub fn work(end: ClientEnd, app: &dyn App, env: &dyn Env, folder: &Path) {
     let coordinator = CoordinatorClient::new(end);
     let folder = fs::canonicalize(folder).expect("the folder exists");
     let worker = Worker { app, env, folder };
@@ -37,7 +37,7 @@ pub fn work(end: ClientEnd, app: &dyn App, env: &(dyn Env + Sync), folder: &Path
 
 struct Worker<'a> {
     app: &'a dyn App,
-    env: &'a (dyn Env + Sync),
+    env: &'a dyn Env,
     folder: PathBuf,
 }
 
