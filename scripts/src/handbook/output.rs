@@ -37,6 +37,9 @@ const CARGO: [&str; 9] = [
 /// How the tester's lines about long tests begin. They have no fixed place among parallel tests.
 const OF_LONG_TESTS: [&str; 2] = ["still running after ", "note: to save time, "];
 
+/// How libtest's line about a long test ends. It comes on a slow machine only.
+const OF_SLOW_MACHINE: &str = " has been running for over 60 seconds";
+
 /// Units after a number.
 const UNITS: [&str; 5] = ["", "s", "ms", "us", "MB"];
 
@@ -50,7 +53,8 @@ pub(crate) fn clean(output: &str) -> String {
     while let Some(line) = lines.next() {
         let repeats_empty_line =
             || line.is_empty() && kept.last().is_none_or(|last| last.is_empty());
-        let is_of_long_test = OF_LONG_TESTS.iter().any(|start| line.starts_with(start));
+        let is_of_long_test = OF_LONG_TESTS.iter().any(|start| line.starts_with(start))
+            || line.ends_with(OF_SLOW_MACHINE);
         if line == "running 0 tests" {
             lines.find(|line| line.starts_with("test result: "));
         } else if !is_cargos(line) && !is_of_long_test && !repeats_empty_line() {
@@ -225,8 +229,8 @@ mod tests {
 
     #[test]
     fn the_progress_of_a_long_test_is_left_out() {
-        let output =
-            "still running after 10 s: a, 7 operations\nnote: to save time, b\ntest a ... ok\n";
+        let output = "still running after 10 s: a, 7 operations\nnote: to save time, b\n\
+                      test a has been running for over 60 seconds\ntest a ... ok\n";
         assert_eq!(clean(output), "test a ... ok");
     }
 
