@@ -118,13 +118,14 @@ fn busy() {
     fail("busy", 500, 1);
 }
 
-/// Writes the first bundle, but never the second.
+/// Writes the first bundle, but never the second. No other test breaks its rule, so the search
+/// finds no shorter run there.
 #[test]
 fn one_bundle() {
     if var("LAB_BUNDLE").is_ok() && std::fs::File::create_new("recorded").is_err() {
         std::thread::sleep(std::time::Duration::from_secs(1000));
     }
-    fail("one_bundle", 500, 1);
+    report(r#""finding":{"kind":"broken_rule","breach":{"rule":"b:1"}}"#, "one_bundle", 500, 1);
 }
 
 /// Fails with a report. With a bundle, it hangs in its draft.
