@@ -51,7 +51,7 @@ pub struct Life {
     pub has_keys: bool,
     /// Its shard, if the service has shards.
     pub shard: Option<u64>,
-    /// The number of refused calls that are about the key or the shard.
+    /// The number of calls about the key or the shard that seem refused, and are left out.
     pub refused: usize,
     /// The calls of the layer below, in the group that has answered.
     pub inside: Vec<Inside>,

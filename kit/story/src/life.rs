@@ -6,7 +6,7 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `operations` | the operations of clients with their calls, and the replies that are refusals |
+//! | `operations` | the operations of clients with their calls |
 //! | `moves` | the other calls that are about the key or its shard |
 //! | `groups` | tells the calls of a service from those of the layer below |
 

@@ -14,6 +14,9 @@ pub(crate) const SHARDS: RangeInclusive<usize> = 10..=12;
 /// The field with the number of a configuration.
 pub(crate) const NUM: &str = "num";
 
+/// `Err(())`, or an error without fields such as rsm's `NotLeader`.
+const EMPTY_ERROR: &str = "Err=null";
+
 /// A number that only grows while its server lives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Counter {
@@ -88,9 +91,24 @@ pub(crate) fn asks_for_config(method: &str) -> bool {
     method == "Query"
 }
 
-/// Returns whether the flags and variants of a reply are those of a server that does not lead.
-pub(crate) fn is_of_follower(kind: &str) -> bool {
-    kind.contains("Leader") || kind == "Err=null "
+/// Returns whether a flag of a reply sounds like a refusal.
+pub(crate) fn refuses(flag: &str) -> bool {
+    let text = flag.to_lowercase().replace('"', "");
+    let (name, value) = text.split_once('=').unwrap_or((&text, &text));
+    match value {
+        "false" => {
+            name == "ok" || ["granted", "success", "accepted"].iter().any(|it| name.ends_with(it))
+        }
+        "true" => ["reject", "refus", "wrong"].iter().any(|it| name.starts_with(it)),
+        "null" => flag == EMPTY_ERROR,
+        "ok" | "leader" => false,
+        _ => name.starts_with("err") || value.ends_with("leader"),
+    }
+}
+
+/// Returns whether a refusal is that of a server that does not lead.
+pub(crate) fn is_of_follower(refusal: &str) -> bool {
+    refusal.to_lowercase().contains("leader") || refusal == EMPTY_ERROR
 }
 
 /// Returns the shards that a field of a request names, outside of a configuration.

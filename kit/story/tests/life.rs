@@ -87,7 +87,7 @@ fn a_lost_key_shows_the_moves_of_its_shard_and_counts_the_rest() {
     let told = Told::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
     let lines = story::lines(&told.story, Length::Core);
     let expected = [
-        r#"the life of "k" in shard 7 (3 refused calls and "#,
+        r#"the life of "k" in shard 7 ("#,
         "S0 is a-0, S2 is b-0",
         r#"test → S0 Ask name="k", data="precious" ⇒ status="Fine""#,
         r#"S2 → S0 Pull part=7, epoch=2 ⇒ rows={"k"="precious"} (with "k")"#,
@@ -97,6 +97,7 @@ fn a_lost_key_shows_the_moves_of_its_shard_and_counts_the_rest() {
         "inside the group that answers: 1 Copy",
     ];
     assert_eq!(lines.len(), expected.len(), "{lines:#?}");
+    assert_eq!(told.story.life.as_ref().map(|life| life.refused), Some(3));
     for (line, text) in lines.iter().zip(expected) {
         assert!(line.contains(text), "{text} is missing in {lines:#?}");
     }

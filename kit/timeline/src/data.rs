@@ -58,6 +58,8 @@ pub(crate) struct Data {
     /// The calls. Of their events, `events` has only `send` and `deliver`, whose field `call` is
     /// an index in this list.
     calls: Vec<Call>,
+    /// The flag with which a call's reply seems to refuse, by the index of the call.
+    refusals: BTreeMap<usize, String>,
     /// The bit of the clients in the events of faults.
     clients_bit: usize,
     /// The debug lines.
@@ -218,10 +220,11 @@ impl Data {
             self.missing.push(format!("{TRACE} is damaged: {damaged} {what}."));
         }
         self.calls = calls.all().to_vec();
-        for call in &mut self.calls {
+        for (index, call) in self.calls.iter_mut().enumerate() {
             let (method, request) = record::variant::named(&call.method, &call.request);
             (call.method, call.request) = (method.into_owned(), story::message(&request));
             call.reply = story::message(&call.reply);
+            self.refusals.extend(story::refusal(&call.reply).map(|flag| (index, flag.to_owned())));
         }
         self.kinds = kinds.into_list();
         self.sites = sites.into_list();

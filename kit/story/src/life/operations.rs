@@ -1,13 +1,11 @@
-//! The operations of clients with their calls, and the replies that are refusals.
-//!
-//! The kit does not know a solution's messages, so it learns from the run. A flag or a name in a
-//! reply is a refusal if no operation has succeeded with it.
+//! The operations of clients with their calls.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use record::{Finding, debug};
+use record::Finding;
 
 use super::groups::Groups;
+use crate::refusals::Refusals;
 use crate::run::{LATE, Run};
 use crate::steps::Kind;
 use crate::words::{self, strings};
@@ -32,17 +30,7 @@ pub(super) struct Operations<'a> {
     all: BTreeMap<usize, Operation<'a>>,
     /// The operation of each of their calls.
     owners: BTreeMap<usize, usize>,
-    /// Fields such as `err="ErrWrongLeader"`.
-    refusals: BTreeSet<&'a str>,
-}
-
-/// Returns the fields of a reply whose values are flags or names.
-fn flags(reply: Option<&str>) -> impl Iterator<Item = &str> {
-    let fields = reply.into_iter().flat_map(debug::split).map(str::trim);
-    fields.filter(|field| {
-        let value = field.rsplit('=').next().unwrap_or_default().trim_matches('"');
-        value.len() > 1 && value.chars().all(|c| c.is_alphabetic() || c == '_')
-    })
+    refusals: Refusals<'a>,
 }
 
 impl<'a> Operations<'a> {
@@ -51,7 +39,7 @@ impl<'a> Operations<'a> {
             run,
             all: BTreeMap::new(),
             owners: BTreeMap::new(),
-            refusals: BTreeSet::new(),
+            refusals: Refusals::default(),
         };
         for (place, step) in run.steps.all.iter().enumerate() {
             if let Some(key) = &step.key {
@@ -87,19 +75,17 @@ impl<'a> Operations<'a> {
 
     fn learn_refusals(&mut self) {
         let run = self.run;
-        let mut accepted = BTreeSet::new();
         for operation in self.all.values() {
             for &call in operation.calls.iter().filter(|&&call| run[call].is_of_client()) {
-                let flags = flags(run[call].reply.as_deref());
+                let reply = run[call].reply.as_deref().unwrap_or_default();
                 let is_last = operation.last == Some(call);
                 if is_last && !run[operation.place].is_rejected {
-                    accepted.extend(flags);
+                    self.refusals.accept(reply);
                 } else if is_last || operation.last.is_some() && has_returned(run, call) {
-                    self.refusals.extend(flags);
+                    self.refusals.reject(reply);
                 }
             }
         }
-        self.refusals.retain(|flag| !accepted.contains(flag));
     }
 
     pub(super) fn of_key(&self, key: &str) -> impl Iterator<Item = &Operation<'a>> {
@@ -136,7 +122,7 @@ impl<'a> Operations<'a> {
     }
 
     pub(super) fn is_refused(&self, call: usize) -> bool {
-        flags(self.run[call].reply.as_deref()).any(|flag| self.refusals.contains(flag))
+        self.run[call].reply.as_ref().is_some_and(|reply| !self.refusals.of(reply).is_empty())
     }
 
     /// Returns the calls of an operation that a server has accepted, or else the one that may yet be.

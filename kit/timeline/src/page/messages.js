@@ -15,9 +15,6 @@ const ENDS = {
   unreachable: "no server reachable",
 };
 
-/** A field of a reply that seems to refuse its request. This is a guess, so the page quotes the field. */
-const REFUSAL = /\b(?:\w*(?:granted|success|accepted)|ok)=false|\b(?:reject|refus|wrong)\w*=true|\berr\w*="(?!ok")\w+"/i;
-
 /** The messages by the indexes of their calls. */
 const calls = new Map();
 /** The entries in the latest AppendEntries of a leader to a peer. */
@@ -36,7 +33,7 @@ function addToMessage(event) {
     target: call.to === null ? null : serverLane(call.to),
     method: call.method, topic: call.method.split(".").pop() || "calls", request: call.request, reply: call.reply,
     outcome: ENDS[call.end] ?? "no answer until the end",
-    lost: call.end !== null && call.end !== "answered", refusal: REFUSAL.exec(call.reply ?? "")?.[0],
+    lost: call.end !== null && call.end !== "answered", refusal: data.refusals[fields.call],
   };
   if (delivered > ended) message.outcome += "; the request arrived later";
   if (answered > ended) message.outcome += "; the server replied later";
