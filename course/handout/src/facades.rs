@@ -38,6 +38,14 @@ pub fn has_line(root: &str) -> bool {
     root.contains("labstd as std")
 }
 
+/// Links the tester into the unit tests of the lab with this `lib.rs`.
+pub(crate) fn with_tester(root: &str) -> String {
+    let labstd = "\nextern crate labstd as std;\n";
+    let tester = "\n// Keeps `cargo test` from saying \"ok\" if no unit test has run.\n\
+                  #[cfg(test)]\nextern crate tester as _;\n";
+    root.replacen(labstd, &format!("{labstd}{tester}"), 1)
+}
+
 /// Returns what a dependency with the name of a facade asks for, and the facade does not have.
 pub(crate) fn lacking(kit: &Path, key: &str, source: &Setting) -> Result<Option<String>, String> {
     let Some(name) = all().find(|name| manifest::is_same_name(name, key)) else {

@@ -55,6 +55,19 @@ fn not_new(workspace: &Workspace, lab: &str) -> String {
 }
 
 #[test]
+fn the_unit_tests_of_each_lab_have_the_tester() {
+    for arguments in ["", "--year 2013", "--year 2015", "--year 2018", "--year 2026"] {
+        let workspace = Workspace::new(arguments);
+        let tests = workspace.git("ls-files :(glob)*/tests/*/main.rs");
+        assert!(!tests.is_empty(), "{arguments}");
+        for lab in tests.lines().filter_map(|path| path.split('/').next()) {
+            let root = workspace.read(&format!("{lab}/src/lib.rs"));
+            assert!(root.contains("#[cfg(test)]\nextern crate tester as _;"), "{arguments}: {lab}");
+        }
+    }
+}
+
+#[test]
 fn cargo_add_gives_the_facades() {
     let workspace = Workspace::new("--lab raft");
     assert!(!workspace.has("kit/labstd/conformance"));
