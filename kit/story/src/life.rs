@@ -193,7 +193,7 @@ impl Clues<'_> {
         steps
     }
 
-    /// Returns what a story says about the chosen steps, and about those that it only counts.
+    /// Returns what a story says about the chosen steps, and about those that it leaves out.
     fn witnesses(self, steps: &[usize]) -> Witnesses {
         let Clues { run, subject, moves: Moves { mut remarks, mut refused, .. }, .. } = self;
         for &step in steps.iter().filter(|&&it| run[it].is_of_client()) {
@@ -257,7 +257,7 @@ fn origin(run: &Run, all: &Operations, num: u64) -> Vec<usize> {
 }
 
 fn has_configuration(step: &Step, num: u64) -> bool {
-    step.texts().any(|it| it.contains(&format!("{{{NUM}={num},")))
+    step.texts().any(|it| names::has_config(it, num))
 }
 
 fn without_repetitions(steps: Vec<usize>) -> Vec<usize> {

@@ -15,7 +15,7 @@ pub(crate) const SHARDS: RangeInclusive<usize> = 10..=12;
 pub(crate) const NUM: &str = "num";
 
 /// `Err(())`, or an error without fields such as rsm's `NotLeader`.
-const EMPTY_ERROR: &str = "Err=null";
+pub(crate) const EMPTY_ERROR: &str = "Err=null";
 
 /// A number that only grows while its server lives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,6 +41,11 @@ pub(crate) fn counter(name: &str) -> Option<Counter> {
 
 pub(crate) fn is_config_number(name: &str) -> bool {
     counter(name) == Some(Counter::Config)
+}
+
+/// Returns whether a message or a state is the configuration with this number, or holds it.
+pub(crate) fn has_config(text: &str, num: u64) -> bool {
+    text.starts_with(&format!("{NUM}={num},")) || text.contains(&format!("{{{NUM}={num},"))
 }
 
 pub(crate) fn leaf(name: &str) -> &str {
@@ -100,15 +105,13 @@ pub(crate) fn refuses(flag: &str) -> bool {
             name == "ok" || ["granted", "success", "accepted"].iter().any(|it| name.ends_with(it))
         }
         "true" => ["reject", "refus", "wrong"].iter().any(|it| name.starts_with(it)),
-        "null" => flag == EMPTY_ERROR,
-        "ok" | "leader" => false,
-        _ => name.starts_with("err") || value.ends_with("leader"),
+        "ok" | "success" | "none" | "null" | "leader" => false,
+        _ => name.starts_with("err") || has_leader(value),
     }
 }
 
-/// Returns whether a refusal is that of a server that does not lead.
-pub(crate) fn is_of_follower(refusal: &str) -> bool {
-    refusal.to_lowercase().contains("leader") || refusal == EMPTY_ERROR
+pub(crate) fn has_leader(flag: &str) -> bool {
+    flag.to_lowercase().contains("leader")
 }
 
 /// Returns the shards that a field of a request names, outside of a configuration.

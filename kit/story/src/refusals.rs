@@ -1,8 +1,8 @@
 //! The one definition of a refusal.
 //!
 //! A flag in a reply is a refusal if no operation has succeeded with it, and either a client has
-//! rejected it or its name says so. A hang and the calls between servers have no operations to
-//! learn from, so there only the name counts.
+//! rejected it or its name says so. The life of a key learns from its run. For a hang and for the
+//! timeline, only the name counts.
 
 use std::collections::BTreeSet;
 
@@ -39,26 +39,28 @@ impl<'a> Refusals<'a> {
 
 /// Returns the flag with which a [`message`](crate::message) seems to refuse, such as `ok=false`.
 pub fn refusal(reply: &str) -> Option<&str> {
+    // A variant comes before its contents, which say more.
     Refusals::default().of(reply).last().copied()
 }
 
-/// Returns whether the JSON of a reply seems to refuse only because its server does not lead.
+/// Returns whether the JSON of a reply seems to refuse because its server does not lead.
 pub(crate) fn is_of_follower(json: &str) -> bool {
-    Refusals::default().of(&crate::message(json)).into_iter().any(names::is_of_follower)
+    let reply = crate::message(json);
+    reply == names::EMPTY_ERROR || Refusals::default().of(&reply).into_iter().any(names::has_leader)
 }
 
-/// Returns the fields whose value is one word, and the names of the variants that hold more.
+/// Returns the fields whose value is one word, and the names of variants that hold no string.
 fn flags(reply: &str) -> Vec<&str> {
+    let fields = split(reply);
     let mut all = Vec::new();
-    for field in split(reply).into_iter().map(str::trim) {
+    for field in fields.iter().map(|field| field.trim()) {
         let (name, value) = field.split_once('=').unwrap_or(("", field));
+        if fields.len() == 1 && name.starts_with(char::is_uppercase) && !value.starts_with('"') {
+            all.push(name);
+        }
         let word = value.trim_matches('"');
         if word.len() > 1 && word.chars().all(|c| c.is_alphabetic() || c == '_') {
             all.push(field);
-            continue;
-        }
-        if name.starts_with(char::is_uppercase) {
-            all.push(name);
         }
         // A map may hold the replies to other requests.
         if name.starts_with(char::is_alphabetic) && value.starts_with('{') && value.ends_with('}') {
@@ -80,7 +82,11 @@ mod tests {
             (r#"{"Err":"WrongGroup"}"#, Some(r#"Err="WrongGroup""#), false),
             (r#"{"wrong_leader":true}"#, Some("wrong_leader=true"), true),
             (r#"{"result":{"Err":{"NotLeader":{"hint":2}}}}"#, Some("NotLeader"), true),
-            (r#"{"Err":null}"#, Some("Err=null"), true),
+            (r#"{"Err":{"WrongLeader":null}}"#, Some("WrongLeader"), true),
+            (r#""LeaderChanged""#, Some(r#""LeaderChanged""#), true),
+            (r#"{"Err":null}"#, Some("Err"), true),
+            (r#"{"Err":null,"Value":"x"}"#, None, false),
+            (r#"{"Err":""}"#, None, false),
             (r#"{"err":null,"wrong_leader":false,"role":"Leader"}"#, None, false),
             (r#"{"err":"OK","replies":{"7":{"err":"NoKey"}}}"#, None, false),
         ] {

@@ -197,6 +197,18 @@ fn a_key_of_the_test_gives_no_keys_to_a_controller() {
 }
 
 #[test]
+fn a_configuration_may_be_the_whole_reply() {
+    for reply in [r#"{"num":3,"shards":[1]}"#, r#"{"Ok":{"num":3,"shards":[1]}}"#] {
+        let mut run = Run::new();
+        run.begin("", "");
+        run.call(None, 0, "Db.Query -1", reply);
+        run.add(None, json!({"kind": "result", "text": "done"}));
+        let finding = Finding::new(FailureKind::WrongResult).index(&3);
+        run.assert_tells(&finding, &["the latest operations", "Query -1"]);
+    }
+}
+
+#[test]
 fn the_wrong_read_of_another_thread_shows_the_lost_question_of_its_server() {
     let mut run = Run::new();
     run.operation(2, "new", "");

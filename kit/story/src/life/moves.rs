@@ -17,6 +17,7 @@ pub(super) struct Moves {
     /// First the calls around the one that has lost the key, or else those around the write and
     /// the latest ones.
     pub(super) steps: Vec<usize>,
+    /// The calls that are left out: refusals, and those whose reply a later one has replaced.
     pub(super) refused: Vec<usize>,
     /// Whether a call has the key, if its method carries data.
     pub(super) remarks: BTreeMap<usize, String>,
