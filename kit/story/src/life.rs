@@ -258,6 +258,7 @@ fn origin(run: &Run, all: &Operations, num: u64) -> Vec<usize> {
 
 fn has_configuration(step: &Step, num: u64) -> bool {
     step.texts().any(|it| names::has_config(it, num))
+        || step.reply.as_ref().is_some_and(|it| names::is_config(it, num))
 }
 
 fn without_repetitions(steps: Vec<usize>) -> Vec<usize> {

@@ -43,9 +43,19 @@ pub(crate) fn is_config_number(name: &str) -> bool {
     counter(name) == Some(Counter::Config)
 }
 
-/// Returns whether a message or a state is the configuration with this number, or holds it.
+/// Returns whether a message or a state holds the configuration with this number.
 pub(crate) fn has_config(text: &str, num: u64) -> bool {
-    text.starts_with(&format!("{NUM}={num},")) || text.contains(&format!("{{{NUM}={num},"))
+    text.contains(&format!("{{{NUM}={num},"))
+}
+
+/// Returns whether a reply is that configuration. A request that begins so only asks for it.
+pub(crate) fn is_config(reply: &str, num: u64) -> bool {
+    reply.starts_with(&format!("{NUM}={num},"))
+}
+
+/// Returns the number of a configuration that is stored as a string of JSON.
+pub(crate) fn stored_config(value: &str) -> Option<&str> {
+    value.strip_prefix(&format!(r#""{{\"{NUM}\":"#))?.split(',').next()
 }
 
 pub(crate) fn leaf(name: &str) -> &str {
@@ -123,7 +133,7 @@ pub(crate) fn shards_in(name: &str, value: &str) -> Vec<u64> {
         return vec![shard];
     }
     let mut shards = Vec::new();
-    for item in split(value.get(1..).unwrap_or_default()) {
+    for item in split(value.strip_prefix(['[', '{']).unwrap_or_default()) {
         let number = match item.split_once('=') {
             // A map to plain values is the data of one shard.
             Some((key, inner)) if inner.starts_with('{') && !rest.contains('.') => key,

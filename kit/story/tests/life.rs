@@ -209,6 +209,16 @@ fn a_configuration_may_be_the_whole_reply() {
 }
 
 #[test]
+fn a_request_for_a_configuration_is_not_that_configuration() {
+    let mut run = Run::new();
+    run.begin("", "");
+    run.call(None, 1, r#"Db.Query {"num":3,"id":8}"#, r#""NotMe""#);
+    run.call(None, 0, r#"Db.Query {"num":3,"id":8}"#, r#"{"num":3,"shards":[5]}"#);
+    run.add(None, json!({"kind": "result", "text": "done"}));
+    run.assert_tells(&Finding::new(FailureKind::WrongResult).index(&3).shard(&0), &["shards=[5]"]);
+}
+
+#[test]
 fn the_wrong_read_of_another_thread_shows_the_lost_question_of_its_server() {
     let mut run = Run::new();
     run.operation(2, "new", "");

@@ -261,6 +261,23 @@ fn a_call_without_its_effect_has_its_own_calls_in_order() {
 }
 
 #[test]
+fn calls_that_are_left_out_are_counted() {
+    let (follower, leader) = (r#""NotLeader""#, r#""Later""#);
+    for (replies, expected) in [
+        (&[follower, follower, leader][..], r#"Push shard=8 ⇒ S1: "Later"; 2 more not shown"#),
+        (&[leader, follower, leader], r#"2× Push shard=8 ⇒ S1: "Later"; 1 more not shown"#),
+        (&[follower, follower], r#"2× Push shard=8 ⇒ S1: "NotLeader""#),
+    ] {
+        let mut run = Run::with_groups(&["a-0", "b-0"], 8);
+        for reply in replies {
+            run.call([0, 1], "Kv.Push", r#"{"shard":8}"#, Some(reply));
+        }
+        let text = run.text();
+        assert!(text.contains(&format!("S0 at 0.00 s {expected} (a.rs:7)")), "{text}");
+    }
+}
+
+#[test]
 fn a_server_that_has_applied_everything_has_only_idle_threads() {
     for (state, is_named) in [
         ("commit=4 applied=4", false),
@@ -322,7 +339,7 @@ fn a_stuck_shard_has_its_last_move_and_the_last_configuration_of_each_group() {
     let expected = [
         "pending since 2.00 s: test: get(k) in shard 8",
         "last changes: S0 config.num 2 → 3 at 1.00 s; S1 config.num 3 → 2 at 2.00 s",
-        "some calls and changes of shard 8:",
+        "calls and changes that seem to concern shard 8:",
         "  - S0 at 2.00 s Push shards=[8, 9] ⇒ S1: false (a.rs:7)",
     ];
     assert_eq!(lines[..4], expected);
@@ -343,10 +360,11 @@ fn a_call_names_a_shard_only_by_its_number() {
         (r#"{"shard":{"id":3,"data":{"5":"v"}}}"#, false),
         (r#"{"shard":{"num":5},"shard_version":5}"#, false),
         (r#"{"shard_data":{"5":"v"}}"#, false),
+        (r#"{"num_shards":15}"#, false),
     ] {
         let mut run = Run::with_groups(&["a-0", "b-0"], 5);
         run.call([0, 1], "Kv.Push", request, None);
-        assert_eq!(run.text().contains("changes of shard 5"), names_it, "{request}");
+        assert_eq!(run.text().contains("concern shard 5"), names_it, "{request}");
     }
 }
 
@@ -387,10 +405,20 @@ fn the_last_change_of_a_shard_names_the_servers_that_lack_it() {
     let leaving = [sharded(2, "2, 2", "Leaving, Leaving"), sharded(2, "2, 2", "Away, Leaving")];
     run.states(0, &[&sharded(1, "1, 1", "Here, Here"), &leaving[0], &leaving[1]]);
     let text = run.text();
-    let expected = "some calls and changes of shard 1: - S0: shards[1] Here → Leaving at 3.00 s \
+    let expected = "calls and changes that seem to concern shard 1: - S0: shards[1] Here → Leaving at 3.00 s \
         at a.rs:40; not on S3";
     assert!(text.contains(expected), "{text}");
     assert!(!text.contains("waiting"), "{text}");
+}
+
+#[test]
+fn an_item_of_a_list_that_shrinks_is_not_called_absent() {
+    let mut run = Run::with_groups(&["g-1-0", "g-2-0"], 4);
+    let state =
+        |num, count| format!("S {{ config: {num}, shards: {:?} }}", Vec::from_iter(0..count));
+    run.states(0, &[&state(1, 10), &state(2, 5)]);
+    let text = run.text();
+    assert!(text.contains("S0 config 1 → 2") && !text.contains("absent"), "{text}");
 }
 
 #[test]
@@ -456,9 +484,9 @@ fn a_sharded_hang_has_the_history_of_its_shard() {
         "pending since 0.00 s: test: get(k) in shard 1",
         "  - it polls at a.rs:20, 16 times since 2.50 s",
         "last changes: S0 config 1 → 2 at 1.00 s",
-        "some calls and changes of shard 1:",
+        "calls and changes that seem to concern shard 1:",
         "  - S3 at 0.00 s Push shard=1 ⇒ S2: true (a.rs:7)",
-        "  - S0 at 2.00 s 8× Push shard=1 ⇒ S2: false",
+        "  - S0 at 2.00 s 8× Push shard=1 ⇒ S2: false; 1 more not shown",
         "  - S0: shards[1] on → going at 1.00 s at a.rs:40",
         "groups: S0 S1 g-1, S2 S3 g-2",
         "calls in the 10.00 s since 0.00 s:",

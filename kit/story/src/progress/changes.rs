@@ -86,6 +86,11 @@ impl Changes {
     fn note_shards(&mut self, peer: u64, name: &str, field: &Change) {
         let before = shard_items(name, &field.old);
         let after = shard_items(name, &field.new);
+        // A list that is too short for all shards may still have the item.
+        let is_filled = |value: &str| value.starts_with('[') && value != "[]";
+        if before.is_empty() && is_filled(&field.old) || after.is_empty() && is_filled(&field.new) {
+            return;
+        }
         for shard in before.keys().chain(after.keys().filter(|it| !before.contains_key(it))) {
             let [old, new] = [&before, &after].map(|it| it.get(shard).copied().unwrap_or("absent"));
             if old != new {

@@ -25,6 +25,8 @@ struct Entry {
     text: String,
     /// The values of the first step.
     values: String,
+    /// The line of a write.
+    site: String,
     times: [u64; 2],
     count: u64,
     waited: u64,
@@ -208,12 +210,12 @@ impl Writes {
             self.journals.pop_first();
         }
         for (&thread, (_, own, journal)) in self.journals.iter_mut().filter(|it| it.1.0 == server) {
-            if thread != step.thread {
-                journal.add(step.t, *own, &format!("another thread writes at {site}"), changes);
-            } else if journal
-                .add(step.t, 0, &format!("it writes at {site}"), changes)
-                .is_some_and(|entry| entry.count == 1)
-            {
+            let is_own = thread == step.thread;
+            let (from, who) = if is_own { (0, "it") } else { (*own, "another thread") };
+            let entry = journal.add(step.t, from, &format!("{who} writes at {site}"), changes);
+            let Some(new) = entry.filter(|entry| entry.count == 1) else { continue };
+            new.site = site.to_string();
+            if is_own {
                 *own = journal.entries.len();
             }
         }
@@ -226,7 +228,7 @@ impl Writes {
         let mut sides = [Vec::new(), Vec::new()];
         for (place, entry) in journal.entries.iter().enumerate() {
             let next = journal.entries.get(place + 1).filter(|next| next.text == entry.text);
-            let is_near = place == 0 || place + 1 == *own || entry.text.contains(file);
+            let is_near = place == 0 || place + 1 == *own || entry.site.starts_with(file);
             if !entry.values.is_empty() || is_near && next.is_none() {
                 sides[usize::from(place >= *own)].push(journal.line(entry));
             }

@@ -242,7 +242,7 @@ fn states(fields: &[Field], end: u64, room: usize) -> Vec<String> {
         } else {
             let values = Vec::from_iter(groups.iter().map(|(who, value)| format!("{who} {value}")));
             let lines = paragraph(&format!("  {}: ", field.name), &values.join("; "));
-            long.push((field.name.clone(), lines));
+            long.push((field, lines));
         }
     }
     if fields.is_empty() {
@@ -253,11 +253,12 @@ fn states(fields: &[Field], end: u64, room: usize) -> Vec<String> {
         lines.extend(paragraph(&format!("  {who}: "), &pairs.join(", ")));
     }
     // Shards matter most, and tables of random ids least.
-    long.sort_by_cached_key(|(name, block)| {
-        let text = block.concat();
+    long.sort_by_cached_key(|(Field { name, values, .. }, block)| {
         let is_of_shards = names::is_of_shards(name);
-        (!is_of_shards, is_of_shards && names::is_of_config(name), text.contains('…'), text.len())
+        let has_ids = values.iter().any(|(_, value)| value.contains('…'));
+        (!is_of_shards, is_of_shards && names::is_of_config(name), has_ids, block.concat().len())
     });
+    let long = Vec::from_iter(long.into_iter().map(|(field, block)| (field.name.clone(), block)));
     let left = room.saturating_sub(lines.len()).max(2);
     lines.extend(fit(long, left));
     lines
