@@ -4,10 +4,10 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardkv::Clerk;
 use tester::clients::check_reads_at_old_leaders;
-use tester::faults::{Faults, twins};
+use tester::faults::{Faults, Kind, Parties, twins};
 use tester::{Amount, Net, SaveAlarm, wait_for};
 
-use crate::harness::{Harness, KEYS, ms, reference, servers, shard_of};
+use crate::harness::{Harness, KEYS, Table, ms, reference, servers, shard_of};
 
 /// How long the test waits for the leader of a group that has just replied.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -85,6 +85,45 @@ fn interrupted_handovers_X() {
             writer.join();
             reader.join();
         }
+    });
+}
+
+/// A leader's call to the next owner of a shard takes seconds. Meanwhile another leader completes
+/// this handover. When the reply comes, the first server leads again, and a second shard is
+/// leaving for the same group. The reply does not confirm that shard.
+#[test]
+fn late_confirmation_X() {
+    tester::test("Test: a confirmation comes during the next handover", |ctx| {
+        ctx.checks_rules("shardkv:8,18");
+        Amount::Servers.need(3);
+        const DELAY: Duration = Duration::from_secs(8);
+        let faults = Faults::new(ctx);
+        let h = Harness::with(ctx, reference(), Net::Reliable, None, 2);
+        h.ctrler().join(&[0, 1]);
+        (0..2).for_each(|shard| h.ctrler().move_shard(shard, 0));
+        let table = Table::put(&h.ctrler().make_clerk(), KEYS, 20);
+        // A burst comes at each multiple of the delay.
+        sleep(DELAY - ms((labrt::time::peek().as_millis() % DELAY.as_millis()) as u64));
+        let [givers, receivers] =
+            [0, 1].map(|g| Parties::from_iter((0..servers()).map(|i| h.group(g).server_id(i))));
+        let leader = wait_for("a leader of group 0", TIMEOUT, || h.group(0).leader());
+        let first = Parties::from(h.group(0).server_id(leader));
+        let others = givers & !first;
+
+        faults.set([Kind::Bursts.of(receivers).against(first).up_to(DELAY)]);
+        h.ctrler().move_shard(0, 1);
+        sleep(ms(500));
+        faults.set([Kind::Partition.of(first).against(others)]);
+        sleep(ms(2000));
+        faults.set([]);
+        sleep(ms(500));
+        // Only the first server can win an election, and no new request reaches the receivers.
+        let deaf = [(givers, others), (receivers, givers)];
+        faults.set(deaf.map(|(servers, callers)| Kind::Deaf.of(servers).against(callers)));
+        h.ctrler().move_shard(1, 1);
+        sleep(DELAY - ms(2000));
+        faults.calm();
+        table.check(&h.ctrler().make_clerk());
     });
 }
 
