@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
+use labrt::thread::sleep;
 use labrt::time::Instant;
 use shardkv1::shardcfg::{N_SHARDS, key2shard};
 use tester::{Net, ensure, ensure_eq};
@@ -120,5 +121,26 @@ fn exact_shards_X() {
                 "keys while group {down} is down"
             );
         }
+    });
+}
+
+/// A new group is down for a long time while it is to get its shards. A controller that gives up
+/// must leave them where they are.
+#[test]
+fn outage_X() {
+    tester::test("Test: a long outage during a change", |ctx| {
+        ctx.checks_rules("shardkv1:2,11,14");
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
+        let (controller, client, gid) = (h.controller(), h.client(0), h.new_gid());
+        let table = Table::put(&client);
+        h.start_group(gid);
+        h.shut_down(gid);
+        let change = ctx.spawn("controller", move || controller.join(gid));
+        sleep(ms(if labrt::clock() == labrt::Clock::Virtual { 65_000 } else { 1000 }));
+        h.start(gid);
+        ctx.set_limit(ctx.elapsed() + ms(120_000));
+        change.join();
+        h.controller().init();
+        table.check(&client);
     });
 }
