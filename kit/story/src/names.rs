@@ -145,19 +145,24 @@ pub(crate) fn shards_in(name: &str, value: &str) -> Vec<u64> {
     shards
 }
 
-/// Returns the items of a list or a map that has one for each shard.
-pub(crate) fn shard_items<'a>(name: &str, value: &'a str) -> BTreeMap<u64, &'a str> {
+/// Returns the items of a list or a map that has one for each shard. Of any other value, such as
+/// a short list, nobody can say that it lacks a shard.
+pub(crate) fn shard_items<'a>(name: &str, value: &'a str) -> Option<BTreeMap<u64, &'a str>> {
     let is_list = !value.starts_with('{');
     let has_items = is_of_shards(leaf(name)) || is_list && leaf(name).contains("stat");
     if !has_items {
-        return BTreeMap::new();
+        return None;
     }
     // A `Display` may write a list without brackets.
     let inner = value.strip_prefix(['[', '{']).and_then(|rest| rest.strip_suffix([']', '}']));
     let items = split(inner.unwrap_or(value));
     if is_list && items.len() >= *SHARDS.start() {
-        return (0..).zip(items.into_iter().map(str::trim)).collect();
+        return Some((0..).zip(items.into_iter().map(str::trim)).collect());
     }
-    let entries = items.into_iter().filter_map(|item| item.trim().split_once(": "));
-    entries.filter_map(|(key, item)| Some((key.parse::<u8>().ok()?.into(), item))).collect()
+    let mut entries = BTreeMap::new();
+    for entry in items.into_iter().map(str::trim).filter(|entry| !entry.is_empty()) {
+        let (key, item) = entry.split_once(": ")?;
+        entries.insert(key.parse::<u8>().ok()?.into(), item);
+    }
+    Some(entries)
 }

@@ -412,13 +412,21 @@ fn the_last_change_of_a_shard_names_the_servers_that_lack_it() {
 }
 
 #[test]
-fn an_item_of_a_list_that_shrinks_is_not_called_absent() {
+fn an_item_of_a_short_list_is_not_called_absent() {
+    let state = |num, shards| format!("S {{ config: {num}, shards: {shards} }}");
+    let (all, some) = ("[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]", "[0, 1, 2, 3, 4]");
     let mut run = Run::with_groups(&["g-1-0", "g-2-0"], 4);
-    let state =
-        |num, count| format!("S {{ config: {num}, shards: {:?} }}", Vec::from_iter(0..count));
-    run.states(0, &[&state(1, 10), &state(2, 5)]);
+    run.states(0, &[&state(1, all), &state(2, some)]);
     let text = run.text();
     assert!(text.contains("S0 config 1 → 2") && !text.contains("absent"), "{text}");
+
+    let mut run = Run::with_groups(&["g-1-0", "g-2-0", "g-1-1", "g-1-2"], 4);
+    run.state(2, 40, &state(1, some));
+    run.state(3, 40, &state(1, "[]"));
+    run.states(0, &[&state(1, "[]"), &state(2, all)]);
+    let text = run.text();
+    assert!(text.contains("shards[4] absent → 4") && text.contains("; not on S3 "), "{text}");
+    assert!(!text.contains("not on S2"), "{text}");
 }
 
 #[test]

@@ -84,13 +84,8 @@ impl Changes {
     }
 
     fn note_shards(&mut self, peer: u64, name: &str, field: &Change) {
-        let before = shard_items(name, &field.old);
-        let after = shard_items(name, &field.new);
-        // A list that is too short for all shards may still have the item.
-        let is_filled = |value: &str| value.starts_with('[') && value != "[]";
-        if before.is_empty() && is_filled(&field.old) || after.is_empty() && is_filled(&field.new) {
-            return;
-        }
+        let Some(before) = shard_items(name, &field.old) else { return };
+        let Some(after) = shard_items(name, &field.new) else { return };
         for shard in before.keys().chain(after.keys().filter(|it| !before.contains_key(it))) {
             let [old, new] = [&before, &after].map(|it| it.get(shard).copied().unwrap_or("absent"));
             if old != new {
@@ -191,7 +186,8 @@ impl Change {
     /// Returns whether a server's item of a shard is as before this change.
     fn is_missing(&self, states: &States, server: u64, (_, name, shard): &Place) -> bool {
         let Some((value, shard)) = states.value(server, name).zip(*shard) else { return false };
-        *shard_items(name, value).get(&shard).unwrap_or(&"absent") == self.old
+        let Some(items) = shard_items(name, value) else { return false };
+        *items.get(&shard).unwrap_or(&"absent") == self.old
     }
 
     /// Of a struct, only the fields that differ are shown.

@@ -145,7 +145,7 @@ fn shown(name: &str, value: &str, shard: Option<u64>) -> (String, String) {
     // Equal maps may list their keys in different orders.
     let is_small_map = value.starts_with('{') && value.len() <= 16 * WHOLE;
     let text = summary(&if is_small_map { canonical(value) } else { value.to_owned() });
-    let item = shard.and_then(|shard| shard_items(name, value).remove_entry(&shard));
+    let item = shard.and_then(|shard| shard_items(name, value)?.remove_entry(&shard));
     let Some((shard, item)) = item else { return (name.to_owned(), text) };
     let (_, item) = shown("", item, None);
     // The keys of a map and the variants in a list may show that another shard is stuck.
