@@ -278,6 +278,18 @@ fn calls_that_are_left_out_are_counted() {
 }
 
 #[test]
+fn lost_calls_do_not_count_for_the_reply_that_ends_them() {
+    let mut run = Run::with_groups(&["a-0", "b-0", "b-1", "b-2"], 8);
+    let follower = Some(r#""NotLeader""#);
+    let ends = [(1, follower), (2, follower), (3, Some("true"))];
+    for (server, reply) in [(1, None); 5].into_iter().chain(ends) {
+        run.call([0, server], "Kv.Push", r#"{"shard":8}"#, reply);
+    }
+    let text = run.text();
+    assert!(text.contains("S0 at 0.00 s Push shard=8 ⇒ S3: true; 7 more not shown"), "{text}");
+}
+
+#[test]
 fn a_server_that_has_applied_everything_has_only_idle_threads() {
     for (state, is_named) in [
         ("commit=4 applied=4", false),
