@@ -25,6 +25,8 @@ pub(crate) struct Progress {
     pub(crate) in_flight: Option<Call>,
     /// The time at which the next message is due, with or without entries.
     pub(crate) due: Instant,
+    /// The earliest entry that the leader has gone back to.
+    earliest: u64,
 }
 
 /// What the leader sent in a replication call. The leader needs this record
@@ -49,7 +51,7 @@ impl Progress {
     /// Creates the progress for a peer of a new leader. The leader assumes that
     /// the peer's log equals its own.
     pub(crate) fn new(next_index: u64, now: Instant) -> Self {
-        Progress { match_index: 0, next_index, in_flight: None, due: now }
+        Progress { match_index: 0, next_index, in_flight: None, due: now, earliest: u64::MAX }
     }
 
     /// Makes the next message due at `due`, unless it is already due earlier.
@@ -94,7 +96,13 @@ impl Progress {
 
     /// Goes back to `next_index`, but never to an entry that the peer is known
     /// to have. The next message is due immediately.
+    ///
+    /// The search for the first match can take several calls. If one is lost,
+    /// the next heartbeat asks for the end of the log, and gets the first hint
+    /// again. The search must then go on where it was, or it may never end.
     pub(crate) fn step_back(&mut self, next_index: u64, now: Instant) {
+        self.earliest = self.earliest.min(next_index);
+        let next_index = if self.match_index == 0 { self.earliest } else { next_index };
         self.next_index = next_index.max(self.match_index + 1);
         self.in_flight = None;
         self.due = now;
@@ -160,6 +168,21 @@ mod tests {
         peer.sent(lacks);
         peer.sent(later);
         assert!(peer.is_new(&lacks));
+    }
+
+    #[test]
+    fn a_refused_heartbeat_does_not_restart_the_search() {
+        let start = Instant::now();
+        let mut peer = Progress::new(400, start);
+        peer.step_back(200, start);
+        peer.step_back(50, start);
+        // This call is lost, and the next heartbeat gets the first hint again.
+        peer.sent(call(start, 0, 49, 399));
+        peer.step_back(200, start);
+        assert_eq!(peer.next_index, 50);
+        peer.accepted(399);
+        peer.step_back(410, start);
+        assert_eq!(peer.next_index, 410, "the search is over");
     }
 
     #[test]
