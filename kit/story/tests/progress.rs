@@ -426,7 +426,8 @@ fn the_last_change_of_a_shard_names_the_servers_that_lack_it() {
 #[test]
 fn an_item_of_a_short_list_is_not_called_absent() {
     let state = |num, shards| format!("S {{ config: {num}, shards: {shards} }}");
-    let (all, some) = ("[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]", "[0, 1, 2, 3, 4]");
+    let all = "[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]";
+    let some = "[0, 1, 2, 3, 4]";
     let mut run = Run::with_groups(&["g-1-0", "g-2-0"], 4);
     run.states(0, &[&state(1, all), &state(2, some)]);
     let text = run.text();
