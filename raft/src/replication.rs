@@ -156,8 +156,8 @@ impl State {
             return;
         };
         assert!(common.is_none_or(|at| at < call.prev), "{call:?} was refused with {hint:?}");
-        log::debug!(target: "LOG1", "S{me} goes back to #{next_index} for S{peer}");
         progress.step_back(next_index, now);
+        log::debug!(target: "LOG1", "S{me} goes back to #{} for S{peer}", progress.next_index);
     }
 
     /// Makes the next message due if the leader has received entries or
