@@ -10,7 +10,7 @@ use crate::shown;
 
 /// Each bundle, and the number of its events that are not about timers, living threads or the
 /// wiring of the network.
-pub(crate) const BUNDLES: [(&str, usize); 14] = [
+pub(crate) const BUNDLES: [(&str, usize); 15] = [
     ("74d687e/raft", 96),
     ("ec1a568/raft", 118),
     ("ec1a568/history", 10),
@@ -25,6 +25,7 @@ pub(crate) const BUNDLES: [(&str, usize); 14] = [
     ("1367befd/story", 31),
     ("a4c7f734/raft", 180),
     ("a4c7f734/story", 123),
+    ("0a1c48d3/twin", 27),
 ];
 
 pub(crate) fn folder(bundle: &str) -> PathBuf {
@@ -84,7 +85,8 @@ fn the_timeline_has_all_files() {
 #[test]
 fn a_finding_is_read_whole() {
     let releases = ["edfd5597", "1367befd", "a4c7f734"].into_iter();
-    for bundle in releases.flat_map(|it| [format!("{it}/raft"), format!("{it}/story")]) {
+    let bundles = releases.flat_map(|it| [format!("{it}/raft"), format!("{it}/story")]);
+    for bundle in bundles.chain(["0a1c48d3/twin".to_owned()]) {
         let stored = read(&bundle, "finding.json");
         let finding: record::Finding = serde_json::from_str(&stored).unwrap();
         assert_eq!(json!(finding), parse(&stored), "{bundle}");
@@ -98,6 +100,7 @@ fn a_story_and_a_stretch_are_read_whole() {
         ("1367befd/story", false),
         ("a4c7f734/raft", true),
         ("a4c7f734/story", false),
+        ("0a1c48d3/twin", false),
     ] {
         let stored = read(bundle, "story.json");
         let story: record::story::Story = serde_json::from_str(&stored).unwrap();
@@ -137,6 +140,7 @@ fn the_traces_are_exported() {
         ("1367befd/story", "KVServer.Append"),
         ("a4c7f734/raft", "apply index=1 term=1"),
         ("a4c7f734/story", "KVServer.Append"),
+        ("0a1c48d3/twin", "Coordinator.Next"),
     ] {
         for format in ["shiviz", "otlp-json"] {
             let export = open(bundle, &["--export", format]);

@@ -1,10 +1,13 @@
 //! `lab` reads what the releases have stored.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
+
+use tempfile::TempDir;
 
 use crate::compare::assert_kept;
 use crate::lab;
@@ -25,6 +28,7 @@ fn the_grades_of_a_release_are_merged_without_loss() {
         ("edfd5597", 1, &read(sample("edfd5597/grades.csv"))),
         ("1367befd", 1, &read(sample("1367befd/grades.csv"))),
         ("a4c7f734", 1, &read(sample("a4c7f734/grades.csv"))),
+        ("0a1c48d3", 0, &read(sample("0a1c48d3/grades.csv"))),
     ] {
         let scratch = tempfile::tempdir().unwrap();
         let new = |name| scratch.path().join(name);
@@ -50,30 +54,73 @@ fn status_shows_the_results_that_a_release_has_kept() {
         ("1367befd", 2024, &["kvsrv 2 0 of 10 0 of 3 "]),
         ("a4c7f734", 2024, &["kvsrv 2 0 of 10 0 of 3 ", "raft _X 3 of 4 3 of 4 ", after_a_skip]),
     ] {
-        let folder = tempfile::tempdir().unwrap();
-        let (root, target) = (folder.path(), folder.path().join("target"));
-        let record = serde_json::json!({"year": year, "labs": [], "with_solution": [], "kit": {}});
-        fs::write(root.join(".handout.json"), record.to_string()).unwrap();
-        fs::write(root.join("Cargo.toml"), "[workspace]").unwrap();
-        fs::create_dir_all(target.join("lab-runs")).unwrap();
+        let folder = workspace_with_results(release, year);
+        let root = folder.path();
         fs::create_dir_all(root.join("raft/tests")).unwrap();
         let mut tests = fs::File::create(root.join("raft/tests/a.rs")).unwrap();
         tests.write_all(b"#[test]\nfn late_vote_X() {}").unwrap();
         tests.set_modified(UNIX_EPOCH).unwrap();
-        let stored = sample(release);
-        let skips = fs::read_to_string(stored.join("lab-skipped")).unwrap_or_default();
-        let skips = skips.replace("/labs", &printing::escaped_name(root));
-        fs::write(target.join("lab-skipped"), skips).unwrap();
-        let runs = fs::read_dir(stored.join("lab-runs")).into_iter().flatten();
-        for file in runs.map(|file| file.unwrap().path()).chain([stored.join("dstest.json")]) {
-            let text = read(&file).replace("\"/labs\"", &serde_json::to_string(root).unwrap());
-            fs::write(target.join(file.strip_prefix(&stored).unwrap()), text).unwrap();
-        }
-        let mut lab = Command::new(env!("CARGO_BIN_EXE_lab"));
-        lab.arg("status").env("SCRIPTS_WORKSPACE", root).env("CARGO_TARGET_DIR", target);
-        let output = lab.output().unwrap();
-        let status = String::from_utf8_lossy(&output.stdout);
-        let status = Vec::from_iter(status.split_whitespace()).join(" ");
-        assert!(rows.iter().all(|row| status.contains(row)), "{release}: {output:?}");
+        let status = status(root);
+        assert!(rows.iter().all(|row| status.contains(row)), "{release}: {status}");
     }
+}
+
+#[test]
+fn a_result_with_a_hash_is_current_until_its_sources_change() {
+    let sources: BTreeMap<String, String> =
+        serde_json::from_str(&read(sample("0a1c48d3/sources.json"))).unwrap();
+    for (edited, is_outdated) in [
+        (None, false),
+        (Some("kvraft/tests/kvraft/mine.rs"), false),
+        (Some("kvraft/tests/kvraft/main.rs"), true),
+        (Some("kvraft/Cargo.toml"), true),
+        (Some("kvraft/src/lib.rs"), true),
+        (Some("kvraft/src/name.txt"), true),
+        (Some("raft/src/lib.rs"), true),
+    ] {
+        let folder = workspace_with_results("0a1c48d3", 2024);
+        for (name, text) in &sources {
+            let path = folder.path().join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            let mut file = fs::File::create(path).unwrap();
+            let edit = if edited == Some(name.as_str()) { "\n" } else { "" };
+            write!(file, "{text}{edit}").unwrap();
+            // The times suggest the opposite, so only the hash gives the right answer.
+            let seconds = if is_outdated { 0 } else { 2_000_000_000 };
+            file.set_modified(UNIX_EPOCH + Duration::from_secs(seconds)).unwrap();
+        }
+        let status = status(folder.path());
+        // One run is from `cargo test`, and two are from dstest.
+        assert!(status.contains("kvraft 4A 2 of 14 3 of 3 "), "{edited:?}: {status}");
+        assert_eq!(status.contains("before your last change"), is_outdated, "{edited:?}: {status}");
+    }
+}
+
+/// Returns a workspace without sources, whose target folder has what a release has kept.
+fn workspace_with_results(release: &str, year: u16) -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    let (root, target) = (folder.path(), folder.path().join("target"));
+    let record = serde_json::json!({"year": year, "labs": [], "with_solution": [], "kit": {}});
+    fs::write(root.join(".handout.json"), record.to_string()).unwrap();
+    fs::write(root.join("Cargo.toml"), "[workspace]").unwrap();
+    fs::create_dir_all(target.join("lab-runs")).unwrap();
+    let stored = sample(release);
+    let skips = fs::read_to_string(stored.join("lab-skipped")).unwrap_or_default();
+    let skips = skips.replace("/labs", &printing::escaped_name(root));
+    fs::write(target.join("lab-skipped"), skips).unwrap();
+    let runs = fs::read_dir(stored.join("lab-runs")).into_iter().flatten();
+    for file in runs.map(|file| file.unwrap().path()).chain([stored.join("dstest.json")]) {
+        let text = read(&file).replace("\"/labs\"", &serde_json::to_string(root).unwrap());
+        fs::write(target.join(file.strip_prefix(&stored).unwrap()), text).unwrap();
+    }
+    folder
+}
+
+/// Returns the words that `lab status` prints, with single spaces.
+fn status(root: &Path) -> String {
+    let mut lab = Command::new(env!("CARGO_BIN_EXE_lab"));
+    lab.arg("status").env("SCRIPTS_WORKSPACE", root).env("CARGO_TARGET_DIR", root.join("target"));
+    let output = lab.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    Vec::from_iter(String::from_utf8_lossy(&output.stdout).split_whitespace()).join(" ")
 }

@@ -100,6 +100,7 @@ fn the_command_lines_of_the_releases_work() {
     let workspace = Workspace::new("--year 2024 --lab raft --with-solution raft");
     workspace.update("--lab kvraft,kvsrv --with-solution kvsrv");
     assert!(workspace.has("kvraft/src/lib.rs") && workspace.has("kvsrv/src/lib.rs"));
+    workspace.update("--debug-lines");
     assert!(handout_output("--list --year 2020").contains("2020 raft 2A initial_election_2A "));
 }
 
