@@ -16,6 +16,7 @@ use crate::method_name::MethodName;
 use crate::name::Name;
 use crate::network::core::{Core, WeakCore};
 use crate::payload::Payload;
+use crate::server::Server;
 use crate::topology::{EndId, Route, ServerId};
 use crate::{events, heard};
 
@@ -76,7 +77,7 @@ pub(crate) fn call(
         caller_clock: clocks::current(),
         caller_server: thread::server(),
         caller_label: call::caller(),
-        callee: route.server.owner(),
+        callee: route.server.owner,
     };
     let request = payload.content().map(|content| format!("{method} {content}"));
     let (news, received) = unbounded();
@@ -158,10 +159,10 @@ impl Message {
             if self.tell(News::Reply(Ok(self.payload.clone()))) {
                 return true;
             }
-        } else if let Some(route) = self.route() {
+        } else if let Some((route, server)) = self.route() {
             let name = format!("{}/{}", route.name, self.call.method);
-            thread::on_behalf_of(route.server.owner(), || {
-                thread::go(name, move || self.handle(&route));
+            thread::on_behalf_of(route.server.owner, || {
+                thread::go(name, move || self.handle(&route, &server));
             });
             return true;
         }
@@ -199,21 +200,23 @@ impl Message {
         Some(Message { call, is_reply: false, payload: self.payload.clone(), news: None })
     }
 
-    fn route(&self) -> Option<Route> {
+    fn route(&self) -> Option<(Route, Arc<Server>)> {
         let Call { network, end, to, name, .. } = &self.call;
-        let server = network.upgrade()?.server(name)?;
-        Some(Route { end: *end, id: *to, name: name.clone(), server, ingress: <_>::default() })
+        let target = network.upgrade()?.server(name)?;
+        let server = Arc::clone(&target.incarnation);
+        let ingress = <_>::default();
+        Some((Route { end: *end, id: *to, name: name.clone(), server, ingress }, target))
     }
 
     /// Runs the handler of a request, and posts the reply if the server still runs.
-    fn handle(self, route: &Route) {
+    fn handle(self, route: &Route, server: &Server) {
         let Call { network, number, method, caller_label, .. } = &self.call;
         self.tell(News::Arrived(route.clone()));
         trace::event(events::Deliver { to: route.id, call: *number, bytes: self.payload.size() });
         if let Some(request) = self.payload.as_heard(method, || caller_label.clone()) {
             heard::note(request);
         }
-        match route.server.answer(method, self.payload.clone()) {
+        match server.answer(method, self.payload.clone()) {
             Ok(payload) if network.upgrade().is_some_and(|network| network.is_current(route)) => {
                 call::note_response(*number, &payload);
                 self.tell(News::Answered);

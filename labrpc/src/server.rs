@@ -1,6 +1,7 @@
 //! Servers, which receive requests.
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use crate::error::CallError;
@@ -21,12 +22,25 @@ pub struct Server {
     /// service few methods. So a call finds its method fastest in plain lists.
     services: Vec<Service>,
     count: AtomicU64,
+    limit: RequestLimit,
+    pub(crate) incarnation: Arc<Incarnation>,
+}
+
+/// Identifies a server object without keeping its services alive. A waiting caller holds only
+/// this, because a caller that crashes never drops what it holds.
+#[derive(Debug)]
+pub(crate) struct Incarnation {
     /// The number that the tester uses for this server, if there is one. The
     /// threads of the handlers belong to the server with this number.
-    owner: Option<usize>,
-    limit: RequestLimit,
+    pub(crate) owner: Option<usize>,
     /// Whether the network has deleted the server.
     deleted: AtomicBool,
+}
+
+impl Incarnation {
+    pub(crate) fn is_deleted(&self) -> bool {
+        self.deleted.load(Relaxed)
+    }
 }
 
 impl Server {
@@ -36,9 +50,8 @@ impl Server {
         Server {
             services: Vec::new(),
             count: AtomicU64::new(0),
-            owner,
             limit: RequestLimit::new(),
-            deleted: AtomicBool::new(false),
+            incarnation: Arc::new(Incarnation { owner, deleted: AtomicBool::new(false) }),
         }
     }
 
@@ -76,17 +89,12 @@ impl Server {
     /// Returns the number that the tester uses for this server, if there is
     /// one.
     pub(crate) fn owner(&self) -> Option<usize> {
-        self.owner
+        self.incarnation.owner
     }
 
     /// Records that the network has deleted the server.
     pub(crate) fn set_deleted(&self) {
-        self.deleted.store(true, Relaxed);
-    }
-
-    /// Returns whether the network has deleted the server.
-    pub(crate) fn is_deleted(&self) -> bool {
-        self.deleted.load(Relaxed)
+        self.incarnation.deleted.store(true, Relaxed);
     }
 
     /// Returns whether the server accepts a request now.

@@ -12,7 +12,7 @@ use labrt::trace::{Form, Traced};
 
 use crate::ingress::Ingress;
 use crate::name::Name;
-use crate::server::Server;
+use crate::server::{Incarnation, Server};
 
 /// The number of a client end, in order of creation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,7 +68,7 @@ pub(crate) struct Route {
     /// The server's name.
     pub(crate) name: Name,
     /// The server object. After a restart, the name belongs to another object.
-    pub(crate) server: Arc<Server>,
+    pub(crate) server: Arc<Incarnation>,
     /// The faults at the server's entrance.
     pub(crate) ingress: Ingress,
 }
@@ -150,7 +150,7 @@ impl Topology {
 
     /// Returns the route of a new request from an end to its current server, if
     /// there is one.
-    pub(crate) fn route(&mut self, end: EndId) -> Option<Route> {
+    pub(crate) fn route(&mut self, end: EndId) -> Option<(Route, Arc<Server>)> {
         let End { enabled: true, server: Some(id), .. } = self.ends[end.0] else { return None };
         let slot = &mut self.slots[id.0];
         let server = Arc::clone(slot.server.as_ref().filter(|server| server.is_open())?);
@@ -161,7 +161,8 @@ impl Topology {
         if slot.ingress.fail_before_reply.take().is_some() {
             slot.server = None;
         }
-        Some(Route { end, id, name: slot.name.clone(), server, ingress })
+        let name = slot.name.clone();
+        Some((Route { end, id, name, server: Arc::clone(&server.incarnation), ingress }, server))
     }
 
     /// Returns the owner of the server to which an end leads. If the end is enabled, also
@@ -193,7 +194,7 @@ impl Topology {
     /// object.
     pub(crate) fn is_current(&self, route: &Route) -> bool {
         let now = self.slots[route.id.0].server.as_ref();
-        now.is_some_and(|server| Arc::ptr_eq(server, &route.server))
+        now.is_some_and(|server| Arc::ptr_eq(&server.incarnation, &route.server))
     }
 
     #[track_caller]

@@ -53,8 +53,8 @@ pub(crate) struct Accepted {
     pub(crate) number: u64,
     /// The network's settings when it accepted the call.
     pub(crate) conditions: Conditions,
-    /// The route to the call's server, if there is one.
-    pub(crate) route: Option<Route>,
+    /// The call's route and its server, if there is one.
+    pub(crate) route: Option<(Route, Arc<Server>)>,
 }
 
 impl Core {
@@ -94,7 +94,7 @@ impl Core {
         self.bytes.fetch_add(bytes, Relaxed);
         let route = state.topology.route(end);
         let mut conditions = state.conditions;
-        conditions.reliable &= !route.as_ref().is_some_and(|route| route.ingress.unreliable);
+        conditions.reliable &= !route.as_ref().is_some_and(|(route, _)| route.ingress.unreliable);
         Ok(Accepted { number, conditions, route })
     }
 

@@ -140,3 +140,23 @@ fn accepted_call_survives_cleanup() {
         assert_eq!(caller.join().expect("the call returns"), Some(7));
     });
 }
+
+#[test]
+fn crashed_caller_does_not_keep_the_server_alive() {
+    tester::test_in_virtual_time("Test: callers crash during their calls", |_| {
+        let (net, end) = JunkNet::standard();
+        // Some of the callers wait for a lost request, and the others for a reply.
+        net.network.set_reliable(false);
+        let callers = thread::Process::new();
+        for _ in 0..100 {
+            let end = end.clone();
+            callers
+                .run(|| thread::spawn(move || end.call::<i64, String>("JunkServer.Handler2", &1)));
+        }
+        thread::sleep(Duration::from_millis(5));
+        callers.crash();
+        net.network.delete_server("server99");
+        thread::sleep(TIMEOUT);
+        assert_eq!(Arc::strong_count(&net.junk), 1);
+    });
+}
