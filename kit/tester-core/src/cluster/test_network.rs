@@ -45,6 +45,8 @@ impl TestNetwork {
         }
         if net == Net::Sockets {
             network.set_profile(Profile::Sockets);
+            // The Go tests with this network have no time limit of their own.
+            context.extend_limit_on_progress();
         }
         if let Some(faults) = context.faults() {
             faults.attach(&network);

@@ -178,7 +178,7 @@ impl<'a> Walk<'a> {
         let real = if processes::are_on() { PROCESS_ROUNDS } else { REAL_ROUNDS };
         let most = if labrt::clock() == Clock::Virtual { most } else { most.min(real) };
         let context = self.context.clone();
-        (0..most).take_while(move |_| context.elapsed() + RESERVE < context.limit())
+        (0..most).take_while(move |_| context.elapsed() + RESERVE < context.planned_limit())
     }
 
     /// Injects faults for about this time, and then [heals](Self::heal).

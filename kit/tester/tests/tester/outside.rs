@@ -228,6 +228,42 @@ fn stuck_test_ends_at_its_own_limit_or_at_a_lower_lab_limit() {
 }
 
 #[test]
+fn progress_extends_the_limit_of_early_labs_unless_a_client_is_stuck() {
+    let body = |ctx: &Context| {
+        let _network = TestNetwork::new(ctx, Net::Sockets);
+        if std::env::var_os("IS_STUCK").is_some() {
+            ctx.call_begins();
+        }
+        for _ in 0..std::env::var("CALLS").map_or(100, |calls| calls.parse().unwrap()) {
+            let call = ctx.call_begins();
+            sleep(Duration::from_secs(50));
+            ctx.call_returns(call);
+        }
+        sleep(Duration::from_secs(1000));
+    };
+    for (name, value, limit) in [
+        ("CALLS", "1", 120),
+        ("CALLS", "4", 260),
+        ("LAB_LIMIT", "900", 600),
+        ("IS_STUCK", "1", 120),
+    ] {
+        let child_test = ChildTest::new().env(name, value);
+        let Some(output) = child_test.run(|| test("Test: slow", body)) else { return };
+        output.assert_contains(&[&format!("the test took longer than {limit} seconds")]);
+    }
+}
+
+#[test]
+fn warnings_fail_only_the_package_that_denies_them() {
+    let body = |ctx: &Context| ctx.warn("something is odd");
+    for (package, passes) in [("tester", false), ("other", true)] {
+        let child_test = ChildTest::new().env("DENY_WARNINGS_OF", package);
+        let Some(output) = child_test.run(|| test("Test: a warning", body)) else { return };
+        assert_eq!(output.passed(), passes, "{package}");
+    }
+}
+
+#[test]
 fn final_actions_may_pass_the_limit_of_the_test() {
     test_in_virtual_time("Test: a late end", |ctx| {
         sleep(Duration::from_secs(119));

@@ -382,6 +382,10 @@ impl Bench {
         for item in items.iter().filter(is_read) {
             item.write(&copy.path().join("labs")).map_err(Error::msg)?;
         }
+        // Some limits and checks depend on the year, which the tester reads from this file.
+        let record = copy.path().join("labs").join(handout::record::NAME);
+        let year = serde_json::json!({ "year": self.handout.edition.year });
+        fs::write(&record, year.to_string()).with_context(|| cannot("write", &record))?;
         Ok(Built { copy, problems: BTreeMap::new() })
     }
 

@@ -82,11 +82,12 @@ impl<'a, R: Calls> RecordedCall<'a, R> {
             RunOptions::edits().admit(client, in_progress);
             in_progress.fetch_add(1, Relaxed);
         }
-        RecordedCall { target, context, call: context.history_time() }
+        RecordedCall { target, context, call: context.call_begins() }
     }
 
     /// Records a call that returns now. `describe` returns its input and output.
     pub fn end(self, describe: impl FnOnce(&mut R) -> (R::Input, R::Output)) {
+        self.context.call_returns(self.call);
         let Some((history, client)) = self.target else { return };
         let (call, ret) = (self.call, self.context.history_time());
         history.1.fetch_sub(1, Relaxed);
