@@ -18,14 +18,14 @@ const SERVERS: usize = 5;
 /// The number of clients under load.
 const CLIENTS: usize = 10;
 
-/// Makes a clerk that can reach these servers. The check of the history
+/// Makes a clerk that knows only these servers. The check of the history
 /// includes its calls.
 fn recorded_clerk(
     h: &Harness,
     number: usize,
     servers: impl IntoIterator<Item = usize>,
 ) -> Arc<Client<KvClerk>> {
-    let mut clerk = h.make_clerk(servers);
+    let mut clerk = h.make_clerk_for(servers);
     clerk.record_as(number);
     Arc::new(clerk)
 }

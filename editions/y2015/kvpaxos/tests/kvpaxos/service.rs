@@ -3,14 +3,12 @@
 //! Ported from `kvpaxos/test_test.go` of MIT 6.824, 2015, as are `partition.rs`
 //! and the binary `memory`. What differs:
 //!
-//! 1. A clerk for one server has ends to all servers, but all others are
-//!    disabled.
-//! 2. After the run, the tests of partitions also check that the history of all
+//! 1. After the run, the tests of partitions also check that the history of all
 //!    calls is linearizable.
-//! 3. Before it measures, the test of memory waits for another 500 ms, so that
+//! 2. Before it measures, the test of memory waits for another 500 ms, so that
 //!    the threads of finished calls can end.
-//! 4. In virtual time, the messages of `hole_3B` take 2 to 6 ms. Its clients never pause.
-//! 5. The tests of 2014 accept another hash than FNV-1a, with a warning.
+//! 3. In virtual time, the messages of `hole_3B` take 2 to 6 ms. Its clients never pause.
+//! 4. The tests of 2014 accept another hash than FNV-1a, with a warning.
 
 use std::sync::Arc;
 
@@ -109,8 +107,8 @@ fn basic_2013() {
 
 fn basic(ctx: &Context, make: MakeServer, edition: Edition) {
     let h = harness(ctx, make, SERVERS);
-    let everywhere = h.make_clerk(h.all());
-    let servers = h.all().map(|server| Arc::new(h.make_clerk([server]))).collect::<Vec<_>>();
+    let everywhere = h.make_clerk_for(h.all());
+    let servers = h.all().map(|server| Arc::new(h.make_clerk_for([server]))).collect::<Vec<_>>();
     match edition {
         Edition::First => {}
         Edition::Hashes => {
@@ -126,7 +124,7 @@ fn basic(ctx: &Context, make: MakeServer, edition: Edition) {
 
     ctx.next_part("Test: Concurrent clients");
     let any_server = || labrt::rng().below(SERVERS as u64) as usize;
-    concurrent_clients(ctx, &servers, || h.make_clerk([any_server()]));
+    concurrent_clients(ctx, &servers, || h.make_clerk_for([any_server()]));
     sleep(Duration::from_secs(1));
 }
 
@@ -153,10 +151,10 @@ fn unreliable_2013() {
 
 fn unreliable(ctx: &Context, make: MakeServer, edition: Edition) {
     let h = harness(ctx, make, SERVERS);
-    let everywhere = h.make_clerk(h.all());
+    let everywhere = h.make_clerk_for(h.all());
     let hashes = Arc::new((edition == Edition::Hashes).then(|| KvClerk::hashes(&everywhere)));
     h.cluster().set_servers_reliable(false);
-    let servers = h.all().map(|server| Arc::new(h.make_clerk([server]))).collect::<Vec<_>>();
+    let servers = h.all().map(|server| Arc::new(h.make_clerk_for([server]))).collect::<Vec<_>>();
     put_and_get(&everywhere, &servers);
 
     ctx.next_part("Test: Sequence of puts, unreliable");

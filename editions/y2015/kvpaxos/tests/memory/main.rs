@@ -34,8 +34,8 @@ const SERVERS: usize = 3;
 fn done_3B() {
     tester::test_alone("Test: server frees Paxos log memory", |ctx| {
         let h = harness(ctx, reference(), SERVERS);
-        let everywhere = h.make_clerk(h.all());
-        let servers: Vec<_> = h.all().map(|server| h.make_clerk([server])).collect();
+        let everywhere = h.make_clerk_for(h.all());
+        let servers: Vec<_> = h.all().map(|server| h.make_clerk_for([server])).collect();
         everywhere.put("a", "aa");
         everywhere.check("a", "aa");
         let before = ALLOCATOR.settled_bytes();

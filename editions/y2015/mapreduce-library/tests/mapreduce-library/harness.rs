@@ -1,14 +1,16 @@
 //! A job whose inputs are numbers, with its master and its workers.
 
 use std::fs;
+use std::path::Path;
 use std::sync::Arc;
 
 use labrpc::Network;
+use labrt::channel::{RecvTimeoutError, bounded};
 use labrt::thread;
 use labrt::time::Duration;
 use mapreduce_library::{JobSpec, KeyValue, MapFunction, Master, Parallelism, WorkerSpec};
 use tempfile::TempDir;
-use tester::{Context, ensure, ensure_eq, fail};
+use tester::{Context, RunOptions, ensure, ensure_eq, fail};
 
 /// The inputs of the course's tests contain all numbers from 0 to `NUMBERS - 1`.
 const NUMBERS: usize = 100_000;
@@ -61,6 +63,7 @@ impl Harness {
         ctx.faults().inspect(|faults| faults.attach(&network));
         let end = network.clone();
         ctx.at_end(move || end.cleanup());
+        watch_progress(ctx, folder.path());
         Harness { folder, job, network, numbers: count, map }
     }
 
@@ -100,7 +103,9 @@ impl Harness {
         self.worker(1, None);
         let stats = master.wait();
         self.check();
-        check_worker(&stats);
+        if !RunOptions::is_before(2017) {
+            check_worker(&stats);
+        }
         stats
     }
 
@@ -130,6 +135,30 @@ impl Harness {
         ensure_eq!(differ, None, WrongResult, "the first line that is wrong");
         ensure_eq!(output.lines().count(), self.numbers, WrongResult, "the number of lines");
     }
+}
+
+/// Counts the files of a job. Each task adds some, so this measures the job's progress.
+pub(crate) fn count_files(folder: &Path) -> usize {
+    fs::read_dir(folder).map_or(0, Iterator::count)
+}
+
+/// Extends the test's time limit while the job makes progress. The thread ends when the job
+/// stalls, so that the simulator can report a deadlock.
+fn watch_progress(ctx: &Context, folder: &Path) {
+    ctx.extend_limit_on_progress();
+    let (running, ended) = bounded::<()>(0);
+    ctx.at_end(move || drop(running));
+    let (test, folder) = (ctx.clone(), folder.to_owned());
+    let mut files = count_files(&folder);
+    ctx.spawn("progress", move || {
+        while ended.recv_timeout(Duration::from_secs(50)) == Err(RecvTimeoutError::Timeout) {
+            let before = std::mem::replace(&mut files, count_files(&folder));
+            if files == before {
+                return;
+            }
+            test.note_progress();
+        }
+    });
 }
 
 /// Checks that each worker has done a task. `stats` contains only the workers that

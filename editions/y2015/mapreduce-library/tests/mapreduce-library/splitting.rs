@@ -3,9 +3,8 @@
 //!
 //! The word count of 2014 and 2015 (Part I) is the same as `word_count_1B`.
 //!
-//! The course also checked that every worker did a task. Until 2016 the
-//! check could not fail, because it counted the request to shut down as a task.
-//! Here, and in the course since 2017, that request does not count.
+//! Since 2017, every worker must do a task. Until 2016 this check could not fail in Go, because
+//! it counted the request to shut down as a task. So the workspaces of those years omit it.
 
 use mapreduce_library::split;
 use tester::{Context, ensure_eq};

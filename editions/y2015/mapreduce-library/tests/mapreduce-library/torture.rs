@@ -9,9 +9,9 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use mapreduce_library::{KeyValue, Master, Parallelism};
 use tester::faults::{Class, Faults, Kind, Walk, one_of};
-use tester::{wait_for, wait_for_ok};
+use tester::{Context, ensure, wait_for_ok};
 
-use crate::harness::{Harness, map};
+use crate::harness::{Harness, count_files, map};
 
 /// Longer than a scheduler would wait, if it had a time limit or counted its retries.
 const LONG: Duration = Duration::from_secs(40);
@@ -22,11 +22,29 @@ fn slow_map(file: &str, contents: &str) -> Vec<KeyValue> {
     map(file, contents)
 }
 
-/// Starts a healthy worker. Then the job must end with the right output.
+/// Starts a healthy worker. Then the job must end with the right output, however slowly.
 #[track_caller]
-fn finish(h: &Harness, master: &Master, worker: usize) {
+fn finish(ctx: &Context, h: &Harness, master: &Master, worker: usize) {
     h.worker(worker, None);
-    wait_for("the end of the job", LONG + LONG, || master.is_done().then_some(()));
+    ctx.set_limit(Duration::from_secs(600));
+    // The scheduler may try each lost worker first, and pause after each failed call.
+    let patience = LONG + LONG + Duration::from_secs(worker as u64);
+    let mut files = 0;
+    let mut last_progress = ctx.elapsed();
+    while !master.is_done() {
+        let count = count_files(h.folder.path());
+        if count > files {
+            files = count;
+            last_progress = ctx.elapsed();
+        }
+        ensure!(
+            ctx.elapsed() - last_progress < patience,
+            NoProgress { waiting: "the end of the job" },
+            "the job does not end: no task has written a new file for {patience:?}, although \
+             worker{worker} is healthy"
+        );
+        sleep(Duration::from_secs(1));
+    }
     h.check();
 }
 
@@ -49,7 +67,7 @@ fn random_faults_X() {
             workers += 1;
             faults.moved();
         });
-        finish(&h, &master, workers);
+        finish(ctx, &h, &master, workers);
     });
 }
 
@@ -67,7 +85,7 @@ fn lost_replies_X() {
             sleep(Duration::from_millis(100));
         }
         faults.calm();
-        finish(&h, &master, 20);
+        finish(ctx, &h, &master, 20);
     });
 }
 
@@ -76,8 +94,7 @@ fn lost_replies_X() {
 #[test]
 fn slow_and_missing_workers_X() {
     tester::test("Test: slow and missing workers", |ctx| {
-        ctx.checks_rules("mapreduce-library:7,5,6");
-        ctx.set_limit(5 * LONG);
+        ctx.checks_rules("mapreduce-library:7,5,6,8");
         let mut h = Harness::of(ctx, 100, one_of(&[1, 2, 5]), 3);
         let master = h.distributed();
         h.map = |file, contents| {
@@ -91,7 +108,7 @@ fn slow_and_missing_workers_X() {
             h.worker(worker, Some(0));
         }
         sleep(LONG + LONG);
-        finish(&h, &master, 121);
+        finish(ctx, &h, &master, 121);
     });
 }
 
@@ -102,7 +119,7 @@ fn new_workers_X() {
         ctx.checks_rules("mapreduce-library:6,9");
         let mut h = Harness::of(ctx, 100, 50, 3);
         h.map = |file, contents| {
-            sleep(Duration::from_secs(1));
+            sleep(Duration::from_secs(5));
             map(file, contents)
         };
         let master = h.distributed();
@@ -110,14 +127,14 @@ fn new_workers_X() {
         for worker in 0..4 {
             h.worker_with(worker, None, Some(Arc::clone(&parallelism)));
             let what = format!("a task for the new worker {worker}");
-            wait_for_ok(&what, Duration::from_secs(5), || match parallelism.max() {
+            wait_for_ok(&what, Duration::from_secs(25), || match parallelism.max() {
                 most if most > worker as u64 => Ok(()),
                 most => Err(format!("at most {most} of the workers were busy at the same time")),
             });
             // The next worker comes when the scheduler has had results.
-            sleep(Duration::from_millis(1500));
+            sleep(Duration::from_millis(7500));
         }
-        finish(&h, &master, 4);
+        finish(ctx, &h, &master, 4);
     });
 }
 
@@ -129,6 +146,6 @@ fn many_tasks_X() {
         let h = Harness::of(ctx, 1100, 1100, 1);
         let master = h.distributed();
         (1..4).for_each(|worker| h.worker(worker, Some(200)));
-        finish(&h, &master, 0);
+        finish(ctx, &h, &master, 0);
     });
 }

@@ -23,9 +23,11 @@ fn unreliable_4A() {
         let run = |gid: u64| {
             let clerk = Arc::clone(&servers[labrt::rng().between(1, 2) as usize]);
             let (network, deaf) = (masters.network().clone(), masters.names()[0].clone());
+            let test = ctx.clone();
             ctx.spawn(format!("client {gid}"), move || {
                 join(&clerk, gid + 1000, ["a", "b", "c"]);
                 join(&clerk, gid, ["a", "b", "c"]);
+                test.note_progress();
                 clerk.leave(gid + 1000);
                 network.set_deaf(deaf, true);
             })

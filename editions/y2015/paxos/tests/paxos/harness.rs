@@ -214,7 +214,7 @@ impl Group {
         let mut pause = Duration::from_millis(10);
         for _ in 0..30 {
             if self.decided(seq) >= wanted {
-                return self.cluster.context().add_op();
+                break;
             }
             sleep(pause);
             if pause < Duration::from_secs(1) {
@@ -222,6 +222,9 @@ impl Group {
             }
         }
         let decided = self.decided(seq);
+        if decided >= wanted {
+            return self.cluster.context().add_op();
+        }
         let mut servers = Vec::from_iter(self.all());
         servers.retain(|&i| {
             self.cluster.node(i).is_some_and(|it| matches!(it.status(seq), Fate::Pending))

@@ -78,6 +78,8 @@ fn repeated_crash(ctx: &Context, make: MakeServer, reliable: bool, work: Work) {
         h.servers().kill(server);
         // Wait for a new view, and until its backup has the data.
         sleep(2 * DEAD_PINGS as u32 * PING_INTERVAL);
+        // As in Go, a restarted server loses no messages.
+        h.servers().set_server_reliable(server, true);
         h.servers().restart(server);
         sleep(2 * DEAD_PINGS as u32 * PING_INTERVAL);
     }

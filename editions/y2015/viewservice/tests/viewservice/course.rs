@@ -106,7 +106,8 @@ fn restarted_primary_dead(h: &Harness) {
     a.ping(before);
     rounds(DEATH, || {
         a.ping(0);
-        c.ping(before).primary != a.name
+        c.ping(before);
+        h.view().primary != a.name
     });
     ensure_eq!(
         h.view().primary,
@@ -132,7 +133,8 @@ fn waits_for_ack(h: &Harness) {
     let before = h.view().viewnum;
     rounds(LONG, || {
         a.ping(0);
-        c.ping(before).viewnum > before
+        c.ping(before);
+        h.view().viewnum > before
     });
     h.check(c, Some(a), before + 1);
 

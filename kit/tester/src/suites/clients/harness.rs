@@ -27,11 +27,13 @@ struct ClerkFactory<C, R: Calls> {
     servers: Vec<Name>,
     make: Box<dyn Fn(Vec<ClientEnd>) -> C + Send + Sync>,
     history: Arc<History<R>>,
+    /// Whether a clerk gets its ends in random order, so that it cannot know which end leads to
+    /// which server.
+    shuffles: bool,
 }
 
 impl<C, R: Calls> ClerkFactory<C, R> {
-    /// Makes a clerk that can reach the servers `to`. The clerk gets its ends in
-    /// random order, so that it cannot know which end leads to which server.
+    /// Makes a clerk that can reach the servers `to`.
     fn make_clerk(&self, to: impl IntoIterator<Item = usize>) -> Client<C, R> {
         self.make_clerk_behind(to, ClientEnd::clone)
     }
@@ -44,12 +46,14 @@ impl<C, R: Calls> ClerkFactory<C, R> {
         wrap: impl Fn(&ClientEnd) -> ClientEnd,
     ) -> Client<C, R> {
         let ends = ClerkEnds::new(&self.network, &self.servers);
-        let mut shuffled: Vec<ClientEnd> = ends.ends().iter().map(wrap).collect();
-        labrt::rng().shuffle(&mut shuffled);
+        let mut given: Vec<ClientEnd> = ends.ends().iter().map(wrap).collect();
+        if self.shuffles {
+            labrt::rng().shuffle(&mut given);
+        }
         // The constructor may make calls, which a minority of the servers cannot answer.
         let (all, to) = (0..self.servers.len(), Vec::from_iter(to));
         ends.connect(all.clone());
-        let clerk = (self.make)(shuffled);
+        let clerk = (self.make)(given);
         ends.disconnect(all.filter(|server| !to.contains(server)));
         Client::new(clerk, ends, self.context.clone(), Arc::clone(&self.history))
     }
@@ -67,8 +71,15 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
             servers: cluster.names().to_vec(),
             make: Box::new(make),
             history: History::new(),
+            shuffles: true,
         });
         Harness { cluster, clerks, log_factor: 8 }
+    }
+
+    /// Gives all clerks their ends in the order of the servers.
+    pub(crate) fn without_shuffling(mut self) -> Self {
+        Arc::get_mut(&mut self.clerks).expect("no client has started").shuffles = false;
+        self
     }
 
     /// The cluster, to crash, disconnect and partition its servers.
@@ -84,6 +95,18 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
     /// Makes a clerk that can reach the servers `to`. Its constructor can reach all servers.
     pub fn make_clerk(&self, to: impl IntoIterator<Item = usize>) -> Client<C, R> {
         self.clerks.make_clerk(to)
+    }
+
+    /// Makes a clerk that has ends only to these servers, in this order, as in the tests of 2013
+    /// to 2015.
+    #[doc(hidden)]
+    pub fn make_clerk_for(&self, servers: impl IntoIterator<Item = usize>) -> Client<C, R> {
+        let ClerkFactory { context, make, history, .. } = &*self.clerks;
+        let ends = self.cluster.clerk_ends();
+        ends.connect(self.all());
+        let all = ends.ends();
+        let clerk = make(servers.into_iter().map(|server| all[server].clone()).collect());
+        Client::new(clerk, ends, context.clone(), Arc::clone(history))
     }
 
     /// Makes a clerk that can reach all servers. Its messages can be late, and

@@ -70,7 +70,9 @@ impl<N: Node, C: Clerk> Service<N, C> {
         let names = masters.names().to_vec();
         let late = LateRequests::default();
         let links = Links::with_late_requests(network.network(), &late);
-        let clerks = Harness::new(masters, move |masters| make_clerk(masters, links.make_end()));
+        // As in Go, all clerks ask the same master first. The others may be far behind.
+        let clerks = Harness::new(masters, move |masters| make_clerk(masters, links.make_end()))
+            .without_shuffling();
         let make_server = Arc::new(make_server);
         let start = |g| {
             let (net, late, faults) = (network.network().clone(), late.clone(), ctx.faults());
