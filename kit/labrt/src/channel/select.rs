@@ -10,7 +10,7 @@ use super::sender::SenderFlavor;
 use super::simulated::SendTarget;
 use super::{Receiver, RecvError, SendError, Sender};
 use crate::sim::{Sim, ThreadOperation, Ticket};
-use crate::thread::left_over::stop_if_after_end;
+use crate::thread::left_over::{misses_threads, stop_if_after_end};
 use crate::thread::process::stop_if_crashed;
 use crate::time::Instant;
 pub(super) use wait::Wait;
@@ -387,7 +387,7 @@ impl<'a> SelectedOperation<'a> {
     /// Completes a send arm.
     #[track_caller]
     pub fn send<T>(mut self, sender: &Sender<T>, message: T) -> Result<(), SendError<T>> {
-        match (self.complete(sender), &sender.flavor) {
+        let sent = match (self.complete(sender), &sender.flavor) {
             (Chosen::Real(operation), SenderFlavor::Real(tx)) => operation.send(tx, message),
             (Chosen::Sim(Reservation::Send(target), _), SenderFlavor::Sim(channel)) => {
                 let sent = channel.complete_send(target, message);
@@ -395,7 +395,8 @@ impl<'a> SelectedOperation<'a> {
                 sent
             }
             _ => panic!("{OTHER_CHANNEL}"),
-        }
+        };
+        if sent.is_err() && misses_threads() { Ok(()) } else { sent }
     }
 }
 

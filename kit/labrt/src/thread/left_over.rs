@@ -4,16 +4,17 @@
 //! [`shut_down`](super::shut_down). A correct destructor may tell a worker to stop, wait for
 //! it, and unwrap both results. If these operations failed, the panic in the destructor
 //! would abort the process with all its tests. So they succeed if they need no value from
-//! the other thread. If they need one after the end of the run, they wait forever.
+//! the other thread. A join that needs one waits forever, and so does a receive after the end of
+//! the run.
 
 use std::any::Any;
 
 use super::{panicking, process};
 use crate::{real, sim};
 
-/// Whether the run is over, and the caller is a destructor of a thread that outlived it.
+/// Whether the run has ended or failed, and the caller is a destructor of a thread that outlived it.
 fn is_after_end() -> bool {
-    sim::current().map_or_else(real::is_left_over, sim::Sim::is_ending)
+    sim::current().map_or_else(real::is_left_over, |sim| !sim.is_running())
 }
 
 /// Whether the caller is a destructor whose partners may have been unwound.
@@ -36,10 +37,10 @@ pub(super) fn join<T>(
     error: Box<dyn Any + Send>,
     unit: fn() -> Option<T>,
 ) -> std::thread::Result<T> {
-    unit().filter(|_| misses_threads()).ok_or_else(|| {
-        stop_if_after_end();
-        error
-    })
+    if !misses_threads() {
+        return Err(error);
+    }
+    Ok(unit().unwrap_or_else(|| process::stop()))
 }
 
 /// Returns `()` if that is the type `T`.

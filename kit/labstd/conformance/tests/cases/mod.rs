@@ -13,6 +13,7 @@ mod random;
 mod selects;
 mod threads;
 mod time;
+mod timeouts;
 
 /// A time for which a case really waits.
 const SHORT: Duration = Duration::from_millis(5);

@@ -79,6 +79,23 @@ fn a_scope_is_leaked_with_a_thread_that_cannot_end() {
 }
 
 #[test]
+fn an_unwound_thread_no_longer_binds_a_condition_variable_to_its_mutex() {
+    struct Waits(parking_lot::Condvar);
+
+    impl Drop for Waits {
+        fn drop(&mut self) {
+            self.0.wait_for(&mut parking_lot::Mutex::new(()).lock(), Duration::from_millis(1));
+        }
+    }
+
+    crate::check(|| {
+        let waits = Waits(parking_lot::Condvar::new());
+        thread::spawn(move || waits.0.wait(&mut parking_lot::Mutex::new(()).lock()));
+        thread::sleep(Duration::from_secs(1));
+    });
+}
+
+#[test]
 fn an_unwound_thread_poisons_no_lock() {
     for clock in [labrt::Clock::Virtual, labrt::Clock::Real] {
         let run = labrt::run(&labrt::Config { clock, ..labrt::Config::default() }, || {

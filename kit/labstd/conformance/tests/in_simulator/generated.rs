@@ -1,0 +1,55 @@
+//! A property test of the simulator, with generated concurrent programs.
+//!
+//! `PROGRAM_SEEDS=5000..9000` chooses other programs. If the process aborts, `--nocapture` shows
+//! the last seed.
+
+mod interpreter;
+mod syntax;
+
+use std::ops::Range;
+
+use labrt::{Config, Engine};
+use real_rand::SeedableRng;
+use real_rand::rngs::StdRng;
+
+use interpreter::World;
+use syntax::Block;
+
+const FAILURE: &str = "the program fails on purpose";
+
+/// The seed of a rare case: a destructor joins a thread that a closed network has unwound.
+const JOIN_AFTER_SHUTDOWN: u64 = 22_494;
+
+fn seeds() -> Range<u64> {
+    let Ok(range) = std::env::var("PROGRAM_SEEDS") else { return 0..2000 };
+    let (start, end) = range.split_once("..").expect("PROGRAM_SEEDS is a range");
+    start.parse().unwrap()..end.parse().unwrap()
+}
+
+/// Runs a program, checks how it ends, and returns the hash of its trace.
+fn trace(program: &Block, seed: u64, engine: Engine) -> u64 {
+    // The simulator treats the remaining threads differently after a failure.
+    let fails = seed.is_multiple_of(7);
+    let preempt = [0, 1, 4][seed as usize % 3];
+    let block = program.clone();
+    let run = labrt::run(&Config { seed, engine, preempt, ..Config::default() }, move || {
+        let world = World::new();
+        world.run(&block);
+        assert!(!fails, "{FAILURE}");
+    });
+    let failure = run.result.err().map(|failure| failure.message);
+    assert_eq!(failure.as_deref(), fails.then_some(FAILURE), "seed {seed}: {program:?}");
+    run.stats.hash
+}
+
+#[test]
+#[allow(clippy::print_stdout, reason = "an abort leaves no other record of the seed")]
+fn a_program_without_deadlocks_ends_and_has_one_trace() {
+    for seed in seeds().chain([JOIN_AFTER_SHUTDOWN]) {
+        println!("seed {seed}");
+        let program = syntax::block(&mut StdRng::seed_from_u64(seed), syntax::LEVELS);
+        let engine = if seed.is_multiple_of(20) { Engine::Os } else { Engine::Coro };
+        let first = trace(&program, seed, Engine::Coro);
+        assert_eq!(trace(&program, seed, engine), first, "seed {seed}: {program:?}");
+    }
+}

@@ -1,0 +1,212 @@
+//! Runs a generated program.
+
+use std::cell::RefCell;
+use std::panic::Location;
+use std::sync::{Arc, Condvar, Mutex};
+use std::thread;
+use std::time::Instant;
+
+use crossbeam_channel::{Receiver, Sender, bounded, select, unbounded};
+use labrt::thread::{Process, Program, on_behalf_of, program, shut_down};
+
+use super::syntax::{Block, CAPACITIES, LEVELS, Statement};
+
+thread_local! {
+    static LOCALS: RefCell<Vec<Deferred>> = RefCell::default();
+}
+
+/// What the threads of one process share.
+pub(super) struct World {
+    mutexes: [Mutex<()>; LEVELS],
+    rwlocks: [parking_lot::RwLock<()>; LEVELS],
+    monitor: parking_lot::Mutex<()>,
+    changed: parking_lot::Condvar,
+    channels: [(Sender<Message>, Receiver<Message>); CAPACITIES.len()],
+}
+
+type Message = Option<Deferred>;
+
+/// A value whose destructor runs a block.
+struct Deferred(Arc<World>, Block);
+
+impl Drop for Deferred {
+    fn drop(&mut self) {
+        self.0.run(&self.1);
+    }
+}
+
+/// A process owns its state, as the process of a MapReduce coordinator does.
+impl Program for Deferred {
+    fn id(&self) -> u32 {
+        1
+    }
+    fn prints(&self, _: &str) {}
+    fn exits(&self, _: Option<i32>, _: &'static Location<'static>) {}
+    fn panics(&self) {}
+}
+
+struct Worker(Sender<u8>, Option<thread::JoinHandle<u8>>);
+
+impl Drop for Worker {
+    fn drop(&mut self) {
+        select! { send(self.0, 7) -> sent => sent.unwrap() }
+        assert_eq!(self.1.take().unwrap().join().unwrap(), 7);
+    }
+}
+
+fn channel<T>(capacity: Option<usize>) -> (Sender<T>, Receiver<T>) {
+    capacity.map_or_else(unbounded, bounded)
+}
+
+impl World {
+    pub(super) fn new() -> Arc<World> {
+        Arc::new(World {
+            mutexes: Default::default(),
+            rwlocks: Default::default(),
+            monitor: Default::default(),
+            changed: Default::default(),
+            channels: CAPACITIES.map(channel),
+        })
+    }
+
+    pub(super) fn run(self: &Arc<Self>, block: &Block) {
+        for statement in block.iter() {
+            self.execute(statement);
+        }
+    }
+
+    fn run_holding<T>(self: &Arc<Self>, _value: T, block: &Block) {
+        self.run(block);
+    }
+
+    fn defer(self: &Arc<Self>, block: &Block) -> Deferred {
+        Deferred(Arc::clone(self), block.clone())
+    }
+
+    fn job(self: &Arc<Self>, block: &Block) -> impl FnOnce() + use<> {
+        let (world, block) = (Arc::clone(self), block.clone());
+        move || world.run(&block)
+    }
+
+    fn execute(self: &Arc<Self>, statement: &Statement) {
+        let start = Instant::now();
+        let expired = |time| assert!(start.elapsed() > time, "{statement:?} expired early");
+        match statement {
+            Statement::Sleep(time) => {
+                thread::sleep(*time);
+                expired(*time);
+            }
+            Statement::Wait(time) => {
+                if self.changed.wait_for(&mut self.monitor.lock(), *time).timed_out() {
+                    expired(*time);
+                }
+            }
+            Statement::Notify => _ = self.changed.notify_all(),
+            Statement::Send(to, time, destructor) => {
+                if self.channels[*to].0.send_timeout(Some(self.defer(destructor)), *time).is_err() {
+                    expired(*time);
+                }
+            }
+            Statement::Receive(from, time) => {
+                if self.channels[*from].1.recv_timeout(*time).is_err() {
+                    expired(*time);
+                }
+            }
+            Statement::Select(from, to, time) => select! {
+                recv(self.channels[*from].1) -> message => drop(message.unwrap()),
+                send(self.channels[*to].0, None) -> sent => sent.unwrap(),
+                default(*time) => expired(*time),
+            },
+            Statement::Exit | Statement::ShutDown if program().is_none() => thread::yield_now(),
+            Statement::Exit => std::process::exit(0),
+            Statement::ShutDown => shut_down(),
+            Statement::Lock(at, body) => self.run_holding(self.mutexes[*at].lock().unwrap(), body),
+            Statement::Read(at, body) => self.run_holding(self.rwlocks[*at].read(), body),
+            Statement::Write(at, body) => self.run_holding(self.rwlocks[*at].write(), body),
+            Statement::Defer(body, destructor) => self.run_holding(self.defer(destructor), body),
+            Statement::Local(destructor) => {
+                _ = LOCALS.try_with(|locals| locals.borrow_mut().push(self.defer(destructor)));
+            }
+            Statement::Spawn(child, parent) => {
+                let child = thread::spawn(self.job(child));
+                self.run(parent);
+                child.join().unwrap();
+            }
+            Statement::Signal(body) => self.signal(body),
+            Statement::Worker(kind, work, body) => {
+                let (tx, rx) = channel(CAPACITIES[*kind]);
+                let work = self.job(work);
+                let thread = thread::spawn(move || {
+                    work();
+                    rx.recv().unwrap()
+                });
+                self.run_holding(Worker(tx, Some(thread)), body);
+            }
+            Statement::Pipeline(kind, body) => self.pipeline(CAPACITIES[*kind], body),
+            Statement::Detach(body, channel, wait) => self.detach(body, *channel, *wait),
+            Statement::Process { main, destructor, is_server, crash_after } => {
+                let world = World::new();
+                let process = Process::of(Arc::new(world.defer(destructor)));
+                let main = world.job(main);
+                if *is_server {
+                    process.host(0);
+                    on_behalf_of(Some(0), || thread::spawn(main));
+                } else {
+                    let process = process.clone();
+                    thread::spawn(move || process.run(main));
+                }
+                if let Some(time) = crash_after {
+                    thread::sleep(*time);
+                    process.crash();
+                }
+            }
+        }
+    }
+
+    fn signal(self: &Arc<Self>, body: &Block) {
+        let (is_done, changed) = (Mutex::new(false), Condvar::new());
+        thread::scope(|scope| {
+            scope.spawn(|| {
+                self.run(body);
+                *is_done.lock().unwrap() = true;
+                changed.notify_one();
+            });
+            drop(changed.wait_while(is_done.lock().unwrap(), |is_done| !*is_done).unwrap());
+        });
+    }
+
+    fn pipeline(self: &Arc<Self>, capacity: Option<usize>, body: &Block) {
+        let (tx, rx) = channel(capacity);
+        for tx in [tx.clone(), tx] {
+            let work = self.job(body);
+            thread::spawn(move || {
+                tx.send(1).unwrap();
+                work();
+                select! { send(tx, 10) -> sent => sent.unwrap() }
+            });
+        }
+        let other = rx.clone();
+        let consumer = thread::spawn(move || other.iter().sum::<u32>());
+        let mut sum = 0;
+        while let Ok(number) = select! { recv(rx) -> number => number } {
+            sum += number;
+        }
+        assert_eq!(sum + consumer.join().unwrap(), 22);
+    }
+
+    fn detach(self: &Arc<Self>, body: &Block, channel: usize, wait: u8) {
+        let work = self.job(body);
+        let (tx, rx) = self.channels[channel].clone();
+        // Each closure owns only the ends that it uses, so a channel can become disconnected.
+        let wait: Box<dyn FnOnce() + Send> = match wait {
+            0 => Box::new(move || _ = tx.send(None)),
+            1 => Box::new(move || rx.iter().for_each(drop)),
+            2 => Box::new(move || select! { recv(rx) -> _ => {}, send(tx, None) -> _ => {} }),
+            _ => Box::new(thread::park),
+        };
+        thread::spawn(move || {
+            work();
+            wait();
+        });
+    }
+}
