@@ -64,6 +64,14 @@ pub(crate) fn enter_watcher() -> Option<Entered> {
     view_time().is_none().then(|| Entered(MODE.replace(Mode::Watcher)))
 }
 
+/// Runs code that only a recorded run executes, such as a second serialization of a message. Its
+/// reads of the clock and of free locks do not change the run.
+#[doc(hidden)]
+pub fn without_side_effects<R>(work: impl FnOnce() -> R) -> R {
+    let _watcher = enter_watcher();
+    work()
+}
+
 /// Begins a view, whose clock stands at `time`.
 pub(crate) fn enter_view(time: Duration) -> Entered {
     let run = sim::current().map(Sim::id).or(viewed_run()).or(LATEST_RUN.get());

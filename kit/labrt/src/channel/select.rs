@@ -10,7 +10,7 @@ use super::sender::SenderFlavor;
 use super::simulated::SendTarget;
 use super::{Receiver, RecvError, SendError, Sender};
 use crate::sim::{Sim, ThreadOperation, Ticket};
-use crate::thread::left_over::{misses_threads, stop_if_after_end};
+use crate::thread::left_over::{misses_threads, stop_if_threads_are_missing};
 use crate::thread::process::stop_if_crashed;
 use crate::time::Instant;
 pub(super) use wait::Wait;
@@ -381,7 +381,7 @@ impl<'a> SelectedOperation<'a> {
             _ => panic!("{OTHER_CHANNEL}"),
         };
         stop_if_crashed();
-        received.inspect_err(|_| stop_if_after_end())
+        received.inspect_err(|_| stop_if_threads_are_missing())
     }
 
     /// Completes a send arm.

@@ -4,8 +4,7 @@
 //! [`shut_down`](super::shut_down). A correct destructor may tell a worker to stop, wait for
 //! it, and unwrap both results. If these operations failed, the panic in the destructor
 //! would abort the process with all its tests. So they succeed if they need no value from
-//! the other thread. A join that needs one waits forever, and so does a receive after the end of
-//! the run.
+//! the other thread. If they need one, they wait forever.
 
 use std::any::Any;
 
@@ -22,11 +21,11 @@ pub(crate) fn misses_threads() -> bool {
     is_after_end() || (panicking() && process::is_shut_down())
 }
 
-/// Called if no thread is left that could deliver a value. After the end of the run this
+/// Called if no thread is left that could deliver a value. If the caller [`misses_threads`], this
 /// never returns, and the thread is leaked.
 #[cold]
-pub(crate) fn stop_if_after_end() {
-    if is_after_end() {
+pub(crate) fn stop_if_threads_are_missing() {
+    if misses_threads() {
         process::stop();
     }
 }

@@ -13,12 +13,9 @@ use real_rand::SeedableRng;
 use real_rand::rngs::StdRng;
 
 use interpreter::World;
-use syntax::Block;
+use syntax::{Block, Statement};
 
 const FAILURE: &str = "the program fails on purpose";
-
-/// The seed of a rare case: a destructor joins a thread that a closed network has unwound.
-const JOIN_AFTER_SHUTDOWN: u64 = 22_494;
 
 fn seeds() -> Range<u64> {
     let Ok(range) = std::env::var("PROGRAM_SEEDS") else { return 0..2000 };
@@ -45,11 +42,30 @@ fn trace(program: &Block, seed: u64, engine: Engine) -> u64 {
 #[test]
 #[allow(clippy::print_stdout, reason = "an abort leaves no other record of the seed")]
 fn a_program_without_deadlocks_ends_and_has_one_trace() {
-    for seed in seeds().chain([JOIN_AFTER_SHUTDOWN]) {
+    for seed in seeds() {
         println!("seed {seed}");
         let program = syntax::block(&mut StdRng::seed_from_u64(seed), syntax::LEVELS);
         let engine = if seed.is_multiple_of(20) { Engine::Os } else { Engine::Coro };
         let first = trace(&program, seed, Engine::Coro);
         assert_eq!(trace(&program, seed, engine), first, "seed {seed}: {program:?}");
     }
+}
+
+/// The generator needs thousands of seeds for the first case, and has no timeout for the second.
+#[test]
+fn a_destructor_may_need_a_thread_that_was_shut_down_or_sleep_for_long() {
+    let sleep = |seconds| Statement::Sleep(std::time::Duration::from_secs(seconds));
+    let shut_down = Block::from([Statement::ShutDown]);
+    for channel in 0..syntax::CAPACITIES.len() {
+        let process = Statement::Process {
+            main: [Statement::Worker(channel, shut_down.clone(), shut_down.clone())].into(),
+            destructor: Block::default(),
+            is_server: false,
+            crash_after: None,
+        };
+        trace(&[process, sleep(1)].into(), 1, Engine::Coro);
+    }
+    let detach = |statement| Statement::Detach([statement].into(), 0, 3);
+    let sleeper = detach(Statement::Local([sleep(60)].into()));
+    trace(&[sleeper, detach(Statement::Notify), sleep(1)].into(), 1, Engine::Coro);
 }

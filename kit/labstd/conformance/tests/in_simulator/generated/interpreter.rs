@@ -45,12 +45,19 @@ impl Program for Deferred {
     fn panics(&self) {}
 }
 
-struct Worker(Sender<u8>, Option<thread::JoinHandle<u8>>);
+struct Worker {
+    stop: Sender<u8>,
+    stopped: Option<Receiver<()>>,
+    thread: Option<thread::JoinHandle<u8>>,
+}
 
 impl Drop for Worker {
     fn drop(&mut self) {
-        select! { send(self.0, 7) -> sent => sent.unwrap() }
-        assert_eq!(self.1.take().unwrap().join().unwrap(), 7);
+        select! { send(self.stop, 7) -> sent => sent.unwrap() }
+        if let Some(stopped) = &self.stopped {
+            stopped.recv().unwrap();
+        }
+        assert_eq!(self.thread.take().unwrap().join().unwrap(), 7);
     }
 }
 
@@ -134,13 +141,16 @@ impl World {
             }
             Statement::Signal(body) => self.signal(body),
             Statement::Worker(kind, work, body) => {
-                let (tx, rx) = channel(CAPACITIES[*kind]);
+                let (stop, rx) = channel(CAPACITIES[*kind]);
+                let (tx, stopped) = bounded(1);
                 let work = self.job(work);
                 let thread = thread::spawn(move || {
                     work();
+                    _ = tx.send(());
                     rx.recv().unwrap()
                 });
-                self.run_holding(Worker(tx, Some(thread)), body);
+                let stopped = kind.is_multiple_of(2).then_some(stopped);
+                self.run_holding(Worker { stop, stopped, thread: Some(thread) }, body);
             }
             Statement::Pipeline(kind, body) => self.pipeline(CAPACITIES[*kind], body),
             Statement::Detach(body, channel, wait) => self.detach(body, *channel, *wait),
