@@ -57,10 +57,12 @@ fn done_3B() {
         sleep(Duration::from_secs(1));
         let after = ALLOCATOR.settled_bytes();
         let limit = before + SERVERS * KEYS * LONG * 2;
-        ensure!(
-            after <= limit,
-            TooCostly { expected: limit, found: after },
-            "the servers use too much memory: {before} -> {after} bytes"
-        );
+        if after > limit {
+            let problem = format!("the servers use too much memory: {before} -> {after} bytes");
+            // The Go test of 2013 only warns.
+            let is_allowed = tester::RunOptions::is_before(2014);
+            ensure!(is_allowed, TooCostly { expected: limit, found: after }, "{problem}");
+            ctx.warn(&problem);
+        }
     });
 }
