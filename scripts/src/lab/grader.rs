@@ -5,6 +5,8 @@
 //! | `grade` | checks the grader, and grades the submissions |
 //! | `class`, `downloads` | find the submissions and their year |
 //! | `uploads`, `owners` | keep the result of each upload, and decide which ones count |
+//! | `roster`, `gradebook`, `table` | the instructor's list of students, and its copy with the grades |
+//! | `audit` | checks that nobody is left out |
 //! | `bench` | the workspace with the pristine tests, in which submissions are built |
 //! | `scheme`, `points` | the tests that count, their seeds and their points |
 //! | `trial`, `machine` | the runs of a submission, beside those of others |
@@ -14,10 +16,12 @@
 //! | `student_view` | what a student may see of the results |
 //! | `gradescope` | the autograder and its results |
 
+mod audit;
 mod bench;
 mod class;
 mod downloads;
 mod grade;
+mod gradebook;
 mod gradescope;
 mod machine;
 mod owners;
@@ -26,10 +30,12 @@ mod points;
 mod releases;
 mod report;
 mod results;
+mod roster;
 mod scheme;
 mod sheet;
 mod stored;
 mod student_view;
+mod table;
 mod trial;
 mod uploads;
 

@@ -95,8 +95,9 @@ pub(super) struct Options {
     #[arg(long, requires = "json")]
     pub(super) resume: bool,
 
-    /// Grade only every Nth submission, from the Ith on. `lab merge` joins the results.
-    #[arg(long, value_name = "I/N", requires = "all")]
+    /// Grade only every Nth submission, from the Ith on. `lab merge` joins the results, and takes
+    /// the roster.
+    #[arg(long, value_name = "I/N", requires = "all", conflicts_with = "roster")]
     pub(super) shard: Option<String>,
 
     /// End all runs after this time, and give points for the runs so far.
@@ -228,6 +229,21 @@ pub(super) struct Files {
     #[arg(long, value_name = "FOLDER")]
     pub(super) reports: Option<PathBuf>,
 
+    /// The students: the gradebook export of Blackboard, Canvas or Gradescope, Moodle's grading
+    /// worksheet, or a CSV file with a column ID, Email or File. It decides who owns each upload.
+    #[arg(long, value_name = "FILE")]
+    pub(super) roster: Option<PathBuf>,
+
+    /// The roster's column for the grades. Points scale to its maximum [default: Grade, Points,
+    /// Score or Total Score].
+    #[arg(long, value_name = "NAME", requires = "roster")]
+    pub(super) column: Option<String>,
+
+    /// Write the copy of the roster with the grades here [default: NAME-graded.csv for the roster
+    /// NAME.csv].
+    #[arg(long, value_name = "FILE", requires = "roster")]
+    pub(super) gradebook: Option<PathBuf>,
+
     /// These two submissions belong to one student. The second one counts, unless their platform
     /// has an order. The JSON file remembers this.
     #[arg(long, num_args = 2, value_names = ["EARLIER", "LATER"])]
@@ -240,7 +256,9 @@ pub(super) struct Files {
 
 impl Files {
     pub(super) fn paths(&self) -> impl Iterator<Item = &PathBuf> {
-        [&self.json, &self.junit, &self.page, &self.csv, &self.reports].into_iter().flatten()
+        [&self.json, &self.junit, &self.page, &self.csv, &self.gradebook, &self.reports]
+            .into_iter()
+            .flatten()
     }
 }
 
@@ -270,8 +288,8 @@ Examples:
 
 Add --require-isolation for code that you do not trust.
 
-Exit status: 0 if all submissions were graded, whatever their points; 1 if some were not;
-2 after an error.";
+Exit status: 0 if all submissions were graded, whatever their points; 1 if some were not,
+or a grade has not reached its student; 2 after an error.";
 
 #[cfg(test)]
 mod tests {

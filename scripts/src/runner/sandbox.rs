@@ -4,7 +4,7 @@
 //! The limits always apply. Some are limits of the system for each process (`setrlimit`).
 //! The others count for a program together with all processes that it starts; the caller
 //! checks them with [`Sandbox::excess`] while the program runs. The isolation needs
-//! bubblewrap (`bwrap`). `docs/grading.md` says what each of them prevents.
+//! bubblewrap (`bwrap`). `docs/sandbox.md` says what each of them prevents.
 
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -112,7 +112,7 @@ impl Sandbox {
         }
         Err(anyhow!(
             "bubblewrap is installed, but does not work here ({reason}); AppArmor or a container \
-             may block it: see docs/grading.md"
+             may block it: see docs/sandbox.md"
         ))
     }
 

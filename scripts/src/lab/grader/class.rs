@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, bail};
 use tempfile::TempDir;
 
-use super::downloads::{self, Student};
+use super::audit::Inventory;
+use super::downloads::{self, Export, Student, Team};
 use super::scheme;
 use crate::files::cannot;
 use crate::lab::handin::archive;
@@ -18,6 +19,14 @@ use handout::edition::Edition;
 
 /// The files that systems put into every folder. Names with a dot in front are such files too.
 const OF_SYSTEMS: [&str; 3] = ["__MACOSX", "Thumbs.db", "desktop.ini"];
+
+/// What one call grades.
+#[derive(Debug, Default)]
+pub(super) struct Download {
+    pub(super) entries: Vec<Entry>,
+    pub(super) export: Option<Export>,
+    pub(super) inventory: Inventory,
+}
 
 /// What one student has handed in.
 #[derive(Debug)]
@@ -42,12 +51,13 @@ impl Entry {
 
 /// Returns the submission at a path. If `all` is true, returns the submissions in this folder or
 /// archive, sorted by name. `own` are the files of the grader, which may be in the folder too.
-pub(super) fn find(path: &Path, all: bool, own: &[&PathBuf]) -> Result<Vec<Entry>> {
+pub(super) fn find(path: &Path, all: bool, own: &[&PathBuf]) -> Result<Download> {
     let full = path.canonicalize().with_context(|| cannot("read", path))?;
     if !all {
         let name = short(&file_name(&full)).to_owned();
         let students = Vec::from_iter(downloads::owner(&name, &[]));
-        return Ok(vec![Entry { name, students, code: Submission::open(&full) }]);
+        let entries = vec![Entry { name, students, code: Submission::open(&full) }];
+        return Ok(Download { entries, ..Download::default() });
     }
     let unpacked = full.is_file().then(|| unpack(path)).transpose()?;
     let mut folder = unpacked.as_ref().map_or(path, TempDir::path).to_owned();
@@ -66,10 +76,26 @@ pub(super) fn find(path: &Path, all: bool, own: &[&PathBuf]) -> Result<Vec<Entry
         let path = printing::escaped_name(path);
         bail!("{path} is empty: --all needs a folder or archive for each student");
     }
-    let mut entries = by_student(&paths);
-    rename(&mut entries, &folder)?;
+    read(&folder, &paths)
+}
+
+/// Reads these entries of a folder, and Gradescope's metadata if the folder has it.
+fn read(folder: &Path, paths: &[PathBuf]) -> Result<Download> {
+    let metadata = folder.join(downloads::METADATA);
+    let teams = downloads::teams(&metadata).with_context(|| cannot("read", &metadata))?;
+    let mut inventory = Inventory::from_iter(paths.iter().map(|it| (file_name(it), Vec::new())));
+    inventory.extend(teams.iter().map(|(folder, team)| (folder.clone(), team.submitters.clone())));
+    let mut entries = by_student(paths, &mut inventory);
+    rename(&mut entries, &teams);
     entries.sort_by(|one, other| one.name.cmp(&other.name));
-    Ok(entries)
+    let mut export = None;
+    if !teams.is_empty() {
+        let text = reading::read(&metadata).with_context(|| cannot("read", &metadata))?;
+        let submissions =
+            teams.into_iter().map(|(folder, it)| (it.name(&folder), it.submitters)).collect();
+        export = Some(Export { digest: scheme::digest([&*text]), submissions });
+    }
+    Ok(Download { entries, export, inventory })
 }
 
 fn unpack(download: &Path) -> Result<TempDir> {
@@ -99,7 +125,8 @@ fn list(folder: &Path, own: &[&PathBuf]) -> Result<Vec<PathBuf>> {
         let name = file_name(path);
         let is_own = |own: &&PathBuf| same_file::is_same_file(own, path).unwrap_or(false);
         let is_backup = name.contains(".~") && name.ends_with('~');
-        let is_other = name.starts_with('.') || is_backup || OF_SYSTEMS.contains(&&*name);
+        let is_hidden = name.starts_with(if name.contains(downloads::MOODLE) { "._" } else { "." });
+        let is_other = is_hidden || is_backup || OF_SYSTEMS.contains(&&*name);
         if is_other {
             skip(&name, "it is a file of the system");
         }
@@ -110,7 +137,7 @@ fn list(folder: &Path, own: &[&PathBuf]) -> Result<Vec<PathBuf>> {
 }
 
 /// Returns each attempt of each student.
-fn by_student(paths: &[PathBuf]) -> Vec<Entry> {
+fn by_student(paths: &[PathBuf], inventory: &mut Inventory) -> Vec<Entry> {
     let names: Vec<String> = paths.iter().map(|path| file_name(path)).collect();
     let mut attempts: BTreeMap<_, Vec<Entry>> = BTreeMap::new();
     let mut entries = Vec::new();
@@ -125,12 +152,12 @@ fn by_student(paths: &[PathBuf]) -> Vec<Entry> {
         let time = downloads::position(name).filter(|_| student.id.is_none());
         attempts.entry((student.clone(), time)).or_default().push(entry);
     }
-    entries.extend(attempts.into_values().flat_map(with_code));
+    entries.extend(attempts.into_values().flat_map(|files| with_code(files, inventory)));
     entries
 }
 
 /// Returns those of a student's files that have code, or else one that should have it.
-fn with_code(mut files: Vec<Entry>) -> Vec<Entry> {
+fn with_code(mut files: Vec<Entry>, inventory: &mut Inventory) -> Vec<Entry> {
     let has_code = |entry: &Entry| entry.code.as_ref().is_ok_and(|code| !code.labs.is_empty());
     let is_archive = |it: &Entry| downloads::archive_stem(&it.name).is_some();
     files.sort_by_key(|it| (!has_code(it), !is_archive(it), it.name.ends_with(".txt")));
@@ -142,8 +169,10 @@ fn with_code(mut files: Vec<Entry>) -> Vec<Entry> {
         } else if has_code(&other) {
             let best = &mut chosen[0];
             best.code = Err(anyhow!("has both {} and {}: keep one of them", best.name, other.name));
+            inventory.remove(&other.name);
         } else {
             skip(&other.name, "it came with a submission, and has no code");
+            inventory.remove(&other.name);
         }
     }
     chosen
@@ -151,24 +180,18 @@ fn with_code(mut files: Vec<Entry>) -> Vec<Entry> {
 
 /// Removes the endings of archives where the names stay different, and adds the names that
 /// Gradescope has for its folders.
-fn rename(entries: &mut [Entry], folder: &Path) -> Result<()> {
-    let list = folder.join(downloads::METADATA);
-    let mut teams = downloads::teams(&list).with_context(|| cannot("read", &list))?;
+fn rename(entries: &mut [Entry], teams: &BTreeMap<String, Team>) {
     let names: Vec<String> = entries.iter().map(|entry| entry.name.clone()).collect();
     for (entry, name) in entries.iter_mut().zip(&names) {
         let is_twin =
             |other: &String| other != name && [&**other, short(other)].contains(&short(name));
-        if let Some(team) = teams.remove(name)
-            && !team.submitters.is_empty()
-        {
-            let members = Vec::from_iter(team.submitters.iter().flat_map(|it| it.name.as_deref()));
-            entry.name = format!("{} ({name})", printing::escaped(&members.join(", ")));
-            entry.students = team.submitters;
+        if let Some(team) = teams.get(name) {
+            entry.name = team.name(name);
+            entry.students.clone_from(&team.submitters);
         } else if !names.iter().any(is_twin) {
             short(name).clone_into(&mut entry.name);
         }
     }
-    Ok(())
 }
 
 fn skip(name: &str, reason: &str) {
@@ -214,7 +237,7 @@ mod tests {
         files.iter_mut().for_each(|file| file.path = Path::new("class").join(&file.path));
         fs::write(place("class.zip"), archive::zip(&files)).unwrap();
         for name in ["class", "download.zip", "class.zip"] {
-            let entries = find(&place(name), true, &[]).unwrap();
+            let entries = find(&place(name), true, &[]).unwrap().entries;
             let names = entries.iter().map(|entry| &*entry.name);
             assert_eq!(Vec::from_iter(names), Vec::from_iter(expected.iter().map(|row| row.0)));
             for (entry, (_, start)) in entries.into_iter().zip(expected) {
@@ -325,7 +348,8 @@ submission_1:
         let list = folder.path().join(downloads::METADATA);
         fs::create_dir(folder.path().join("submission_1")).unwrap();
         fs::write(&list, metadata).unwrap();
-        let Entry { name, students, .. } = find(folder.path(), true, &[]).unwrap().remove(0);
+        let Entry { name, students, .. } =
+            find(folder.path(), true, &[]).unwrap().entries.remove(0);
         assert!(name.ends_with("on two lines, =Placeholder (submission_1)"), "{name}");
         let mut results = Results::default();
         results.set("team", Err(Fault::Packing("empty".into())));
@@ -407,7 +431,7 @@ submission_2:
         {
             fs::write(top.join(name), "").unwrap();
         }
-        let entries = find(top, true, &[&top.join("grades.csv")]).unwrap();
+        let entries = find(top, true, &[&top.join("grades.csv")]).unwrap().entries;
         let names: Vec<_> = entries.iter().map(|entry| &*entry.name).collect();
         assert_eq!(names, ["al", "bob", "bob.zip", "cy.rar", "eve", "zoe"]);
         assert_eq!(year(&entries), Some(2024));

@@ -22,7 +22,7 @@ pub(super) const METADATA: &str = "submission_metadata.yml";
 pub(super) const METADATA_TABLE: &str = "submission_metadata.csv";
 
 /// What Moodle writes after the student.
-const MOODLE: &str = "_assignsubmission_";
+pub(super) const MOODLE: &str = "_assignsubmission_";
 
 /// The form of the time of an attempt on Blackboard.
 const TIME: &str = "_0000-00-00-00-00-00";
@@ -42,6 +42,14 @@ pub(super) struct Student {
 }
 
 impl Student {
+    pub(super) fn label(&self) -> &str {
+        [&self.name, &self.email, &self.id]
+            .into_iter()
+            .flatten()
+            .next()
+            .map_or("a student", |it| it)
+    }
+
     fn new(name: &str, id: Option<&str>) -> Self {
         Student { name: Some(name.to_owned()), id: id.map(str::to_owned), ..Student::default() }
     }
@@ -66,14 +74,38 @@ pub(super) fn owner(name: &str, all: &[String]) -> Option<Student> {
     }
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Platform {
+    Blackboard,
+    Canvas,
+    Gradescope,
+    Moodle,
+}
+
+/// Returns the platform of an upload, and the part of its name that says whose it is.
+pub(super) fn source(name: &str, students: &[Student]) -> Option<(Platform, String)> {
+    if submission_number(name).is_some() && !students.is_empty() {
+        return Some((Platform::Gradescope, String::new()));
+    }
+    let student = students.first().cloned().or_else(|| owner(name, &[]))?;
+    Some(match student.id {
+        Some(id) => (Platform::Canvas, id),
+        None if name.contains(MOODLE) => (Platform::Moodle, student.name?),
+        None => (Platform::Blackboard, student.name?.rsplit_once('_')?.0.to_owned()),
+    })
+}
+
+fn submission_number(name: &str) -> Option<u64> {
+    name.strip_suffix(')')?.rsplit_once("(submission_")?.1.parse().ok()
+}
+
 /// Returns a number that grows with each upload of a student. Moodle has none.
 pub(super) fn position(name: &str) -> Option<u64> {
     if name.contains(MOODLE) {
         return None;
     }
-    if let Some((_, number)) = name.strip_suffix(')').and_then(|it| it.rsplit_once("(submission_"))
-    {
-        return number.parse().ok();
+    if let Some(number) = submission_number(name) {
+        return Some(number);
     }
     match (owner(name, &[]), Canvas::of(name)) {
         (Some(student), Some(file)) if student == file.student => Some(file.number),
@@ -136,6 +168,25 @@ fn is_number(word: &str) -> bool {
 pub(super) struct Team {
     #[serde(default, alias = ":submitters")]
     pub(super) submitters: Vec<Student>,
+}
+
+impl Team {
+    /// Returns the name of the team's submission in the results.
+    pub(super) fn name(&self, folder: &str) -> String {
+        if self.submitters.is_empty() {
+            return folder.to_owned();
+        }
+        let members = Vec::from_iter(self.submitters.iter().flat_map(|it| it.name.as_deref()));
+        format!("{} ({folder})", printing::escaped(&members.join(", ")))
+    }
+}
+
+/// The submissions that were active on Gradescope at one time.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Export {
+    /// A hash of the metadata. Its history tells a return to an earlier state from an old export.
+    pub(super) digest: String,
+    pub(super) submissions: BTreeMap<String, Vec<Student>>,
 }
 
 /// Reads the team of each folder from Gradescope's metadata, if the file exists.

@@ -11,8 +11,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Error, Result, anyhow, bail};
 
+use super::audit::Inventory;
 use super::bench::{Bench, Builds};
-use super::class::{self, Entry};
+use super::class::{self, Download, Entry};
+use super::gradebook::Gradebook;
 use super::machine::{Machine, Slot, Slots};
 use super::results::{self, Fault, Grade, Graded, Results};
 use super::scheme::{self, Planned, Scheme};
@@ -52,8 +54,10 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Ending> {
     let Options { folder, rules, host, files, .. } = options;
     let shard = options.shard.as_deref().map(parse_shard).transpose().map_err(Error::msg)?;
     let kit = crate::root::kit()?;
-    let own: Vec<_> = files.paths().chain(&rules.secret).chain(&rules.points).collect();
-    let mut entries = class::find(folder, options.all, &own)?;
+    let gradebook = Gradebook::open(files)?;
+    let mut own: Vec<_> = files.paths().chain(&rules.secret).chain(&rules.points).collect();
+    own.extend(files.roster.iter().chain(gradebook.as_ref().map(|it| &it.path)));
+    let Download { mut entries, export, inventory } = class::find(folder, options.all, &own)?;
     let (scheme, labs) = scheme(&kit, rules, &entries)?;
     report::check(files)?;
     require_labs(options, &scheme, &mut entries)?;
@@ -77,7 +81,8 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Ending> {
     known.extend(&names);
     stored::refuse_fewer(files, &known, scope(options))?;
     let (grader, plan) = Grader::new(&kit, scheme, labs, host, options.time_limit)?;
-    let mut results = Results { of_other_shards, ..grader.no_results(&kit, &plan, options) };
+    let mut results =
+        Results { gradebook, of_other_shards, ..grader.no_results(&kit, &plan, options) };
     if let Some(mut saved) = saved {
         if files.overwrite {
             saved.overwrite(&entries);
@@ -85,6 +90,7 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Ending> {
         results.resume(saved)?;
     }
     results.join(same);
+    results.add_export(export);
     results.expect(&entries);
     results.refuse_teams()?;
     for name in results.outdated(&entries) {
@@ -97,7 +103,7 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Ending> {
     let writer = report::writer(files);
     let board = Mutex::new(Board { options, results, names, writer, printed: 0, error: None });
     grader.grade_all(&entries, &plan, &board);
-    board.into_inner().expect("no report panics").finish(&grader.stop)
+    board.into_inner().expect("no report panics").finish(&inventory, &grader.stop)
 }
 
 fn scope(options: &Options) -> Scope {
@@ -421,13 +427,14 @@ impl Board<'_> {
         self.error.is_none()
     }
 
-    /// Writes the files for the last time. The ending depends only on the submissions of this call.
-    fn finish(self, stop: &Stop) -> Result<Ending> {
+    /// Writes the files for the last time. Without a roster, the ending depends only on the
+    /// submissions of this call.
+    fn finish(self, inventory: &Inventory, stop: &Stop) -> Result<Ending> {
         let Board { options: Options { files, .. }, mut results, names, mut writer, error, .. } =
             self;
         error.map_or(Ok(()), Err)?;
         report::finish(&mut writer, files, &results)?;
-        results.warn(|name| names.contains(name));
+        let is_settled = results.settle(&mut writer, inventory, |name| names.contains(name))?;
         let others = results.names().len() - names.len();
         if others > 0 {
             printing::error_line!(
@@ -442,7 +449,7 @@ impl Board<'_> {
             let advice = if files.json.is_some() { "; continue with --resume" } else { "" };
             bail!("interrupted: {left} of {all} not graded{advice}");
         }
-        Ok(results.ending())
+        Ok(results.ending(is_settled))
     }
 
     /// Prints the next rows, in the order of their names.

@@ -1,13 +1,17 @@
 //! Says which uploads belong to one student, and which of them counts.
 //!
-//! Gradescope's metadata and `--same` are facts. All else is a guess from the names of files, so
-//! two uploads are of one student only if all that may name a person agrees. A wrong guess the
-//! other way shows as a second row. The name of a plain folder or archive is its owner.
+//! A roster, Gradescope's metadata and `--same` are facts. Without a roster, the rest is a guess
+//! from the names of files, so two uploads are of one student only if all that may name a person
+//! agrees. A wrong guess the other way shows as a second row.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::downloads::{self, Canvas, Student};
+use anyhow::{Result, bail};
+
+use super::downloads::{self, Canvas, Export, Platform, Student};
+use super::results::{Fault, Results};
+use super::roster::Owner;
 use super::uploads::Upload;
 use crate::lab::handin::submit;
 
@@ -16,7 +20,10 @@ use crate::lab::handin::submit;
 enum Key {
     Upload(String),
     Name(String),
-    Id(String),
+    /// An id with the name, because students mistype ids and share placeholders.
+    Id(String, Option<String>),
+    /// A row of the roster. The uploads of different platforms have no order.
+    Row(usize, Platform),
     Email(String),
     /// The name, the id, and the title with which the file was uploaded.
     Canvas(Student, String),
@@ -24,36 +31,62 @@ enum Key {
     Same(usize),
 }
 
+impl Key {
+    fn is_person(&self) -> bool {
+        !matches!(self, Key::Upload(_) | Key::Same(_))
+    }
+}
+
 /// Who has made an upload, and when.
 struct Claim {
     /// The keys of each student. The last one is the widest.
     students: Vec<Vec<Key>>,
     order: Order,
+    /// The last Gradescope export that has the upload.
+    export: Option<usize>,
 }
 
-/// The platform's position of an upload, and the steps of `--same` after it.
-type Order = (Option<u64>, usize);
+/// The export and the platform's number of an upload.
+type Position = Option<(Option<usize>, u64)>;
 
-/// Returns for each student of each upload the name of the upload that counts in its place. Only
-/// a grade takes the place of another result. Where no order is known, the last upload counts.
-pub(super) fn successors(uploads: &[Upload], same: &[[String; 2]]) -> Vec<Vec<Option<String>>> {
-    let claims = claims(uploads, same);
+/// The position of an upload, and the steps of `--same` after it.
+type Order = (Position, usize);
+
+/// Returns for each student of each upload the index of the upload that counts in its place. Only
+/// a grade or a newer export replaces a result. Where no order is known, the last upload counts.
+pub(super) fn successors(uploads: &[Upload], facts: &Results) -> Vec<Vec<Option<usize>>> {
+    let claims = claims(uploads, facts);
     let rank = |at: usize| {
         let order = claims[at].order;
         (order, order.0.map(|_| &uploads[at].name), at)
     };
     let mut latest = BTreeMap::new();
-    for at in (0..uploads.len()).filter(|at| uploads[*at].result.is_ok()) {
-        for key in claims[at].students.iter().flatten() {
-            let best = latest.entry(key).or_insert(rank(at));
-            *best = rank(at).max(*best);
+    for (at, claim) in claims.iter().enumerate() {
+        for key in claim.students.iter().flatten() {
+            let replaces = match uploads[at].result {
+                Ok(_) => true,
+                Err(Fault::Pending) => false,
+                Err(_) => claim.export.is_some() && key.is_person(),
+            };
+            if replaces {
+                let best = latest.entry(key).or_insert(rank(at));
+                *best = rank(at).max(*best);
+            }
         }
     }
     let mut successors = Vec::new();
     for (at, claim) in claims.iter().enumerate() {
         let of_student = |keys: &Vec<Key>| {
-            let best = keys.iter().filter_map(|key| latest.get(key)).max()?;
-            (*best > rank(at)).then(|| uploads[best.2].name.clone())
+            let mut best = rank(at);
+            for (key, other) in keys.iter().filter_map(|key| latest.get_key_value(key)) {
+                // Two entries of one export are two submissions, whatever they share.
+                let is_one_export =
+                    claim.export.is_some() && claim.export == claims[other.2].export;
+                if !(is_one_export && key.is_person()) {
+                    best = best.max(*other);
+                }
+            }
+            (best.2 != at).then_some(best.2)
         };
         successors.push(claim.students.iter().map(of_student).collect());
     }
@@ -61,12 +94,8 @@ pub(super) fn successors(uploads: &[Upload], same: &[[String; 2]]) -> Vec<Vec<Op
 }
 
 /// Returns two latest grades of one student that have no order. Ignores the first `skip` uploads.
-pub(super) fn tie<'a>(
-    uploads: &'a [Upload],
-    skip: usize,
-    same: &[[String; 2]],
-) -> Option<[&'a str; 2]> {
-    let mut graded = Vec::from_iter(uploads.iter().zip(claims(uploads, same)).skip(skip));
+pub(super) fn tie<'a>(uploads: &'a [Upload], skip: usize, facts: &Results) -> Option<[&'a str; 2]> {
+    let mut graded = Vec::from_iter(uploads.iter().zip(claims(uploads, facts)).skip(skip));
     graded.retain(|(upload, _)| upload.result.is_ok());
     graded.sort_by_key(|(_, claim)| Reverse(claim.order));
     let mut latest = BTreeMap::new();
@@ -82,9 +111,9 @@ pub(super) fn tie<'a>(
 }
 
 /// Returns each number that is in the names of several students, with an upload of each one.
-pub(super) fn doubles(uploads: &[Upload], same: &[[String; 2]]) -> Vec<(String, Vec<String>)> {
+pub(super) fn doubles(uploads: &[Upload], facts: &Results) -> Vec<(String, Vec<String>)> {
     let mut numbers: BTreeMap<String, BTreeMap<Key, String>> = BTreeMap::new();
-    for (upload, mut claim) in uploads.iter().zip(claims(uploads, same)) {
+    for (upload, mut claim) in uploads.iter().zip(claims(uploads, facts)) {
         if let Some(student) = downloads::owner(&upload.name, &[])
             && let Some(number) = student.id.or(student.participant)
             && let Some(owner) = claim.students[0].pop()
@@ -92,28 +121,85 @@ pub(super) fn doubles(uploads: &[Upload], same: &[[String; 2]]) -> Vec<(String, 
             numbers.entry(number).or_default().insert(owner, upload.name.clone());
         }
     }
+    for (Upload { name, students, .. }, successors) in
+        uploads.iter().zip(successors(uploads, facts))
+    {
+        if let Some((Platform::Gradescope, _)) = downloads::source(name, students) {
+            for (student, _) in students.iter().zip(successors).filter(|it| it.1.is_none()) {
+                if let Some(Key::Id(id, _)) = keys(student).into_iter().next() {
+                    numbers.entry(id).or_default().insert(Key::Upload(name.clone()), name.clone());
+                }
+            }
+        }
+    }
     numbers.retain(|_, owners| owners.len() > 1);
     numbers.into_iter().map(|(number, owners)| (number, owners.into_values().collect())).collect()
 }
 
-fn claims(uploads: &[Upload], same: &[[String; 2]]) -> Vec<Claim> {
-    let of_canvas = canvas_keys(uploads);
-    let orders = orders(same);
-    let mut claims = Vec::new();
-    for Upload { name, students, .. } in uploads {
-        let mut students = match downloads::owner(name, &[]) {
-            Some(student) if student.id.is_none() => vec![keys(&student)],
-            Some(_) => vec![Vec::from_iter(of_canvas.get(&**name).cloned())],
-            None if students.is_empty() => vec![Vec::new()],
-            None => students.iter().map(keys).collect(),
+/// Joins the exports of several files. Returns an error if a student's submission would change.
+pub(super) fn join_exports(mut files: Vec<&[Export]>) -> Result<Vec<Export>> {
+    // The longest history has the order of the exports.
+    files.sort_by_key(|exports| Reverse(exports.len()));
+    let mut all = Vec::new();
+    for export in files.concat() {
+        if !all.contains(&export) {
+            all.push(export);
+        }
+    }
+    let joined = active(&all);
+    for (key, name) in files.into_iter().flat_map(active) {
+        if joined[&key] != name {
+            bail!(
+                "the files are from Gradescope exports that disagree: one has {name}, and one has \
+                 {}; grade the latest export with --resume instead",
+                joined[&key]
+            );
+        }
+    }
+    Ok(all)
+}
+
+/// Returns each student's submission in the last export that has the student.
+fn active(exports: &[Export]) -> BTreeMap<Key, &str> {
+    let mut active = BTreeMap::new();
+    for (name, team) in exports.iter().flat_map(|export| &export.submissions) {
+        active.extend(team.iter().flat_map(keys).map(|key| (key, &**name)));
+    }
+    active
+}
+
+/// Returns the keys of each student of each upload.
+fn students(uploads: &[Upload], facts: &Results) -> Vec<Vec<Vec<Key>>> {
+    if let Some(gradebook) = &facts.gradebook {
+        let of_owner = |owner: &Owner| match *owner {
+            Owner::Student(row, Some(platform)) => vec![Key::Row(row, platform)],
+            _ => Vec::new(),
         };
+        let owners = gradebook.roster.owners(uploads);
+        return owners.iter().map(|team| team.iter().map(of_owner).collect()).collect();
+    }
+    let of_canvas = canvas_keys(uploads);
+    let guess = |Upload { name, students, .. }: &Upload| match downloads::owner(name, &[]) {
+        _ if students.len() > 1 => students.iter().map(keys).collect(),
+        Some(student) if student.id.is_none() => vec![keys(&student)],
+        Some(_) => vec![Vec::from_iter(of_canvas.get(&**name).cloned())],
+        None => vec![students.iter().flat_map(keys).collect()],
+    };
+    uploads.iter().map(guess).collect()
+}
+
+fn claims(uploads: &[Upload], facts: &Results) -> Vec<Claim> {
+    let position = |name: &str| Some((facts.export_of(name), downloads::position(name)?));
+    let orders = orders(&facts.same, position);
+    let mut claims = Vec::new();
+    for (Upload { name, .. }, mut students) in uploads.iter().zip(students(uploads, facts)) {
         for keys in &mut students {
             keys.insert(0, Key::Upload(name.clone()));
         }
-        let order = orders.get(&**name).copied().unwrap_or((downloads::position(name), 0));
-        claims.push(Claim { students, order });
+        let order = orders.get(&**name).copied().unwrap_or((position(name), 0));
+        claims.push(Claim { students, order, export: facts.export_of(name) });
     }
-    for (index, pair) in same.iter().enumerate() {
+    for (index, pair) in facts.same.iter().enumerate() {
         let found = pair.each_ref().map(|name| uploads.iter().rposition(|it| it.name == *name));
         let [Some(earlier), Some(later)] = found else { continue };
         let joined = [earlier, later].map(|at| claims[at].students.concat()).concat();
@@ -127,9 +213,9 @@ fn claims(uploads: &[Upload], same: &[[String; 2]]) -> Vec<Claim> {
 }
 
 /// Puts the second upload of each pair after the first, unless the platform has a position for both.
-fn orders(same: &[[String; 2]]) -> BTreeMap<&str, Order> {
+fn orders(same: &[[String; 2]], position: impl Fn(&str) -> Position) -> BTreeMap<&str, Order> {
     let names = same.iter().flatten();
-    let mut orders = BTreeMap::from_iter(names.map(|it| (&**it, (downloads::position(it), 0))));
+    let mut orders = BTreeMap::from_iter(names.map(|it| (&**it, (position(it), 0))));
     let mut pairs = Vec::from_iter(same);
     pairs.retain(|pair| pair.iter().any(|name| orders[&**name].0.is_none()));
     // The pairs of a chain come in any order, so a round may get only one step further.
@@ -148,7 +234,7 @@ fn orders(same: &[[String; 2]]) -> BTreeMap<&str, Order> {
 fn keys(Student { name, id, email, .. }: &Student) -> Vec<Key> {
     let id = id.as_ref().filter(|id| id.contains(|digit| matches!(digit, '1'..='9')));
     let email = email.as_ref().filter(|email| !email.is_empty());
-    let mut keys = Vec::from_iter(id.map(|id| Key::Id(id.to_lowercase())));
+    let mut keys = Vec::from_iter(id.map(|id| Key::Id(id.to_lowercase(), name.clone())));
     keys.extend(email.map(|email| Key::Email(email.to_lowercase())));
     if keys.is_empty() {
         keys.extend(name.clone().map(Key::Name));

@@ -9,7 +9,7 @@ use anyhow::{Context, Error, Result};
 use super::results::{Fault, Grade, Graded, Results, Row};
 use super::stored::{self, losses};
 use super::uploads::Upload;
-use super::{sheet, student_view};
+use super::{downloads, sheet, student_view};
 use crate::backup::Writer;
 use crate::files::{cannot, is_ordinary};
 use crate::lab::options::Files;
@@ -157,6 +157,7 @@ pub(super) fn finish(to: &mut Writer, files: &Files, results: &Results) -> Resul
     for Upload { name, replaced_by, .. } in &results.superseded {
         if replaced_by.is_some() && !rows.contains_key(&**name) {
             to.retire(&folder.join(file_of(name)))?;
+            to.retire(&folder.join(file_for_import(name)))?;
         }
     }
     Ok(())
@@ -187,10 +188,19 @@ fn write(
     for (name, row) in results.rows() {
         if is_new(name) && !matches!(row, Err(Fault::Pending)) {
             let report = feedback(name, row, results);
-            to.write(&folder.join(file_of(name)), report.into(), stored::of_report)?;
+            let file = if files.roster.is_some() { file_for_import(name) } else { file_of(name) };
+            to.write(&folder.join(file), report.into(), stored::of_report)?;
         }
     }
     Ok(())
+}
+
+/// Moodle's upload of feedback files needs `_` after the plugin's name, and ignores hidden files.
+fn file_for_import(name: &str) -> String {
+    if !name.contains(downloads::MOODLE) {
+        return file_of(name);
+    }
+    file_of(&format!("{}_report", name.trim_start_matches(['.', '~'])))
 }
 
 /// Returns the name of a submission's report. A long name loses its middle, because it may end in

@@ -8,10 +8,13 @@ use std::{fmt, fs};
 use anyhow::{Context, Error, Result, bail};
 use serde::{Deserialize, Serialize};
 
-use super::downloads::Student;
+use super::audit::{self, Inventory};
+use super::downloads::{Export, Student};
+use super::gradebook::Gradebook;
 use super::stored::{self, Scope};
 use super::uploads::{self, Upload};
 use super::{owners, report};
+use crate::backup::Writer;
 use crate::files::cannot;
 use crate::lab::Ending;
 use crate::lab::options::Files;
@@ -57,6 +60,12 @@ pub(super) struct Results {
     /// The pairs of `--same`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) same: Vec<[String; 2]>,
+    /// The Gradescope exports, in the order in which they were first graded.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) exports: Vec<Export>,
+    /// The roster of this call.
+    #[serde(skip)]
+    pub(super) gradebook: Option<Gradebook>,
     /// The submissions that other shards grade. A new student moves some from shard to shard.
     #[serde(skip)]
     pub(super) of_other_shards: BTreeSet<String>,
@@ -142,10 +151,36 @@ impl Results {
         self.submissions.iter().find(|grade| grade.name == name)
     }
 
+    /// Prints the warnings about owners, and writes the gradebook. Returns whether everybody is
+    /// accounted for.
+    pub(super) fn settle(
+        &mut self,
+        to: &mut Writer,
+        inventory: &Inventory,
+        is_of_call: impl Fn(&str) -> bool,
+    ) -> Result<bool> {
+        let missing = audit::missing(inventory, self);
+        let uploads = self.take_uploads();
+        for warning in self.warnings(&uploads, is_of_call) {
+            printing::error_line!("warning: {warning}");
+        }
+        for name in &missing {
+            printing::error_line!(
+                "warning: the download lists {name}, but the results have no such row"
+            );
+        }
+        let mut is_complete = missing.is_empty();
+        if let Some(gradebook) = &self.gradebook {
+            is_complete &= gradebook.write(to, &uploads, &owners::successors(&uploads, self))?;
+        }
+        self.count(uploads);
+        Ok(is_complete)
+    }
+
     /// Says how many submissions have no grade, if there are any.
-    pub(super) fn ending(&self) -> Ending {
+    pub(super) fn ending(&self, is_settled: bool) -> Ending {
         if self.not_graded.is_empty() {
-            return Ending::Done;
+            return if is_settled { Ending::Done } else { Ending::Incomplete };
         }
         printing::error_line!(
             "warning: {} of {} not graded",
@@ -196,6 +231,7 @@ impl Results {
         let uploads = saved.take_uploads();
         self.isolated &= saved.isolated || uploads.is_empty();
         self.same = saved.same;
+        self.exports = saved.exports;
         self.count(uploads);
         Ok(())
     }
@@ -210,7 +246,11 @@ impl Results {
     }
 
     /// Joins the results of all shards of a class.
-    fn merged(files: Vec<(&PathBuf, Self)>, same: &[String]) -> Result<Self> {
+    fn merged(
+        files: Vec<(&PathBuf, Self)>,
+        same: &[String],
+        gradebook: Option<Gradebook>,
+    ) -> Result<Self> {
         let shards = files.iter().filter_map(|(_, part)| parse_shard(part.shard.as_ref()?).ok());
         let shards: BTreeSet<_> = shards.map(|shard| (shard.index, shard.of)).collect();
         let mut expected =
@@ -218,6 +258,7 @@ impl Results {
         if let Some((index, of)) = expected.find(|shard| !shards.contains(shard)) {
             bail!("the results of --shard {index}/{of} are missing");
         }
+        let exports = owners::join_exports(files.iter().map(|(_, it)| &*it.exports).collect())?;
         let mut files = files.into_iter();
         let (first, mut all) = files.next().expect("the command line has a file");
         let mut known = BTreeSet::from_iter(all.rows().into_keys().map(str::to_owned));
@@ -240,12 +281,14 @@ impl Results {
             counting.extend(part.take_uploads());
             all.join(part.same);
         }
+        all.exports = exports;
+        all.gradebook = gradebook;
         // An upload without a grade may be the latest one, so it keeps its row.
         counting.sort_by_key(|upload| upload.result.is_err());
         let superseded = uploads.len();
         uploads.append(&mut counting);
         all.join(uploads::pairs(same, &uploads.iter().map(|upload| &*upload.name).collect())?);
-        if let Some([one, other]) = owners::tie(&uploads, superseded, &all.same) {
+        if let Some([one, other]) = owners::tie(&uploads, superseded, &all) {
             bail!(
                 "{one} and {other} belong to one student, and nothing says which is later: add \
                  --same EARLIER LATER"
@@ -265,13 +308,15 @@ pub(in crate::lab) fn merge(paths: &[PathBuf], files: &Files) -> Result<Ending> 
             || format!("{} is empty: its grader has stopped early", printing::escaped_name(path));
         parts.push((path, Results::saved(path)?.with_context(empty)?));
     }
-    let mut results = Results::merged(parts, &files.same)?;
+    let mut results = Results::merged(parts, &files.same, Gradebook::open(files)?)?;
     stored::refuse_fewer(files, &results.names(), Scope::Class)?;
-    report::finish(&mut report::writer(files), files, &results)?;
-    results.warn(|_| true);
+    let mut writer = report::writer(files);
+    report::finish(&mut writer, files, &results)?;
+    let inventory = results.exports.last().map(|it| it.submissions.clone()).unwrap_or_default();
+    let is_settled = results.settle(&mut writer, &inventory, |_| true)?;
     let lines = results.rows().into_iter().map(|(name, row)| report::text(name, row, true));
     stdout::print(lines.collect::<String>())?;
-    Ok(results.ending())
+    Ok(results.ending(is_settled))
 }
 
 /// Returns the commit of the kit.
@@ -364,7 +409,7 @@ mod tests {
     fn a_merge_needs_each_shard_once_with_the_same_options() {
         let path = PathBuf::from("a.json");
         let merged = |parts: Vec<Results>| {
-            Results::merged(parts.into_iter().map(|part| (&path, part)).collect(), &[])
+            Results::merged(parts.into_iter().map(|part| (&path, part)).collect(), &[], None)
         };
         let first = || results("1/2", &["a", "c"]);
         let all = merged(vec![results("2/2", &["b"]), first()]).unwrap();
@@ -396,14 +441,14 @@ mod tests {
         second.submissions[0].points = 5.0;
         let path = PathBuf::from("a.json");
         let first = Results { of_other_shards: BTreeSet::new(), ..first };
-        let all = Results::merged(vec![(&path, second), (&path, first)], &[]).unwrap();
+        let all = Results::merged(vec![(&path, second), (&path, first)], &[], None).unwrap();
         assert_eq!((all.grade("moved").unwrap().points, all.superseded.len()), (5.0, 1));
     }
 
     fn merge_files(files: [Results; 2], same: &[&str]) -> Result<Results> {
         let path = PathBuf::from("a.json");
         let same = Vec::from_iter(same.iter().map(|name| (*name).to_owned()));
-        Results::merged(files.map(|part| (&path, part)).into(), &same)
+        Results::merged(files.map(|part| (&path, part)).into(), &same, None)
     }
 
     #[test]

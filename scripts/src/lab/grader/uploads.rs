@@ -7,7 +7,7 @@ use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 
 use super::class::Entry;
-use super::downloads::{self, Student};
+use super::downloads::{self, Export, Student};
 use super::owners;
 use super::results::{Fault, Grade, Results, Row};
 use crate::lab::handin::{archive, submit};
@@ -55,6 +55,16 @@ impl Results {
         matches!(self.latest(name), Some(Err(Fault::Pending)))
     }
 
+    /// Makes an export the latest one, unless it is known.
+    pub(super) fn add_export(&mut self, export: Option<Export>) {
+        self.exports.extend(export.filter(|export| !self.exports.contains(export)));
+    }
+
+    /// Returns the index of the last export that has an upload.
+    pub(super) fn export_of(&self, name: &str) -> Option<usize> {
+        self.exports.iter().rposition(|export| export.submissions.contains_key(name))
+    }
+
     /// Adds the entries of a call. Those whose code has no grade yet are pending. The others keep
     /// their place, because an old download that comes again is not a later upload.
     pub(super) fn expect(&mut self, entries: &[Entry]) {
@@ -73,7 +83,9 @@ impl Results {
             if at == uploads.len() {
                 uploads.push(Upload::new(&entry.name, Err(Fault::Pending)));
             }
-            if !entry.students.is_empty() {
+            if let Some(export) = self.export_of(&entry.name) {
+                uploads[at].students.clone_from(&self.exports[export].submissions[&entry.name]);
+            } else if !entry.students.is_empty() {
                 uploads[at].students.clone_from(&entry.students);
             }
         }
@@ -93,6 +105,7 @@ impl Results {
     pub(super) fn overwrite(&mut self, entries: &[Entry]) {
         let digests = BTreeMap::from_iter(entries.iter().map(|it| (&it.name, it.digest())));
         let mut uploads = self.take_uploads();
+        self.exports.clear();
         uploads.retain(|upload| digests.contains_key(&upload.name));
         uploads.sort_by_key(|upload| upload.has(&digests[&upload.name]));
         self.count(uploads);
@@ -116,7 +129,9 @@ impl Results {
         let grades = take(&mut self.submissions).into_iter().map(|it| (it.name.clone(), Ok(it)));
         let faults = take(&mut self.not_graded).into_iter().map(|(name, it)| (name, Err(it)));
         for (name, result) in grades.chain(faults) {
-            let students = students.get(&name).cloned().unwrap_or_default();
+            // An export also has the members for whom the upload no longer counts.
+            let teams = self.export_of(&name).map_or(&students, |at| &self.exports[at].submissions);
+            let students = teams.get(&name).cloned().unwrap_or_default();
             uploads.push(Upload { name, students, replaced_by: None, result });
         }
         uploads
@@ -124,10 +139,11 @@ impl Results {
 
     /// Puts each upload back, among those that count or among the superseded ones.
     pub(super) fn count(&mut self, uploads: Vec<Upload>) {
-        let successors = owners::successors(&uploads, &self.same);
+        let successors = owners::successors(&uploads, self);
+        let names = Vec::from_iter(uploads.iter().map(|upload| upload.name.clone()));
         for (mut upload, mut successors) in uploads.into_iter().zip(successors) {
             if !successors.contains(&None) || self.of_other_shards.contains(&upload.name) {
-                upload.replaced_by = successors.pop().flatten();
+                upload.replaced_by = successors.pop().flatten().map(|at| names[at].clone());
                 self.superseded.push(upload);
                 continue;
             }
@@ -147,28 +163,37 @@ impl Results {
 
     /// Names the uploads that may belong to one student, and the superseded ones that matter to
     /// this call.
-    pub(super) fn warn(&mut self, is_of_call: impl Fn(&str) -> bool) {
-        let uploads = self.take_uploads();
-        let doubles = owners::doubles(&uploads, &self.same);
-        self.count(uploads);
-        for (number, names) in doubles {
-            printing::error_line!(
-                "warning: {} have the number {number}, and each one counts: if two belong to one \
-                 student, add --same EARLIER LATER",
-                names.join(" and ")
-            );
-        }
-        for Upload { name, replaced_by, result, .. } in &self.superseded {
-            if let Some(later) = replaced_by.as_ref().filter(|later| *later != name)
-                && (is_of_call(name) || is_of_call(later))
-            {
-                let points = result.as_ref().map(|grade| format!(" with {} points", grade.points));
-                printing::error_line!(
-                    "warning: {name}{} does not count: {later} is a later upload of its student",
-                    points.unwrap_or_default()
-                );
+    pub(super) fn warnings(
+        &self,
+        uploads: &[Upload],
+        is_of_call: impl Fn(&str) -> bool,
+    ) -> Vec<String> {
+        let mut warnings = Vec::new();
+        if self.gradebook.is_none() {
+            for (number, names) in owners::doubles(uploads, self) {
+                warnings.push(format!(
+                    "{} have the number {number}, and each one counts: add --roster FILE to say \
+                     whose they are, or --same EARLIER LATER",
+                    names.join(" and ")
+                ));
             }
         }
+        for (upload, successors) in uploads.iter().zip(owners::successors(uploads, self)) {
+            for (member, successor) in successors.into_iter().enumerate() {
+                let Some(later) = successor.map(|at| &uploads[at]) else { continue };
+                if later.name != upload.name
+                    && (is_of_call(&upload.name) || is_of_call(&later.name))
+                {
+                    let who = upload.member(member).unwrap_or("its student");
+                    let reason = match self.export_of(&later.name) {
+                        Some(_) => format!("in a newer export, {who} has {}", later.label()),
+                        None => format!("{} is a later upload of {who}", later.name),
+                    };
+                    warnings.push(format!("{} does not count: {reason}", upload.label()));
+                }
+            }
+        }
+        warnings
     }
 
     /// Returns an error if `--same` names a team, whose other members would lose their grade.
@@ -205,6 +230,19 @@ impl Upload {
         Upload { name: name.to_owned(), students: Vec::new(), replaced_by: None, result }
     }
 
+    /// Returns the name and the points, for messages.
+    pub(super) fn label(&self) -> String {
+        match &self.result {
+            Ok(grade) => format!("{} with {} points", self.name, grade.points),
+            Err(_) => format!("{} without a grade", self.name),
+        }
+    }
+
+    /// Returns the name of a member, if the upload is that of a team.
+    pub(super) fn member(&self, index: usize) -> Option<&str> {
+        (self.students.len() > 1).then(|| self.students[index].label())
+    }
+
     /// Returns whether it has a grade for the code with this hash.
     fn has(&self, digest: &Option<String>) -> bool {
         self.result.as_ref().is_ok_and(|grade| Some(&grade.digest) == digest.as_ref())
@@ -225,4 +263,4 @@ pub(super) fn pairs(words: &[String], known: &BTreeSet<&str>) -> Result<Vec<[Str
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

@@ -3,7 +3,8 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
 
 use super::*;
-use crate::lab::grader::{class, downloads, sheet};
+use crate::lab::grader::class::Download;
+use crate::lab::grader::{audit, class, downloads, sheet};
 use crate::lab::handin::submission::Submission;
 use crate::lab::handin::submission::tests::items;
 
@@ -16,7 +17,7 @@ fn alone(name: &str, code: &str) -> Entry {
 
 /// Does what `lab grade --resume` does, and stops after `limit` submissions. The code is the number
 /// of its points.
-fn grade(results: &mut Results, entries: &[Entry], limit: usize) {
+pub(in crate::lab::grader) fn grade(results: &mut Results, entries: &[Entry], limit: usize) {
     results.expect(entries);
     let pending = Vec::from_iter(entries.iter().filter(|entry| results.is_pending(&entry.name)));
     for entry in pending.into_iter().take(limit) {
@@ -24,6 +25,7 @@ fn grade(results: &mut Results, entries: &[Entry], limit: usize) {
         let grade = code.map(|code| Grade {
             name: entry.name.clone(),
             points: serde_json::from_slice(code.files.values().next().unwrap()).unwrap(),
+            of: 30.0,
             digest: entry.digest().unwrap(),
             ..Grade::default()
         });
@@ -82,6 +84,34 @@ fn random_class(below: &mut impl FnMut(usize) -> usize) -> Vec<Vec<String>> {
     class
 }
 
+/// Returns a Gradescope export with teams and shared ids, and the points for each address.
+fn random_export(below: &mut impl FnMut(usize) -> usize) -> (Download, Vec<(String, f64)>) {
+    let mut teams: BTreeMap<usize, String> = BTreeMap::new();
+    let mut expected = Vec::new();
+    for name in &["hal", "ida", "jo", "kim", "lou"][below(3)..] {
+        let number = below(5);
+        *teams.entry(number).or_default() +=
+            &format!("{{name: {name}, sid: '{}', email: {name}@x}},", below(3));
+        expected.push((format!("{name}@x"), number as f64));
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let mut metadata = String::new();
+    for (number, team) in teams {
+        metadata += &format!("submission_{number}: {{submitters: [{team}]}}\n");
+        let code = folder.path().join(format!("submission_{number}/raft/src"));
+        fs::create_dir_all(&code).unwrap();
+        fs::write(code.join("lib.rs"), number.to_string()).unwrap();
+    }
+    fs::write(folder.path().join(downloads::METADATA), metadata).unwrap();
+    (class::find(folder.path(), true, &[]).unwrap(), expected)
+}
+
+fn grade_and_audit(results: &mut Results, download: Download, limit: usize, seed: u64) {
+    results.add_export(download.export);
+    grade(results, &download.entries, limit);
+    assert_eq!(audit::missing(&download.inventory, results), [""; 0], "seed {seed}");
+}
+
 #[test]
 fn no_upload_is_lost_and_every_order_gives_the_same_sheet() {
     let scratch = tempfile::tempdir().unwrap();
@@ -111,7 +141,8 @@ fn no_upload_is_lost_and_every_order_gives_the_same_sheet() {
                 let before = stored(&results);
                 let is_interrupted = below(3) == 0;
                 let limit = if is_interrupted { below(3) } else { usize::MAX };
-                grade(&mut results, &download(&scratch.path().join("class"), &chosen), limit);
+                let download = download(&scratch.path().join("class"), &chosen);
+                grade_and_audit(&mut results, download, limit, seed);
                 assert!(stored(&results).is_superset(&before), "seed {seed}");
                 waiting.retain(|at| is_interrupted || !chosen.contains(at));
                 waiting.extend(chosen.iter().filter(|at| results.is_pending(&names[**at])));
@@ -125,6 +156,18 @@ fn no_upload_is_lost_and_every_order_gives_the_same_sheet() {
             sheets.insert(String::from_utf8(sheet::csv(&results)).unwrap());
         }
         assert_eq!(sheets.len(), 1, "seed {seed}: {sheets:#?}");
+
+        let mut results = Results::default();
+        for _ in 0..2 {
+            let (export, expected) = random_export(&mut below);
+            grade_and_audit(&mut results, export, usize::MAX, seed);
+            for (email, points) in expected {
+                let mut rows = Vec::from_iter(&results.students);
+                rows.retain(|(_, team)| team.iter().any(|it| it.email.as_ref() == Some(&email)));
+                let own = rows.iter().map(|(name, _)| results.grade(name).unwrap().points);
+                assert_eq!(Vec::from_iter(own), [points], "seed {seed}: {email}");
+            }
+        }
     }
 }
 
@@ -161,7 +204,11 @@ fn an_upload_replaces_only_an_earlier_one_of_the_same_student() {
             names.iter().for_each(|name| grade(&mut results, &[alone(name, "1")], 1));
             assert!(results.grade(last).is_some(), "{names:?}");
             assert_eq!(results.submissions.len(), counting, "{names:?}");
-            assert_eq!(owners::doubles(&results.take_uploads(), &[]).len(), doubles, "{names:?}");
+            assert_eq!(
+                owners::doubles(&results.take_uploads(), &results).len(),
+                doubles,
+                "{names:?}"
+            );
             names.reverse();
         }
     }
@@ -173,7 +220,7 @@ fn changed_code_with_the_same_name_counts_once_it_has_a_grade() {
     grade(&mut results, &[alone("ann", "1")], 1);
     grade(&mut results, &[alone("ann", "2")], 0);
     let sheet = String::from_utf8(sheet::csv(&results)).unwrap();
-    assert!(sheet.contains("\nann,1,0,a later upload is not graded: "), "{sheet}");
+    assert!(sheet.contains("\nann,1,30,a later upload is not graded: "), "{sheet}");
     grade(&mut results, &[alone("ann", "2")], 1);
     assert_eq!((points(&results), stored(&results)), (vec![2.0], [1, 2].into()));
 }
@@ -220,7 +267,7 @@ fn the_instructor_can_join_students() {
         results.same = pairs(&words, &results.names()).unwrap();
         grade(&mut results, &[], 0);
         assert_eq!(points(&results), expected, "{class}");
-        assert_eq!(owners::doubles(&results.take_uploads(), &results.same), [], "{class}");
+        assert_eq!(owners::doubles(&results.take_uploads(), &results), [], "{class}");
     }
 }
 
@@ -236,7 +283,8 @@ fn the_metadata_joins_students_by_id_or_address() {
         Entry { students, ..alone(&format!("{team} (submission_{number})"), number) }
     };
     for (earlier, later, rows) in [
-        ("Doe,1,doe@x", "Roe,1,roe@x", 1),
+        ("Doe,1,doe@x", "Doe,1,roe@x", 1),
+        ("Doe,1,doe@x", "Roe,1,roe@x", 2),
         ("Doe,,doe@x", "Roe,1,Doe@x", 1),
         ("Doe,1,a@x", "Doe,2,b@x", 2),
         ("Doe,none,a@x", "Doe,none,b@x", 2),

@@ -1,0 +1,220 @@
+//! From a download and a roster to the file for import. An upload's code is its points, out of 30.
+
+use std::fs;
+use std::path::PathBuf;
+
+use anyhow::Result;
+use clap::Parser;
+use tempfile::TempDir;
+
+use crate::lab::grader::audit::{self, Inventory};
+use crate::lab::grader::results::{self, Results};
+use crate::lab::grader::{class, uploads};
+use crate::lab::handin::archive;
+use crate::lab::handin::submission::tests::items;
+use crate::lab::options::{Cli, Subcommands};
+
+struct Class {
+    folder: TempDir,
+    results: Results,
+    inventory: Inventory,
+}
+
+impl Class {
+    fn new(files: &[(&str, &str)]) -> Self {
+        let results = Results { format: results::FORMAT, ..Results::default() };
+        let mut class =
+            Class { folder: tempfile::tempdir().unwrap(), results, inventory: Inventory::new() };
+        class.grade(files);
+        class
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    fn grade(&mut self, files: &[(&str, &str)]) {
+        let mut files = items(&Vec::from_iter(files.iter().map(|it| (it.0, it.1.as_bytes()))));
+        for file in files.iter_mut().filter(|it| it.path.extension() == Some("zip".as_ref())) {
+            file.contents = archive::zip(&items(&[("raft/src/lib.rs", &file.contents)]));
+        }
+        fs::write(self.path("download.zip"), archive::zip(&files)).unwrap();
+        let download = class::find(&self.path("download.zip"), true, &[]).unwrap();
+        self.results.add_export(download.export);
+        uploads::tests::grade(&mut self.results, &download.entries, usize::MAX);
+        self.inventory = download.inventory;
+        fs::write(self.path("grades.json"), serde_json::to_vec(&self.results).unwrap()).unwrap();
+    }
+
+    /// Runs `lab merge`, and returns its exit status and the file for import.
+    fn merge(&self, roster: &[u8], options: &[&str]) -> Result<(u8, Vec<u8>)> {
+        let [json, path, reports] =
+            ["grades.json", "roster.csv", "reports"].map(|it| self.path(it).display().to_string());
+        fs::write(&path, roster)?;
+        let words = [&["lab", "merge", &json, "--roster", &path, "--reports", &reports], options];
+        let Subcommands::Merge { parts, files } = Cli::parse_from(words.concat()).command else {
+            unreachable!()
+        };
+        Ok((results::merge(&parts, &files)? as u8, fs::read(self.path("roster-graded.csv"))?))
+    }
+
+    /// In the sheet, `<20>` is an empty cell that must become 20.
+    #[track_caller]
+    fn assert_fills(&self, options: &[&str], status: u8, sheet: &str) {
+        let roster = String::from_iter(sheet.split(['<', '>']).step_by(2));
+        let (actual, file) = self.merge(roster.as_bytes(), options).unwrap();
+        assert_eq!(String::from_utf8(file).unwrap(), sheet.replace(['<', '>'], ""));
+        assert_eq!(actual, status);
+    }
+}
+
+#[test]
+fn canvas_matches_its_own_id_and_takes_the_latest_file() {
+    let mut class =
+        Class::new(&[("doeann_501_90_a.zip", "10"), ("roeann_LATE_501_100_b.zip", "20")]);
+    let sheet = "Student,ID,SIS User ID,SIS Login ID,Section,Lab 2 (71),Lab 2 (extra) (72),Final Score\n\
+        ,,,,,Manual Posting,,\n    Points Possible,,,,,100.00,5.00,(read only)\n\
+        \"Roe, Ann\",501,00410001,ann,A,<66.67>,4.00,80.00\n\
+        \"Poe, Bob\",502,501,bob,A,EX,,\n";
+    class.assert_fills(&["--column", "lab 2"], 0, sheet);
+    class.grade(&[("gone_777_502_a.zip", "30")]);
+    class.assert_fills(&["--column", "Lab 2 (71)"], 1, sheet);
+}
+
+#[test]
+fn moodle_matches_participants_and_needs_an_order() {
+    let [a, b] = ["Bo_9_assignsubmission_file_a.zip", "Bo_9_assignsubmission_file_b.zip"];
+    let mut class = Class::new(&[("Zoë Alt_7_assignsubmission_file/a.zip", "15"), (a, "30")]);
+    class.grade(&[(b, "3")]);
+    let sheet = "\u{feff}Identifier;Full name;Grade;Maximum grade;Last modified (grade)\r\n\
+        Participant 7;Zoë Neu;<12,5>;25,00;-\r\n;;;;\r\nParticipant 9;Bo;1,00;25,00;-\r\n";
+    class.assert_fills(&[], 1, sheet);
+    class.assert_fills(&["--same", b, a], 0, &sheet.replace("1,00", "<25>"));
+    assert!(class.path("reports/Zoë Alt_7_assignsubmission_file_report.txt").is_file());
+}
+
+#[test]
+fn a_moodle_group_is_not_the_participant_with_its_number() {
+    let class = Class::new(&[
+        (".NET fans_14_assignsubmission_file/a.zip", "30"),
+        ("._.NET fans_14_assignsubmission_file", ""),
+        ("Default group_assignsubmission_file/a.zip", "15"),
+    ]);
+    let sheet = "Identifier,Full name,Group,Grade,Maximum Grade\n\
+        Participant 12,Ann,.NET_fans,<10>,10.00\nParticipant 13,Bob,.NET_fans,<10>,10.00\n\
+        Participant 14,Cy,Idle,,10.00\nParticipant 15,Dan,Default group,<5>,10.00\n";
+    class.assert_fills(&[], 0, sheet);
+    assert!(class.path("reports/NET fans_14_assignsubmission_file_report.txt").is_file());
+    class.assert_fills(&[], 1, "Identifier,Full name,Grade\nParticipant 14,Cy,\n");
+    class.assert_fills(&[], 1, "Identifier,Full name,Group,Grade\nParticipant 14,Cy,Idle,\n");
+}
+
+#[test]
+fn blackboard_matches_the_whole_username() {
+    let class = Class::new(&[
+        ("Lab_2_a_lee_attempt_2026-03-01-23-00-00_z.zip", "30"),
+        ("Lab_2_a_lee_attempt_2026-03-02-10-00-00_b.zip", "15"),
+        ("Lab_2_cy_attempt_2026-03-02-10-00-00.txt", "Name: Cy (cy)"),
+    ]);
+    let sheet = r#""Last Name","Username","Student ID","Lab_2 [Total Pts: 50 Score] |4711"
+"Lee","a_lee","007","<25>"
+"Lee","lee","008",""
+"Cy","cy","009","Needs Grading"
+"#;
+    class.assert_fills(&["--column", "Lab_2"], 1, sheet);
+}
+
+const FIRST_EXPORT: [(&str, &str); 4] = [
+    ("submission_20/a.zip", "10"),
+    ("submission_6/a.zip", "20"),
+    ("submission_21/a.zip", "30"),
+    (
+        "submission_metadata.yml",
+        "
+submission_20: {submitters: [{name: Eve, sid: '001', email: 2026@x}]}
+submission_6: {submitters: [{name: Kim, sid: '001', email: kim@x}]}
+submission_21: {submitters: [{name: Ned, sid: '3', email: ned@home}, {name: Sam, email: sam@x}]}",
+    ),
+];
+
+/// Eve has activated an earlier submission, and Sam has changed teams.
+const FINAL_EXPORT: [(&str, &str); 3] = [
+    ("submission_5/a.zip", "25"),
+    ("submission_6/a.zip", "20"),
+    (
+        "submission_metadata.yml",
+        "
+submission_5: {submitters: [{name: Eve, sid: '001', email: 2026@x}]}
+submission_6: {submitters: [{name: Kim, sid: '001', email: kim@x}, {name: Sam, email: sam@x}]}",
+    ),
+];
+
+#[test]
+fn the_newest_gradescope_export_decides() {
+    let mut class = Class::new(&FIRST_EXPORT);
+    let sheet = "Name,SID,Email,Total Score,Max Points\nEve,001,2026@x,<50>,60.0\n\
+        Kim,001,KIM@x,<40>,60.0\nNed,3,ned@x,<60>,60.0\nSam,,sam@x,<40>,60.0\n";
+    for export in [&FINAL_EXPORT[..], &FIRST_EXPORT] {
+        class.grade(export);
+        class.assert_fills(&[], 0, sheet);
+    }
+    let of_course = "Email,A,A - Max Points,B,B - Max Points\nsam@x,1,9,<2>,3\n";
+    class.assert_fills(&["--column", "B"], 1, of_course);
+    let uploads = class.results.take_uploads();
+    let warnings = class.results.warnings(&uploads, |_| true).join("\n");
+    let change =
+        "30 points does not count: in a newer export, Sam has Kim, Sam (submission_6) with 20";
+    assert!(warnings.contains(change), "{warnings}");
+}
+
+#[test]
+fn merge_refuses_exports_that_disagree() {
+    let other = Class::new(&FINAL_EXPORT);
+    let merged =
+        Class::new(&FIRST_EXPORT).merge(b"ID\n1", &[other.path("grades.json").to_str().unwrap()]);
+    assert!(merged.unwrap_err().to_string().contains("exports that disagree"));
+}
+
+#[test]
+fn the_audit_finds_a_missing_folder_and_a_lost_member() {
+    let mut class = Class::new(&FIRST_EXPORT[1..]);
+    class.assert_fills(&[], 1, "Email,Grade\nkim@x,<20>\nned@home,<30>\nsam@x,<30>\n");
+    class.results.students.get_mut("Ned, Sam (submission_21)").unwrap().pop();
+    let missing = audit::missing(&class.inventory, &class.results);
+    assert_eq!(missing, ["submission_20", "Eve of submission_20", "Sam of submission_21"]);
+}
+
+#[test]
+fn a_plain_roster_has_ids_addresses_or_files() {
+    let class = Class::new(&[("007.zip", "1"), ("b@x.edu.zip", "2"), ("pair.zip", "3.5")]);
+    let sheet = "id,E-Mail,file<,Grade>\n7.0,,<,1>\n8,B@x.edu,<,2>\n9,,pair.zip<,3.5>\n10,,pair.zip<,3.5>\n";
+    class.assert_fills(&[], 0, sheet);
+    class.assert_fills(&[], 1, &sheet.replace("<,1>", "<,>\n7,twin@x,<,>"));
+}
+
+#[test]
+fn the_copy_keeps_the_encoding() {
+    let class = Class::new(&[("7.zip", "1")]);
+    assert_eq!(class.merge(b"ID,Name\n7,Zo\xeb\n", &[]).unwrap().1, b"ID,Name,Grade\n7,Zo\xeb,1\n");
+    let [roster, expected] = ["\u{feff}ID\tGrade\n7\t\n", "\u{feff}ID\tGrade\n7\t1\n"]
+        .map(|text| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes)));
+    assert_eq!(class.merge(&roster, &[]).unwrap().1, expected);
+}
+
+#[test]
+fn a_wrong_roster_is_an_error_that_names_the_cause() {
+    let class = Class::new(&[("7.zip", "1")]);
+    for (roster, options, cause) in [
+        ("7\n8", &[][..], "a heading such as"),
+        ("ID\n", &[], "no students"),
+        ("ID\n\"7\n8\n", &[], "row 2 lacks a closing"),
+        ("Name,ID\nDoe, J,7", &[], "row 2 has more cells"),
+        ("ID,Grade\n7", &["--column", "id"], "exactly one of [\"Grade\"]"),
+        ("Student,ID,A (1)\nPoints Possible,,5\nJ,7", &["--column", "B"], "one of [\"A (1)\"]"),
+        ("ID,Grade,Max Points\n7,,all", &[], "is \"all\", not a number"),
+        ("ID\n7", &["--csv", class.path("roster.csv").to_str().unwrap()], "is the roster"),
+    ] {
+        let error = format!("{:#}", class.merge(roster.as_bytes(), options).unwrap_err());
+        assert!(error.contains(cause), "{error}");
+    }
+}
