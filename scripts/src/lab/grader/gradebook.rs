@@ -157,7 +157,9 @@ fn find_or_add_column(roster: &mut Roster, name: Option<&str>) -> Result<usize> 
             for row in table.header..table.rows.len() {
                 table.get_mut(row, headings.len()).clear();
             }
-            table.get_mut(table.header, headings.len()).push_str(name.unwrap_or("Grade"));
+            let name = name.unwrap_or("Grade");
+            error_line!("the roster has no column {name:?}, so its copy gets one");
+            table.get_mut(table.header, headings.len()).push_str(name);
             Ok(headings.len())
         }
         _ => {
@@ -203,6 +205,11 @@ struct Scale {
 
 impl Scale {
     fn new(text: &str, table: &Table) -> Result<Self> {
+        // With both marks, the first separates the thousands.
+        let text = match (text.find(','), text.find('.')) {
+            (Some(comma), Some(dot)) => text.replace(if comma < dot { ',' } else { '.' }, ""),
+            _ => text.to_owned(),
+        };
         let number = text.replace(',', ".").parse().ok().filter(|it| (0.0..1e9).contains(it));
         let may_be_thousands = text.split_once(',').is_some_and(|(_, digits)| digits.len() == 3);
         if !text.is_empty() && number.is_none() || may_be_thousands {

@@ -188,8 +188,15 @@ fn write(
     for (name, row) in results.rows() {
         if is_new(name) && !matches!(row, Err(Fault::Pending)) {
             let report = feedback(name, row, results);
-            let file = if files.roster.is_some() { file_for_import(name) } else { file_of(name) };
-            to.write(&folder.join(file), report.into(), stored::of_report)?;
+            let mut file = folder.join(file_of(name));
+            let mut stale = folder.join(file_for_import(name));
+            if files.roster.is_some() {
+                std::mem::swap(&mut file, &mut stale);
+            }
+            to.write(&file, report.into(), stored::of_report)?;
+            if stale != file {
+                to.retire(&stale)?;
+            }
         }
     }
     Ok(())

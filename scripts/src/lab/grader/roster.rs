@@ -39,6 +39,9 @@ impl Field {
     }
 }
 
+/// A normalized cell.
+type Key = (Field, String);
+
 #[derive(Debug)]
 pub(super) struct Roster {
     pub(super) table: Table,
@@ -47,7 +50,7 @@ pub(super) struct Roster {
     /// Canvas's row with the maximum of each column.
     pub(super) points_possible: Option<usize>,
     fields: Vec<Option<Field>>,
-    index: BTreeMap<(Field, String), BTreeSet<usize>>,
+    index: BTreeMap<Key, BTreeSet<usize>>,
 }
 
 /// The rows that match one submitter of an upload.
@@ -71,14 +74,18 @@ impl Owner {
 
 impl Roster {
     pub(super) fn read(path: &Path) -> Result<Self> {
-        let table = Table::read(path, |heading| Field::of(heading).is_some())?
+        // A title above the header may begin with "Name:".
+        let is_heading =
+            |cell: &str| Field::of(cell).is_some() && !cell.eq_ignore_ascii_case("name:");
+        let table = Table::read(path, is_heading)?
             .context("it needs to be a CSV file with a heading such as ID, Email or File")?;
         let mut fields = Vec::from_iter(table.headings().iter().map(|it| Field::of(it)));
         let body = table.header + 1..table.rows.len();
         let points_possible = body
             .clone()
             .find(|row| table.rows[*row].iter().any(|it| folded(it) == "pointspossible"));
-        if points_possible.is_some()
+        let has_sis_id = table.headings().iter().any(|it| folded(it) == "sisuserid");
+        if (points_possible.is_some() || has_sis_id)
             && let Some(column) = table.headings().iter().position(|it| folded(it) == "id")
         {
             fields[column] = Some(Field::CanvasId);
@@ -112,11 +119,12 @@ impl Roster {
             Vec::from_iter(uploads.iter().map(|it| downloads::source(&it.name, &it.students)));
         let attempts = sources.iter().flatten().filter(|it| it.0 == Platform::Blackboard);
         let title = longest_title(&Vec::from_iter(attempts.map(|it| &*it.1)));
+        let shared_ids = shared_ids(uploads);
         let mut owners = Vec::new();
         for (upload, source) in uploads.iter().zip(&sources) {
             owners.push(match (self.by_file(&upload.name), source) {
                 (_, Some((Platform::Gradescope, _))) => {
-                    upload.students.iter().map(|it| self.on_gradescope(it)).collect()
+                    upload.students.iter().map(|it| self.on_gradescope(it, &shared_ids)).collect()
                 }
                 (Owner::Missing, Some((Platform::Moodle, prefix))) => vec![self.on_moodle(prefix)],
                 (Owner::Missing, Some((Platform::Canvas, id))) => vec![self.on_canvas(id)],
@@ -131,36 +139,51 @@ impl Roster {
 
     fn by_file(&self, name: &str) -> Owner {
         let stem = downloads::archive_stem(name).unwrap_or(name);
-        let rows = self.find(&[Field::Id, Field::CanvasId, Field::Email, Field::Name], stem);
+        let mut rows = self.find(&[Field::Name], stem);
+        // A first or a last name alone identifies nobody.
+        rows.retain(|row| self.cells(*row, Field::Name).len() == 1);
+        rows.extend(self.find(&[Field::Id, Field::CanvasId, Field::Email], stem));
         match self.team(Field::File, name) {
             Owner::Missing if rows.is_empty() => self.team(Field::Group, stem),
-            Owner::Missing => Owner::one_of(rows, None),
+            Owner::Missing => Owner::one_of(&rows | &self.find(&[Field::Group], stem), None),
             team => team,
         }
     }
 
     fn on_canvas(&self, id: &str) -> Owner {
-        let field = if self.points_possible.is_some() { Field::CanvasId } else { Field::Id };
+        let field =
+            if self.fields.contains(&Some(Field::CanvasId)) { Field::CanvasId } else { Field::Id };
         Owner::one_of(self.find(&[field], id), Some(Platform::Canvas))
     }
 
     /// Both parts of `TITLE_USER` may contain underscores.
     fn on_blackboard(&self, prefix: &str, longest_title: usize) -> Owner {
-        let ends = prefix.match_indices('_').filter(|(at, _)| *at <= longest_title);
+        let titles = self.table.headings().iter().filter_map(|it| Some(it.split_once(" [")?.0));
+        let known = titles.filter(|it| prefix.starts_with(&format!("{it}_"))).map(str::len).max();
+        let ends =
+            prefix.match_indices('_').filter(|(at, _)| *at <= known.unwrap_or(longest_title));
         let rows =
             ends.flat_map(|(at, _)| self.find(&[Field::Id, Field::Email], &prefix[at + 1..]));
         Owner::one_of(rows.collect(), Some(Platform::Blackboard))
     }
 
     /// Students type their own ids, so an id counts only if the rest of its row agrees.
-    fn on_gradescope(&self, Student { name, id, email, .. }: &Student) -> Owner {
+    fn on_gradescope(
+        &self,
+        Student { name, id, email, .. }: &Student,
+        shared_ids: &BTreeSet<Key>,
+    ) -> Owner {
         let [name, id, email] = [name, id, email].map(|it| it.as_deref().unwrap_or_default());
         let mut rows = self.find(&[Field::Email, Field::Id], email);
         if rows.is_empty() {
             rows = self.find(&[Field::Id], id);
             let agrees = |row: &usize| {
-                self.shares_name(*row, name)
-                    .unwrap_or(email.is_empty() || self.cells(*row, Field::Email).is_empty())
+                let [own, typed] = [&*self.name(*row), name].map(words);
+                if !own.is_empty() {
+                    return !typed.is_empty() && (own.is_subset(&typed) || typed.is_subset(&own));
+                }
+                !shared_ids.contains(&key(Field::Id, id))
+                    && (email.is_empty() || self.cells(*row, Field::Email).is_empty())
             };
             if !rows.iter().any(agrees) {
                 return Owner::Missing;
@@ -176,10 +199,16 @@ impl Roster {
         if self.fields.contains(&Some(Field::Group)) {
             // Older versions give each member a copy, named `GROUP-STUDENT`.
             rows.retain(|row| {
-                self.cells(*row, Field::Name).iter().any(|it| folded(name).ends_with(&folded(it)))
+                let own = self.name(*row);
+                let with_group = self.cells(*row, Field::Group).concat() + &own;
+                [folded(&own), folded(&with_group)].contains(&folded(&name.replace("amp;", "")))
             });
         } else {
-            rows.retain(|row| name == "Participant" || self.shares_name(*row, name) != Some(false));
+            // Names change, so one common word is enough.
+            rows.retain(|row| {
+                let own = words(&self.name(*row));
+                name == "Participant" || own.is_empty() || !own.is_disjoint(&words(name))
+            });
         }
         match self.team(Field::Group, name) {
             Owner::Missing => Owner::one_of(rows, None),
@@ -193,12 +222,8 @@ impl Roster {
         if spellings.len() == 1 { Owner::Team(rows) } else { Owner::one_of(rows, None) }
     }
 
-    /// Returns whether a name has a word of the row's name, if the row has one. Names change.
-    fn shares_name(&self, row: usize, name: &str) -> Option<bool> {
-        let [own, other] = [&*self.cells(row, Field::Name).join(" "), name].map(|name| {
-            BTreeSet::from_iter(name.split([' ', ',', '_']).map(folded).filter(|it| !it.is_empty()))
-        });
-        (!own.is_empty()).then(|| !own.is_disjoint(&other))
+    fn name(&self, row: usize) -> String {
+        self.cells(row, Field::Name).join(" ")
     }
 
     fn find(&self, fields: &[Field], text: &str) -> BTreeSet<usize> {
@@ -216,8 +241,26 @@ impl Roster {
     }
 }
 
+fn words(name: &str) -> BTreeSet<String> {
+    name.split([' ', ',', '_']).map(folded).filter(|word| !word.is_empty()).collect()
+}
+
+/// Returns the ids that submitters with different names and addresses have typed.
+fn shared_ids(uploads: &[Upload]) -> BTreeSet<Key> {
+    let mut first_users = BTreeMap::new();
+    let mut shared = BTreeSet::new();
+    for student in uploads.iter().flat_map(|upload| &upload.students) {
+        let id = key(Field::Id, student.id.as_deref().unwrap_or_default());
+        let first = *first_users.entry(id.clone()).or_insert(student);
+        if first.name != student.name && (first.email != student.email || first.email.is_none()) {
+            shared.insert(id);
+        }
+    }
+    shared
+}
+
 /// Removes what a spreadsheet or a platform may change in a value.
-fn key(field: Field, text: &str) -> (Field, String) {
+fn key(field: Field, text: &str) -> Key {
     let text = text.trim().to_lowercase();
     let text = match field {
         Field::File => downloads::archive_stem(&text).unwrap_or(&text).to_owned(),

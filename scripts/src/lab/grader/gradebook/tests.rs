@@ -193,6 +193,40 @@ fn a_plain_roster_has_ids_addresses_or_files() {
 }
 
 #[test]
+fn a_resemblance_gives_nobody_a_grade() {
+    for (upload, sheet) in [
+        ("lee.zip", "First Name,Last Name,Grade\nAnn,Lee,\n"),
+        ("2.zip", "ID,Team,Grade\n2,1,\n3,2,\n"),
+        ("a_501_90_a.zip", "ID,SIS User ID,Grade\n502,501,\n"),
+        (
+            "Grade_a_lee_attempt_2026-03-01-23-00-00_z.zip",
+            "Username,Grade [Total Pts: 50 Score] |1\nlee,\n",
+        ),
+        (
+            "Team Ann_7_assignsubmission_file/a.zip",
+            "Identifier,Full name,Group,Grade\nParticipant 7,Ann,Idle,\n",
+        ),
+    ] {
+        Class::new(&[(upload, "30")]).assert_fills(&["--column", "Grade"], 1, sheet);
+    }
+}
+
+#[test]
+fn a_shared_id_needs_the_whole_name() {
+    let metadata = "submission_1: {submitters: \
+        [{name: Lou Lee, sid: '123', email: l@x}, {name: Max Lee, sid: '123', email: m@x}]}";
+    let class = Class::new(&[("submission_1/a.zip", "30"), ("submission_metadata.yml", metadata)]);
+    class.assert_fills(&[], 1, "ID,Grade\n123,\n124,\n");
+    class.assert_fills(&[], 1, "Name,ID,Grade\nLou A. Lee,123,<30>\nMax Lee,124,\n");
+}
+
+#[test]
+fn a_roster_may_have_a_title_and_a_thousands_separator() {
+    let sheet = "Name:,Lab 2\nID,Grade,Max Points\n7,<33.33>,\"1,000.00\"\n";
+    Class::new(&[("7.zip", "1")]).assert_fills(&[], 0, sheet);
+}
+
+#[test]
 fn the_copy_keeps_the_encoding() {
     let class = Class::new(&[("7.zip", "1")]);
     assert_eq!(class.merge(b"ID,Name\n7,Zo\xeb\n", &[]).unwrap().1, b"ID,Name,Grade\n7,Zo\xeb,1\n");
