@@ -13,24 +13,20 @@
 //! 4. Workers start as soon as the socket exists. In the course they start one
 //!    second later.
 //!
-//! These checks are stricter than those of the course:
+//! Where the years differ in a limit or in the files that count, the tests take the milder form.
+//! They add only these checks, which code that follows the handout cannot fail:
 //!
-//! 1. All ten outputs must exist, and no other file may match `mr-out*`. For
-//!    example, a test fails if there is a file `mr-out-tmp-77`.
-//! 2. Every test reads the outputs when the coordinator has ended, and again when
-//!    the last worker has ended. Both times the outputs must be the same. The
-//!    script reads some outputs only some time after the coordinator has ended.
-//! 3. All programs must exit with status 0, except for the workers of the crash
-//!    test. If a program fails, the test first prints the program's status and
-//!    last lines.
-//! 4. The socket must be removed.
-//! 5. The output of the test `early_exit` must have eight lines.
+//! 1. No worker fails before the job is done, except in the crash test. After the job, its exit
+//!    status does not matter.
+//! 2. The outputs do not change after the coordinator has ended.
+//! 3. The output of the test `early_exit` has eight lines.
+//! 4. A job that creates no file for 45 seconds fails before its limit of three minutes.
 
 use tester::programs::{broken, warn_of_twin};
 use tester::{Finding, fail, finding};
 
 use crate::outputs::{assert_same, assert_unchanged};
-use crate::processes::{LONG, Place, Process};
+use crate::processes::{JOB_LIMIT, LIMIT, Place, Process};
 
 /// What is wrong with the lines of an output, if anything. The twins make the same checks.
 pub(crate) type Verdict = Option<(Finding, String)>;
@@ -79,7 +75,7 @@ fn demand(verdict: Verdict) {
 fn wc_MR() {
     warn_of_twin("twins::simulated_wc_twin");
     tester::test_in_real_time("Test (MR): wc", |context| {
-        let place = Place::with_books().recorded_for(context);
+        let place = Place::of_course(context);
         let output = place.run("wc", 3);
         assert_same(&output, &place.reference("wc"));
     });
@@ -89,7 +85,7 @@ fn wc_MR() {
 fn indexer_MR() {
     warn_of_twin("twins::simulated_indexer_twin");
     tester::test_in_real_time("Test (MR): indexer", |context| {
-        let place = Place::with_books().recorded_for(context);
+        let place = Place::of_course(context);
         let output = place.run("indexer", 2);
         assert_same(&output, &place.reference("indexer"));
     });
@@ -99,7 +95,7 @@ fn indexer_MR() {
 fn map_parallel_MR() {
     warn_of_twin("twins::simulated_map_parallel_twin");
     tester::test_mostly_waiting("Test (MR): map parallelism", |context| {
-        let place = Place::with_books().recorded_for(context);
+        let place = Place::of_course(context);
         demand(has_parallel_maps(&place.run("mtiming", 2)));
     });
 }
@@ -108,7 +104,7 @@ fn map_parallel_MR() {
 fn reduce_parallel_MR() {
     warn_of_twin("twins::simulated_reduce_parallel_twin");
     tester::test_mostly_waiting("Test (MR): reduce parallelism", |context| {
-        let place = Place::with_books().recorded_for(context);
+        let place = Place::of_course(context);
         demand(has_parallel_reduces(&place.run("rtiming", 2)));
     });
 }
@@ -117,7 +113,7 @@ fn reduce_parallel_MR() {
 fn job_count_MR() {
     warn_of_twin("twins::simulated_job_count_twin");
     tester::test_mostly_waiting("Test (MR): job count", |context| {
-        let place = Place::with_books().recorded_for(context);
+        let place = Place::of_course(context);
         demand(has_one_map_per_input(&place.run("jobcount", 4)));
     });
 }
@@ -128,13 +124,17 @@ fn job_count_MR() {
 fn early_exit_MR() {
     warn_of_twin("twins::simulated_early_exit_twin");
     tester::test_mostly_waiting("Test (MR): early exit", |context| {
-        let place = Place::with_books().recorded_for(context);
+        let place = Place::of_course(context);
         let mut coordinator = place.coordinator();
         let mut workers: Vec<Process> = (0..3).map(|_| place.worker("early_exit")).collect();
         coordinator.wait_until("the end of the job", || workers.iter_mut().any(Process::has_ended));
         let initial = place.read_output();
         let ended = coordinator.end_with(&mut workers);
-        let job = place.judge(ended, workers, |worker| worker.assert_success("mrworker"));
+        // Only this test of the course waits for the workers.
+        for worker in workers {
+            worker.end_within(LIMIT);
+        }
+        let job = place.judge(ended, Vec::new(), |_| {});
         let initial = initial.unwrap_or_else(|error| {
             let rule = broken("mapreduce:3");
             fail!(
@@ -151,8 +151,8 @@ fn early_exit_MR() {
 fn crash_worker_MR() {
     warn_of_twin("twins::simulated_crash_worker_twin");
     tester::test_mostly_waiting("Test (MR): crash", |context| {
-        let place = Place::with_books().recorded_for(context);
-        let output = place.keep_running("crash", 3, LONG, |_| {});
+        let place = Place::of_course(context);
+        let output = place.keep_running("crash", 3, JOB_LIMIT, |_| {});
         assert_same(&output, &place.reference("nocrash"));
     });
 }

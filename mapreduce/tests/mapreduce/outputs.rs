@@ -39,6 +39,22 @@ impl Outputs {
         };
         Outputs { missing, stray, lines }
     }
+
+    /// Reads the outputs as the course's tests do: one must exist, and other files and blank
+    /// lines do not count.
+    pub(crate) fn read_as_course(folder: &Path, count: usize) -> Self {
+        let all = (0..count).map(|number| format!("mr-out-{number}"));
+        let existing = Vec::from_iter(all.filter(|name| folder.join(name).exists()));
+        let mut outputs = Outputs::read(folder, count);
+        if outputs.lines.is_err() && !existing.is_empty() {
+            outputs.stray = None;
+            outputs.lines = read_lines(folder, &existing);
+        }
+        if let Ok(lines) = &mut outputs.lines {
+            lines.retain(|line| !line.is_empty());
+        }
+        outputs
+    }
 }
 
 fn read_lines(folder: &Path, names: &[String]) -> Result<Vec<String>, String> {

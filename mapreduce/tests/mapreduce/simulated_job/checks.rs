@@ -11,14 +11,15 @@ use super::journal::{Ending, Who};
 use super::program::Program;
 use super::{Job, Slot};
 use crate::outputs::{Outputs, difference};
-use crate::processes::{LIMIT, LONG};
 use crate::reference::reference;
 
 /// The time between two looks at a job.
 const LOOK: Duration = Duration::from_millis(50);
 
-/// How long a job with faults may take. With rule 12's two minutes, a long series of crashes
-/// would sometimes fail correct code.
+/// How long a worker may outlive its coordinator.
+const LIMIT: Duration = Duration::from_secs(45);
+
+/// How long a job may take, by rule 12.
 pub(crate) const WITH_FAULTS: Duration = Duration::from_secs(180);
 
 /// The check that has failed. A report cites only rules that can explain it.
@@ -59,7 +60,7 @@ impl Job<'_> {
 
     /// Makes the checks of a torture test.
     pub(crate) fn check(&mut self) {
-        self.check_after(|| true, LONG);
+        self.check_after(|| true, WITH_FAULTS);
     }
 
     /// Makes the same checks. The job's time begins when `is_calm` returns true.
@@ -113,7 +114,8 @@ impl Job<'_> {
 
     /// Makes the checks that each test of processes makes. Returns the lines of the outputs.
     pub(crate) fn check_as_processes(&mut self) -> Vec<String> {
-        let limit = if self.has_crashes() { WITH_FAULTS } else { LIMIT };
+        // Each crash costs ten seconds, and their number has no bound.
+        let limit = if self.has_crashes() { 2 * WITH_FAULTS } else { WITH_FAULTS };
         let begin = Instant::now();
         while !self.coordinator.has_ended() {
             self.wait_a_moment(begin, limit, "the job");
@@ -121,12 +123,29 @@ impl Job<'_> {
         self.machine.note_reading();
         self.wait_for_late_steps();
         let lines = self.lines_at_end();
+        self.check_early_failures(Some(&lines));
+        // Only one test of the course waits for the workers.
+        let must_end = self.plan.app.name() == "early_exit";
         let begin = Instant::now();
-        while !self.have_workers_ended() {
+        while !self.have_workers_ended() && (must_end || begin.elapsed() < LIMIT / 2) {
             self.wait_a_moment(begin, LIMIT, "a worker");
         }
         self.check_unchanged(&lines, "the coordinator");
         lines
+    }
+
+    /// Checks that no worker has failed before the outputs had their final lines. With faults, a
+    /// worker may fail at any time.
+    fn check_early_failures(&self, lines: Option<&Vec<String>>) {
+        if !self.plan.is_twin || self.has_crashes() {
+            return;
+        }
+        for worker in &self.workers {
+            let then = worker.ending().and_then(|(_, outputs)| outputs.lines.ok());
+            if lines.is_none() || then.as_ref() != lines {
+                self.check_status(worker);
+            }
+        }
     }
 
     /// Checks that the outputs were final when each worker ended itself.
@@ -160,7 +179,7 @@ impl Job<'_> {
         None
     }
 
-    pub(super) fn check_status(&self, program: &Program) {
+    fn check_status(&self, program: &Program) {
         if let Some((ending, _)) = program.ending().filter(|(ending, _)| ending.is_failure()) {
             let finding = finding!(Crashed { found: ending });
             self.fail(Check::Status(program.who), finding, format!("{} {ending}", program.who));
@@ -169,6 +188,9 @@ impl Job<'_> {
 
     fn wait_a_moment(&mut self, begin: Instant, limit: Duration, waiting: &str) {
         if begin.elapsed() > limit {
+            if !self.coordinator.has_ended() {
+                self.check_early_failures(None);
+            }
             let message = format!("{waiting} still runs after {limit:?}");
             self.fail(Check::NoEnd, finding!(NoProgress { waiting }), message);
         }
@@ -189,6 +211,7 @@ impl Job<'_> {
 
     fn lines_at_end(&self) -> Vec<String> {
         let (_, outputs) = self.coordinator.ending().expect("the coordinator has ended");
+        self.machine.journal.with(|journal| journal.missing.clone_from(&outputs.missing));
         self.lines(outputs, "when the coordinator ended")
     }
 

@@ -34,6 +34,7 @@ fn job(context: &Context, script: &str, expected: [&str; 2]) -> EndedJob {
         vec![place.start("mrworker", &mut after(script, &place.worker_command("wc")))];
     let ended = coordinator.end_with(&mut workers);
     let job = place.judge(ended, workers, |worker| worker.assert_success("mrworker"));
+    assert!(!place.socket().exists(), "the coordinator removes its socket");
     assert_same(&job.output, &expected.map(String::from));
     job
 }
@@ -116,6 +117,21 @@ fn a_job_without_workers_fails_long_before_its_limit() {
         return;
     };
     output.assert_contains(&["rule 3 is broken: A worker", "all workers have exited"]);
+}
+
+#[test]
+fn a_graded_test_ignores_what_the_course_ignores() {
+    tester::test_mostly_waiting("Test: only the course's checks", |context| {
+        let place = Place::of_course(context);
+        let start =
+            |name, script| place.start(name, &mut after(script, &place.worker_command("wc")));
+        let coordinator =
+            start("mrcoordinator", "until [ -e mr-out-3 ]; do sleep 1; done; sleep 1; exit");
+        let mut workers =
+            vec![start("mrworker", r"echo b >mr-out-tmp; printf 'a 1\n\n' >mr-out-3; exit 1")];
+        let ended = coordinator.end_with(&mut workers);
+        assert_eq!(place.judge(ended, workers, |_| {}).output, ["a 1"]);
+    });
 }
 
 /// An application whose Map leaves a file that looks like an output.

@@ -182,6 +182,13 @@ impl Tasks<'_> {
         None
     }
 
+    /// Explains a missing output that should have lines.
+    pub(super) fn lost_output(&self) -> Option<Fact> {
+        let mut outputs = self.journal.missing.clone();
+        outputs.retain(|&number| !self.keys(Task::Reduce(number)).is_empty());
+        self.missing_output(&outputs)
+    }
+
     pub(super) fn missing_output(&self, outputs: &[usize]) -> Option<Fact> {
         let (end, ended) = self.end_of_job()?;
         let has_keys = |number: &&usize| !self.keys(Task::Reduce(**number)).is_empty();
