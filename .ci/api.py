@@ -25,6 +25,15 @@ IGNORED = {"path", "has_body", "is_const", "const", "value"}
 # The field that holds the default of each kind of item in a trait.
 DEFAULT = {"function": "has_body", "assoc_const": "value", "assoc_type": "type"}
 
+# The modules of MapReduce's harness shared these with each other. No test can name their types.
+INTERNAL = (
+    "tests of mapreduce: the type ",
+    *(
+        f"tests of mapreduce::simulated_job::Program::{name} "
+        for name in ("end", "ending", "machine", "new", "note")
+    ),
+)
+
 NO_ARGUMENTS: Json = {"angle_bracketed": {"args": [], "constraints": []}}
 
 
@@ -198,6 +207,18 @@ class Api:
             result["args"] = None
         return result
 
+    def wrapped(self, blocks: list[Item]) -> list[Item]:
+        """Returns the blocks of methods that a harness's type has through `Deref`."""
+        for block in blocks:
+            is_deref = block.inner["trait"] and block.inner["trait"]["path"] == "Deref"
+            if not is_deref or " tests of " not in block.definition(block.crate["root"]):
+                continue
+            for part in block.items(block.inner["items"]):
+                path = part.kind == "assoc_type" and part.inner["type"].get("resolved_path")
+                if target := path and self.defined.get(part.definition(path["id"])):
+                    return [it for it in target.items(target.inner["impls"]) if not it.inner["trait"]]
+        return []
+
     def offers(self, path: str, item: Item, known: dict[str, Json]) -> Iterator[tuple[str, str]]:
         """Yields the name and the declaration of an item and of everything in it."""
         inner, parts = item.inner, item.members()[0]
@@ -212,7 +233,7 @@ class Api:
         for part in self.visible(item.items(inner["items"]) if item.kind == "trait" else parts):
             yield from self.offers(f"{path}::{part.data['name']}", part, known)
         blocks = item.items(inner["impls"] if item.kind in ("struct", "enum") else [])
-        for block in blocks + self.implemented.get(item.definition(), []):
+        for block in blocks + self.wrapped(blocks) + self.implemented.get(item.definition(), []):
             trait, target = block.inner["trait"], block.inner["for"]
             if not trait:
                 for part in self.visible(block.items(block.inner["items"])):
@@ -262,7 +283,7 @@ def breaks(old: Api, new: Api) -> Iterator[str]:
 
 def main() -> None:
     old, new = Api(sys.argv[1], with_internal=False), Api(sys.argv[2], with_internal=True)
-    found = sorted(set(breaks(old, new)))
+    found = sorted({line for line in breaks(old, new) if not any(it in line for it in INTERNAL)})
     for line in found:
         print(f"error: {line}", file=sys.stderr)
     if found:

@@ -150,6 +150,14 @@ pub struct Finding {
     /// Whether the test has rules for a state view, but no server has shown one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_view: bool,
+    /// A mutable static that the simulated processes have shared, with its source line.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shared_static: Option<String>,
+    /// Whether the seed reproduces the run only on Linux.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub needs_linux: bool,
 }
 
 /// A step that has broken a rule.

@@ -7,11 +7,15 @@ pub const TORTURE: &str = "X";
 #[doc(hidden)]
 pub const TWIN: &str = "twin";
 
+/// In a lab whose tests start real processes, the names of the other tests begin with this.
+#[doc(hidden)]
+pub const SIMULATED: &str = "simulated_";
+
 /// Returns the name that the twin of a course's test has, if there is one.
 #[doc(hidden)]
 pub fn twin_of(path: &str) -> String {
     let (stem, _tag) = leaf(path).rsplit_once('_').unwrap_or_default();
-    format!("simulated_{stem}_{TWIN}")
+    format!("{SIMULATED}{stem}_{TWIN}")
 }
 
 /// Returns the name of a test without its modules.

@@ -1,6 +1,6 @@
 //! Finds code that compiles, but that a simulated server must not have.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
@@ -35,24 +35,43 @@ pub(super) fn first_static(sources: &[Source]) -> Option<String> {
     })
 }
 
-/// Returns all statements, each with its file.
+/// Returns the statements of the crate whose root is the first file, each with its file.
 fn items(sources: &[Source]) -> Vec<(&String, Vec<TokenTree>)> {
     let mut items = Vec::new();
-    for source in sources {
+    let mut unused = Vec::from_iter(sources.iter().skip(1));
+    let mut modules = VecDeque::from_iter(sources.first());
+    while let Some(source) = modules.pop_front() {
         statements(source.tokens.clone(), &mut |tokens| {
+            modules.extend(unused.extract_if(.., |file| declares(tokens, &file.name)));
             items.push((&source.name, tokens.to_vec()));
         });
     }
     items
 }
 
-/// Calls `visit` with the tokens up to each `;` or block, at any depth. Skips `thread_local!`,
-/// whose statics belong to one thread.
+/// Returns whether a statement may make a file a module.
+fn declares(statement: &[TokenTree], file: &str) -> bool {
+    let Some([name, TokenTree::Punct(_)]) = after(statement, "mod") else { return false };
+    let quoted = format!("{}\"]", file.rsplit('/').next().unwrap_or(file));
+    file.ends_with(&format!("/{name}.rs"))
+        || file.ends_with(&format!("/{name}/mod.rs"))
+        || attributes(statement).any(|it| it.starts_with("[path=") && it.ends_with(&quoted))
+}
+
+/// Returns the outer attributes of a statement, without `#` and spaces.
+fn attributes(statement: &[TokenTree]) -> impl Iterator<Item = String> {
+    let pairs = statement.windows(2).filter(|pair| is_punct(&pair[0], '#'));
+    pairs.map(|pair| pair[1].to_string().replace(' ', ""))
+}
+
+/// Calls `visit` with the tokens up to each `;` or block, at any depth. Skips unit tests, and
+/// `thread_local!`, whose statics belong to one thread.
 fn statements(tokens: TokenStream, visit: &mut impl FnMut(&[TokenTree])) {
     let is_block = |token: &TokenTree| matches!(token, TokenTree::Group(group) if group.delimiter() == Delimiter::Brace);
     let tokens: Vec<TokenTree> = tokens.into_iter().collect();
     for statement in tokens.split_inclusive(|token| is_punct(token, ';') || is_block(token)) {
-        if after(statement, "thread_local").is_some() {
+        let is_test = attributes(statement).any(|it| it == "[cfg(test)]" || it == "[test]");
+        if is_test || after(statement, "thread_local").is_some() {
             continue;
         }
         visit(statement);

@@ -176,8 +176,16 @@ fn a_guard_that_is_dropped_at_once_is_named() {
 }
 
 #[test]
-fn a_static_needs_no_space_before_it() {
-    assert!(may_have_static("lazy_static! {static ref DONE: Mutex<bool> = Mutex::new(false);}"));
-    assert!(may_have_static("pub(crate)static mut DONE: bool = false;"));
-    assert!(!may_have_static("use lazy_static::lazy_static; fn name() -> &'static str {}"));
+fn only_a_compiled_static_is_named() {
+    let item = "static IDS: Mutex<u8> = f();";
+    for (root, count) in [
+        ("mod worker;", 1),
+        ("#[path = \"worker.rs\"] pub mod other;", 1),
+        ("", 0),
+        ("#[cfg(test)] mod worker;", 0),
+        (&format!("#[cfg(test)] mod tests {{ {item} }}"), 0),
+    ] {
+        let files = [("src/lib.rs", root), ("src/worker.rs", item), ("src/worker copy.rs", item)];
+        assert_eq!(slips("", &files).of_habit.len(), count, "{root}");
+    }
 }

@@ -22,7 +22,7 @@
 //! 3. The output of the test `early_exit` has eight lines.
 //! 4. A job that creates no file for 45 seconds fails before its limit of three minutes.
 
-use tester::programs::{broken, warn_of_twin};
+use tester::programs::warn_of_twin;
 use tester::{Finding, fail, finding};
 
 use crate::outputs::{assert_same, assert_unchanged};
@@ -136,7 +136,7 @@ fn early_exit_MR() {
         }
         let job = place.judge(ended, Vec::new(), |_| {});
         let initial = initial.unwrap_or_else(|error| {
-            let rule = broken("mapreduce:3");
+            let rule = tester_mapreduce::rule::NO_EARLY_EXIT;
             fail!(
                 WrongResult { found: error },
                 "{rule}\n  a process ended before the job was done: {error}"

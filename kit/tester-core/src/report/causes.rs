@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use labrt::Failure;
+use labrt::{Clock, Failure};
 use record::{FailureKind, name};
 
 use crate::report::failure_report;
@@ -55,6 +55,7 @@ impl PartialEq for Symptom {
 /// How hard a failed run is to understand. The earlier fields matter more.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Difficulty {
+    is_real_time: bool,
     is_beyond_course: bool,
     is_torture: bool,
     has_faults: bool,
@@ -104,7 +105,9 @@ pub(crate) fn add(outcome: &Outcome) -> Option<String> {
             }
             None => groups.push(new),
         }
-        groups.sort_by_key(|group| (class(group.kind).0, group.is_beyond_course()));
+        groups.sort_by_key(|group| {
+            (group.difficulty.is_real_time, class(group.kind).0, group.is_beyond_course())
+        });
         early_exit::ENDING.with(|ending| *ending = list(groups, &slips));
         reference
     });
@@ -175,6 +178,7 @@ impl Cause {
 impl Difficulty {
     fn of(outcome: &Outcome) -> Self {
         Difficulty {
+            is_real_time: outcome.options.config.clock == Clock::Real,
             is_beyond_course: !outcome.test.is_of_course(),
             is_torture: name::tag(&outcome.test.path) == Some(name::TORTURE),
             has_faults: outcome.faults > 0 || outcome.covered.faults.values().any(|&has| has),

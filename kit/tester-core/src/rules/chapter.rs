@@ -43,11 +43,23 @@ pub(crate) fn lines(rules: &[Rule]) -> Vec<String> {
     lines
 }
 
-/// Returns the sentence that a rule such as `mapreduce:6` is broken, with the words of the rule.
+/// Returns the sentence that a rule such as `paxos:3` is broken, with the words of the rule.
 pub fn broken(name: &str) -> String {
+    quote(name, None)
+}
+
+/// Like [`broken`], but quotes only the sentence with this index.
+pub fn broken_sentence(name: &str, sentence: usize) -> String {
+    quote(name, Some(sentence))
+}
+
+fn quote(name: &str, sentence: Option<usize>) -> String {
     let Some(rule) = rule(name) else { return format!("the rule that {name} is broken") };
     match text(&rule) {
-        Some(text) => format!("rule {} is broken: {text}", rule.number),
+        Some(text) => {
+            let part = sentence.and_then(|index| text.split_inclusive(". ").nth(index));
+            format!("rule {} is broken: {}", rule.number, part.unwrap_or(&text).trim_end())
+        }
         None => format!("rule {} of {} is broken", rule.number, page(&rule)),
     }
 }

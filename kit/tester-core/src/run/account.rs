@@ -7,8 +7,12 @@ use crate::run::context::Context;
 /// What a test says about its failure, in place of a story.
 #[derive(Debug, Default)]
 pub struct Account {
-    /// The rule that broke first, as in `mapreduce:6`.
+    /// The rule that broke first, as in `paxos:3`.
     pub rule: Option<String>,
+    /// The index of its sentence that is broken.
+    pub sentence: usize,
+    /// Whether the seed reproduces the run only on Linux.
+    pub needs_linux: bool,
     /// The line of the code under test that broke it.
     pub place: Option<String>,
     /// The lines that begin the report: the first thing that went wrong.

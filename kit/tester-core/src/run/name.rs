@@ -8,7 +8,7 @@ use record::replay::Replay;
 use crate::run::options::RunOptions;
 
 /// Identifies a test: its package, its libtest path and its title.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct TestName {
     /// The Cargo package.
     pub(crate) package: String,

@@ -14,6 +14,7 @@ fn job(ctx: &Context) {
     programs::enter(folder.path());
     fs::write("output", "x").unwrap();
     assert!(folder.path().join("output").exists());
+    fs::File::create_new(env::temp_dir().join("same-name-in-each-run")).unwrap();
     ctx.tell_by(|| Account {
         rule: Some("mapreduce:7".to_owned()),
         fact: vec!["the fact".to_owned()],
@@ -77,19 +78,21 @@ fn a_failed_twin_is_one_warning() {
 }
 
 #[test]
-fn a_static_is_named_and_only_a_grader_judges_it() {
+fn student_and_grader_get_a_failure_that_names_the_static() {
     let package = tempfile::tempdir().unwrap();
     fs::create_dir(package.path().join("src")).unwrap();
     fs::write(package.path().join("Cargo.toml"), "[package]\n[workspace]\n").unwrap();
     fs::write(package.path().join("src/lib.rs"), "\nstatic DONE: AtomicBool = x();").unwrap();
     let report = package.path().join("report");
-    for (key, is_judged) in [("", false), ("key secret\n", true)] {
+    for key in ["", "key secret\n"] {
         fs::write(&report, key).unwrap();
         let child = ChildTest::new().env(ENDING, "wrong").env("LAB_REPORT", &report);
         let child = child.env("CARGO_MANIFEST_DIR", package.path());
         let Some(output) = child.run(|| programs::test("Test: static", job)) else { return };
-        assert_eq!(output.passed(), !is_judged, "{}", output.stderr);
-        let names = output.stderr.contains("cannot judge code with the static DONE (src/lib.rs:2)");
-        assert_eq!(names, !is_judged, "{}", output.stderr);
+        assert!(!output.passed(), "{}", output.stderr);
+        output.assert_contains(&[
+            " s\n    the simulated programs share the static DONE (src/lib.rs:2)",
+        ]);
+        assert!(fs::read_to_string(&report).unwrap().contains(r#""shared_static":"DONE"#));
     }
 }

@@ -7,11 +7,12 @@ use std::sync::Arc;
 
 use mrapps::{App, Env, Sink, Values};
 use tester::{ChildTest, Context};
+use tester_mapreduce::Plan;
 
 use crate::evidence::Evidence;
 use crate::outputs::assert_same;
 use crate::processes::place::{EndedJob, Place};
-use crate::simulated_job::{ARE_WATCHED, Job, Plan, Program, Site};
+use crate::simulated_job::{ARE_WATCHED, Job, Program, Site};
 use crate::torture::write_inputs;
 
 /// Returns a command that runs a shell script before the program.

@@ -26,10 +26,11 @@ use mapreduce::{
 use mrapps::App;
 use tempfile::TempDir;
 use tester::Context;
+use tester_mapreduce::Plan;
 
 use crate::env::{Faults, SimulatedEnv, names};
 use crate::outputs::sorted_lines;
-use crate::simulated_job::{Job, Plan, Site};
+use crate::simulated_job::{Job, Site};
 use crate::solution::quiet_env;
 use crate::torture::{slow, write_inputs};
 use liar::Liar;

@@ -2,6 +2,7 @@
 //! after a check has failed.
 
 use std::backtrace::Backtrace;
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// A call that takes this many seconds to arrive, or to get its reply, is late.
@@ -9,18 +10,20 @@ pub(crate) const LATE: f64 = 0.1;
 
 /// Who makes a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Who {
+pub enum Who {
+    /// The coordinator.
     Coordinator,
     /// Workers are numbered from 1.
     Worker(usize),
     /// A worker of the job that ran in the same folder before.
     EarlierJob,
+    /// The test itself.
     Test,
 }
 
 impl Who {
     /// Returns the number of a worker, and else 0.
-    pub(crate) fn number(self) -> usize {
+    pub fn number(self) -> usize {
         if let Who::Worker(number) = self { number } else { 0 }
     }
 }
@@ -139,7 +142,31 @@ pub(crate) enum What {
     Prints(String),
     /// The test injects a fault that does not end the program.
     Fault(String),
+    /// The test stalls a thread for up to this many seconds. The text says where.
+    Stalls(f64, String),
     Ends(Ending),
+}
+
+/// Writes the whole event, to follow the name of its program.
+impl fmt::Display for What {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            What::Maps(file, bytes) => write!(f, "called Map for {file} ({bytes} bytes)"),
+            What::Mapped(file, pairs) => write!(f, "finished Map for {file}: {pairs:?}"),
+            What::Reduces(key, values) => write!(f, "called Reduce for {key:?} with {values:?}"),
+            What::Reduced(key) => write!(f, "finished Reduce for {key:?}"),
+            What::File(Verb::Reads(bytes), file) => write!(f, "read {} ({bytes} bytes)", file.name),
+            What::File(verb, file) => write!(f, "{verb} {}", file.name),
+            What::Call(call) => write!(f, "called {}({})", call.method, call.argument),
+            What::Unanswered(method) => write!(f, "got None from {method}"),
+            What::Done(None) => f.write_str("called `done`"),
+            What::Done(Some(answer)) => write!(f, "got {answer} from `done`"),
+            What::State(text) | What::Fault(text) => f.write_str(text),
+            What::Prints(line) => write!(f, "printed {line}"),
+            What::Stalls(time, place) => write!(f, "was stalled for up to {time:.3} s {place}"),
+            What::Ends(ending) => ending.fmt(f),
+        }
+    }
 }
 
 pub(crate) struct Step {
@@ -212,8 +239,12 @@ pub(crate) struct Journal {
     pub(crate) state: Option<usize>,
     /// The numbers of the outputs that existed at the last look.
     pub(crate) outputs: Vec<usize>,
-    /// The numbers of the outputs that were missing when the coordinator ended.
+    /// The numbers of the outputs that were missing at the latest check.
     pub(crate) missing: Vec<usize>,
+    /// The inode into which each program is about to write. After a crash, the entry stays.
+    pub(crate) writing: BTreeMap<Who, u64>,
+    /// The step at which the test has found a file that was rewritten in place, and its name.
+    pub(crate) rewritten: Option<(usize, String)>,
 }
 
 /// Returns the time on the run's clock in seconds, without an effect on the run.
@@ -222,7 +253,7 @@ pub(crate) fn now() -> f64 {
 }
 
 impl Journal {
-    /// Adds a step of the calling thread, and returns its index.
+    /// Adds a step of the calling thread, also to the trace of a recorded run. Returns its index.
     pub(crate) fn add(&mut self, who: Who, what: What) -> usize {
         // A backtrace takes time, and the other steps are frequent or never cited.
         let has_line = match &what {
@@ -234,7 +265,14 @@ impl Journal {
             _ => false,
         };
         let callers = has_line.then(|| labrt::outside(Backtrace::force_capture));
-        self.steps.push(Step { at: now(), who, what, callers });
+        let step = Step { at: now(), who, what, callers };
+        // The network, the tester and the simulator record these themselves.
+        if !matches!(step.what, What::Call(_) | What::State(_) | What::Stalls(..)) {
+            tester::note_action(|| {
+                format!("{who} {}{}", step.what, labrt::outside(|| step.in_line()))
+            });
+        }
+        self.steps.push(step);
         self.steps.len() - 1
     }
 

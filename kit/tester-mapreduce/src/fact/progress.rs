@@ -1,8 +1,9 @@
 //! Facts about the progress of a job: what has happened too early, too often, or never.
 
 use super::Fact;
-use crate::simulated_job::journal::{Ending, Step, What, Who};
-use crate::simulated_job::tasks::{Task, Tasks};
+use crate::journal::{Ending, Step, What, Who};
+use crate::rule::{self, Rule};
+use crate::tasks::{Task, Tasks};
 
 /// A task with this many finished attempts is handed out again and again.
 const OFTEN: usize = 4;
@@ -22,7 +23,7 @@ impl Tasks<'_> {
     }
 
     /// Adds to a fact that a task was unfinished, unless an earlier job is the reason.
-    pub(super) fn too_early(&self, fact: Fact, task: Task, rule: u32) -> Fact {
+    pub(super) fn too_early(&self, fact: Fact, task: Task, rule: Rule) -> Fact {
         let name = self.name(task);
         let progress = self.progress(task, fact.step);
         let text = format!("{}, but {name} was not finished:\n{progress}", fact.text);
@@ -36,7 +37,7 @@ impl Tasks<'_> {
         let reduce = self.attempts.iter().find(|it| matches!(it.task, Task::Reduce(_)))?;
         let map = self.unfinished(self.maps(), reduce.first)?;
         let began = format!("{} began {}", reduce.worker, self.name(reduce.task));
-        Some(self.too_early(self.at(reduce.first, &began), map, 2))
+        Some(self.too_early(self.at(reduce.first, &began), map, rule::MAPS_FIRST))
     }
 
     /// Returns the step at which the job counted as done.
@@ -48,7 +49,23 @@ impl Tasks<'_> {
     pub(super) fn early_done(&self) -> Option<Fact> {
         let (step, ended) = self.end_of_job()?;
         let task = self.unfinished(self.all(), step)?;
-        Some(self.too_early(self.at(step, ended), task, 11))
+        Some(self.too_early(self.at(step, ended), task, rule::COMPLETE_AT_DONE))
+    }
+
+    /// Finds an output that exists although its task seems unfinished. An attempt that calls no
+    /// Reduce is invisible, so this does not prove that the coordinator is wrong.
+    pub(super) fn unreported_output(&self) -> Option<Fact> {
+        let (step, ended) = self.end_of_job()?;
+        let task @ Task::Reduce(number) = self.unfinished(self.all(), step)? else { return None };
+        if self.journal.missing.contains(&number) || self.old_call_counts(step).is_some() {
+            return None;
+        }
+        let text = format!(
+            "{ended} and mr-out-{number} existed, but no attempt had called Reduce and reported:\n\
+             {};\neither an attempt found no pairs in its files, or the job ended too early",
+            self.progress(task, step)
+        );
+        Some(self.at(step, &text).task(task))
     }
 
     /// Finds an attempt that has begun although the one before was finished, or had time left.
@@ -71,7 +88,7 @@ impl Tasks<'_> {
                 self.name(again.task),
                 before.worker
             );
-            return Some(self.at(again.first, &text).rule(4).task(again.task));
+            return Some(self.at(again.first, &text).rule(rule::TEN_SECONDS).task(again.task));
         }
         None
     }
@@ -90,8 +107,12 @@ impl Tasks<'_> {
     pub(super) fn early_end(&self, worker: Who) -> Option<Fact> {
         let (end, ending) = self.journal.end_of(worker)?;
         Some(match self.unfinished(self.all(), end) {
-            Some(task) => self.too_early(self.by(end, &ending.to_string()), task, 3),
-            None => self.by(end, &format!("{ending}, but the outputs were not complete")).rule(3),
+            Some(task) => {
+                self.too_early(self.by(end, &ending.to_string()), task, rule::NO_EARLY_EXIT)
+            }
+            None => self
+                .by(end, &format!("{ending}, but the outputs were not complete"))
+                .rule(rule::NO_EARLY_EXIT),
         })
     }
 
@@ -111,21 +132,21 @@ impl Tasks<'_> {
         let has_returned =
             self.journal.last(asked, |step| matches!(step.what, What::Done(Some(_)))).is_some();
         (has_returned && matches!(self.steps[asked].what, What::Done(None)))
-            .then(|| Fact::new(end, text).rule(12))
+            .then(|| Fact::new(end, text).rule(rule::JOB_ENDS))
     }
 
     /// Says what has not happened in a job that does not end.
     pub(super) fn why_no_end(&self) -> Option<Fact> {
         let now = self.steps.len();
-        let fact = |text| Fact::new(now, text).rule(12);
+        let fact = |text| Fact::new(now, text).rule(rule::JOB_ENDS);
         let mut workers = (1..=self.journal.workers).map(Who::Worker);
         let living = workers.find(|worker| self.journal.end_of(*worker).is_none());
         if let Some((end, _)) = self.journal.end_of(Who::Coordinator) {
             let at = self.steps[end].at;
-            return Some(fact(format!(
-                "the coordinator ended at {at:.3}, but {} has not",
-                living?
-            )));
+            return Some(
+                fact(format!("the coordinator ended at {at:.3}, but {} has not", living?))
+                    .rule(rule::WORKER_ENDS),
+            );
         }
         if self.journal.workers == 0 {
             return Some(fact("`Coordinator::make` has not returned".to_owned()));
@@ -157,7 +178,9 @@ impl Tasks<'_> {
         }
         let text = format!("{} is not finished: {}", self.name(task), self.progress(task, now));
         Some(match self.of(task).next() {
-            Some(_) => fact(text + ";\nno worker has begun it since").rule(4).task(task),
+            Some(_) => {
+                fact(text + ";\nno worker has begun it since").rule(rule::REASSIGN).task(task)
+            }
             None => fact(text).task(task),
         })
     }

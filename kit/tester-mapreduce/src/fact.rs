@@ -10,21 +10,22 @@ mod files;
 mod pairs;
 mod progress;
 
-use super::checks::Check;
-use super::journal::{Step, Who};
-use super::tasks::{Task, Tasks};
+use crate::checks::Check;
+use crate::journal::{Step, Who};
+use crate::rule::{self, Rule};
+use crate::tasks::{Task, Tasks};
 
 /// Something that the journal shows, and that must not happen.
-pub(super) struct Fact {
+pub(crate) struct Fact {
     /// The index of the step at which it shows.
-    pub(super) step: usize,
-    pub(super) text: String,
+    pub(crate) step: usize,
+    pub(crate) text: String,
     /// The rule of the chapter, if one forbids it.
-    pub(super) rule: Option<u32>,
+    pub(crate) rule: Option<Rule>,
     /// The task that a reader must look at.
-    pub(super) task: Option<Task>,
+    pub(crate) task: Option<Task>,
     /// The step whose line breaks the rule, if that is certain.
-    pub(super) culprit: Option<usize>,
+    pub(crate) culprit: Option<usize>,
 }
 
 impl Fact {
@@ -32,7 +33,7 @@ impl Fact {
         Fact { step, text, rule: None, task: None, culprit: None }
     }
 
-    fn rule(self, rule: u32) -> Self {
+    fn rule(self, rule: Rule) -> Self {
         Fact { rule: Some(rule), ..self }
     }
 
@@ -44,7 +45,7 @@ impl Fact {
 impl Tasks<'_> {
     /// Returns the first fact that can explain a failure. Without a check, a program has panicked,
     /// or the simulator has ended the run.
-    pub(super) fn first_fact(&self, check: Option<&Check>) -> Option<Fact> {
+    pub(crate) fn first_fact(&self, check: Option<&Check>) -> Option<Fact> {
         let of_check = match check {
             Some(Check::NoEnd) => return self.why_no_end(),
             Some(Check::Repeats) => return self.repeated_task(),
@@ -52,12 +53,23 @@ impl Tasks<'_> {
             Some(Check::EarlyEnd(worker)) => return self.early_end(*worker),
             Some(Check::Stray(name)) => return self.stray(name),
             Some(Check::Missing(outputs)) => self.early_done().or(self.missing_output(outputs)),
-            Some(Check::Changed) => self.changed_output(),
-            Some(Check::Lines) => self.unreduced_key().or(self.early_done()).or(self.lost_output()),
+            Some(Check::Changed) => self.rewritten_file().or(self.changed_output()),
+            Some(Check::Lines) => self
+                .unreduced_key()
+                .or(self.removed_input())
+                .or(self.unreported_output())
+                .or(self.early_done())
+                .or(self.lost_output()),
             Some(Check::Status(who)) => self.before_failure(*who),
             None => self.before_failure(self.steps[self.journal.panic()?].who),
         };
-        let others = [self.wrong_map(), self.bad_read(), self.early_reduce(), self.wrong_reduce()];
+        let others = [
+            self.rewritten_file(),
+            self.wrong_map(),
+            self.bad_read(),
+            self.early_reduce(),
+            self.wrong_reduce(),
+        ];
         let first = others.into_iter().chain([of_check]).flatten().min_by_key(|fact| fact.step)?;
         match self.early_report().filter(|_| first.rule.is_none()) {
             Some(cause) => Some(Fact {
@@ -86,14 +98,14 @@ impl Tasks<'_> {
         let caller = self.journal.last(end, is_open).map(|call| self.steps[call].who);
         if who == Who::Coordinator && caller == Some(Who::EarlierJob) {
             let did = format!("{ending} while it handled a call of the earlier job");
-            return self.old_call_counts(end).or(Some(self.by(end, &did).rule(9)));
+            return self.old_call_counts(end).or(Some(self.by(end, &did).rule(rule::EARLIER_JOB)));
         }
         let mut stretch = self.stretch(who, end);
         // An earlier miss may have been on purpose.
         stretch.retain(|&step| self.steps[end].at - self.steps[step].at < 0.001);
         let status = match who {
             _ if !ending.is_failure() => None,
-            Who::Coordinator => Some(self.by(end, &ending.to_string()).rule(8)),
+            Who::Coordinator => Some(self.by(end, &ending.to_string()).rule(rule::EXIT_STATUS)),
             _ => self.early_end(who),
         };
         self.missed_file(&stretch).or(status)
@@ -112,7 +124,10 @@ impl Tasks<'_> {
     fn old_call_counts(&self, step: usize) -> Option<Fact> {
         let is_old = |index: &usize| self.steps[*index].who == Who::EarlierJob;
         let change = (0..step).filter(is_old).find(|&call| self.journal.effect(call).is_some())?;
-        Some(self.at(change, "a call of the earlier job changed the coordinator's state").rule(9))
+        Some(
+            self.at(change, "a call of the earlier job changed the coordinator's state")
+                .rule(rule::EARLIER_JOB),
+        )
     }
 }
 

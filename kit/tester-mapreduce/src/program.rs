@@ -1,45 +1,62 @@
 //! A simulated coordinator or worker, and the machine that the programs of a job share.
 
 use std::any::Any;
-use std::collections::BTreeMap;
 use std::panic::Location;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use labrt::stall::Stop;
 use labrt::thread::{self, Process};
 use labrt::time::Duration;
-use mapreduce::Coordinator;
 use tester::programs::Shared;
 
-use super::files::{Trap, Written};
-use super::journal::{Ending, Journal, What, Who};
-use crate::env::Faults;
+use crate::Coordinator;
+use crate::files::Files;
+use crate::journal::{Ending, Journal, What, Who};
 use crate::outputs::Outputs;
-
-/// The number of characters that the journal keeps at each end of a printed line.
-const KEPT: usize = 45;
+use crate::plan::Mode;
+use crate::publishing::Marks;
+use crate::races::Stalls;
 
 /// What the programs of a job share.
 pub(crate) struct Machine {
     pub(crate) folder: PathBuf,
     pub(crate) journal: Shared<Journal>,
     /// `None` until `make` has returned.
-    pub(crate) coordinator: Shared<Option<Arc<Coordinator>>>,
+    pub(crate) coordinator: Shared<Option<Arc<dyn Coordinator>>>,
     /// Whether the outputs are read as the course's tests read them.
     pub(crate) is_twin: bool,
     /// The outputs when `done` has returned true.
     pub(crate) at_done: Shared<Option<Outputs>>,
+    pub(crate) is_coordinator_gone: Shared<bool>,
     /// The id of the coordinator's process. The workers have the next ones.
     pub(crate) first_id: u32,
-    /// The faults at the steps of files. There are many such steps, so they would leave no faults
-    /// for the others.
-    pub(crate) faults: Arc<Faults>,
-    pub(crate) trap: Shared<Option<Trap>>,
-    /// The files that are open for writing, by their descriptors.
-    pub(crate) written: Shared<BTreeMap<i32, Written>>,
+    pub(crate) mode: Mode,
+    pub(crate) files: Files,
+    pub(crate) marks: Shared<Option<Marks>>,
+    pub(crate) stalls: Shared<Option<Arc<Stalls>>>,
 }
 
 impl Machine {
+    /// Returns whether `done` has returned true, or the coordinator has ended without that.
+    pub(crate) fn is_job_over(&self) -> bool {
+        self.at_done.with(|outputs| outputs.is_some()) || self.is_coordinator_gone.get()
+    }
+
+    /// Notes the coordinator's state unless it is locked, and returns the step that has this state.
+    /// This has no effect on the run.
+    pub(crate) fn note_state(&self) -> Option<usize> {
+        let coordinator = self.coordinator.get()?;
+        let read = || labrt::sync::if_unlocked(|| coordinator.describe());
+        let state = labrt::sync::peek_at(labrt::time::peek(), read).ok()???;
+        self.journal.with(|journal| {
+            if journal.state.and_then(|step| journal.steps[step].state()) != Some(&state) {
+                journal.state = Some(journal.add(Who::Coordinator, What::State(state)));
+            }
+            journal.state
+        })
+    }
+
     /// Reads the outputs, without an effect on the run.
     pub(crate) fn outputs(&self) -> Outputs {
         let reduces = self.journal.with(|journal| journal.reduces);
@@ -52,8 +69,9 @@ impl Machine {
 }
 
 /// A coordinator or a worker.
-pub(crate) struct Program {
-    pub(crate) who: Who,
+pub struct Program {
+    /// Which program this is.
+    pub who: Who,
     pub(crate) machine: Arc<Machine>,
     /// `None` when the program has ended.
     process: Shared<Option<Process>>,
@@ -73,7 +91,7 @@ impl Program {
     }
 
     /// Returns the program of the calling thread.
-    pub(crate) fn current() -> Option<Arc<Self>> {
+    pub fn current() -> Option<Arc<Self>> {
         (thread::program()? as Arc<dyn Any + Send + Sync>).downcast().ok()
     }
 
@@ -85,12 +103,12 @@ impl Program {
     }
 
     /// Notes a fault that the test injects.
-    pub(crate) fn note_fault(&self, text: String) {
-        tester::note_action(|| text.clone());
+    pub fn note_fault(&self, text: String) {
         self.note(What::Fault(text));
     }
 
-    pub(crate) fn has_ended(&self) -> bool {
+    /// Returns whether the program has ended.
+    pub fn has_ended(&self) -> bool {
         self.process.with(|process| process.is_none())
     }
 
@@ -99,35 +117,37 @@ impl Program {
         self.end.get()
     }
 
-    /// Ends the program. Its threads run until they next wait, but change no file.
+    /// Ends the program. None of its threads returns from a wait, so a caller among them must
+    /// wait next.
     pub(crate) fn end(&self, ending: Ending) {
         self.note(What::Ends(ending.clone()));
         if let Some(process) = self.process.with(Option::take) {
-            tester::note_action(|| format!("{} {ending}", self.who));
             let outputs = self.machine.outputs();
             self.end.with(|end| *end = Some((ending, outputs)));
+            self.machine.is_coordinator_gone.with(|it| *it |= self.who == Who::Coordinator);
+            self.release_file_locks();
             process.kill();
         }
     }
 
     /// Lets the test crash the program.
-    pub(crate) fn crash(&self, when: &str) {
+    pub fn crash(&self, when: &str) {
         self.end(Ending::Crashed(when.to_owned()));
     }
 
     /// Keeps the calling thread of a worker waiting until the coordinator has ended.
-    pub(crate) fn hang(&self) {
+    pub fn hang(&self) {
         self.note_fault("hung in its task; its other threads went on".to_owned());
-        while self.machine.journal.with(|journal| journal.end_of(Who::Coordinator).is_none()) {
+        while !self.machine.is_coordinator_gone.get() {
             thread::sleep(Duration::from_secs(1));
         }
     }
 
     /// Says where the threads of the program wait in the code under test.
-    pub(crate) fn threads(&self) -> Vec<String> {
+    pub fn threads(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for thread in self.process.get().map(|process| process.threads()).unwrap_or_default() {
-            if !thread.place.contains("/tests/") && !labrt::is_framework(&thread.place) {
+            if is_under_test(&thread.place) {
                 lines.push(thread.text);
             }
         }
@@ -135,7 +155,21 @@ impl Program {
     }
 }
 
+/// Returns whether a source file belongs neither to the kit nor to the lab's tests.
+pub(crate) fn is_under_test(file: &str) -> bool {
+    !labrt::is_framework(file) && !printing::with_slashes(file).contains("/tests/mapreduce/")
+}
+
 impl thread::Program for Program {
+    fn stalls(&self, stop: &Stop, time: Duration) {
+        let file = printing::with_slashes(stop.site.file());
+        if is_under_test(&file) {
+            let when = if stop.is_unlock { "after it released the lock of" } else { "before" };
+            let place = format!("{when} {file}:{}", stop.site.line());
+            self.note(What::Stalls(time.as_secs_f64(), place));
+        }
+    }
+
     fn id(&self) -> u32 {
         self.machine.first_id + self.who.number() as u32
     }
@@ -144,10 +178,9 @@ impl thread::Program for Program {
         for line in text.lines().filter(|line| !line.trim().is_empty()) {
             // A replay would show all lines again.
             if tester::is_uncaptured() && !labrt::replaying() && !self.has_ended() {
-                printing::error_line!("{:7.3} {}: {line}", super::journal::now(), self.who);
+                printing::error_line!("{:7.3} {}: {line}", crate::journal::now(), self.who);
             }
-            tester::note_action(|| format!("prints {line}"));
-            self.note(What::Prints(printing::without_middle(&tester::programs::plain(line), KEPT)));
+            self.note(What::Prints(line.to_owned()));
         }
     }
 
@@ -161,7 +194,7 @@ impl thread::Program for Program {
             return;
         }
         // A worker may unwrap the reply of a coordinator that is gone.
-        if self.machine.journal.with(|journal| journal.end_of(Who::Coordinator).is_some()) {
+        if self.machine.is_coordinator_gone.get() {
             return self.end(Ending::Exited(Some(101), "a panic after the job".to_owned()));
         }
         self.note(What::Ends(Ending::Panicked));

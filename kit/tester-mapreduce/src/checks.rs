@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use labrt::thread;
 use labrt::time::{Duration, Instant};
-use mapreduce::Coordinator;
 use tester::{Finding, finding};
 
-use super::journal::{Ending, Who};
-use super::program::Program;
-use super::{Job, Slot};
+use crate::Coordinator;
+use crate::job::{DONE_INTERVAL, Job, Slot};
+use crate::journal::{Ending, Who};
 use crate::outputs::{Outputs, difference};
+use crate::program::Program;
 use crate::reference::reference;
 
 /// The time between two looks at a job.
@@ -20,11 +20,11 @@ const LOOK: Duration = Duration::from_millis(50);
 const LIMIT: Duration = Duration::from_secs(45);
 
 /// How long a job may take, by rule 12.
-pub(crate) const WITH_FAULTS: Duration = Duration::from_secs(180);
+pub const WITH_FAULTS: Duration = Duration::from_secs(180);
 
 /// The check that has failed. A report cites only rules that can explain it.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Check {
+pub enum Check {
     /// The outputs with these numbers are missing.
     Missing(Vec<usize>),
     /// This file is not an output, but its name begins like theirs.
@@ -47,7 +47,7 @@ pub(crate) enum Check {
 
 impl Job<'_> {
     /// Fails the test.
-    pub(crate) fn fail(&self, check: Check, finding: Finding, message: String) -> ! {
+    pub fn fail(&self, check: Check, finding: Finding, message: String) -> ! {
         let mut threads = Vec::new();
         for program in [&self.coordinator].into_iter().chain(&self.workers) {
             let who = if program.who == Who::Coordinator { "the coordinator" } else { "a worker" };
@@ -55,16 +55,17 @@ impl Job<'_> {
         }
         self.machine.outputs();
         self.failed.with(|failed| *failed = (Some(check), threads));
+        self.prepare_report();
         tester::raise(finding, message)
     }
 
     /// Makes the checks of a torture test.
-    pub(crate) fn check(&mut self) {
+    pub fn check(&mut self) {
         self.check_after(|| true, WITH_FAULTS);
     }
 
     /// Makes the same checks. The job's time begins when `is_calm` returns true.
-    pub(crate) fn check_after(&mut self, is_calm: impl Fn() -> bool, limit: Duration) {
+    pub fn check_after(&mut self, is_calm: impl Fn() -> bool, limit: Duration) {
         let expected = reference(&*self.plan.app, &self.machine.folder, &self.plan.inputs);
         let first_output = self.machine.folder.join("mr-out-0");
         let size = || first_output.metadata().ok().map(|facts| facts.len());
@@ -113,7 +114,7 @@ impl Job<'_> {
     }
 
     /// Makes the checks that each test of processes makes. Returns the lines of the outputs.
-    pub(crate) fn check_as_processes(&mut self) -> Vec<String> {
+    pub fn check_as_processes(&mut self) -> Vec<String> {
         // Each crash costs ten seconds, and their number has no bound.
         let limit = if self.has_crashes() { 2 * WITH_FAULTS } else { WITH_FAULTS };
         let begin = Instant::now();
@@ -149,7 +150,7 @@ impl Job<'_> {
     }
 
     /// Checks that the outputs were final when each worker ended itself.
-    pub(crate) fn check_ends_of_workers(&self, lines: &[String]) {
+    pub fn check_ends_of_workers(&self, lines: &[String]) {
         for worker in &self.workers {
             if let Some((ending, outputs)) = worker.ending()
                 && !matches!(ending, Ending::Crashed(_))
@@ -162,13 +163,13 @@ impl Job<'_> {
     }
 
     /// Checks that sorted lines are the expected ones.
-    pub(crate) fn compare(&self, lines: &[String], expected: &[String], when: &str) {
+    pub fn compare(&self, lines: &[String], expected: &[String], when: &str) {
         if let Some((finding, text)) = difference(("yours:", lines), ("expected:", expected)) {
             self.fail(Check::Lines, finding, format!("{when}, the output is wrong; {text}"));
         }
     }
 
-    pub(super) fn wait_for_make(&self) -> Option<Arc<Coordinator>> {
+    pub(crate) fn wait_for_make(&self) -> Option<Arc<dyn Coordinator>> {
         let begin = Instant::now();
         while !self.coordinator.has_ended() && begin.elapsed() < LIMIT {
             if let Some(coordinator) = self.machine.coordinator.get() {
@@ -202,7 +203,7 @@ impl Job<'_> {
     /// too late.
     fn wait_for_late_steps(&self) {
         self.check_status(&self.coordinator);
-        thread::sleep(2 * super::DONE_INTERVAL);
+        thread::sleep(2 * DONE_INTERVAL);
     }
 
     fn have_workers_ended(&self) -> bool {
@@ -211,12 +212,12 @@ impl Job<'_> {
 
     fn lines_at_end(&self) -> Vec<String> {
         let (_, outputs) = self.coordinator.ending().expect("the coordinator has ended");
-        self.machine.journal.with(|journal| journal.missing.clone_from(&outputs.missing));
         self.lines(outputs, "when the coordinator ended")
     }
 
     /// Returns the lines of the outputs, and checks that exactly these files exist.
     fn lines(&self, outputs: Outputs, when: &str) -> Vec<String> {
+        self.machine.journal.with(|journal| journal.missing.clone_from(&outputs.missing));
         outputs.lines.unwrap_or_else(|error| {
             let check = match outputs.stray {
                 Some(name) => Check::Stray(name),

@@ -1,17 +1,28 @@
 //! Functions that the linker prefers to those of glibc. Outside a simulated program they do what
-//! the originals do. A program that has ended may run on until it waits, but changes no file.
+//! the originals do. A thread that crashes in one of them never returns from it, so the functions
+//! that are not replaced need no care.
 
 use std::ffi::{CStr, OsStr, c_char, c_int, c_void};
+use std::io::{Error, ErrorKind};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
 
+use labrt::time::Duration;
 use libc::AT_FDCWD;
 
-use super::Written;
-use crate::simulated_job::journal::{File, Verb};
-use crate::simulated_job::program::Program;
+use super::{Written, sleep};
+use crate::journal::{File, Verb};
+use crate::program::Program;
+
+/// Makes the linker keep this module, although no Rust code calls it.
+#[used]
+static KEEP: unsafe extern "C" fn(c_int) -> c_int = close;
+
+fn watched_program() -> Option<Arc<Program>> {
+    Program::current().filter(|program| program.machine.files.are_watched)
+}
 
 /// A path that a simulated program uses for its job.
 struct Named<'a> {
@@ -25,7 +36,7 @@ impl Named<'_> {
     ///
     /// `path` is a C string that outlives the result.
     unsafe fn new(path: *const c_char) -> Option<Self> {
-        let program = Program::current()?;
+        let program = watched_program()?;
         // SAFETY: see above.
         let path = Path::new(OsStr::from_bytes(unsafe { CStr::from_ptr(path) }.to_bytes()));
         let name = program.name_of(path)?;
@@ -50,15 +61,11 @@ impl Named<'_> {
         let Named { program, path, name } = self;
         program.before_creating(name);
         program.pause(|| format!("before it opened {name}"));
-        if program.has_ended() {
-            // SAFETY: the path is a C string.
-            return unsafe { libc::openat(AT_FDCWD, c"/dev/null".as_ptr(), libc::O_RDWR) };
-        }
         let is_new = flags & libc::O_TRUNC != 0 || !path.exists();
         let descriptor = open();
         if descriptor >= 0 {
             let written = Written { file: self.file(), writes: 0 };
-            program.machine.written.with(|all| all.insert(descriptor, written));
+            program.machine.files.written.with(|all| all.insert(descriptor, written));
             program.note_file(if is_new { Verb::Creates } else { Verb::Extends }, self.file());
             program.after_creating(name);
         }
@@ -82,15 +89,9 @@ unsafe extern "C" fn open64(path: *const c_char, flags: c_int, mode: c_int) -> c
 #[unsafe(no_mangle)]
 unsafe extern "C" fn write(descriptor: c_int, bytes: *const c_void, length: usize) -> isize {
     if descriptor > libc::STDERR_FILENO
-        && let Some(program) = Program::current()
+        && let Some(program) = watched_program()
     {
         program.before_writing(descriptor);
-        if program.has_ended() {
-            // After a success, the thread would publish the incomplete file.
-            // SAFETY: this is the calling thread's errno.
-            unsafe { *libc::__errno_location() = libc::EIO };
-            return -1;
-        }
     }
     // SAFETY: with one buffer, this function has the same contract.
     unsafe {
@@ -100,10 +101,12 @@ unsafe extern "C" fn write(descriptor: c_int, bytes: *const c_void, length: usiz
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn close(descriptor: c_int) -> c_int {
-    if let Some(program) = Program::current()
-        && let Some(written) = program.machine.written.with(|all| all.remove(&descriptor))
-    {
-        program.note_file(Verb::Closes, written.file);
+    if let Some(program) = watched_program() {
+        let files = &program.machine.files;
+        files.locked.with(|all| all.remove(&descriptor));
+        if let Some(written) = files.written.with(|all| all.remove(&descriptor)) {
+            program.note_file(Verb::Closes, written.file);
+        }
     }
     // SAFETY: the system call has the same contract.
     unsafe { libc::syscall(libc::SYS_close, descriptor) as c_int }
@@ -114,9 +117,6 @@ unsafe extern "C" fn rename(from: *const c_char, to: *const c_char) -> c_int {
     // SAFETY: the caller passes C strings.
     if let Some((old, new)) = unsafe { Named::new(from).zip(Named::new(to)) } {
         new.program.pause(|| format!("before it renamed {} to {}", old.name, new.name));
-        if new.program.has_ended() {
-            return 0;
-        }
         if old.path.exists() {
             let file = File { name: new.name, ..old.file() };
             old.program.note_file(Verb::Renames(old.name), file);
@@ -133,13 +133,30 @@ unsafe extern "C" fn unlink(path: *const c_char) -> c_int {
     // SAFETY: the caller passes a C string.
     if let Some(named) = unsafe { Named::new(path) } {
         named.program.pause(|| format!("before it removed {}", named.name));
-        if named.program.has_ended() {
-            return 0;
-        }
         if named.path.exists() {
             named.program.note_file(Verb::Removes, named.file());
         }
     }
     // SAFETY: this function has the same contract.
     unsafe { libc::unlinkat(AT_FDCWD, path, 0) }
+}
+
+/// Lets `File::lock` wait in virtual time. In the kernel it would block the lock's holder too.
+#[unsafe(no_mangle)]
+extern "C" fn flock(descriptor: c_int, operation: c_int) -> c_int {
+    // SAFETY: the system call touches no memory.
+    let lock = |how: c_int| unsafe { libc::syscall(libc::SYS_flock, descriptor, how) as c_int };
+    let Some(program) = watched_program() else { return lock(operation) };
+    program.machine.files.locked.with(|all| all.insert(descriptor, program.who));
+    if program.has_ended() && !labrt::thread::panicking() {
+        program.crash_here("before it locked a file");
+    }
+    loop {
+        let result = lock(operation | libc::LOCK_NB);
+        let is_taken = result != 0 && Error::last_os_error().kind() == ErrorKind::WouldBlock;
+        if !is_taken || operation & libc::LOCK_NB != 0 {
+            return result;
+        }
+        sleep(Duration::from_millis(10));
+    }
 }

@@ -10,36 +10,36 @@ use labrt::sync::Mutex;
 use labrt::thread::{self, Process};
 use labrt::time::{Duration, Instant};
 
-use super::DONE_INTERVAL;
-use super::journal::{self, What, Who};
-use super::program::Program;
 use crate::env::{Faults, LONGEST};
+use crate::job::DONE_INTERVAL;
+use crate::journal::{self, What, Who};
+use crate::program::Program;
 
 type Reply = Result<Option<Payload>, CallError>;
 
 /// A call on its way to the coordinator.
 #[derive(Clone)]
-pub(crate) struct Call {
+pub struct Call {
     method: String,
     argument: Payload,
 }
 
 /// The calls that workers made right after they had worked on a task. Most of these
 /// calls report how the task ended.
-pub(super) type Reports = Arc<Mutex<Vec<Call>>>;
+pub(crate) type Reports = Arc<Mutex<Vec<Call>>>;
 
 /// The coordinator of a job, as a connection sees it.
 #[derive(Clone)]
-pub(super) struct Host {
+pub(crate) struct Host {
     /// A reliable way to the coordinator. This file adds the faults.
-    pub(super) end: ClientEnd,
-    pub(super) caller: Who,
-    pub(super) coordinator: Arc<Program>,
+    pub(crate) end: ClientEnd,
+    pub(crate) caller: Who,
+    pub(crate) coordinator: Arc<Program>,
 }
 
 impl Host {
     /// Delivers a call. Returns `None` if the coordinator ends before it replies.
-    pub(super) fn deliver(&self, call: Call) -> Reply {
+    pub(crate) fn deliver(&self, call: Call) -> Reply {
         self.deliver_until(call, || false)
     }
 
@@ -90,10 +90,13 @@ impl Host {
 
     /// Delivers a call after a delay of up to 15 seconds, and ignores the reply.
     fn deliver_late(&self, call: Call) {
+        self.deliver_after(Duration::from_millis(labrt::rng().below(LONGEST)), call);
+    }
+
+    pub(crate) fn deliver_after(&self, delay: Duration, call: Call) {
         let host = self.clone();
-        let delay = labrt::rng().below(LONGEST);
         self.go_in_network(move || {
-            thread::sleep(Duration::from_millis(delay));
+            thread::sleep(delay);
             let _ = host.deliver(call);
         });
     }
@@ -110,16 +113,16 @@ fn short_name(method: &str) -> String {
 }
 
 /// The connection of a worker.
-pub(super) struct Connection {
-    pub(super) host: Host,
-    pub(super) worker: Arc<Program>,
-    pub(super) faults: Arc<Faults>,
+pub(crate) struct Connection {
+    pub(crate) host: Host,
+    pub(crate) worker: Arc<Program>,
+    pub(crate) faults: Arc<Faults>,
     /// Whether the reply to a report may take until `done` has been called again.
-    pub(super) holds_replies: bool,
+    pub(crate) holds_replies: bool,
     /// Whether the worker has worked on a task since its last call. If so, its next
     /// call is probably a report.
-    pub(super) worked: Arc<AtomicBool>,
-    pub(super) reports: Reports,
+    pub(crate) worked: Arc<AtomicBool>,
+    pub(crate) reports: Reports,
 }
 
 impl Transport for Connection {
@@ -128,6 +131,9 @@ impl Transport for Connection {
         let is_report = self.worked.swap(false, Relaxed);
         if is_report {
             self.reports.lock().push(call.clone());
+            if let Some(stalls) = self.worker.machine.stalls.get() {
+                stalls.note_report(self.host.clone(), call.clone());
+            }
         }
         if !self.faults.strike(if is_report { 3 } else { 15 }) {
             let reply = self.host.deliver_until(call, || self.faults.strike(150));
@@ -161,13 +167,14 @@ impl Transport for Connection {
 }
 
 /// The end that a worker gets. It notes each call that fails, whichever fault is the reason.
-pub(super) struct Noted {
-    pub(super) end: ClientEnd,
-    pub(super) worker: Arc<Program>,
+pub(crate) struct Noted {
+    pub(crate) end: ClientEnd,
+    pub(crate) worker: Arc<Program>,
 }
 
 impl Transport for Noted {
     fn call(&self, method: MethodName<'_>, argument: Payload, deadline: Option<Instant>) -> Reply {
+        self.worker.crash_if_it_rewrote();
         let name = short_name(method.as_str());
         let reply = self.end.transport().call(method, argument, deadline)?;
         if reply.is_none() {

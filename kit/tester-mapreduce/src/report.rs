@@ -1,39 +1,44 @@
-//! Tells a failed job: the first broken rule, the attempts and the steps that matter, and how
-//! each program has ended.
+//! Formats the failure report of a job: the first broken rule, the attempts and the steps that
+//! matter, and how each program has ended.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
 use printing::without_middle;
-use tester::programs::{Account, message, plain, shorten, state_changes};
+use story::{message, plain, state_changes};
+use tester::programs::{Account, shorten};
 
-use super::checks::Check;
-use super::fact::Fact;
-use super::files::ARE_WATCHED;
-use super::journal::{Call, Ending, Journal, LATE, Step, What, Who};
-use super::tasks::{Attempt, Task, Tasks};
+use crate::checks::Check;
+use crate::fact::Fact;
+use crate::files::are_watched;
+use crate::journal::{Call, Ending, Journal, LATE, Step, What, Who};
 use crate::outputs::ranges;
+use crate::plan::Mode;
+use crate::program::Machine;
+use crate::tasks::{Attempt, Task, Tasks};
 
 /// The largest numbers of attempts of the fact's task, of steps, and of printed lines.
 const ATTEMPTS: usize = 4;
 const STEPS: usize = 6;
 const PRINTED: usize = 4;
 
-/// The number of characters that a message, and the coordinator's state, keep at each end.
+/// The number of characters that a printed line, a message and the coordinator's state keep at
+/// each end.
+const OF_LINE: usize = 45;
 const OF_MESSAGE: usize = 70;
 const OF_STATE: usize = 220;
 
 /// Returns the account of a job. `threads` says where the programs wait.
-pub(super) fn tell(
+pub(crate) fn account(
     journal: &Journal,
     check: Option<&Check>,
     threads: &[String],
-    folder: &Path,
+    machine: &Machine,
 ) -> Account {
     let tasks = Tasks::new(journal);
     let fact = tasks.first_fact(check);
     let view = View::new(&tasks, fact.as_ref());
-    let mut lines = view.table();
+    let mut lines = view.stalls();
+    lines.extend(view.table());
     lines.extend(view.steps());
     if view.is_hang || check.is_none() && fact.is_none() {
         lines.extend(view.state());
@@ -43,15 +48,22 @@ pub(super) fn tell(
     if view.is_hang {
         lines.extend(BTreeSet::from_iter(threads).into_iter().take(PRINTED).cloned());
     }
-    if !ARE_WATCHED {
+    if !are_watched() {
         lines.push("the tests cannot watch files on this platform, so this report has none".into());
+        if check.is_none() {
+            lines.push("here, a `File::lock` that must wait blocks the whole simulation".into());
+        }
     }
     // The name of the folder is long, and so are random numbers.
-    let short = |line: &str| plain(&line.replace(&*folder.to_string_lossy(), "."));
+    let short = |line: &str| plain(&line.replace(&*machine.folder.to_string_lossy(), "."));
     let mut account =
         Account { lines: lines.iter().map(|line| short(line)).collect(), ..Account::default() };
+    account.needs_linux = machine.mode == Mode::FileFaults && are_watched();
     if let Some(fact) = fact {
-        account.rule = fact.rule.map(|rule| format!("mapreduce:{rule}"));
+        if let Some(rule) = fact.rule {
+            account.rule = Some(rule.name());
+            account.sentence = rule.1;
+        }
         account.place = fact.culprit.and_then(|step| journal.steps[step].line());
         account.fact = fact.text.lines().map(short).collect();
     }
@@ -83,6 +95,38 @@ impl<'a> View<'a> {
         let mut programs = BTreeSet::from_iter(attempts.iter().map(|attempt| attempt.worker));
         programs.extend(steps.last().map(|step| step.who));
         View { tasks, steps, is_hang, attempts, programs }
+    }
+
+    /// Returns the latest stall of the coordinator during which a report arrived or the job was
+    /// done, with these events. Without one, returns a stall that was just before the failure.
+    fn stalls(&self) -> Vec<String> {
+        let mut recent = Vec::new();
+        for (index, stall) in self.steps.iter().enumerate().rev() {
+            let (Who::Coordinator, What::Stalls(time, _)) = (stall.who, &stall.what) else {
+                continue;
+            };
+            let until = stall.at + time;
+            let during = (index..self.steps.len()).take_while(|&it| self.steps[it].at < until);
+            let mut lines = vec![self.step(index)];
+            lines.extend(during.filter(|&it| self.can_race(it)).take(2).map(|it| self.step(it)));
+            if lines.len() > 1 {
+                return titled("a stall by the test, and what other threads did meanwhile:", lines);
+            }
+            if recent.is_empty() && self.steps.last().is_some_and(|last| last.at < until + LATE) {
+                recent = lines;
+            }
+        }
+        titled("a stall by the test:", recent)
+    }
+
+    /// Returns whether a step is a report, a duplicate of one, or the end of the job.
+    fn can_race(&self, index: usize) -> bool {
+        let Tasks { attempts, steps, .. } = self.tasks;
+        let mut reports = attempts.iter().filter_map(|it| steps[it.report?].call());
+        match &steps[index].what {
+            What::Call(call) => reports.any(|it| it.sent == call.sent && it.method == call.method),
+            what => matches!(what, What::Done(Some(true))),
+        }
     }
 
     /// Returns the attempts of the fact's task, and the latest others.
@@ -205,13 +249,10 @@ impl<'a> View<'a> {
         let Step { at, who, what, .. } = &self.steps[index];
         let text = match what {
             What::Call(call) => self.call(index, call),
-            What::Unanswered(method) => format!("got None from {method}"),
             What::State(_) => {
                 format!("had changed between two calls: {}", self.change(index).unwrap_or_default())
             }
-            What::Fault(text) => text.clone(),
-            What::Ends(ending) => ending.to_string(),
-            _ => String::new(),
+            _ => what.to_string(),
         };
         format!("{at:9.3}  {who} {text}")
     }
@@ -257,6 +298,7 @@ impl<'a> View<'a> {
                 && lines.len() < PRINTED
                 && seen.insert(line)
             {
+                let line = without_middle(&plain(line), OF_LINE);
                 lines.insert(0, format!("{at:9.3}  {who}: {line}"));
             }
         }

@@ -9,17 +9,17 @@ use crate::env::names;
 
 /// The outputs in a folder at one moment.
 #[derive(Clone)]
-pub(crate) struct Outputs {
+pub struct Outputs {
     /// The numbers of those that do not exist.
-    pub(crate) missing: Vec<usize>,
+    pub missing: Vec<usize>,
     /// A file that matches `mr-out*`, but is not one of the outputs.
-    pub(crate) stray: Option<String>,
+    pub stray: Option<String>,
     /// The lines of all, sorted. The error names a stray file or a missing output.
-    pub(crate) lines: Result<Vec<String>, String>,
+    pub lines: Result<Vec<String>, String>,
 }
 
 impl Outputs {
-    pub(crate) fn read(folder: &Path, count: usize) -> Self {
+    pub fn read(folder: &Path, count: usize) -> Self {
         let expected = Vec::from_iter((0..count).map(|number| format!("mr-out-{number}")));
         let names = names(folder);
         let (existing, missing): (Vec<_>, Vec<_>) =
@@ -42,7 +42,7 @@ impl Outputs {
 
     /// Reads the outputs as the course's tests do: one must exist, and other files and blank
     /// lines do not count.
-    pub(crate) fn read_as_course(folder: &Path, count: usize) -> Self {
+    pub fn read_as_course(folder: &Path, count: usize) -> Self {
         let all = (0..count).map(|number| format!("mr-out-{number}"));
         let existing = Vec::from_iter(all.filter(|name| folder.join(name).exists()));
         let mut outputs = Outputs::read(folder, count);
@@ -69,7 +69,7 @@ fn read_lines(folder: &Path, names: &[String]) -> Result<Vec<String>, String> {
 }
 
 /// Writes sorted numbers as in `0-3, 7`.
-pub(crate) fn ranges(numbers: &[usize]) -> String {
+pub fn ranges(numbers: &[usize]) -> String {
     let mut parts = Vec::new();
     for range in numbers.chunk_by(|one, next| one + 1 == *next) {
         match range {
@@ -81,20 +81,20 @@ pub(crate) fn ranges(numbers: &[usize]) -> String {
 }
 
 /// Returns the sorted lines of the `count` outputs in a folder, or the error of [`Outputs`].
-pub(crate) fn read_outputs(folder: &Path, count: usize) -> Result<Vec<String>, String> {
+pub fn read_outputs(folder: &Path, count: usize) -> Result<Vec<String>, String> {
     Outputs::read(folder, count).lines
 }
 
 /// Returns the sorted lines of the `count` outputs in a folder. Panics if
 /// `read_outputs` returns an error.
 #[track_caller]
-pub(crate) fn sorted_lines(folder: &Path, count: usize) -> Vec<String> {
+pub fn sorted_lines(folder: &Path, count: usize) -> Vec<String> {
     read_outputs(folder, count)
         .unwrap_or_else(|error| fail!(WrongResult { found: error }, "{error}"))
 }
 
 /// Removes all outputs in a folder, so that the next job can use it.
-pub(crate) fn remove_outputs(folder: &Path) {
+pub fn remove_outputs(folder: &Path) {
     for entry in fs::read_dir(folder).expect("a folder").flatten() {
         if entry.file_name().to_string_lossy().starts_with("mr-out") {
             fs::remove_file(entry.path()).expect("the file is ours");
@@ -104,14 +104,14 @@ pub(crate) fn remove_outputs(folder: &Path) {
 
 /// Checks that a sorted output is the expected one.
 #[track_caller]
-pub(crate) fn assert_same(output: &[String], reference: &[String]) {
+pub fn assert_same(output: &[String], reference: &[String]) {
     assert!(!reference.is_empty(), "the reference is empty");
     compare("the output is wrong", ("yours:", output), ("expected:", reference));
 }
 
 /// Checks that a sorted output has not changed since the end of a process.
 #[track_caller]
-pub(crate) fn assert_unchanged(before: &[String], after: &[String], process: &str) {
+pub fn assert_unchanged(before: &[String], after: &[String], process: &str) {
     let message = format!("the output has changed after the end of {process}");
     compare(&message, ("before:", before), ("after:", after));
 }
@@ -125,7 +125,7 @@ fn compare(message: &str, found: (&str, &[String]), expected: (&str, &[String]))
 }
 
 /// Describes the first lines in which two outputs differ. Each output has a label.
-pub(crate) fn difference(
+pub fn difference(
     found: (&str, &[String]),
     expected: (&str, &[String]),
 ) -> Option<(Finding, String)> {
@@ -142,22 +142,26 @@ pub(crate) fn difference(
     Some((finding!(WrongResult { expected: expected.1.get(same), found: found.1.get(same) }), text))
 }
 
-#[test]
-#[cfg_attr(false, ignore = "in a workspace")]
-fn missing_and_stray_outputs_are_reported() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let write =
-        |name: &str, text| fs::write(folder.path().join(name), text).expect("there is room");
-    write("mr-out-0", "b 1\n");
-    let error = read_outputs(folder.path(), 2).expect_err("an output is missing");
-    assert_eq!(error, "mr-out-1 does not exist; these outputs do: 0");
-    write("mr-out-1", "a 2\n");
-    write("mr-0-0", "z");
-    assert_eq!(read_outputs(folder.path(), 2), Ok(vec!["a 2".into(), "b 1".into()]));
-    for stray in ["mr-out-2", "mr-out-tmp-77", "mr-out"] {
-        write(stray, "");
-        let error = read_outputs(folder.path(), 2).expect_err("a stray file");
-        assert!(error.ends_with(&format!("{stray} is not one of the 2 outputs")), "{error}");
-        fs::remove_file(folder.path().join(stray)).expect("the file exists");
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_and_stray_outputs_are_reported() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let write =
+            |name: &str, text| fs::write(folder.path().join(name), text).expect("there is room");
+        write("mr-out-0", "b 1\n");
+        let error = read_outputs(folder.path(), 2).expect_err("an output is missing");
+        assert_eq!(error, "mr-out-1 does not exist; these outputs do: 0");
+        write("mr-out-1", "a 2\n");
+        write("mr-0-0", "z");
+        assert_eq!(read_outputs(folder.path(), 2), Ok(vec!["a 2".into(), "b 1".into()]));
+        for stray in ["mr-out-2", "mr-out-tmp-77", "mr-out"] {
+            write(stray, "");
+            let error = read_outputs(folder.path(), 2).expect_err("a stray file");
+            assert!(error.ends_with(&format!("{stray} is not one of the 2 outputs")), "{error}");
+            fs::remove_file(folder.path().join(stray)).expect("the file exists");
+        }
     }
 }

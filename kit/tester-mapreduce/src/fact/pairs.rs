@@ -1,8 +1,9 @@
 //! Facts about what Map and Reduce have got.
 
 use super::{Fact, most_similar};
-use crate::simulated_job::journal::What;
-use crate::simulated_job::tasks::{Task, Tasks};
+use crate::journal::What;
+use crate::rule;
+use crate::tasks::{Task, Tasks};
 
 /// A key or a value keeps this many characters at each end.
 const KEPT: usize = 30;
@@ -37,7 +38,7 @@ impl Tasks<'_> {
                 let similar = quoted(most_similar(self.emitted.keys().copied(), key)?);
                 return Some(
                     called(format!(",\nwhich Map has not emitted; it has emitted {similar}"))
-                        .rule(10),
+                        .rule(rule::ANY_STRINGS),
                 );
             };
             if let Some(value) = values.iter().find(|value| !emitted.contains(&value.as_str())) {
@@ -46,7 +47,7 @@ impl Tasks<'_> {
                     " with the value {},\nwhich Map has not emitted for it; it has emitted {similar}",
                     quoted(value)
                 );
-                return Some(called(rest).rule(10));
+                return Some(called(rest).rule(rule::ANY_STRINGS));
             }
             if values.len() != emitted.len() {
                 let rest =
@@ -70,7 +71,7 @@ impl Tasks<'_> {
                     "it also reduced {}, but `ihash` gives these keys the tasks {tasks}",
                     quoted(other)
                 ))
-                .rule(1);
+                .rule(rule::PARTITION);
             }
             calls += usize::from(other == key);
         }

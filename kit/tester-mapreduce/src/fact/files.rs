@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::{Fact, most_similar};
+use crate::files::are_watched;
+use crate::journal::{Step, Verb, What, Who};
 use crate::outputs::ranges;
-use crate::simulated_job::files::ARE_WATCHED;
-use crate::simulated_job::journal::{Step, Verb, What, Who};
-use crate::simulated_job::tasks::{Task, Tasks};
+use crate::rule::{self, Rule};
+use crate::tasks::{Task, Tasks};
 
 /// A step that has opened a file for writing.
 struct Opening {
@@ -23,7 +24,7 @@ impl Tasks<'_> {
     }
 
     /// Adds the step that has broken a rule to a fact.
-    fn blame(&self, fact: Fact, culprit: usize, rule: u32) -> Fact {
+    fn blame(&self, fact: Fact, culprit: usize, rule: Rule) -> Fact {
         let text = format!("{}:\n{}", fact.text, self.file_step(culprit));
         let task = fact.task.or(self.task_at(self.steps[culprit].who, culprit));
         Fact { text, task, culprit: Some(culprit), ..fact.rule(rule) }
@@ -49,7 +50,7 @@ impl Tasks<'_> {
                         opening.is_closed |= self.steps[opening.step].who == step.who;
                     }
                 }
-                Verb::Reads(bytes) if ARE_WATCHED && self.input(&file.name).is_none() => {
+                Verb::Reads(bytes) if are_watched() && self.input(&file.name).is_none() => {
                     if let Some(fact) = self.judge_read(index, &file.name, *bytes, openings) {
                         return Some(fact);
                     }
@@ -64,7 +65,8 @@ impl Tasks<'_> {
         let read = |rest: &str| self.by(step, &format!("read {name} ({bytes} bytes){rest}"));
         let Some(first) = of.first() else {
             let has_earlier_job = self.steps.iter().any(|step| step.who == Who::EarlierJob);
-            return has_earlier_job.then(|| read(", which this job had not written").rule(9));
+            return has_earlier_job
+                .then(|| read(", which this job had not written").rule(rule::EARLIER_JOB));
         };
         for opening in of {
             let Step { who, what: What::File(_, file), .. } = &self.steps[opening.step] else {
@@ -76,18 +78,20 @@ impl Tasks<'_> {
             };
             let has_reported =
                 self.journal.next(opening.step, reports).is_some_and(|call| call < step);
-            let is_incomplete =
-                (file.name == name && !has_reported) || self.writes_later(opening.step, step);
+            let is_incomplete = (file.name == name && !has_reported)
+                || self.writes_later(opening.step, step)
+                || self.journal.writing.get(who) == Some(&file.inode);
             if !opening.is_closed && *who != self.steps[step].who && is_incomplete {
                 let has_ended = self.journal.end_of(*who).is_some_and(|(end, _)| end < step);
                 let state = if has_ended { "had crashed" } else { "was still at work" };
                 let fact = read(&format!(" while it was incomplete; its writer {state}"));
-                return Some(self.blame(fact, opening.step, 6));
+                let named = self.journal.last(step, |it| it.who == *who && it.made() == Some(name));
+                return Some(self.blame(fact, named.unwrap_or(opening.step), rule::ATOMIC_FILES));
             }
             if *who != self.steps[first.step].who {
                 let fact =
                     read(&format!(", which has two writers:\n{}", self.file_step(first.step)));
-                return Some(self.blame(fact, opening.step, 5));
+                return Some(self.blame(fact, opening.step, rule::ONE_ATTEMPT));
             }
         }
         None
@@ -102,7 +106,7 @@ impl Tasks<'_> {
 
     /// Lists the files that these steps have read, and those that they have not found.
     pub(super) fn reads(&self, steps: &[usize]) -> String {
-        if !ARE_WATCHED {
+        if !are_watched() {
             return "the tests cannot see here which files it read".to_owned();
         }
         let mut files = Vec::new();
@@ -113,9 +117,9 @@ impl Tasks<'_> {
                 _ => {}
             }
         }
-        let list = printing::without_middle(&tester::programs::plain(&files.join(", ")), 80);
+        let list = printing::without_middle(&story::plain(&files.join(", ")), 80);
         format!(
-            "the {} map tasks were finished, and it opened {} files: {list}",
+            "finished map tasks: {}; files that it opened: {} ({list})",
             self.maps().count(),
             files.len()
         )
@@ -135,17 +139,20 @@ impl Tasks<'_> {
                 _ => false,
             };
             if let Some(removal) = self.journal.last(index, takes_away) {
-                return Some(self.blame(missed, removal, 5));
+                // A coordinator that misses a file has handled two reports of one task.
+                let is_worker = self.steps[index].who != Who::Coordinator;
+                let rule = if is_worker { rule::KEEP_FILES } else { rule::ONE_ATTEMPT };
+                return Some(self.blame(missed, removal, rule));
             }
             if !is_mapping
                 && self.steps[index].who != Who::Coordinator
                 && self.input(&file.name).is_none()
             {
                 if let Some(map) = self.unfinished(self.maps(), index) {
-                    return Some(self.too_early(missed, map, 2));
+                    return Some(self.too_early(missed, map, rule::MAPS_FIRST));
                 }
                 if let Some(later) = self.journal.next(index, |it| it.made() == Some(&file.name)) {
-                    return Some(self.blame(missed, later, 2));
+                    return Some(self.blame(missed, later, rule::MAPS_FIRST));
                 }
             }
             let similar = most_similar(self.steps.iter().filter_map(Step::made), &file.name);
@@ -158,6 +165,36 @@ impl Tasks<'_> {
             unexplained = Some(Fact::new(index, text));
         }
         unexplained
+    }
+
+    /// Finds a late attempt that has written into a finished file.
+    pub(super) fn rewritten_file(&self) -> Option<Fact> {
+        let (step, name) = self.journal.rewritten.as_ref()?;
+        let who = self.steps[*step].who;
+        let text = format!("{who} rewrote {name} in place, after another attempt had finished it");
+        Some(match self.journal.last(*step, |it| it.who == who && it.changed() == Some(name)) {
+            Some(write) => self.blame(Fact::new(*step, text), write, rule::ATOMIC_FILES),
+            None => Fact::new(*step, text).rule(rule::ATOMIC_FILES),
+        })
+    }
+
+    /// Finds an attempt of a reduce task that misses the files that an earlier one has removed.
+    pub(super) fn removed_input(&self) -> Option<Fact> {
+        let Fact { step: end, task, .. } = self.unreported_output()?;
+        for (removal, step) in self.steps.iter().enumerate() {
+            let Some((Verb::Removes, removed)) = step.file() else { continue };
+            let misses = |it: &Step| matches!(it.file(), Some((Verb::Misses, file)) if file.name == removed.name);
+            if let Some(miss) = self.journal.next(removal, misses).filter(|miss| *miss < end) {
+                let reads = self.reads(&self.stretch(self.steps[miss].who, miss));
+                let did = format!("began another attempt, whose input was gone;\n{reads}");
+                return Some(self.blame(
+                    self.by(miss, &did).task(task?),
+                    removal,
+                    rule::KEEP_FILES,
+                ));
+            }
+        }
+        None
     }
 
     /// Finds a map task whose worker changes a file after its report, and before its next call.
@@ -176,7 +213,7 @@ impl Tasks<'_> {
             {
                 let did =
                     format!("reported {} before its files were ready", self.name(attempt.task));
-                return Some(self.blame(self.by(report, &did), next, 2));
+                return Some(self.blame(self.by(report, &did), next, rule::MAPS_FIRST));
             }
         }
         None
@@ -198,20 +235,20 @@ impl Tasks<'_> {
         let lacks = |rest: &str| self.at(end, &format!("{ended}, but {name} did not exist{rest}"));
         let touches = |it: &Step| it.changed() == Some(&name);
         if let Some(step) = self.journal.next(end, touches).or(self.journal.last(end, touches)) {
-            return Some(self.blame(lacks("").task(task), step, 11));
+            return Some(self.blame(lacks("").task(task), step, rule::COMPLETE_AT_DONE));
         }
         let Some(attempt) = self.of(task).rfind(|attempt| attempt.report.is_some()) else {
             let rest =
                 format!(";\nMap has emitted no key for the missing outputs: {}", ranges(outputs));
-            return Some(lacks(&rest).rule(7));
+            return Some(lacks(&rest).rule(rule::ALL_OUTPUTS));
         };
         let fact = lacks(&format!(", although {} had computed it", attempt.worker)).task(task);
         match self
             .journal
             .last(attempt.report?, |it| it.who == attempt.worker && it.made().is_some())
         {
-            Some(step) => Some(self.blame(fact, step, 7)),
-            None => Some(fact.rule(7)),
+            Some(step) => Some(self.blame(fact, step, rule::ALL_OUTPUTS)),
+            None => Some(fact.rule(rule::ALL_OUTPUTS)),
         }
     }
 
@@ -219,7 +256,10 @@ impl Tasks<'_> {
         let (end, ended) = self.end_of_job()?;
         let changes = |step: &Step| step.changed().is_some_and(|name| name.starts_with("mr-out-"));
         let step = self.journal.next(end, changes)?;
-        Some(Fact { step, ..self.blame(self.at(end, &format!("{ended}, but")), step, 11) })
+        Some(Fact {
+            step,
+            ..self.blame(self.at(end, &format!("{ended}, but")), step, rule::FINAL_OUTPUTS)
+        })
     }
 
     pub(super) fn stray(&self, name: &str) -> Option<Fact> {
@@ -227,7 +267,7 @@ impl Tasks<'_> {
         Some(self.blame(
             Fact::new(step, format!("{name} begins with mr-out, but is not mr-out-N")),
             step,
-            8,
+            rule::NO_STRAY_FILE,
         ))
     }
 }

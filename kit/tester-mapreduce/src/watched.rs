@@ -5,13 +5,13 @@ use std::sync::Arc;
 use labrt::thread;
 use mrapps::{App, Combiner, Env, Sink, Values};
 
-use super::journal::What;
-use super::program::Program;
+use crate::journal::What;
+use crate::program::Program;
 
 /// The application of one worker.
-pub(super) struct Watched {
-    pub(super) app: Arc<dyn App>,
-    pub(super) worker: Arc<Program>,
+pub(crate) struct Watched {
+    pub(crate) app: Arc<dyn App>,
+    pub(crate) worker: Arc<Program>,
 }
 
 impl Watched {
@@ -40,7 +40,6 @@ impl App for Watched {
 
     fn map(&self, env: &dyn Env, file: &str, contents: &str, sink: &mut dyn Sink) {
         self.stop_if_ended();
-        tester::note_action(|| format!("calls Map for {file}"));
         self.worker.note(What::Maps(file.to_owned(), contents.len()));
         let mut pairs = Vec::new();
         self.app.map(env, file, contents, &mut pairs);

@@ -8,36 +8,36 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use labrt::sync::Mutex;
 use labrt::thread;
-use labrt::time::{Duration, Instant};
+use labrt::time::Duration;
 use mrapps::{Counters, Env};
 
-use crate::simulated_job::Program;
+use crate::Program;
 
 /// The longest stall of a worker and the longest delay of a message, in
 /// milliseconds. It is longer than the ten seconds after which a coordinator
 /// assigns a task again.
-pub(crate) const LONGEST: u64 = 15_000;
+pub const LONGEST: u64 = 15_000;
 
 /// The number of faults that may still happen in a run. The number is limited,
 /// because a coordinator may need ten seconds to notice a fault.
-pub(crate) struct Faults(AtomicU64);
+pub struct Faults(AtomicU64);
 
 impl Faults {
     /// Allows this many faults.
-    pub(crate) fn new(most: u64) -> Arc<Self> {
+    pub fn new(most: u64) -> Arc<Self> {
         Arc::new(Faults(AtomicU64::new(most)))
     }
 
     /// Decides whether a fault happens now. On average, one of `odds` calls returns
     /// true. When no faults are left, all calls return false.
-    pub(crate) fn strike(&self, odds: u64) -> bool {
+    pub fn strike(&self, odds: u64) -> bool {
         let take = || self.0.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1));
         labrt::rng().chance(1, odds) && take().is_ok()
     }
 }
 
 /// The environment of a simulated worker.
-pub(crate) struct SimulatedEnv {
+pub struct SimulatedEnv {
     id: u64,
     folder: PathBuf,
     /// The workers that are running.
@@ -52,7 +52,7 @@ pub(crate) struct SimulatedEnv {
 impl SimulatedEnv {
     /// Returns an environment whose worker may crash or stall at each call of
     /// `checkpoint`.
-    pub(crate) fn new(
+    pub fn new(
         id: u64,
         folder: &Path,
         alive: Arc<Mutex<BTreeSet<u64>>>,
@@ -70,15 +70,17 @@ impl SimulatedEnv {
     }
 
     /// Returns the flag that is set when the worker works on a task.
-    pub(crate) fn worked(&self) -> Arc<AtomicBool> {
+    pub fn worked(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.worked)
     }
 }
 
-/// Returns the names of the files in a folder.
-pub(crate) fn names(folder: &Path) -> Vec<String> {
+/// Returns the names of the files in a folder, sorted.
+pub fn names(folder: &Path) -> Vec<String> {
     let entries = fs::read_dir(folder).expect("the folder").flatten();
-    entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
+    let mut names = Vec::from_iter(entries.map(|it| it.file_name().to_string_lossy().into_owned()));
+    names.sort();
+    names
 }
 
 impl Env for SimulatedEnv {
@@ -104,8 +106,7 @@ impl Env for SimulatedEnv {
     }
 
     fn now(&self) -> f64 {
-        let now = Instant::now();
-        now.duration_since(now - Duration::MAX).as_secs_f64()
+        labrt::time::peek().as_secs_f64()
     }
 
     fn sleep(&self, duration: Duration) {

@@ -32,7 +32,7 @@ fn map(app: &dyn App, folder: &Path, inputs: &[String]) -> Pairs {
 }
 
 /// Returns the reduce task of each key.
-pub(crate) fn tasks_with_keys(
+pub fn tasks_with_keys(
     app: &dyn App,
     folder: &Path,
     inputs: &[String],
@@ -42,7 +42,7 @@ pub(crate) fn tasks_with_keys(
 }
 
 /// Returns the lines that a job must write, sorted.
-pub(crate) fn reference(app: &dyn App, folder: &Path, inputs: &[String]) -> Vec<String> {
+pub fn reference(app: &dyn App, folder: &Path, inputs: &[String]) -> Vec<String> {
     let env = Alone::default();
     let pairs = map(app, folder, inputs);
     let line = |(key, values): (&String, &Vec<String>)| {

@@ -2,28 +2,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::journal::{Call, Journal, Step, What, Who};
+use crate::journal::{Call, Journal, Step, What, Who};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Task {
+pub(crate) enum Task {
     /// The index of the input.
     Map(usize),
     Reduce(usize),
 }
 
 /// One worker's work on a task. The numbers are indices of steps.
-pub(super) struct Attempt<'a> {
-    pub(super) task: Task,
-    pub(super) worker: Who,
+pub(crate) struct Attempt<'a> {
+    pub(crate) task: Task,
+    pub(crate) worker: Who,
     /// The first call of Map or Reduce.
-    pub(super) first: usize,
+    pub(crate) first: usize,
     /// The time of the latest return from one of them, unless the worker is in the next call.
     computed: Option<f64>,
     /// The worker's first call after that. If that is lost, only the same method counts.
-    pub(super) report: Option<usize>,
+    pub(crate) report: Option<usize>,
     lost: Option<&'a str>,
     /// The keys for which it has called Reduce.
-    pub(super) keys: BTreeSet<&'a str>,
+    pub(crate) keys: BTreeSet<&'a str>,
 }
 
 impl Attempt<'_> {
@@ -33,20 +33,20 @@ impl Attempt<'_> {
     }
 }
 
-pub(super) struct Tasks<'a> {
-    pub(super) journal: &'a Journal,
-    pub(super) steps: &'a [Step],
-    pub(super) attempts: Vec<Attempt<'a>>,
+pub(crate) struct Tasks<'a> {
+    pub(crate) journal: &'a Journal,
+    pub(crate) steps: &'a [Step],
+    pub(crate) attempts: Vec<Attempt<'a>>,
     /// The values of each key, from the first call of Map for each input.
-    pub(super) emitted: BTreeMap<&'a str, Vec<&'a str>>,
+    pub(crate) emitted: BTreeMap<&'a str, Vec<&'a str>>,
     /// Whether each call of Map for an input has emitted the same, and no combiner has run.
-    pub(super) are_values_known: bool,
+    pub(crate) are_values_known: bool,
     /// The method and the argument of each call that a worker has made while it computed.
     heartbeats: BTreeSet<(&'a str, &'a str)>,
 }
 
 impl<'a> Tasks<'a> {
-    pub(super) fn new(journal: &'a Journal) -> Self {
+    pub(crate) fn new(journal: &'a Journal) -> Self {
         let mut tasks = Tasks {
             journal,
             steps: &journal.steps,
@@ -113,34 +113,34 @@ impl<'a> Tasks<'a> {
     }
 
     /// Returns whether workers make this call while they compute.
-    pub(super) fn is_heartbeat(&self, call: &Call) -> bool {
+    pub(crate) fn is_heartbeat(&self, call: &Call) -> bool {
         self.heartbeats.contains(&(&call.method, &call.argument))
     }
 
     /// Returns the index of the input that a worker has called by this name.
-    pub(super) fn input(&self, file: &str) -> Option<usize> {
+    pub(crate) fn input(&self, file: &str) -> Option<usize> {
         self.journal.inputs.iter().position(|(input, _)| base_name(input) == base_name(file))
     }
 
     /// Returns the reduce task of a key, by rule 1.
-    pub(super) fn partition(&self, key: &str) -> usize {
+    pub(crate) fn partition(&self, key: &str) -> usize {
         mrapps::ihash(key) as usize % self.journal.reduces
     }
 
-    pub(super) fn maps(&self) -> impl Iterator<Item = Task> + use<> {
+    pub(crate) fn maps(&self) -> impl Iterator<Item = Task> + use<> {
         (0..self.journal.inputs.len()).map(Task::Map)
     }
 
-    pub(super) fn reduces(&self) -> impl Iterator<Item = Task> + use<> {
+    pub(crate) fn reduces(&self) -> impl Iterator<Item = Task> + use<> {
         (0..self.journal.reduces).map(Task::Reduce)
     }
 
-    pub(super) fn all(&self) -> impl Iterator<Item = Task> + use<> {
+    pub(crate) fn all(&self) -> impl Iterator<Item = Task> + use<> {
         self.maps().chain(self.reduces())
     }
 
     /// Returns the keys that Map has emitted for a reduce task.
-    pub(super) fn keys(&self, task: Task) -> Vec<&'a str> {
+    pub(crate) fn keys(&self, task: Task) -> Vec<&'a str> {
         self.emitted
             .keys()
             .copied()
@@ -148,18 +148,18 @@ impl<'a> Tasks<'a> {
             .collect()
     }
 
-    pub(super) fn of(&self, task: Task) -> impl DoubleEndedIterator<Item = &Attempt<'a>> {
+    pub(crate) fn of(&self, task: Task) -> impl DoubleEndedIterator<Item = &Attempt<'a>> {
         self.attempts.iter().filter(move |attempt| attempt.task == task)
     }
 
     /// Returns the latest attempt that a worker has begun up to a step.
-    pub(super) fn task_at(&self, worker: Who, step: usize) -> Option<Task> {
+    pub(crate) fn task_at(&self, worker: Who, step: usize) -> Option<Task> {
         Some(self.attempts.iter().rfind(|it| it.worker == worker && it.first <= step)?.task)
     }
 
     /// Returns the first of these tasks that no worker had computed before a step, and then called
     /// the coordinator. The harness does not see a reduce task without keys.
-    pub(super) fn unfinished(
+    pub(crate) fn unfinished(
         &self,
         mut tasks: impl Iterator<Item = Task>,
         step: usize,
@@ -170,7 +170,7 @@ impl<'a> Tasks<'a> {
         })
     }
 
-    pub(super) fn name(&self, task: Task) -> String {
+    pub(crate) fn name(&self, task: Task) -> String {
         match task {
             Task::Map(input) => format!("map {}", base_name(&self.journal.inputs[input].0)),
             Task::Reduce(number) => format!("reduce {number}"),

@@ -1,0 +1,27 @@
+//! Selects the form of `simulated_job::Plan` that an instructor's hidden tests use.
+//!
+//! Two releases gave this struct different fields, and tests write it as a literal. No single type
+//! fits both, so the older form takes the name if a test of the lab needs it.
+
+#![expect(clippy::print_stdout, reason = "Cargo reads these lines")]
+
+use std::fs;
+
+const TESTS: &str = "../../mapreduce/tests/mapreduce";
+
+fn main() {
+    println!("cargo::rustc-check-cfg=cfg(old_plan)");
+    println!("cargo::rerun-if-changed=build.rs");
+    for entry in fs::read_dir(TESTS).into_iter().flatten().flatten() {
+        let path = entry.path();
+        let source = fs::read_to_string(&path).unwrap_or_default();
+        let is_old = source.contains("app_crashes") && !source.contains("Job::start");
+        if is_old {
+            println!("cargo::rustc-cfg=old_plan");
+        }
+        // A new test file also adds a line to `main.rs`.
+        if is_old || path.ends_with("main.rs") {
+            println!("cargo::rerun-if-changed={}", path.display());
+        }
+    }
+}

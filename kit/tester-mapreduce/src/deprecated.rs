@@ -1,0 +1,41 @@
+//! The interface for which hidden tests of release a4c7f734 were written. `build.rs` selects it.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use mrapps::App;
+
+use crate::plan::Mode;
+use crate::{Call, Job, Site, Solution};
+
+#[cfg(not(old_plan))]
+pub use crate::Plan;
+#[cfg(old_plan)]
+pub use OldPlan as Plan;
+
+pub struct OldPlan {
+    pub app: Arc<dyn App>,
+    pub inputs: Vec<String>,
+    pub reduces: usize,
+    pub workers: usize,
+    pub faults: u64,
+    /// Ignored: a job notices such a crash by itself.
+    pub app_crashes: bool,
+    pub walk: Option<tester::faults::Faults>,
+}
+
+/// Runs and checks a job that also gets the calls in `earlier`. Returns its workers' reports.
+pub fn run(
+    solution: Solution,
+    site: &Site,
+    folder: &Path,
+    plan: OldPlan,
+    earlier: Vec<Call>,
+) -> Vec<Call> {
+    let OldPlan { app, inputs, reduces, workers, faults, walk, .. } = plan;
+    let plan = crate::Plan { faults, walk, ..crate::Plan::new(app, inputs, reduces, workers) };
+    let mut job = Job::start_in(Mode::SharedProcess, solution, site, folder, plan);
+    job.receive(earlier);
+    job.check();
+    job.reports()
+}

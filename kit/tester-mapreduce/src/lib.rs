@@ -1,0 +1,55 @@
+//! Runs a MapReduce job in the simulator: a coordinator, and workers that crash, stall and lose
+//! messages. They use real files in a temporary folder.
+//!
+//! Tests use this crate through the lab's adapter, `mapreduce/tests/mapreduce/simulated_job.rs`.
+//! Only what the lab's tests export is a stable interface.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `solution`, `plan` | the code under test, and the parameters of a job |
+//! | `job`, `program` | starts and ends the simulated processes |
+//! | `connection`, `files`, `watched`, `env` | their calls, file operations and application, with faults |
+//! | `checks`, `outputs`, `reference` | the verdict |
+//! | `races`, `publishing`, `short_job` | systematic fault injection: stalls of the coordinator, and crashes of a writer |
+//! | `journal` | the events of a job; each is also a step of the run's trace |
+//! | `tasks`, `fact`, `rule`, `report` | after a failure: the attempts, the first broken rule, and the text |
+
+mod checks;
+mod connection;
+#[doc(hidden)]
+pub mod deprecated;
+#[doc(hidden)]
+pub mod env;
+mod fact;
+mod files;
+mod job;
+mod journal;
+#[doc(hidden)]
+pub mod outputs;
+mod plan;
+mod program;
+#[doc(hidden)]
+pub mod publishing;
+#[doc(hidden)]
+pub mod races;
+#[doc(hidden)]
+pub mod reference;
+mod report;
+#[doc(hidden)]
+pub mod rule;
+mod short_job;
+mod solution;
+mod tasks;
+mod watched;
+
+#[doc(hidden)]
+pub use {
+    checks::{Check, WITH_FAULTS},
+    connection::Call,
+    files::{ARE_WATCHED, Trap, are_watched},
+    job::Job,
+    journal::Who,
+    plan::{Plan, Site},
+    program::Program,
+    solution::{Coordinator, OnClose, Solution},
+};

@@ -1,0 +1,86 @@
+//! Checks that workers publish their files atomically.
+
+mod marks;
+
+use labrt::thread;
+use labrt::time::Duration;
+use tester::programs::Shared;
+use tester::{CheckResult, Context};
+
+use crate::short_job::{Hook, Phase, short_job};
+use crate::{Job, Program, Site, Solution, Who, are_watched};
+pub(crate) use marks::Marks;
+
+/// How long a late map attempt has the files to itself.
+const QUIET: Duration = Duration::from_secs(2);
+
+/// The largest number of crash points in a job. A worker that writes a log has many.
+const CRASH_POINTS: usize = 40;
+
+/// Checks that a late attempt rewrites no file in place. This needs no interception.
+pub fn find_rewrites(test: &Context, solution: Solution) {
+    let site = Site::new(test);
+    for phase in [Phase::Map, Phase::Reduce] {
+        let (folder, plan) = short_job(3, 2, late_attempt(phase, Program::mark_files));
+        let mut job = Job::start(solution, &site, folder.path(), plan);
+        job.check();
+        job.check_marked_outputs();
+    }
+}
+
+/// Crashes a worker at each file operation in turn: in a first attempt, and in a late one.
+pub fn crash_everywhere(test: &Context, solution: Solution) {
+    note_interception(test);
+    let site = Site::new(test);
+    for is_late in [false, true] {
+        if (1..=CRASH_POINTS).all(|point| crash_at(&site, solution, point, is_late)) {
+            test.print(&format!("  tried only the first {CRASH_POINTS} crash points"));
+        }
+    }
+}
+
+/// Marks a test as undecided if this platform cannot inject its faults.
+pub fn note_interception(test: &Context) {
+    if !are_watched() {
+        let line = "  not checked: faults at file operations, which need Linux";
+        test.post_run_check(move || CheckResult::Unknown(line.to_owned()));
+    }
+}
+
+/// Runs and checks a job. Returns whether the worker has reached this crash point.
+fn crash_at(site: &Site, solution: Solution, point: usize, is_late: bool) -> bool {
+    let (folder, plan) = if is_late {
+        let arm = move |worker: &Program| worker.machine.files.crash_at(worker.who, point);
+        short_job(2, 2, late_attempt(Phase::Map, arm))
+    } else {
+        short_job(1, 1, Box::new(|_, _, _| {}))
+    };
+    let mut job = Job::start_with_file_faults(solution, site, folder.path(), plan);
+    if !is_late {
+        job.machine.files.crash_at(Who::Worker(1), point);
+    }
+    job.check();
+    job.machine.files.has_crashed()
+}
+
+/// Lets the first attempt of a phase hang until the phase is over. It then calls `resume`.
+fn late_attempt(late: Phase, resume: impl Fn(&Program) + Send + Sync + 'static) -> Hook {
+    let has_begun = Shared::new([false; 2]);
+    Box::new(move |worker, phase, _| {
+        if has_begun.with(|phases| std::mem::replace(&mut phases[phase as usize], true)) {
+            return;
+        }
+        if phase == late {
+            worker.note_fault("hung in its task until the end of the phase".to_owned());
+            while !(worker.machine.is_job_over()
+                || late == Phase::Map && has_begun.get()[Phase::Reduce as usize])
+            {
+                thread::sleep(Duration::from_millis(50));
+            }
+            resume(worker);
+        } else if phase == Phase::Reduce {
+            // The other reduce tasks read their files after the late attempt.
+            thread::sleep(2 * QUIET);
+        }
+    })
+}

@@ -1,0 +1,130 @@
+//! Detects a write into an existing file, without interception.
+//!
+//! The test opens each file of the job, and backdates its modification time. Only a write into this
+//! very file changes that time. A rename, a link or a removal does not, though these change `ctime`.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
+
+use labrt::{thread, time};
+use tester::finding;
+
+use super::QUIET;
+use crate::journal::{What, Who};
+use crate::program::Machine;
+use crate::{Check, Job, Program};
+
+/// The modification time of a marked file, since the epoch.
+const LONG_AGO: Duration = Duration::from_secs(1_000_000_000);
+
+/// The files that existed when a late worker resumed.
+pub(crate) struct Marks {
+    worker: Who,
+    /// Until this time, no other worker changes files.
+    until: Duration,
+    files: Vec<Mark>,
+}
+
+struct Mark {
+    /// Relative to the job's folder.
+    path: PathBuf,
+    file: File,
+    length: u64,
+}
+
+fn mark_all(root: &Path, folder: &Path, marks: &mut Vec<Mark>) {
+    for entry in fs::read_dir(root.join(folder)).into_iter().flatten().flatten() {
+        let path = folder.join(entry.file_name());
+        let Ok(metadata) = entry.metadata() else { continue };
+        if metadata.is_dir() {
+            mark_all(root, &path, marks);
+        } else if metadata.is_file()
+            && metadata.len() > 0
+            && let Ok(file) = File::options().write(true).open(entry.path())
+            && file.set_modified(UNIX_EPOCH + LONG_AGO).is_ok()
+        {
+            marks.push(Mark { path, file, length: metadata.len() });
+        }
+    }
+}
+
+impl Mark {
+    fn name(&self) -> String {
+        self.path.display().to_string()
+    }
+
+    fn is_output(&self) -> bool {
+        self.name().starts_with("mr-out-")
+    }
+
+    /// A file that has grown is a log, or else its reader sees the mistake without help.
+    fn is_rewritten(&self) -> bool {
+        self.file.metadata().is_ok_and(|now| {
+            now.modified().is_ok_and(|time| time != UNIX_EPOCH + LONG_AGO)
+                && now.len() <= self.length
+        })
+    }
+}
+
+impl Marks {
+    /// Truncates the intermediate files that were rewritten. Returns the name of the last one.
+    fn truncate_rewritten(&self) -> Option<String> {
+        let mut last = None;
+        for mark in self.files.iter().filter(|mark| !mark.is_output() && mark.is_rewritten()) {
+            mark.file.set_len(0).expect("the file is open for writing");
+            last = Some(mark.name());
+        }
+        last
+    }
+}
+
+impl Machine {
+    fn note_rewrite(&self, worker: Who, name: &str, text: &str) {
+        self.journal.with(|journal| {
+            let step = journal.add(worker, What::Fault(format!("had rewritten {name}{text}")));
+            journal.rewritten = Some((step, name.to_owned()));
+        });
+    }
+}
+
+impl Program {
+    /// Marks all files, before this worker resumes its late attempt.
+    pub(super) fn mark_files(&self) {
+        let mut files = Vec::new();
+        labrt::outside(|| mark_all(&self.machine.folder, Path::new(""), &mut files));
+        files.sort_by_key(Mark::name);
+        let marks = Marks { worker: self.who, until: time::peek() + QUIET, files };
+        self.machine.marks.with(|slot| *slot = Some(marks));
+    }
+
+    /// If this late worker has rewritten a file, does what a crash during the write would have
+    /// done. So a file that no program reads fails no test.
+    pub(crate) fn crash_if_it_rewrote(&self) {
+        let truncated = self.machine.marks.with(|marks| {
+            marks
+                .as_ref()
+                .filter(|it| it.worker == self.who && time::peek() < it.until)?
+                .truncate_rewritten()
+        });
+        if let Some(name) = truncated {
+            self.machine.note_rewrite(self.who, &name, "; the test emptied it, as a crash would");
+            self.crash(&format!("while it rewrote {name}"));
+            thread::crash();
+        }
+    }
+}
+
+impl Job<'_> {
+    /// Checks that no output was rewritten.
+    pub(super) fn check_marked_outputs(&self) {
+        let Some(marks) = self.machine.marks.with(Option::take) else { return };
+        if let Some(mark) = marks.files.iter().find(|it| it.is_output() && it.is_rewritten()) {
+            let name = mark.name();
+            self.machine.note_rewrite(marks.worker, &name, "");
+            let message =
+                format!("{name} was rewritten in place, so a reader could see a part of it");
+            self.fail(Check::Changed, finding!(Violation { key: name }), message);
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Finds races in the coordinator by systematic stalls.
+//!
+//! A short job with late tasks runs once for each call site at which the coordinator locks,
+//! unlocks, uses an atomic, sends or starts a thread. While a thread stalls there, the late attempt
+//! reports, duplicates of reports arrive, and `done` is called.
+
+mod stalls;
+
+use std::sync::Arc;
+
+use labrt::thread;
+use labrt::time::{self, Duration};
+use tester::Context;
+use tester::programs::Shared;
+
+use crate::short_job::{Phase, short_job};
+use crate::{Job, Program, Site, Solution};
+pub(crate) use stalls::Stalls;
+
+/// A timer that began with the task fires just after this time.
+const NEAR_LIMIT: Duration = Duration::from_millis(9_995);
+
+/// A late attempt ends after this time, even if no thread has stalled.
+const LATEST: Duration = Duration::from_secs(16);
+
+/// What the report of each phase's first task races with.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Rival {
+    /// The task ends at the first stall after ten seconds. The other worker has two long tasks, so
+    /// a job that counts a task twice goes on too early.
+    Timer,
+    /// The same, but it is the last task, and the stall is so long that the phase ends meanwhile.
+    EndOfPhase,
+    /// The task ends together with its second attempt. All attempts of the other task end later.
+    OtherCalls,
+}
+
+/// Runs and checks a job for each call site.
+pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
+    let site = Site::new(test);
+    let (tasks, workers, length) = match rival {
+        Rival::Timer => (3, 2, Duration::from_millis(20)),
+        Rival::EndOfPhase => (2, 2, Duration::from_millis(1500)),
+        Rival::OtherCalls => (2, 4, Duration::from_millis(20)),
+    };
+    // The first job has no stall. Each job may reach further call sites.
+    let mut targets = vec![None];
+    let mut tried = 0;
+    while let Some(&target) = targets.get(tried) {
+        let stalls = Stalls::new(target, length, rival == Rival::OtherCalls);
+        let timing = Timing { rival, stalls: Arc::clone(&stalls), attempts: Shared::default() };
+        let (folder, plan) = short_job(
+            tasks,
+            workers,
+            Box::new(move |worker, phase, task| timing.wait(worker, phase, task)),
+        );
+        let mut job = Job::start(solution, &site, folder.path(), plan);
+        stalls.inject(&job);
+        job.check();
+        for point in stalls.finish() {
+            if !targets.contains(&Some(point)) {
+                targets.push(Some(point));
+            }
+        }
+        tried += 1;
+    }
+}
+
+/// Decides when the attempts of a job end.
+struct Timing {
+    rival: Rival,
+    stalls: Arc<Stalls>,
+    /// For each phase, the task and the start time of each attempt.
+    attempts: Shared<[Vec<(String, Duration)>; 2]>,
+}
+
+impl Timing {
+    fn count(&self, phase: Phase, task: &str) -> usize {
+        self.attempts.with(|all| all[phase as usize].iter().filter(|it| it.0 == task).count())
+    }
+
+    fn wait(&self, worker: &Program, phase: Phase, task: &str) {
+        let (first_task, begin) = self.attempts.with(|all| {
+            all[phase as usize].push((task.to_owned(), time::peek()));
+            all[phase as usize][0].clone()
+        });
+        match (self.rival, task == first_task, self.count(phase, task)) {
+            (_, true, 1) => {
+                worker.note_fault("hung in its task for ten seconds".to_owned());
+                thread::sleep(NEAR_LIMIT);
+                self.wait_for_rival(phase, task, begin + LATEST);
+            }
+            (Rival::Timer, false, 1) => thread::sleep(Duration::from_secs(9)),
+            (Rival::OtherCalls, false, _) => {
+                thread::sleep((begin + Duration::from_secs(14)).saturating_sub(time::peek()));
+            }
+            _ => {}
+        }
+    }
+
+    /// Waits for a second attempt of the task. If the rival is a timer, a stall ends the wait too.
+    fn wait_for_rival(&self, phase: Phase, task: &str, deadline: Duration) {
+        let is_timer = self.rival != Rival::OtherCalls;
+        let stalls = self.stalls.count();
+        if is_timer {
+            self.stalls.allow_until(deadline);
+        }
+        while time::peek() < deadline && self.count(phase, task) == 1 {
+            if is_timer && self.stalls.count() > stalls {
+                return;
+            }
+            thread::sleep(Duration::from_millis(4));
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! A minimal word count, in which a test decides how long each attempt takes.
+
+use std::fs;
+use std::sync::Arc;
+
+use mrapps::{App, Env, Sink, Values, ihash};
+use tempfile::TempDir;
+
+use crate::{Plan, Program};
+
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Phase {
+    Map,
+    Reduce,
+}
+
+/// Runs at the start of each attempt. It gets the worker, and the task's input or key.
+pub(crate) type Hook = Box<dyn Fn(&Program, Phase, &str) + Send + Sync>;
+
+struct WordCount(Hook);
+
+impl WordCount {
+    fn begin(&self, env: &dyn Env, phase: Phase, task: &str) {
+        // The test also calls the application, for the expected output.
+        if let Some(worker) = Program::current() {
+            self.0(&worker, phase, task);
+        }
+        env.checkpoint();
+    }
+}
+
+impl App for WordCount {
+    fn name(&self) -> &str {
+        "wc"
+    }
+
+    fn map(&self, env: &dyn Env, file: &str, contents: &str, sink: &mut dyn Sink) {
+        self.begin(env, Phase::Map, file);
+        for word in contents.split(' ') {
+            sink.emit(word, "1");
+        }
+    }
+
+    fn reduce(&self, env: &dyn Env, key: &str, values: Values<'_>) -> String {
+        self.begin(env, Phase::Reduce, key);
+        values.count().to_string()
+    }
+}
+
+/// Returns the folder and the plan of a job with this number of tasks in each phase. Each
+/// reduce task has one key.
+pub(crate) fn short_job(tasks: usize, workers: usize, hook: Hook) -> (TempDir, Plan) {
+    let folder = labrt::outside(tempfile::tempdir).expect("a folder");
+    let key = |task| ('a'..='z').map(String::from).find(|key| ihash(key) as usize % tasks == task);
+    let text = Vec::from_iter((0..tasks).filter_map(key)).join(" ");
+    let inputs = Vec::from_iter((0..tasks).map(|number| format!("in-{number}.txt")));
+    for input in &inputs {
+        fs::write(folder.path().join(input), &text).expect("there is room");
+    }
+    (folder, Plan::new(Arc::new(WordCount(hook)), inputs, tasks, workers))
+}

@@ -1,0 +1,34 @@
+//! The interface to the code under test. It has no type parameters, so an edit of that code does
+//! not compile this crate again.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use labrpc::{ClientEnd, Service};
+use mrapps::App;
+
+use crate::env::SimulatedEnv;
+
+/// The entry points of a MapReduce library.
+#[derive(Clone, Copy)]
+pub struct Solution {
+    /// Creates the coordinator for these inputs and this number of reduce tasks.
+    pub make: fn(Vec<String>, usize) -> Arc<dyn Coordinator>,
+    /// Runs a worker in a folder.
+    pub work: fn(ClientEnd, &dyn App, &SimulatedEnv, &Path),
+}
+
+/// Notifies the coordinator that a worker's connection has closed.
+pub type OnClose = Box<dyn FnOnce() + Send>;
+
+/// The coordinator under test.
+pub trait Coordinator: Send + Sync {
+    /// Returns whether the job is done.
+    fn done(&self) -> bool;
+
+    /// Accepts the connection of a worker.
+    fn connect(&self) -> (Service, OnClose);
+
+    /// Returns the state as text, for reports.
+    fn describe(&self) -> Option<String>;
+}

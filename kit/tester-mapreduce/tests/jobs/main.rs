@@ -1,0 +1,85 @@
+//! Runs jobs of a minimal solution, with and without the interception of files.
+
+mod solution;
+
+use std::fs;
+
+use solution::{SOLUTION, WAY};
+use tester::{ChildTest, RunOptions, programs};
+use tester_mapreduce::races::{self, Rival};
+use tester_mapreduce::{ARE_WATCHED, publishing};
+
+fn child(way: &str, intercepts: bool) -> ChildTest {
+    let seed = RunOptions::from_env().config.seed.to_string();
+    let intercept = if intercepts { "1" } else { "0" };
+    ChildTest::new().env(WAY, way).env("MR_INTERCEPT", intercept).env("LAB_SEED", seed)
+}
+
+#[test]
+fn only_atomic_ways_to_publish_pass() {
+    // The way, the words of its report, and whether only interception finds it.
+    for (way, words, needs_interception) in [
+        ("rename", &[][..], false),
+        ("rename from temp_dir", &[], false),
+        ("persist_noclobber", &[], false),
+        ("hard_link", &[], false),
+        ("copy, then rename", &[], false),
+        ("rename under File::lock", &[], false),
+        ("write", &["rule 6 is broken", "in place"], false),
+        ("copy", &["rule 6 is broken", "in place"], false),
+        ("append", &["trailing characters"], false),
+        ("create_new", &["rule 6 is broken", "created mr-0-0"], true),
+        ("remove, then write", &["rule 5 is broken: An attempt removes", "removed mr-"], true),
+        ("rename, then flush", &["rule 6 is broken", "renamed tmp-", "only on Linux"], true),
+    ] {
+        for intercepts in [ARE_WATCHED, false] {
+            let test = || {
+                programs::test("Test: publishing", |ctx| {
+                    publishing::find_rewrites(ctx, SOLUTION);
+                    publishing::crash_everywhere(ctx, SOLUTION);
+                })
+            };
+            let Some(output) = child(way, intercepts).run(test) else { return };
+            let must_pass = words.is_empty() || needs_interception && !intercepts;
+            assert_eq!(output.passed(), must_pass, "{way}, {intercepts}:\n{}", output.stderr);
+            if !must_pass {
+                output.assert_contains(words);
+            }
+        }
+    }
+}
+
+#[test]
+fn interception_leaves_a_run_without_file_faults_unchanged() {
+    let mut hashes = Vec::new();
+    for intercepts in [true, false] {
+        let report = tempfile::NamedTempFile::new().unwrap();
+        let Some(output) = child("rename", intercepts).env("LAB_REPORT", report.path()).run(|| {
+            programs::test("Test: races", |ctx| {
+                races::stall_everywhere(ctx, SOLUTION, Rival::OtherCalls)
+            });
+        }) else {
+            return;
+        };
+        assert!(output.passed(), "{}", output.stderr);
+        let line: serde_json::Value = serde_json::from_slice(&fs::read(&report).unwrap()).unwrap();
+        hashes.push(line["hash"].as_str().unwrap().to_owned());
+    }
+    assert_eq!(hashes[0], hashes[1]);
+}
+
+#[test]
+fn the_events_of_a_job_are_steps_of_the_trace() {
+    let bundles = tempfile::tempdir().unwrap();
+    let test =
+        || programs::test("Test: publishing", |ctx| publishing::find_rewrites(ctx, SOLUTION));
+    let Some(output) = child("write", true).env("LAB_BUNDLE", bundles.path()).run(test) else {
+        return;
+    };
+    let trace =
+        fs::read_to_string(bundles.path().join("latest/trace.jsonl")).expect(&output.stderr);
+    for step in ["called Map for in-2.txt", "hung in its task", "got false from `done`"] {
+        assert!(trace.contains(step), "{step}");
+    }
+    assert_eq!(trace.contains("created mr-1-2"), ARE_WATCHED);
+}

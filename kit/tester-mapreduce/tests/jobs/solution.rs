@@ -1,0 +1,148 @@
+//! A minimal MapReduce. A variable chooses how its workers publish their intermediate files.
+
+use std::fs::{self, File};
+use std::io::{self, BufWriter, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use labrpc::{ClientEnd, Service};
+use labrt::sync::Mutex;
+use labrt::thread;
+use labrt::time::{Duration, Instant};
+use mrapps::{App, ihash};
+use tester_mapreduce::env::SimulatedEnv;
+use tester_mapreduce::{Coordinator, OnClose, Solution};
+
+pub(crate) const WAY: &str = "WAY_TO_PUBLISH";
+
+pub(crate) const SOLUTION: Solution = Solution { make, work };
+
+fn publish(way: &str, name: &str, text: &str) -> io::Result<()> {
+    let temporary = PathBuf::from(format!("tmp-{}", labrt::rng().below(u64::MAX)));
+    let prepared = |path: PathBuf| fs::write(&path, text).map(|()| path);
+    match way {
+        "rename" => fs::rename(prepared(temporary)?, name),
+        "rename from temp_dir" => fs::rename(prepared(std::env::temp_dir().join(temporary))?, name),
+        "persist_noclobber" => {
+            let file = tempfile::NamedTempFile::new_in(".")?;
+            BufWriter::new(file.as_file()).write_all(text.as_bytes())?;
+            file.persist_noclobber(name).map(drop).map_err(|error| error.error)
+        }
+        "hard_link" => fs::hard_link(prepared(temporary)?, name),
+        "copy, then rename" => {
+            fs::copy(prepared(temporary.with_extension("first"))?, &temporary)?;
+            fs::rename(temporary, name)
+        }
+        "rename under File::lock" => {
+            let lock = File::create("lock")?;
+            lock.lock()?;
+            publish("rename", name, text)
+        }
+        "write" => fs::write(name, text),
+        "copy" => fs::copy(prepared(temporary)?, name).map(drop),
+        "append" => {
+            File::options().create(true).append(true).open(name)?.write_all(text.as_bytes())
+        }
+        "create_new" => File::create_new(name)?.write_all(text.as_bytes()),
+        "remove, then write" => {
+            let _ = fs::remove_file(name);
+            fs::write(name, text)
+        }
+        "rename, then flush" => {
+            let mut writer = BufWriter::new(File::create(&temporary)?);
+            writer.write_all(text.as_bytes())?;
+            fs::rename(temporary, name)
+        }
+        _ => panic!("unknown way: {way}"),
+    }
+}
+
+labrpc::service! {
+    /// Both phases have the same number of tasks. The map tasks come first.
+    pub(crate) service Tasks {
+        /// Returns a task, and the number of tasks in a phase.
+        fn next(()) -> Option<(usize, usize)>;
+        /// Reports a task.
+        fn finish(usize) -> ();
+    }
+}
+
+/// When each task may be assigned, or `None` if it is finished.
+#[derive(Clone)]
+struct Table(Arc<Mutex<Vec<Option<Instant>>>>);
+
+fn make(inputs: Vec<String>, reduces: usize) -> Arc<dyn Coordinator> {
+    Arc::new(Table(Arc::new(Mutex::new(vec![Some(Instant::now()); inputs.len() + reduces]))))
+}
+
+impl TasksService for Table {
+    fn next(&self, (): ()) -> Option<(usize, usize)> {
+        let mut tasks = self.0.lock();
+        let count = tasks.len() / 2;
+        let now = Instant::now();
+        let task = tasks.iter().position(|due| due.is_some_and(|due| due <= now))?;
+        if task >= count && tasks[..count].iter().any(Option::is_some) {
+            return None;
+        }
+        tasks[task] = Some(now + Duration::from_secs(10));
+        Some((task, count))
+    }
+
+    fn finish(&self, task: usize) {
+        self.0.lock()[task] = None;
+    }
+}
+
+impl Coordinator for Table {
+    fn done(&self) -> bool {
+        self.0.lock().iter().all(Option::is_none)
+    }
+
+    fn connect(&self) -> (Service, OnClose) {
+        (tasks_service(Arc::new(self.clone())), Box::new(|| {}))
+    }
+
+    fn describe(&self) -> Option<String> {
+        None
+    }
+}
+
+fn work(end: ClientEnd, app: &dyn App, env: &SimulatedEnv, _: &Path) {
+    let coordinator = TasksClient::new(end);
+    loop {
+        // A panic after the job must not fail a test.
+        let Some((task, count)) = coordinator.next(&()).expect("the coordinator replies") else {
+            thread::sleep(Duration::from_millis(500));
+            continue;
+        };
+        if task < count {
+            map(app, env, task, count)
+        } else {
+            reduce(app, env, task - count, count)
+        }
+        coordinator.finish(&task);
+    }
+}
+
+/// Each reduce task has one key, so each pair gets a file.
+fn map(app: &dyn App, env: &SimulatedEnv, task: usize, count: usize) {
+    let input = format!("in-{task}.txt");
+    let mut pairs = Vec::new();
+    app.map(env, &input, &fs::read_to_string(&input).unwrap(), &mut pairs);
+    for pair in pairs {
+        let name = format!("mr-{task}-{}", ihash(&pair.0) as usize % count);
+        let text = serde_json::to_string(&pair).unwrap();
+        if let Err(error) = publish(&std::env::var(WAY).unwrap(), &name, &text) {
+            assert_eq!(error.kind(), ErrorKind::AlreadyExists);
+        }
+    }
+}
+
+fn reduce(app: &dyn App, env: &SimulatedEnv, task: usize, count: usize) {
+    let read = |map| -> (String, String) {
+        serde_json::from_slice(&fs::read(format!("mr-{map}-{task}")).unwrap()).unwrap()
+    };
+    let (keys, values): (Vec<_>, Vec<_>) = (0..count).map(read).unzip();
+    let line = format!("{} {}\n", keys[0], app.reduce(env, &keys[0], (&values).into()));
+    publish("rename", &format!("mr-out-{task}"), &line).unwrap();
+}
