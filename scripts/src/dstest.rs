@@ -197,7 +197,7 @@ fn announce(options: &Options, tests: &[Test]) {
 
 /// Says with which clock and which servers the tests run, as far as this is known beforehand.
 fn clocks(options: &Options, tests: &[Test]) -> String {
-    let always_real = tests.iter().filter(|test| names::starts_processes(test)).count();
+    let always_real = tests.iter().filter(|test| names::is_always_real(test)).count();
     match options.clock() {
         Clock::Real if options.processes => "real clock, servers as processes".to_owned(),
         Clock::Virtual if always_real == 0 => "virtual clock".to_owned(),

@@ -10,7 +10,7 @@ use record::FailureKind;
 use record::batch::{Batch, Failure, OF_DSTEST, OF_TESTER};
 
 use crate::cargo::Folders;
-use crate::runner::names::starts_processes;
+use crate::runner::names::is_always_real;
 use crate::runner::workspace::Test;
 
 /// Tests in real time take seconds, so a few runs must do.
@@ -133,7 +133,7 @@ fn suspicion(batches: &[&Batch]) -> Option<(Failure, u64)> {
     let mut open = Vec::new();
     for (at, batch) in batches.iter().enumerate() {
         let mut seeds = batch.seeds_for_fix();
-        if seeds > 0 && starts_processes(&Test::new(&batch.package, &batch.test)) {
+        if seeds > 0 && is_always_real(&Test::new(&batch.package, &batch.test)) {
             seeds = REAL_RUNS;
         }
         if seeds > 0 && !batches[at..].iter().any(|later| later.outruns(batch, seeds)) {
@@ -193,6 +193,18 @@ mod tests {
         ] {
             let suspicion = total(batches, 2).suspicion;
             assert_eq!(suspicion.map(|(_, seeds)| seeds), seeds, "{batches:?}");
+        }
+    }
+
+    #[test]
+    fn a_test_with_processes_is_repeated_three_times() {
+        for (test, seeds) in
+            [("wc_MR", 3), ("indexer_survives_kill_9_X", 3), ("simulated_a_X", 100)]
+        {
+            let failure = Failure::new(1, "", None, String::new(), Default::default());
+            let mut batch = example("mapreduce", test, SystemTime::now(), 1, Some(failure));
+            batch.code = Some(code(1));
+            assert_eq!(suspicion(&[&batch]).map(|(_, seeds)| seeds), Some(seeds), "{test}");
         }
     }
 

@@ -15,6 +15,8 @@ use record::name;
 use super::torture::{Skipped, Torture};
 use crate::cargo::{self, Folders};
 use crate::past_runs::{self, Total};
+use crate::runner::names::is_always_real;
+use crate::runner::workspace::Test;
 use crate::{go_times, root, stdout};
 use handout::contents::Handout;
 use handout::course::{Entry, Lab, USUAL_YEAR};
@@ -169,6 +171,8 @@ impl Progress {
                 torture.tests.push(total);
             }
         }
+        // A simulated test is quicker, and explains its failure.
+        torture.tests.sort_by_key(|test| is_always_real(&Test::new(package, &test.name)));
         torture
     }
 
@@ -522,10 +526,12 @@ mod tests {
         assert!(!text.contains("view:"), "{text}");
         let mut finding = record::Finding::default();
         finding.lacks_view = true;
+        finding.shared_static = Some("IDS (a.rs:1)".to_owned());
         let mut blind = latest("raft", "backup_3B", Some(""));
         blind.failures[0] = Failure::new(0, "", None, String::new(), finding);
         let text = next(&[&batches[..], &[blind]].concat());
         assert!(text.contains("\n  view:       add the log's terms"), "{text}");
+        assert!(text.contains("share the static IDS (a.rs:1)"), "{text}");
         let earlier = |failure| {
             next(
                 &[

@@ -211,6 +211,13 @@ pub(crate) fn starts_processes(test: &Test) -> bool {
     Lab::of(&test.package).is_some_and(|lab| lab.real_time.contains(&test.last_word()))
 }
 
+/// Like [`starts_processes`], but also for the torture tests that a lab has of its own.
+pub(crate) fn is_always_real(test: &Test) -> bool {
+    let has_processes = Lab::of(&test.package).is_some_and(|lab| !lab.real_time.is_empty());
+    let is_simulated = test.name().starts_with(record::name::SIMULATED);
+    starts_processes(test) || has_processes && is_torture(test) && !is_simulated
+}
+
 /// Returns whether a test is one of our torture tests.
 pub(crate) fn is_torture(test: &Test) -> bool {
     test.last_word() == TORTURE

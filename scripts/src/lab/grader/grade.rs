@@ -384,13 +384,18 @@ impl<'a> Grader<'a> {
         let other =
             other.map(|own| format!("the workspace is of {own}, but was graded as in {year}"));
         let late = self.stop.requested().then(|| trial::LATE.to_owned());
+        let shared = report::static_note(&tests);
+        if let Some(note) = &shared {
+            let line = format!("{}: {note}", entry.name);
+            printing::error_line!("warning: {}", printing::escaped(&line));
+        }
         let problems = builds.public.problems.clone();
         let mut hidden_problems = builds.hidden.problems.clone();
         hidden_problems.retain(|lab, _| !problems.contains_key(lab));
         Grade {
             hidden_problems: Some(hidden_problems),
             digest: entry.digest().filter(|_| late.is_none()).unwrap_or_default(),
-            notes: code.note().into_iter().chain(other).chain(late).collect(),
+            notes: code.note().into_iter().chain(other).chain(late).chain(shared).collect(),
             ..Grade::new(&entry.name, start.elapsed(), problems, tests)
         }
     }

@@ -37,6 +37,15 @@ fn forgery(grade: &Grade) -> Option<String> {
     (tests > 0).then(|| format!("FORGED results in {}", counted(tests as u64, "test")))
 }
 
+/// Returns a note if a static may have cost points.
+pub(super) fn static_note(tests: &[Graded]) -> Option<String> {
+    let mut failures = tests.iter().flat_map(|test| &test.tally.failures);
+    let name = failures.find_map(|failure| failure.finding.as_ref()?.shared_static.as_ref())?;
+    Some(format!(
+        "simulated tests fail, perhaps only because their programs share the static {name}"
+    ))
+}
+
 /// Returns why a test gives its points, or why not.
 pub(super) fn reason(grade: &Grade, test: &Graded) -> String {
     let Tally { runs, failed, failures, .. } = &test.tally;
@@ -57,8 +66,10 @@ pub(super) fn reason(grade: &Grade, test: &Graded) -> String {
 pub(super) fn details(test: &Graded) -> String {
     let Some(first) = test.tally.failures.first() else { return String::new() };
     let diagnosis = test.diagnosis.as_deref().unwrap_or(&first.message).trim();
+    let needs_linux = first.finding.as_ref().is_some_and(|finding| finding.needs_linux);
+    let platform = if needs_linux { " (this test replays only on Linux)" } else { "" };
     let text = format!(
-        "To repeat the run:\n    {}\n\nThe end of its output:\n{diagnosis}\n",
+        "To repeat the run{platform}:\n    {}\n\nThe end of its output:\n{diagnosis}\n",
         first.replay
     );
     printing::escaped_lines(&text).into_owned()
@@ -364,6 +375,18 @@ pub(super) mod tests {
         }
         results.submissions[0].tests[1].hidden = true;
         assert!(!report(&results).contains("S1 holds"));
+    }
+
+    #[test]
+    fn a_static_and_a_replay_that_needs_linux_are_named() {
+        let mut tests = grade().tests;
+        assert_eq!(static_note(&tests), None);
+        assert!(!details(&tests[1]).contains("Linux"));
+        let finding = tests[1].tally.failures[0].finding.get_or_insert_default();
+        finding.shared_static = Some("IDS (a.rs:1)".to_owned());
+        finding.needs_linux = true;
+        assert!(static_note(&tests).unwrap().ends_with("share the static IDS (a.rs:1)"));
+        assert!(details(&tests[1]).contains("replays only on Linux"));
     }
 
     #[test]

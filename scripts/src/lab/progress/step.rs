@@ -105,6 +105,16 @@ fn failures<'a>(tests: impl Iterator<Item = &'a Total>) -> Vec<(&'a Total, &'a F
     failed
 }
 
+/// Returns two lines if a static may be the cause of a failure.
+fn static_note(failure: &Failure, alternative: &str) -> String {
+    let Some(name) = &failure.finding().shared_static else { return String::new() };
+    format!(
+        "  note:       the simulated programs share the static {}\n{:14}remove it, or {alternative}\n",
+        escaped(name),
+        ""
+    )
+}
+
 /// Returns the step for torture tests that have failed, or have not run yet.
 fn torture_step(torture: &Torture) -> String {
     let mut text =
@@ -120,6 +130,7 @@ fn torture_step(torture: &Torture) -> String {
         let _ = writeln!(text, "  and {} more", failed.len() - SHOWN_FAILURES);
     }
     if let Some((_, failure)) = failed.first() {
+        text += &static_note(failure, "leave out these tests with --skip");
         let _ = writeln!(text, "  repeat it:  {}", failure.replay);
         text.push_str("  debug it:   book/src/debugging.md\n");
     }
@@ -149,6 +160,10 @@ fn part_step(part: &Part) -> String {
         } else {
             let Total { name, failed, runs, .. } = test;
             let _ = writeln!(text, "  {name} fails in {failed} of {runs} runs: {headline}");
+            text += &static_note(
+                first,
+                &format!("pass the tests {word}, and then use `lab next --skip`"),
+            );
             let _ = writeln!(text, "  repeat it:  {}", first.replay);
             text.push_str("  debug it:   book/src/debugging.md\n");
         }
