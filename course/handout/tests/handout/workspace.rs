@@ -66,6 +66,7 @@ fn a_later_lab_can_begin_with_solutions() {
     assert!(workspace.read("kvraft/src/server.rs").contains("todo!"));
     assert!(!workspace.has("shardkv") && !workspace.has("mapreduce"));
     assert!(!workspace.has("kit/tester-mapreduce"));
+    assert!(!workspace.read("Cargo.toml").contains("tester-mapreduce"));
     assert!(!workspace.read("kvraft/Cargo.toml").contains("mapreduce"));
 }
 
