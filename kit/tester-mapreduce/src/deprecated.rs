@@ -1,4 +1,4 @@
-//! The interface for which hidden tests of release a4c7f734 were written. `build.rs` selects it.
+//! The interface for which hidden tests of release a4c7f734 were written.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -7,11 +7,6 @@ use mrapps::App;
 
 use crate::plan::Mode;
 use crate::{Call, Job, Site, Solution};
-
-#[cfg(not(old_plan))]
-pub use crate::Plan;
-#[cfg(old_plan)]
-pub use OldPlan as Plan;
 
 pub struct OldPlan {
     pub app: Arc<dyn App>,
