@@ -34,6 +34,12 @@ INTERNAL = (
     ),
 )
 
+# To a test, these are one type: a wrapper and its target, and a type without a path that has moved.
+SAME = {
+    "struct tests of mapreduce::simulated_job::Job": "struct tester_mapreduce::job::Job",
+    "enum tests of mapreduce::simulated_job::journal::Who": "enum tester_mapreduce::journal::Who",
+}
+
 NO_ARGUMENTS: Json = {"angle_bracketed": {"args": [], "constraints": []}}
 
 
@@ -199,7 +205,7 @@ class Api:
         if "id" in value:
             name = item.definition(value["id"])
             name = self.follow(self.defined[name]).definition() if name in self.defined else name
-            result["id"] = self.renamed.get(name, name)
+            result["id"] = SAME.get(name) or self.renamed.get(name, name)
             if name in self.gained and result["args"]:
                 kept = len(self.defined[name].parameters()) - len(self.gained[name])
                 del result["args"]["angle_bracketed"]["args"][kept:]
@@ -216,7 +222,8 @@ class Api:
             for part in block.items(block.inner["items"]):
                 path = part.kind == "assoc_type" and part.inner["type"].get("resolved_path")
                 if target := path and self.defined.get(part.definition(path["id"])):
-                    return [it for it in target.items(target.inner["impls"]) if not it.inner["trait"]]
+                    own = target.items(target.inner["impls"])
+                    return [it for it in own if not it.inner["trait"]]
         return []
 
     def offers(self, path: str, item: Item, known: dict[str, Json]) -> Iterator[tuple[str, str]]:
