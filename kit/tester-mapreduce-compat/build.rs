@@ -3,8 +3,6 @@
 //! Two releases gave this struct different fields, and tests write it as a literal. No single type
 //! fits both, so the older form takes the name if a test of the lab needs it.
 
-#![expect(clippy::print_stdout, reason = "Cargo reads these lines")]
-
 use std::fs;
 
 const TESTS: &str = "../../mapreduce/tests/mapreduce";

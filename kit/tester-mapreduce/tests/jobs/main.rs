@@ -37,7 +37,7 @@ fn only_atomic_ways_to_publish_pass() {
                 programs::test("Test: publishing", |ctx| {
                     publishing::find_rewrites(ctx, SOLUTION);
                     publishing::crash_everywhere(ctx, SOLUTION);
-                })
+                });
             };
             let Some(output) = child(way, intercepts).run(test) else { return };
             let must_pass = words.is_empty() || needs_interception && !intercepts;
@@ -56,7 +56,7 @@ fn interception_leaves_a_run_without_file_faults_unchanged() {
         let report = tempfile::NamedTempFile::new().unwrap();
         let Some(output) = child("rename", intercepts).env("LAB_REPORT", report.path()).run(|| {
             programs::test("Test: races", |ctx| {
-                races::stall_everywhere(ctx, SOLUTION, Rival::OtherCalls)
+                races::stall_everywhere(ctx, SOLUTION, Rival::OtherCalls);
             });
         }) else {
             return;

@@ -116,9 +116,9 @@ fn work(end: ClientEnd, app: &dyn App, env: &SimulatedEnv, _: &Path) {
             continue;
         };
         if task < count {
-            map(app, env, task, count)
+            map(app, env, task, count);
         } else {
-            reduce(app, env, task - count, count)
+            reduce(app, env, task - count, count);
         }
         coordinator.finish(&task);
     }
