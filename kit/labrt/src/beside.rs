@@ -141,7 +141,15 @@ pub fn show_replayed(is_on: bool) {
     SHOWS_REPLAYED.store(is_on, Relaxed);
 }
 
+static HIDES_ALL: AtomicBool = AtomicBool::new(false);
+
+/// Treats all runs of this process as repetitions, so that they print nothing.
+#[doc(hidden)]
+pub fn hide_lines() {
+    HIDES_ALL.store(true, Relaxed);
+}
+
 /// Returns whether an earlier run has already shown the caller's line.
 pub fn is_repeated() -> bool {
-    crate::replaying() && !SHOWS_REPLAYED.load(Relaxed)
+    HIDES_ALL.load(Relaxed) || crate::replaying() && !SHOWS_REPLAYED.load(Relaxed)
 }

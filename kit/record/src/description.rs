@@ -227,8 +227,12 @@ impl Changes {
     }
 
     fn maps(&mut self, path: &str, old: Vec<(&str, &str)>, new: Vec<(&str, &str)>, depth: usize) {
-        let mut old = BTreeMap::from_iter(old);
-        for (key, new) in new {
+        // Most steps change one entry of a large map.
+        let first = old.iter().zip(&new).take_while(|(a, b)| a == b).count();
+        let (old, new) = (&old[first..], &new[first..]);
+        let last = old.iter().rev().zip(new.iter().rev()).take_while(|(a, b)| a == b).count();
+        let mut old = BTreeMap::from_iter(old[..old.len() - last].iter().copied());
+        for &(key, new) in &new[..new.len() - last] {
             match old.remove(key) {
                 Some(old) if old == new => {}
                 Some(old) => {

@@ -53,7 +53,7 @@ pub struct Life {
     pub shard: Option<u64>,
     /// The number of calls about the key or the shard that seem refused, and are left out.
     pub refused: usize,
-    /// The calls of the layer below, in the group that has answered.
+    /// The calls of the layer below, in the group that has answered. Only older files have them.
     pub inside: Vec<Inside>,
 }
 

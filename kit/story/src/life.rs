@@ -135,19 +135,13 @@ impl Clues<'_> {
         steps
     }
 
-    /// The deciding calls that a replaced leader has answered. Each gets a remark.
-    fn answers_of_deposed(&mut self) -> Vec<usize> {
+    /// The deciding calls that a replaced leader has answered.
+    fn answers_of_deposed(&self) -> Vec<usize> {
         // A test may use a clerk without noting its operations.
         let unnoted = self.moves.steps.iter().filter(|&&call| self.run[call].is_of_client());
         let calls = self.writers.iter().chain(unnoted.take(FIRST_WRITES));
-        let mut deposed = Vec::new();
-        for &call in calls.chain([&self.subject.read]) {
-            if let Some(remark) = self.groups.election_before(call) {
-                self.moves.remarks.insert(call, remark);
-                deposed.push(call);
-            }
-        }
-        deposed
+        let calls = calls.copied().chain([self.subject.read]);
+        calls.filter(|&call| self.groups.is_after_election(call)).collect()
     }
 
     fn with_what_happened_beside(&self, calls: &[usize]) -> Vec<usize> {
@@ -162,8 +156,8 @@ impl Clues<'_> {
     /// A server that has missed one request of a client may drop the later ones.
     fn missed_request(&mut self) -> Option<usize> {
         let mut earlier = self.all.before(self.suspects.first()?).take(OWN_OPERATIONS);
-        let (call, remark) = earlier.find_map(|it| Some((it, self.groups.election_before(it)?)))?;
-        self.moves.remarks.insert(call, format!("an earlier request of the writer; {remark}"));
+        let call = earlier.find(|&it| self.groups.is_after_election(it))?;
+        self.moves.remarks.insert(call, "an earlier request of the writer".to_owned());
         Some(call)
     }
 
@@ -207,7 +201,6 @@ impl Clues<'_> {
         refused.extend(calls.filter(|&&call| self.all.is_refused(call)));
         let mut life = subject.life();
         life.refused = refused.iter().filter(|call| !steps.contains(call)).count();
-        life.inside = self.groups.calls_inside(&run[subject.read].party);
         let mut values =
             Vec::from_iter(self.suspects.iter().flat_map(|it| it.value).map(Into::into));
         // The change of a configuration keeps its number.

@@ -94,7 +94,6 @@ fn a_lost_key_shows_the_moves_of_its_shard_and_counts_the_rest() {
         "S2 → S0 Tell(Drop) part=7 ⇒ true",
         r#"S0 → S2 Pull part=7, epoch=3 ⇒ rows={} (without "k")"#,
         r#"test → S0 Ask name="k", data="" ⇒ status="Fine""#,
-        "inside the group that answers: 1 Copy",
     ];
     assert_eq!(lines.len(), expected.len(), "{lines:#?}");
     assert_eq!(told.story.life.as_ref().map(|life| life.refused), Some(3));
@@ -268,7 +267,7 @@ fn a_refused_move_has_overtaken_nothing() {
 }
 
 #[test]
-fn a_lost_write_of_the_empty_key_names_the_new_leader() {
+fn a_lost_write_of_the_empty_key_is_shown() {
     let mut run = Run::new();
     run.add(Some(0), json!({"kind": "leads", "peer": 0}));
     for (n, value) in ["a\0a", "b\0b", "c\0c", "d\0d", "e\0e", ""].into_iter().enumerate() {
@@ -281,7 +280,7 @@ fn a_lost_write_of_the_empty_key_names_the_new_leader() {
         run.call(None, u64::from(n > 1), &format!("Db.Ask {}", json!([value])), &reply.to_string());
         run.add(None, json!({"kind": "result", "text": "done"}));
     }
-    let lost = r#"["b\u0000b"] ⇒ data="" (S1 was a leader by 0.014, before this answer)"#;
+    let lost = r#"["b\u0000b"] ⇒ data="""#;
     run.assert_tells(&Finding::new(FailureKind::WrongHistory).key(""), &["life of \"\"", lost]);
 }
 

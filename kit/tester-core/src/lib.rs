@@ -51,9 +51,9 @@ pub use run::findings::raise;
 #[doc(hidden)]
 pub use run::lab_test::run_body;
 pub use run::libtest::is_uncaptured;
-#[doc(hidden)]
-pub use run::notes::note_call;
 pub use run::notes::{note_action, note_change, note_result, note_wait};
+#[doc(hidden)]
+pub use run::notes::{note_call, note_detail};
 pub use run::options::RunOptions;
 pub use run::output::Columns;
 pub use run::parts::assert_parts;

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use record::story::Inside;
-
 use crate::run::{LATE, Run};
 use crate::steps::{Party, Step, group};
 
@@ -16,7 +14,7 @@ pub(crate) struct Groups<'a> {
 impl<'a> Groups<'a> {
     pub(crate) fn new(run: &'a Run) -> Self {
         let mut groups = Groups { run, public: BTreeSet::new() };
-        for step in &run.steps.all {
+        for step in run.steps.all.iter() {
             if let Some(call) = &step.call
                 && step.party != Party::Network
                 && groups.of(&call.caller) != groups.of(&step.party)
@@ -61,16 +59,14 @@ impl<'a> Groups<'a> {
     }
 
     /// Tells if the latest leader of the group before the answer to a call is another server.
-    pub(super) fn election_before(&self, place: usize) -> Option<String> {
+    pub(super) fn is_after_election(&self, place: usize) -> bool {
         let own = &self.run[place];
-        let (t, leader) = self.run.steps.elections.iter().rfind(|(t, leader)| {
+        let latest = self.run.steps.elections.iter().rfind(|(t, leader)| {
             // A server that leads again much later has still answered for its former time.
             let until = if *leader == own.party { own.t + LATE } else { own.answered };
             *t <= until && self.of(leader) == self.of(&own.party)
-        })?;
-        let time = crate::text::seconds(*t);
-        (*leader != own.party)
-            .then(|| format!("{leader} was a leader by {time}, before this answer"))
+        });
+        latest.is_some_and(|(_, leader)| *leader != own.party)
     }
 
     /// Returns what else a group has done when it answered a call: the latest such answer to
@@ -91,27 +87,5 @@ impl<'a> Groups<'a> {
             is_then && step.call.is_none() && !step.changes.is_empty()
         });
         other.into_iter().chain(change)
-    }
-
-    /// Counts the calls of the layer below in a server's group.
-    pub(super) fn calls_inside(&self, server: &Party) -> Vec<Inside> {
-        let mut all: Vec<Inside> = Vec::new();
-        for step in self.below() {
-            let Some(call) = &step.call else { continue };
-            if self.of(&call.caller) != self.of(server) {
-                continue;
-            }
-            let at = all.iter().position(|it| it.method == step.sort).unwrap_or(all.len());
-            if at == all.len() {
-                all.push(Inside::default());
-                all[at].method.clone_from(&step.sort);
-            }
-            all[at].count += 1;
-            if call.since >= all[at].last {
-                all[at].last = call.since;
-                all[at].caller = call.caller.server().unwrap_or_default();
-            }
-        }
-        all
     }
 }

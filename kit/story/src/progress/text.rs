@@ -42,7 +42,7 @@ pub(crate) fn lines(story: &Story, stretch: &Stretch, length: Length) -> Vec<Str
     for sentence in stretch.threads.iter().take(room(THREADS)) {
         lines.extend(paragraph("", sentence));
     }
-    let groups = groups(story);
+    let groups = groups(&story.names);
     for sentence in stretch.situation.iter().chain(&groups) {
         lines.extend(paragraph("", sentence));
     }
@@ -86,8 +86,8 @@ fn fit(blocks: Vec<Block>, room: usize) -> Vec<String> {
 }
 
 /// Says which servers form which group.
-fn groups(story: &Story) -> Option<String> {
-    let mut named = Vec::from_iter(story.names.iter().map(|(id, name)| (*id, group(name))));
+pub(crate) fn groups(names: &[(u64, String)]) -> Option<String> {
+    let mut named = Vec::from_iter(names.iter().map(|(id, name)| (*id, group(name))));
     named.sort_unstable();
     let groups = Vec::from_iter(by_value(named).iter().map(|(who, it)| format!("{who} {it}")));
     (groups.len() > 1).then(|| format!("groups: {}", groups.join(", ")))

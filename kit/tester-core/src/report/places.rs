@@ -10,9 +10,9 @@ use crate::run::steps::is_under_test;
 /// The files that have been read, by their paths.
 static FILES: Shared<BTreeMap<String, Functions>> = Shared::new(BTreeMap::new());
 
-/// Returns a line with the function after each place, and each such place without its folder.
+/// Returns a line with the function after each place.
 /// The line may name the `files` without their folders.
-pub(crate) fn with_functions(line: &str, files: &[String]) -> (String, Vec<String>) {
+pub(crate) fn with_functions(line: &str, files: &[String]) -> String {
     add_names(line, &|file, number| {
         let mut paths = files.iter().filter(|path| path.rsplit('/').next() == Some(file));
         let path = match (paths.next(), paths.next()) {
@@ -30,12 +30,8 @@ pub(crate) fn with_functions(line: &str, files: &[String]) -> (String, Vec<Strin
     })
 }
 
-fn add_names(
-    line: &str,
-    function: &dyn Fn(&str, usize) -> Option<String>,
-) -> (String, Vec<String>) {
+fn add_names(line: &str, function: &dyn Fn(&str, usize) -> Option<String>) -> String {
     let mut result = String::new();
-    let mut places = Vec::new();
     for word in line.split_inclusive([' ', '(']) {
         let text = word.trim_end_matches(|c: char| !c.is_alphanumeric());
         let mut parts = text.split(':');
@@ -45,12 +41,11 @@ fn add_names(
         {
             let named = format!("{text} in `{name}`");
             result += &word.replacen(text, &named, 1);
-            places.extend(named.rsplit('/').next().map(str::to_owned));
         } else {
             result += word;
         }
     }
-    (result, places)
+    result
 }
 
 #[cfg(test)]
@@ -65,7 +60,7 @@ mod tests {
             ("é (a.rs:3)  a.rs:3: é", "é (a.rs:3 in `f`)  a.rs:3 in `f`: é"),
             ("ba.rs:3 a.rs:33 a.rs:3x a.rs", "ba.rs:3 a.rs:33 a.rs:3x a.rs"),
         ] {
-            assert_eq!(add_names(line, &function).0, expected);
+            assert_eq!(add_names(line, &function), expected);
         }
     }
 }

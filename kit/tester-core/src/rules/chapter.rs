@@ -28,21 +28,6 @@ pub(crate) fn rule(name: &str) -> Option<Rule> {
     Some(Rule::new(chapter, number.parse().ok()?))
 }
 
-/// Returns the lines of a report that name these rules. Without the handbook, as in a grader's
-/// sandbox, they have only the numbers.
-pub(crate) fn lines(rules: &[Rule]) -> Vec<String> {
-    let mut lines = Vec::new();
-    for of_chapter in rules.chunk_by(|a, b| a.chapter == b.chapter) {
-        let these = if of_chapter.len() == 1 { "this rule" } else { "these rules" };
-        lines.push(format!("this test checks {these} of {}:", page(&of_chapter[0])));
-        for rule in of_chapter {
-            let text = text(rule).unwrap_or_default();
-            lines.push(format!("  {}. {text}", rule.number).trim_end().to_owned());
-        }
-    }
-    lines
-}
-
 /// Returns the sentence that a rule such as `paxos:3` is broken, with the words of the rule.
 pub fn broken(name: &str) -> String {
     quote(name, None)
@@ -106,8 +91,7 @@ mod tests {
 
     #[test]
     fn without_its_chapter_a_rule_has_only_its_number() {
-        let expected = ["this test checks these rules of book/src/labs/none.md:", "  3.", "  12."];
-        assert_eq!(lines(&parse("none:3,12")), expected);
+        assert_eq!(broken("none:3"), "rule 3 of book/src/labs/none.md is broken");
     }
 
     #[test]

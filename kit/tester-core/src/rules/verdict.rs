@@ -45,8 +45,7 @@ struct State {
 
 impl Context {
     /// Names the numbered rules that this test checks, as in `raft-2a:1,4 raft-2b:3`. Before each
-    /// colon stands a chapter in `book/src/labs`. A report names a single rule, and with
-    /// `LAB_BACKTRACE` all of them.
+    /// colon stands a chapter in `book/src/labs`. The finding of a failure lists them.
     ///
     /// # Panics
     ///

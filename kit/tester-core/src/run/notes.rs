@@ -30,6 +30,9 @@ labrt::trace_events! {
     /// That function returns.
     Leave = "leave" {}
 
+    /// Something that only a search shows, such as the result of a function.
+    Detail = "detail" {}
+
     /// The thread may have changed the state of its server.
     Change = "change" {}
 
@@ -69,11 +72,19 @@ pub fn note_operation(text: impl FnOnce() -> String) {
 /// Calls a function of the code under test that is no operation of a client. `text` returns
 /// `function(arguments)`. If the call hangs or has no effect, the report begins with it.
 #[doc(hidden)]
-pub fn note_call<T>(text: impl FnOnce() -> String, call: impl FnOnce() -> T) -> T {
-    trace::note(Enter {}, text);
+pub fn note_call<T: std::fmt::Debug>(text: impl FnOnce() -> String, call: impl FnOnce() -> T) -> T {
+    let text = if trace::is_recorded() { text() } else { String::new() };
+    trace::note(Enter {}, || text.clone());
     let result = call();
     trace::note(Leave {}, String::new);
+    note_detail(|| format!("{text} ⇒ {result:?}"));
     result
+}
+
+/// Adds a line that a search can find, but that a report never selects.
+#[doc(hidden)]
+pub fn note_detail(text: impl FnOnce() -> String) {
+    trace::note(Detail {}, text);
 }
 
 /// Adds its key to the operation that the thread has just begun, and the value if it writes one.

@@ -134,7 +134,7 @@ fn reads_from_the_former_primary(ctx: &Context) {
 #[test]
 fn the_servers_tell_who_leads_without_a_debug_line() {
     let report = report!(reads_from_the_former_primary, "VERBOSE" => "1");
-    assert_tells(&report, &[r#""first" (S1 was a leader by 0.003, before this answer)"#]);
+    assert_tells(&report, &[r#"test → S0 Get "k" ⇒ "first""#]);
     assert!(!report.contains("is asked for its role"), "{report}");
 }
 
@@ -332,4 +332,36 @@ fn a_long_wait_for_a_lock_gets_advice_below_the_message() {
         fails_beside_a_lock(2000);
     }
     assert_tells(&report!(body), &["no leader", "holds a lock", "release the lock before"]);
+}
+
+#[test]
+fn a_search_has_the_numbers_of_the_report_and_the_lines_of_the_bundle() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |name: &str, value: &str| {
+        #[expect(clippy::redundant_closure, reason = "the closure has the name of the test")]
+        let test = || tester::test("Test: a search", |ctx| misses_a_write(ctx));
+        ChildTest::new().env(name, value).run(test).map(|output| output.stderr)
+    };
+    let Some(report) = run("LAB_BUNDLE", folder.path().to_str().unwrap()) else { return };
+    assert_tells(&report, &["to run it again", "LAB_GREP="]);
+    let lost = report.lines().find(|line| line.contains("(never arrives)")).unwrap().trim();
+    let found = run("LAB_GREP", r#""second"] ->"#).unwrap();
+    assert_tells(&found, &["2 matches", r#"⇒ null"#, lost]);
+    let write = found.lines().find(|line| line.contains(r#"| S0: data["k"] "first" →"#)).unwrap();
+    let bundle = report.lines().find_map(|line| line.strip_prefix("bundle ")).unwrap();
+    assert_tells(&std::fs::read_to_string(format!("{bundle}/story.txt")).unwrap(), &[write, lost]);
+    assert_tells(&run("LAB_GREP", "fourth").unwrap(), &["no match in the "]);
+    assert_tells(&run("LAB_TIME", "2..1").unwrap(), &[r#"LAB_TIME="2..1" is not valid"#]);
+}
+
+#[test]
+fn a_run_that_passes_can_be_searched() {
+    fn body(_: &Context) {
+        for n in 0..4 {
+            tester::note_call(|| format!("double({n})"), || 2 * n);
+            sleep(ms(1000));
+        }
+    }
+    let report = report!(body, "LAB_TIME" => "1.5..2.5");
+    assert_tells(&report, &["2 matches", "test: calls double(2)", "double(2) ⇒ 4", "Passed"]);
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use diskv::Disk;
 use labrt::sync::Mutex;
 use tester::faults::{Machine, Save};
+use tester::note_detail;
 
 /// A disk in memory.
 #[derive(Default)]
@@ -72,13 +73,20 @@ impl Mounted {
     /// change, `torn` makes a random part of it.
     fn change(
         &self,
+        what: std::fmt::Arguments<'_>,
         change: impl FnOnce(&dyn Disk) -> io::Result<()>,
         torn: impl FnOnce(&dyn Disk) -> io::Result<()>,
     ) -> io::Result<()> {
         let _changing = self.changing.lock();
         let result = self.machine.save(|save| match save {
-            Save::Whole => change(&*self.disk),
-            Save::Interrupted => torn(&*self.disk),
+            Save::Whole => {
+                note_detail(|| what.to_string());
+                change(&*self.disk)
+            }
+            Save::Interrupted => {
+                note_detail(|| format!("crashes while it {what}"));
+                torn(&*self.disk)
+            }
         });
         result.unwrap_or(Ok(()))
     }
@@ -96,23 +104,44 @@ fn perhaps(change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
 
 impl Disk for Mounted {
     fn read(&self, file: &str) -> io::Result<Option<Vec<u8>>> {
-        self.disk.read(file)
+        let contents = self.disk.read(file)?;
+        note_detail(|| match &contents {
+            Some(bytes) => format!("reads {} bytes from {file}", bytes.len()),
+            None => format!("does not find {file}"),
+        });
+        Ok(contents)
     }
 
     fn write(&self, file: &str, bytes: &[u8]) -> io::Result<()> {
-        self.change(|disk| disk.write(file, bytes), |disk| disk.write(file, part(bytes)))
+        self.change(
+            format_args!("writes {} bytes to {file}", bytes.len()),
+            |disk| disk.write(file, bytes),
+            |disk| disk.write(file, part(bytes)),
+        )
     }
 
     fn append(&self, file: &str, bytes: &[u8]) -> io::Result<()> {
-        self.change(|disk| disk.append(file, bytes), |disk| disk.append(file, part(bytes)))
+        self.change(
+            format_args!("appends {} bytes to {file}", bytes.len()),
+            |disk| disk.append(file, bytes),
+            |disk| disk.append(file, part(bytes)),
+        )
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        self.change(|disk| disk.rename(from, to), |disk| perhaps(|| disk.rename(from, to)))
+        self.change(
+            format_args!("renames {from} to {to}"),
+            |disk| disk.rename(from, to),
+            |disk| perhaps(|| disk.rename(from, to)),
+        )
     }
 
     fn remove(&self, file: &str) -> io::Result<()> {
-        self.change(|disk| disk.remove(file), |disk| perhaps(|| disk.remove(file)))
+        self.change(
+            format_args!("removes {file}"),
+            |disk| disk.remove(file),
+            |disk| perhaps(|| disk.remove(file)),
+        )
     }
 
     fn list(&self) -> io::Result<Vec<String>> {

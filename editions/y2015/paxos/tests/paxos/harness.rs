@@ -100,7 +100,21 @@ impl Peer for PaxosPeer {
     }
 
     fn status(&self, seq: u64) -> Fate {
-        on_behalf_of(self.id, || self.paxos.status(seq))
+        on_behalf_of(self.id, || {
+            let fate = self.paxos.status(seq);
+            tester::note_detail(|| match &fate {
+                // A value can have megabytes.
+                Fate::Decided(value) => {
+                    format!(
+                        "status(seq={seq}) ⇒ Decided({:?})",
+                        value.slice(..value.len().min(200))
+                    )
+                }
+                Fate::Pending => format!("status(seq={seq}) ⇒ Pending"),
+                Fate::Forgotten => format!("status(seq={seq}) ⇒ Forgotten"),
+            });
+            fate
+        })
     }
 
     fn done(&self, seq: u64) {
@@ -111,11 +125,19 @@ impl Peer for PaxosPeer {
     }
 
     fn max(&self) -> Option<u64> {
-        on_behalf_of(self.id, || self.paxos.max())
+        on_behalf_of(self.id, || {
+            let max = self.paxos.max();
+            tester::note_detail(|| format!("max() ⇒ {max:?}"));
+            max
+        })
     }
 
     fn min(&self) -> u64 {
-        on_behalf_of(self.id, || self.paxos.min())
+        on_behalf_of(self.id, || {
+            let min = self.paxos.min();
+            tester::note_detail(|| format!("min() ⇒ {min:?}"));
+            min
+        })
     }
 
     fn view(&self) -> Option<Views> {

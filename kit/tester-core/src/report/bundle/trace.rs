@@ -89,7 +89,14 @@ fn is_of_story(kind: &str) -> bool {
     story::Steps::OWN_EVENTS.contains(&kind)
         || matches!(
             kind,
-            "access" | "enter" | "leave" | "rejected" | "rendezvous" | "shard" | "stopping"
+            "access"
+                | "detail"
+                | "enter"
+                | "leave"
+                | "rejected"
+                | "rendezvous"
+                | "shard"
+                | "stopping"
         )
 }
 
