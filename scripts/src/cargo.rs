@@ -27,13 +27,17 @@ pub(crate) fn command(subcommand: &str) -> Command {
     // If Cargo started this program, the variable CARGO has the path of that Cargo.
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| OsString::from("cargo"));
     let mut command = Command::new(cargo);
-    command.arg(subcommand);
+    hide_own_package(command.arg(subcommand));
+    command
+}
+
+/// Removes the variables in which `cargo run` describes this program.
+pub(crate) fn hide_own_package(command: &mut Command) {
     for (name, _) in std::env::vars_os() {
         if OF_CARGO_RUN.iter().any(|start| name.as_encoded_bytes().starts_with(start.as_bytes())) {
             command.env_remove(name);
         }
     }
-    command
 }
 
 /// Makes the Cargo of a command keep all that it builds in one folder, whatever the user has set.

@@ -11,6 +11,7 @@
 //! | `progress` | the state of each part, and the next step |
 //! | `torture` | the torture tests that the finished parts allow |
 //! | `next` | runs the tests that decide the next step |
+//! | `grep` | searches the steps of the last failure |
 //! | `handin` | checks and packs a student's code |
 //! | `grader` | grades it |
 //!
@@ -19,6 +20,7 @@
 mod cluster;
 #[cfg(feature = "grade")]
 mod grader;
+mod grep;
 mod handin;
 mod next;
 mod options;
@@ -62,6 +64,7 @@ fn run(command: Subcommands) -> Result<Ending> {
         Subcommands::Next { watch, skip } => return next::run(watch, skip),
         Subcommands::Points => progress::points(),
         Subcommands::Submit { part } => handin::submit(&part),
+        Subcommands::Grep(options) => grep::run(&options),
         Subcommands::Explain(options) => crate::explain::run(&options),
         Subcommands::Play(options) => {
             return Ok(if crate::play::run(&options)? { Ending::Done } else { Ending::Incomplete });

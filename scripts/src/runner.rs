@@ -298,6 +298,7 @@ impl Runner {
             }
         };
         command.env("LAB_REPORT", report).env_remove("LAB_RECORD");
+        command.env_remove("LAB_GREP").env_remove("LAB_GREP_ALL").env_remove("LAB_TIME");
         command.env("LAB_CLOCK", self.clock.name());
         command.envs((self.sandbox.is_some() || !self.has_views).then_some(FOR_GRADES));
         command.envs((!self.has_stories).then_some(("LAB_STORY", "0")));

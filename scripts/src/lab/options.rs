@@ -33,6 +33,8 @@ pub(super) enum Subcommands {
     },
     /// Run the servers of a key/value lab as processes, with their data on the disk.
     Cluster(super::cluster::Options),
+    /// Replay the last failure, and print the steps that contain some words.
+    Grep(super::grep::Options),
     /// Search for a short run with the same failure, and tell it step by step.
     Explain(Explain),
     /// Play a scenario on your code: you run each clock and deliver each message.
