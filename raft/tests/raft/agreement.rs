@@ -43,7 +43,7 @@ fn basic_agree_of(ctx: &Context, make: MakeRaft, servers: usize) {
         if got != index {
             fail!(
                 WrongResult { expected: index, found: got, timed: true },
-                "got index {got} but expected {index}"
+                "got index {got} but expected {index} for the next command"
             );
         }
     }
@@ -67,7 +67,7 @@ fn rpc_bytes_2B() {
             if got != index {
                 fail!(
                     WrongResult { expected: index, found: got, timed: true },
-                    "got index {got} but expected {index}"
+                    "got index {got} but expected {index} for the next command"
                 );
             }
         }

@@ -5,7 +5,8 @@ use std::sync::{Arc, Weak};
 
 use labrt::channel::{Receiver, unbounded};
 use labrt::thread::sleep;
-use labrt::time::{Duration, Instant};
+use labrt::time::{Duration, Instant, peek};
+use tester::for_suites::Shared;
 use tester::{Cluster, Context, ensure};
 
 use crate::counter::Op;
@@ -23,32 +24,53 @@ pub(crate) struct Client {
     cluster: Weak<Cluster<Box<dyn Server>>>,
     /// The server that has executed the latest operation.
     leader: Arc<AtomicUsize>,
+    /// The slowest call of the latest operation that has failed: its duration, start and server.
+    slowest_failure: Arc<Shared<Option<(Duration, Duration, usize)>>>,
 }
 
 impl Client {
     /// Creates the client of a cluster.
     pub(crate) fn new(cluster: &Arc<Cluster<Box<dyn Server>>>) -> Self {
         let context = cluster.context().clone();
-        Client { context, cluster: Arc::downgrade(cluster), leader: Arc::default() }
+        Client {
+            context,
+            cluster: Arc::downgrade(cluster),
+            leader: Arc::default(),
+            slowest_failure: Arc::default(),
+        }
     }
 
     /// Asks these servers in turn until one of them has executed the operation, but
     /// skips servers that are disconnected. Gives up after ten seconds.
     pub(crate) fn submit(&self, op: Op, servers: &[usize]) -> Option<u64> {
         let begin = Instant::now();
+        self.slowest_failure.with(Option::take);
         while begin.elapsed() < TIMEOUT {
             let leader = self.latest_leader();
             let first = servers.iter().position(|&server| server == leader).unwrap_or(0);
             for &i in servers[first..].iter().chain(&servers[..first]) {
-                if let Some(reply) = self.connected(i).and_then(|server| server.submit(op)) {
+                let Some(server) = self.connected(i) else { continue };
+                let start = peek();
+                if let Some(reply) = server.submit(op) {
                     self.leader.store(i, Ordering::Relaxed);
                     self.context.add_op();
                     return Some(reply);
                 }
+                let failure = Some((peek() - start, start, i));
+                self.slowest_failure.with(|slowest| *slowest = failure.max(*slowest));
             }
             sleep(ROUND_PAUSE);
         }
         None
+    }
+
+    /// Says why the client has submitted its latest operation more than once, if it has.
+    pub(crate) fn describe_retry(&self) -> Option<String> {
+        let (taken, start, i) = self.slowest_failure.with(|slowest| *slowest)?;
+        Some(format!(
+            "`submit` on S{i} at {start:.3?} returned NotLeader after {taken:.3?}, so the test \
+             submitted again; if that operation was executed too, its reply was lost"
+        ))
     }
 
     /// Returns the server that has executed the latest operation.

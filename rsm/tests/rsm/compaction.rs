@@ -93,7 +93,8 @@ fn a_large_state_is_written_less_often() {
         ensure!(
             h.cluster().snapshot_size() > 80_000,
             WrongResult { found: h.cluster().snapshot_size() },
-            "the snapshot is too small for the state"
+            "the snapshot is too small for the state: {} bytes, expected more than 80000",
+            h.cluster().snapshot_size()
         );
     });
 }

@@ -236,7 +236,15 @@ impl Harness {
     pub(crate) fn inc_to(&self, count: u64, n: usize) {
         let new = self.inc();
         if new != count {
-            fail!(WrongResult { expected: count, found: new }, "expected {count} instead of {new}");
+            if new > count
+                && let Some(retry) = self.client.describe_retry()
+            {
+                self.context.explain(retry);
+            }
+            fail!(
+                WrongResult { expected: count, found: new },
+                "submit(Inc) returned the count {new}, but this was increment number {count}"
+            );
         }
         self.check_count(count, n);
     }

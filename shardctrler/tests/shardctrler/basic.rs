@@ -124,7 +124,9 @@ fn move_shards(clerk: &Clerk) {
             ensure!(
                 after.num > before.num,
                 WrongResult { index: before.num, found: after.num },
-                "Move should increase Config.num"
+                "Move should increase Config.num: it was {}, and is {}",
+                before.num,
+                after.num
             );
         }
     }

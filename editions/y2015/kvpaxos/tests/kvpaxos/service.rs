@@ -58,7 +58,7 @@ fn check_same(servers: &[Arc<Client<KvClerk>>], key: &str) {
     ensure!(
         values.iter().all(|value| *value == values[0]),
         Disagreement { found: values },
-        "the servers differ: {values:?}"
+        "the servers differ in get({key:?}); from S0 on, they return {values:?}"
     );
 }
 

@@ -10,13 +10,14 @@ use labrt::thread;
 use labrt::time::Duration;
 use mapreduce_library::{JobSpec, KeyValue, MapFunction, Master, Parallelism, WorkerSpec};
 use tempfile::TempDir;
-use tester::{Context, RunOptions, ensure, ensure_eq, fail};
+use tester::{Columns, Context, Net, RunOptions, TestNetwork, ensure, ensure_eq, fail};
 
 /// The inputs of the course's tests contain all numbers from 0 to `NUMBERS - 1`.
 const NUMBERS: usize = 100_000;
 
 /// Emits each word, without a value.
-pub(crate) fn map(_file: &str, contents: &str) -> Vec<KeyValue> {
+pub(crate) fn map(file: &str, contents: &str) -> Vec<KeyValue> {
+    tester::note_detail(|| format!("calls Map for {file} ({} bytes)", contents.len()));
     let pair = |word: &str| KeyValue { key: word.into(), value: String::new() };
     contents.split_whitespace().map(pair).collect()
 }
@@ -59,10 +60,10 @@ impl Harness {
             files: names,
             n_reduce,
         };
-        let network = Network::new();
-        ctx.faults().inspect(|faults| faults.attach(&network));
-        let end = network.clone();
-        ctx.at_end(move || end.cleanup());
+        ctx.set_columns(Columns::None);
+        let owner = TestNetwork::new(ctx, Net::Reliable);
+        let network = owner.network().clone();
+        ctx.at_end(move || drop(owner));
         watch_progress(ctx, folder.path());
         Harness { folder, job, network, numbers: count, map }
     }
@@ -90,6 +91,7 @@ impl Harness {
         budget: Option<u64>,
         parallelism: Option<Arc<Parallelism>>,
     ) {
+        tester::note_detail(|| format!("starts worker{number} with budget={budget:?}"));
         let folder = self.folder.path().to_owned();
         let worker = WorkerSpec { map: self.map, reduce, folder, budget, parallelism };
         worker.run(&self.network, "master", &format!("worker{number}"));
@@ -121,6 +123,18 @@ impl Harness {
         }
     }
 
+    /// Names the tasks of the current phase whose files are missing.
+    pub(crate) fn unfinished_tasks(&self) -> String {
+        let JobSpec { name, folder, files, n_reduce } = &self.job;
+        let lacks = |suffix: String| !folder.join(format!("mrtmp.{name}-{suffix}")).exists();
+        let maps = Vec::from_iter((0..files.len()).filter(|task| lacks(format!("{task}-0"))));
+        if !maps.is_empty() {
+            return format!("map tasks without output: {maps:?}");
+        }
+        let reduces = Vec::from_iter((0..*n_reduce).filter(|task| lacks(format!("res-{task}"))));
+        format!("all map tasks have output; reduce tasks without output: {reduces:?}")
+    }
+
     /// Checks that the output contains every number once, in alphabetical order.
     pub(crate) fn check(&self) {
         let path = self.folder.path().join(format!("mrtmp.{}", self.job.name));
@@ -132,7 +146,9 @@ impl Harness {
             .lines()
             .zip(&numbers)
             .find(|(line, number)| line.strip_suffix(": ") != Some(number.as_str()));
-        ensure_eq!(differ, None, WrongResult, "the first line that is wrong");
+        if let Some((line, number)) = differ {
+            ensure_eq!(line, format!("{number}: "), WrongResult, "the first line that is wrong");
+        }
         ensure_eq!(output.lines().count(), self.numbers, WrongResult, "the number of lines");
     }
 }

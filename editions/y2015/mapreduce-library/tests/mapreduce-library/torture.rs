@@ -41,7 +41,8 @@ fn finish(ctx: &Context, h: &Harness, master: &Master, worker: usize) {
             ctx.elapsed() - last_progress < patience,
             NoProgress { waiting: "the end of the job" },
             "the job does not end: no task has written a new file for {patience:?}, although \
-             worker{worker} is healthy"
+             worker{worker} is healthy\n{}",
+            h.unfinished_tasks()
         );
         sleep(Duration::from_secs(1));
     }

@@ -47,7 +47,8 @@ fn move_all(clerk: &Clerk) {
             ensure!(
                 num > before.num,
                 WrongResult { index: before.num, found: num },
-                "Move should increase the number of the configuration"
+                "Move should increase the number of the configuration: it was {}, and is {num}",
+                before.num
             );
         }
     }

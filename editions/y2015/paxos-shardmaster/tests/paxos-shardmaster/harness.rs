@@ -117,3 +117,19 @@ pub(crate) fn check(clerk: &Clerk, groups: impl IntoIterator<Item = u64>) -> Con
     }
     config
 }
+
+/// Checks that the servers, in their order, have answered a query with the same configuration.
+#[track_caller]
+pub(crate) fn check_agreement<'a>(answers: impl IntoIterator<Item = &'a Config>) {
+    let answers = Vec::from_iter(answers);
+    let first = answers[0];
+    for (i, other) in answers.into_iter().enumerate() {
+        ensure!(
+            other == first,
+            Disagreement { index: first.num, servers: [0, i], expected: first, found: other },
+            "the servers differ in configuration {}, but all must compute the same (rule 4):\n\
+             S0 has {first:?}\nS{i} has {other:?}",
+            first.num
+        );
+    }
+}

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use labrt::time::Duration;
 use tester::faults::{Crashes, Faults, Parties, Walk};
-use tester::{Helper, ensure, ensure_eq, ms};
+use tester::{Helper, ensure_eq, ms};
 
-use crate::harness::{check, clerk_of, join, masters, reference};
+use crate::harness::{check, check_agreement, clerk_of, join, masters, reference};
 
 /// How long the scene waits for its clients. Then it goes on without them.
 const PATIENCE: Duration = ms(1000);
@@ -50,10 +50,6 @@ fn sweep_proposers_X() {
         });
         writers.into_iter().chain([reader]).for_each(Helper::join);
         let newest = clerks.map(|clerk| check(&clerk, [1, 2]));
-        ensure!(
-            newest.iter().all(|config| *config == newest[0]),
-            Disagreement { found: newest },
-            "the servers differ"
-        );
+        check_agreement(&newest);
     });
 }

@@ -11,7 +11,9 @@ use tester::faults::{Crashes, Faults, Parties, Walk};
 use tester::shares::{self, Change};
 use tester::{Context, Helper, ensure, ensure_eq};
 
-use crate::harness::{Masters, SERVERS, check, clerk_of, join, masters, reference};
+use crate::harness::{
+    Masters, SERVERS, check, check_agreement, clerk_of, join, masters, reference,
+};
 
 /// The number of changes without faults.
 const CHANGES: usize = 50;
@@ -195,7 +197,7 @@ fn start_clients(ctx: &Context, masters: &Masters, stop: &Arc<AtomicBool>) -> Ve
                 ensure!(
                     joined.groups.contains_key(&gid),
                     WrongResult { index: joined.num, found: joined },
-                    "group {gid} has joined: {joined:?}"
+                    "group {gid} is missing after its join: {joined:?}"
                 );
                 sleep(Duration::from_millis(labrt::rng().below(500)));
                 clerk.leave(gid);
@@ -203,12 +205,14 @@ fn start_clients(ctx: &Context, masters: &Masters, stop: &Arc<AtomicBool>) -> Ve
                 ensure!(
                     !left.groups.contains_key(&gid),
                     WrongResult { index: left.num, found: left },
-                    "group {gid} has left: {left:?}"
+                    "group {gid} is still there after its leave: {left:?}"
                 );
                 ensure!(
                     left.num > joined.num,
                     WrongResult { index: joined.num, found: left.num },
-                    "a Leave makes a new configuration"
+                    "leave({gid}) made no new configuration: the number was {}, and is {}",
+                    joined.num,
+                    left.num
                 );
             }
         })
@@ -237,11 +241,9 @@ fn random_faults_X() {
             (0..=newest.num).map(|num| clerk.query(Some(num))).collect()
         };
         let lists: Vec<Vec<Config>> = (0..SERVERS).map(|i| all(clerk_of(&masters, [i]))).collect();
-        ensure!(
-            lists.iter().all(|list| *list == lists[0]),
-            Disagreement { found: lists },
-            "the servers differ"
-        );
+        for num in 0..lists[0].len() {
+            check_agreement(lists.iter().map(|list| &list[num]));
+        }
         for pair in lists[0].windows(2) {
             check_moves(&pair[0], &pair[1]);
         }

@@ -71,7 +71,7 @@ impl Checker {
         ensure!(
             primary != backup,
             Violation { index: *viewnum, found: primary },
-            "a server is its own backup"
+            "in view {viewnum}, {primary:?} is its own backup"
         );
         ensure!(
             !primary.is_empty(),

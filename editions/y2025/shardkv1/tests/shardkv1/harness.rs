@@ -44,6 +44,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use labrt::sync::Mutex;
 use labrt::thread;
 use shardkv1::shardcfg::{GID_1, ShardConfig, key2shard};
+use tester::for_suites::Shared;
 pub(crate) use tester::ms;
 use tester::versioned::{self, Client};
 use tester::{
@@ -100,6 +101,8 @@ pub(crate) struct World {
     last_gid: AtomicU64,
     /// The number of controllers so far.
     controllers: AtomicU64,
+    /// The configurations whose newest group a controller has called, with that controller.
+    carried_out: Shared<Vec<(String, ShardConfig)>>,
 }
 
 impl World {
@@ -204,6 +207,7 @@ impl Harness {
             groups: Mutex::new(Some(BTreeMap::new())),
             last_gid: AtomicU64::new(GID_1),
             controllers: AtomicU64::new(0),
+            carried_out: Shared::default(),
         });
         let links = world.links();
         let clerks = versioned::Harness::new(store, move |mut ends| {

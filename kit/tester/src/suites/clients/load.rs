@@ -14,6 +14,10 @@ use crate::{Context, Helper, ms, wait_for};
 /// The time between two calls of a client.
 const PAUSE: Duration = ms(5);
 
+/// After this many further calls, a client waits until all clients have made their first calls.
+/// If one is stuck, the others would keep the simulator busy until the time limit.
+const LEAD: usize = 50;
+
 /// A key of each shard.
 const KEYS: [&str; 10] = ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"];
 
@@ -41,12 +45,18 @@ impl SteadyLoad {
         for (number, call) in calls.into_iter().enumerate() {
             let is_over = Arc::clone(&is_over);
             let starting = starting.clone();
+            let started = started.clone();
             threads.push(context.spawn(format!("client {number}"), move || {
                 (0..first).for_each(|_| call());
                 drop(starting);
+                let mut calls = 0;
                 while !is_over.load(Relaxed) {
                     sleep(PAUSE);
                     call();
+                    calls += 1;
+                    if calls == LEAD {
+                        started.recv().expect_err("the threads only drop their senders");
+                    }
                 }
             }));
         }
@@ -81,7 +91,7 @@ pub fn check_change_under_load<S: Store>(
         move || drop(client.fetch(key))
     });
     let load = SteadyLoad::start(context, 2, reads);
-    change();
+    context.await_call(change);
     read_all_shards(context, client(), "shards to move under steady load");
     load.stop();
 }

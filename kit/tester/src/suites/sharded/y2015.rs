@@ -124,12 +124,14 @@ impl<N: Node, C: Clerk> Service<N, C> {
     /// Adds group `g`. The group receives its shards some time later.
     pub fn join(&self, g: usize) {
         let names: Vec<String> = self.groups[g].names().iter().map(ToString::to_string).collect();
-        self.admin().join(gid(g), &names);
+        crate::note_detail(|| format!("calls join({})", gid(g)));
+        self.groups[g].context().await_call(|| self.admin().join(gid(g), &names));
     }
 
     /// Removes group `g`. The group hands its shards over some time later.
     pub fn leave(&self, g: usize) {
-        self.admin().leave(gid(g));
+        crate::note_detail(|| format!("calls leave({})", gid(g)));
+        self.groups[g].context().await_call(|| self.admin().leave(gid(g)));
     }
 
     /// Kills server `i` of group `g`.

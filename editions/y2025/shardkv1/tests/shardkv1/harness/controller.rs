@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use labrt::sync::peek_at;
 use labrt::thread::{self, Process};
 use shardkv1::shardcfg::ShardConfig;
 use tester::{Helper, Links, Node, note_call};
@@ -22,6 +23,10 @@ pub(crate) fn join_or_leave(config: &mut ShardConfig, gid: Gid) {
         false => config.join_balance(&[(gid, names(gid))].into()),
     };
     assert!(is_changed, "group {gid} can join or leave: {config:?}");
+}
+
+fn newest_group(config: &ShardConfig) -> Gid {
+    config.groups.keys().copied().max().unwrap_or(STORE)
 }
 
 /// A controller, and the steps of an administrator.
@@ -73,7 +78,32 @@ impl Controller {
     pub(crate) fn change_to(&self, new: &ShardConfig) {
         self.step(&format!("makes configuration {}", new.num), || {
             let text = || format!("change_config_to(configuration {})", new.num);
+            // `peek_at` keeps the lock of the counts out of the schedule.
+            let calls = || peek_at(labrt::time::peek(), || self.calls_to(newest_group(new))).ok();
+            let before = calls();
             note_call(text, || self.ctrler.change_config_to(new));
+            if before.is_some() && calls() > before {
+                self.explain_rivals(new);
+            }
+        });
+    }
+
+    /// Explains a failure if two controllers have let different groups join under one number.
+    fn explain_rivals(&self, own: &ShardConfig) {
+        self.world.carried_out.with(|all| {
+            for (rival, other) in all.iter().filter(|(_, other)| other.num == own.num) {
+                let [first, second] = [other, own].map(newest_group);
+                if !own.groups.contains_key(&first) && !other.groups.contains_key(&second) {
+                    let evidence = format!(
+                        "two different configurations have the number {}: {rival} has called \
+                         its new group {first}, and {} its new group {second}; only one may win \
+                         (rule 6)",
+                        own.num, self.name
+                    );
+                    self.world.context.explain(evidence);
+                }
+            }
+            all.push((self.name.clone(), own.clone()));
         });
     }
 
@@ -172,6 +202,7 @@ impl Controller {
 
     fn log(&self, what: &str) {
         log::info!(target: "TEST", "{} {what}", self.name);
+        tester::note_detail(|| format!("{} {what}", self.name));
     }
 
     /// Runs a step, and shows it on the page of the history.
