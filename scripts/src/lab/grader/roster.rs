@@ -180,7 +180,8 @@ impl Roster {
             let agrees = |row: &usize| {
                 let [own, typed] = [&*self.name(*row), name].map(words);
                 if !own.is_empty() {
-                    return !typed.is_empty() && (own.is_subset(&typed) || typed.is_subset(&own));
+                    let is_part = own.is_subset(&typed) || typed.is_subset(&own);
+                    return own == typed || is_part && own.len().min(typed.len()) >= 2;
                 }
                 !shared_ids.contains(&key(Field::Id, id))
                     && (email.is_empty() || self.cells(*row, Field::Email).is_empty())

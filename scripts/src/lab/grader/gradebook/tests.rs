@@ -218,6 +218,7 @@ fn a_shared_id_needs_the_whole_name() {
     let class = Class::new(&[("submission_1/a.zip", "30"), ("submission_metadata.yml", metadata)]);
     class.assert_fills(&[], 1, "ID,Grade\n123,\n124,\n");
     class.assert_fills(&[], 1, "Name,ID,Grade\nLou A. Lee,123,<30>\nMax Lee,124,\n");
+    class.assert_fills(&[], 1, "Last Name,ID,Grade\nLee,123,\n");
 }
 
 #[test]
