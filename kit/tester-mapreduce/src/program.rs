@@ -193,8 +193,8 @@ impl thread::Program for Program {
         if self.has_ended() {
             return;
         }
-        // A worker may unwrap the reply of a coordinator that is gone.
-        if self.machine.is_coordinator_gone.get() {
+        // After the job, a worker may find that the coordinator or its files are gone.
+        if self.who != Who::Coordinator && self.machine.is_job_over() {
             return self.end(Ending::Exited(Some(101), "a panic after the job".to_owned()));
         }
         self.note(What::Ends(Ending::Panicked));

@@ -20,6 +20,12 @@ pub(crate) use stalls::Stalls;
 /// A timer that began with the task fires just after this time.
 const NEAR_LIMIT: Duration = Duration::from_millis(9_995);
 
+/// A ticker that runs after this time finds that the task has expired.
+const PAST_LIMIT: Duration = Duration::from_secs(10);
+
+/// How often a late attempt looks for its rival.
+const POLL: Duration = Duration::from_millis(4);
+
 /// A late attempt ends after this time, even if no thread has stalled.
 const LATEST: Duration = Duration::from_secs(16);
 
@@ -44,11 +50,18 @@ pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
         Rival::OtherCalls => (2, 4, Duration::from_millis(20)),
     };
     // The first job has no stall. Each job may reach further call sites.
-    let mut targets = vec![None];
+    let mut targets = vec![(None, NEAR_LIMIT)];
     let mut tried = 0;
-    while let Some(&target) = targets.get(tried) {
+    while let Some(&(target, hang)) = targets.get(tried) {
         let stalls = Stalls::new(target, length, rival == Rival::OtherCalls);
-        let timing = Timing { rival, stalls: Arc::clone(&stalls), attempts: Shared::default() };
+        let was_early = Arc::new(Shared::new(false));
+        let timing = Timing {
+            rival,
+            hang,
+            was_early: Arc::clone(&was_early),
+            stalls: Arc::clone(&stalls),
+            attempts: Shared::default(),
+        };
         let (folder, plan) = short_job(
             tasks,
             workers,
@@ -57,9 +70,12 @@ pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
         let mut job = Job::start(solution, &site, folder.path(), plan);
         stalls.inject(&job);
         job.check();
+        if was_early.get() && hang == NEAR_LIMIT {
+            targets.push((target, PAST_LIMIT));
+        }
         for point in stalls.finish() {
-            if !targets.contains(&Some(point)) {
-                targets.push(Some(point));
+            if !targets.contains(&(Some(point), NEAR_LIMIT)) {
+                targets.push((Some(point), NEAR_LIMIT));
             }
         }
         tried += 1;
@@ -69,6 +85,10 @@ pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
 /// Decides when the attempts of a job end.
 struct Timing {
     rival: Rival,
+    /// How long a late attempt hangs before a stall can end it.
+    hang: Duration,
+    /// Whether a stall has ended such an attempt when the task may not have expired yet.
+    was_early: Arc<Shared<bool>>,
     stalls: Arc<Stalls>,
     /// For each phase, the task and the start time of each attempt.
     attempts: Shared<[Vec<(String, Duration)>; 2]>,
@@ -87,8 +107,11 @@ impl Timing {
         match (self.rival, task == first_task, self.count(phase, task)) {
             (_, true, 1) => {
                 worker.note_fault("hung in its task for ten seconds".to_owned());
-                thread::sleep(NEAR_LIMIT);
+                thread::sleep(self.hang);
                 self.wait_for_rival(phase, task, begin + LATEST);
+                if time::peek() < begin + PAST_LIMIT + POLL && self.count(phase, task) == 1 {
+                    self.was_early.with(|was_early| *was_early = true);
+                }
             }
             (Rival::Timer, false, 1) => thread::sleep(Duration::from_secs(9)),
             (Rival::OtherCalls, false, _) => {
@@ -109,7 +132,7 @@ impl Timing {
             if is_timer && self.stalls.count() > stalls {
                 return;
             }
-            thread::sleep(Duration::from_millis(4));
+            thread::sleep(POLL);
         }
     }
 }
