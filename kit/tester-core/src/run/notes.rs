@@ -72,12 +72,18 @@ pub fn note_operation(text: impl FnOnce() -> String) {
 /// Calls a function of the code under test that is no operation of a client. `text` returns
 /// `function(arguments)`. If the call hangs or has no effect, the report begins with it.
 #[doc(hidden)]
-pub fn note_call<T: std::fmt::Debug>(text: impl FnOnce() -> String, call: impl FnOnce() -> T) -> T {
-    let text = if trace::is_recorded() { text() } else { String::new() };
-    trace::note(Enter {}, || text.clone());
+pub fn note_call<T>(text: impl FnOnce() -> String, call: impl FnOnce() -> T) -> T {
+    trace::note(Enter {}, text);
     let result = call();
     trace::note(Leave {}, String::new);
-    note_detail(|| format!("{text} ⇒ {result:?}"));
+    result
+}
+
+/// Like [`note_call`], but a search also finds the result.
+#[doc(hidden)]
+pub fn note_result<T: std::fmt::Debug>(text: impl Fn() -> String, call: impl FnOnce() -> T) -> T {
+    let result = note_call(&text, call);
+    note_detail(|| format!("{} ⇒ {result:?}", text()));
     result
 }
 

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::versioned::{Client, KvError};
-use tester::{Context, Helper, Net, ensure, fail, note_call, randstring};
+use tester::{Context, Helper, Net, ensure, fail, note_result, randstring};
 
 use crate::harness::{Clerk, MakeServer, harness, reference};
 
@@ -58,11 +58,11 @@ impl<'a> Lock<'a> {
     }
 
     pub(crate) fn acquire(&self) {
-        note_call(|| format!("acquire() of the lock {:?}", self.name), || self.lock.acquire());
+        note_result(|| format!("acquire() of the lock {:?}", self.name), || self.lock.acquire());
     }
 
     pub(crate) fn release(&self) {
-        note_call(|| format!("release() of the lock {:?}", self.name), || self.lock.release());
+        note_result(|| format!("release() of the lock {:?}", self.name), || self.lock.release());
     }
 }
 

@@ -2,7 +2,7 @@
 //! a while, such as the timeout of a `select!` in a loop.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
 use labrt::channel::unbounded;
 use labrt::thread::sleep;
@@ -41,9 +41,12 @@ impl SteadyLoad {
     ) -> Self {
         let is_over = Arc::new(AtomicBool::new(false));
         let (starting, started) = unbounded::<()>();
+        // The clients that have paused, until they have made `first` calls again.
+        let paused = Arc::new(AtomicUsize::new(0));
         let mut threads = Vec::new();
         for (number, call) in calls.into_iter().enumerate() {
             let is_over = Arc::clone(&is_over);
+            let paused = Arc::clone(&paused);
             let starting = starting.clone();
             let started = started.clone();
             threads.push(context.spawn(format!("client {number}"), move || {
@@ -54,14 +57,21 @@ impl SteadyLoad {
                     sleep(PAUSE);
                     call();
                     calls += 1;
-                    if calls == LEAD {
+                    if calls == LEAD && started.try_recv().is_err_and(|error| error.is_empty()) {
+                        paused.fetch_add(1, Relaxed);
                         started.recv().expect_err("the threads only drop their senders");
+                        (0..first).for_each(|_| call());
+                        paused.fetch_sub(1, Relaxed);
                     }
                 }
             }));
         }
         drop(starting);
         started.recv().expect_err("the threads only drop their senders");
+        // An idle server may have caught up with the work that this load must starve.
+        while paused.load(Relaxed) > 0 {
+            sleep(10 * PAUSE);
+        }
         SteadyLoad { is_over, threads }
     }
 
