@@ -67,6 +67,13 @@ pub(crate) fn account(
         account.place = fact.culprit.and_then(|step| journal.steps[step].line());
         account.fact = fact.text.lines().map(short).collect();
     }
+    let line = account.place.as_ref().and_then(|place| place.rsplit('/').next());
+    let worker = view.programs.iter().find(|who| matches!(who, Who::Worker(_)));
+    account.search = Some(match (line, worker) {
+        (Some(line), _) => line.to_owned(),
+        (None, Some(worker)) => format!("\"{worker}\""),
+        (None, None) => "finished".to_owned(),
+    });
     account
 }
 

@@ -15,6 +15,8 @@ pub struct Account {
     pub needs_linux: bool,
     /// The line of the code under test that broke it.
     pub place: Option<String>,
+    /// The value of `LAB_GREP` that the report suggests.
+    pub search: Option<String>,
     /// The lines that begin the report: the first thing that went wrong.
     pub fact: Vec<String>,
     /// The lines that follow the message of the failure.

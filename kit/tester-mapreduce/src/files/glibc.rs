@@ -68,6 +68,13 @@ impl Named<'_> {
             program.machine.files.written.with(|all| all.insert(descriptor, written));
             program.note_file(if is_new { Verb::Creates } else { Verb::Extends }, self.file());
             program.after_creating(name);
+        } else {
+            let error = std::io::Error::last_os_error();
+            tester::note_detail(|| {
+                format!("{} could not open {name} for writing: {error}", program.who)
+            });
+            // SAFETY: the address is valid in this thread. The recorder may have changed the value.
+            unsafe { *libc::__errno_location() = error.raw_os_error().unwrap_or_default() };
         }
         descriptor
     }
