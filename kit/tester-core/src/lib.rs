@@ -53,7 +53,7 @@ pub use run::lab_test::run_body;
 pub use run::libtest::is_uncaptured;
 pub use run::notes::{note_action, note_change, note_result, note_wait};
 #[doc(hidden)]
-pub use run::notes::{note_call, note_detail, note_result};
+pub use run::notes::{note_call, note_detail, trace_call};
 pub use run::options::RunOptions;
 pub use run::output::Columns;
 pub use run::parts::assert_parts;

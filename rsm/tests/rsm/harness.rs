@@ -128,7 +128,7 @@ impl RsmServer {
 impl Server for RsmServer {
     fn submit(&self, op: Op) -> Option<u64> {
         let text = || format!("submit({op:?}) on S{}", self.id.unwrap_or_default());
-        tester::note_result(text, || {
+        tester::trace_call(text, || {
             labrt::thread::on_behalf_of(self.id, || self.rsm.submit(&op).ok())
         })
     }

@@ -81,7 +81,7 @@ pub fn note_call<T>(text: impl FnOnce() -> String, call: impl FnOnce() -> T) -> 
 
 /// Like [`note_call`], but a search also finds the result.
 #[doc(hidden)]
-pub fn note_result<T: std::fmt::Debug>(text: impl Fn() -> String, call: impl FnOnce() -> T) -> T {
+pub fn trace_call<T: std::fmt::Debug>(text: impl Fn() -> String, call: impl FnOnce() -> T) -> T {
     let result = note_call(&text, call);
     note_detail(|| format!("{} ⇒ {result:?}", text()));
     result

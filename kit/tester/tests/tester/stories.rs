@@ -358,7 +358,7 @@ fn a_search_has_the_numbers_of_the_report_and_the_lines_of_the_bundle() {
 fn a_run_that_passes_can_be_searched() {
     fn body(_: &Context) {
         for n in 0..4 {
-            tester::note_result(|| format!("double({n})"), || 2 * n);
+            tester::trace_call(|| format!("double({n})"), || 2 * n);
             sleep(ms(1000));
         }
     }

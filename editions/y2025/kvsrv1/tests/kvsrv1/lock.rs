@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::versioned::{Client, KvError};
-use tester::{Context, Helper, Net, ensure, fail, note_result, randstring};
+use tester::{Context, Helper, Net, ensure, fail, randstring, trace_call};
 
 use crate::harness::{Clerk, MakeServer, harness, reference};
 
@@ -58,11 +58,11 @@ impl<'a> Lock<'a> {
     }
 
     pub(crate) fn acquire(&self) {
-        note_result(|| format!("acquire() of the lock {:?}", self.name), || self.lock.acquire());
+        trace_call(|| format!("acquire() of the lock {:?}", self.name), || self.lock.acquire());
     }
 
     pub(crate) fn release(&self) {
-        note_result(|| format!("release() of the lock {:?}", self.name), || self.lock.release());
+        trace_call(|| format!("release() of the lock {:?}", self.name), || self.lock.release());
     }
 }
 

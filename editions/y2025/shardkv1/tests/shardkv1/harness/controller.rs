@@ -5,7 +5,7 @@ use std::sync::Arc;
 use labrt::sync::peek_at;
 use labrt::thread::{self, Process};
 use shardkv1::shardcfg::ShardConfig;
-use tester::{Helper, Links, Node, note_result};
+use tester::{Helper, Links, Node, trace_call};
 
 use super::breakpoint::Breakpoint;
 use super::ctrler::{Ctrler, controller};
@@ -58,20 +58,20 @@ impl Controller {
     /// Stores the first configuration.
     pub(crate) fn init_config(&self, first: &ShardConfig) {
         self.step("makes the first configuration", || {
-            note_result(|| "init_config(..)".to_owned(), || self.ctrler.init_config(first));
+            trace_call(|| "init_config(..)".to_owned(), || self.ctrler.init_config(first));
         });
     }
 
     /// Completes a change that another controller has begun.
     pub(crate) fn init(&self) {
         self.step("looks for an unfinished change", || {
-            note_result(|| "init_controller()".to_owned(), || self.ctrler.init_controller());
+            trace_call(|| "init_controller()".to_owned(), || self.ctrler.init_controller());
         });
     }
 
     /// Returns the current configuration.
     pub(crate) fn query(&self) -> ShardConfig {
-        note_result(|| "query()".to_owned(), || self.process.run(|| self.ctrler.query()))
+        trace_call(|| "query()".to_owned(), || self.process.run(|| self.ctrler.query()))
     }
 
     /// Changes the configuration.
@@ -81,7 +81,7 @@ impl Controller {
             // `peek_at` keeps the lock of the counts out of the schedule.
             let calls = || peek_at(labrt::time::peek(), || self.calls_to(newest_group(new))).ok();
             let before = calls();
-            note_result(text, || self.ctrler.change_config_to(new));
+            trace_call(text, || self.ctrler.change_config_to(new));
             if before.is_some() && calls() > before {
                 self.explain_rivals(new);
             }
