@@ -28,16 +28,19 @@ DEFAULT = {"function": "has_body", "assoc_const": "value", "assoc_type": "type"}
 # The modules of MapReduce's harness shared these with each other. No test can name their types.
 INTERNAL = (
     "tests of mapreduce: the type ",
-    *(
-        f"tests of mapreduce::simulated_job::Program::{name} "
-        for name in ("end", "ending", "machine", "new", "note")
-    ),
+    "tests of mapreduce::simulated_job::Program::note ",
 )
 
 # To a test, these are one type: a wrapper and its target, and a type without a path that has moved.
 SAME = {
     "struct tests of mapreduce::simulated_job::Job": "struct tester_mapreduce::job::Job",
     "enum tests of mapreduce::simulated_job::journal::Who": "enum tester_mapreduce::journal::Who",
+    "enum tests of mapreduce::simulated_job::journal::Ending": (
+        "enum tester_mapreduce::journal::Ending"
+    ),
+    "struct tests of mapreduce::simulated_job::program::Machine": (
+        "struct tester_mapreduce::program::Machine"
+    ),
 }
 
 NO_ARGUMENTS: Json = {"angle_bracketed": {"args": [], "constraints": []}}

@@ -41,7 +41,7 @@ impl fmt::Display for Who {
 
 /// How a program has ended.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Ending {
+pub enum Ending {
     Returned,
     /// The status, or `None` for `abort`, and the line.
     Exited(Option<i32>, String),

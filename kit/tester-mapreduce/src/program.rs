@@ -19,8 +19,9 @@ use crate::publishing::Marks;
 use crate::races::Stalls;
 
 /// What the programs of a job share.
-pub(crate) struct Machine {
-    pub(crate) folder: PathBuf,
+pub struct Machine {
+    /// The folder of the job.
+    pub folder: PathBuf,
     pub(crate) journal: Shared<Journal>,
     /// `None` until `make` has returned.
     pub(crate) coordinator: Shared<Option<Arc<dyn Coordinator>>>,
@@ -58,7 +59,7 @@ impl Machine {
     }
 
     /// Reads the outputs, without an effect on the run.
-    pub(crate) fn outputs(&self) -> Outputs {
+    pub fn outputs(&self) -> Outputs {
         let reduces = self.journal.with(|journal| journal.reduces);
         let read = if self.is_twin { Outputs::read_as_course } else { Outputs::read };
         let outputs = labrt::outside(|| read(&self.folder, reduces));
@@ -72,7 +73,8 @@ impl Machine {
 pub struct Program {
     /// Which program this is.
     pub who: Who,
-    pub(crate) machine: Arc<Machine>,
+    /// What it shares with the other programs.
+    pub machine: Arc<Machine>,
     /// `None` when the program has ended.
     process: Shared<Option<Process>>,
     /// How the program has ended, and the outputs at that moment.
@@ -81,7 +83,7 @@ pub struct Program {
 
 impl Program {
     /// Returns a program without threads, and its process.
-    pub(crate) fn new(machine: &Arc<Machine>, who: Who) -> (Arc<Self>, Process) {
+    pub fn new(machine: &Arc<Machine>, who: Who) -> (Arc<Self>, Process) {
         let machine = Arc::clone(machine);
         let program =
             Arc::new(Program { who, machine, process: Shared::new(None), end: Shared::new(None) });
@@ -113,13 +115,13 @@ impl Program {
     }
 
     /// Returns how the program has ended, and the outputs at that moment.
-    pub(crate) fn ending(&self) -> Option<(Ending, Outputs)> {
+    pub fn ending(&self) -> Option<(Ending, Outputs)> {
         self.end.get()
     }
 
     /// Ends the program. None of its threads returns from a wait, so a caller among them must
     /// wait next.
-    pub(crate) fn end(&self, ending: Ending) {
+    pub fn end(&self, ending: Ending) {
         self.note(What::Ends(ending.clone()));
         if let Some(process) = self.process.with(Option::take) {
             let outputs = self.machine.outputs();
