@@ -38,7 +38,7 @@ fn report(output: &ChildOutput) -> (&str, &str) {
 fn each_mistake_is_found_within_20_seeds_and_replays() {
     let decide = line_of("io.decide");
     for (mistake, parts) in [
-        ("vote", vec!["the servers disagree", &decide, "right after an election", "vote=None"]),
+        ("vote", vec!["the servers disagree", "right after an election", "vote=None"]),
         ("send", vec!["and then lost its save", &line_of("Record::Entries(after + known")]),
         ("read", vec!["a read is not linearizable", &line_of("allow_read(read)")]),
         ("copies", vec!["a read is not linearizable", &line_of("allow_read(waiting)")]),
@@ -58,6 +58,11 @@ fn each_mistake_is_found_within_20_seeds_and_replays() {
         let Some(output) = run(ChildTest::new().env("LAB_RUNS", "20")) else { return };
         let (seed, first) = report(&output);
         output.assert_contains(&parts);
+        if mistake == "vote" {
+            // The seed determines which of the two calls first shows the disagreement.
+            let call = if first.contains("by a snapshot") { "io.restore" } else { "io.decide" };
+            output.assert_contains(&[&line_of(call)]);
+        }
         let again = run(ChildTest::new().env("LAB_SEED", seed)).unwrap();
         assert_eq!(report(&again), (seed, first), "{mistake}");
     }
