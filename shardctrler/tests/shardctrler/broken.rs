@@ -128,7 +128,17 @@ caught!(
     SEEDS,
     "groups"
 );
-caught!(repeats, random_walk, broken(Mistake::Repeats), SEEDS, "executed twice");
+// The controller rejects a repeated join or leave. A repeated move only adds a configuration.
+caught!(repeats, random_walk, broken(Mistake::Repeats), SEEDS, "executed twice" | "have made");
 caught!(reshuffles, minimal_again, broken(Mistake::Reshuffles), SEEDS, "moved between old groups");
-caught!(walk_catches_reads_its_own, random_walk, broken(Mistake::ReadsItsOwn), SEEDS, "history");
 caught!(walk_catches_reshuffles, random_walk, broken(Mistake::Reshuffles), SEEDS, "breaks rule 4");
+
+/// This mistake needs several seeds, and an outage in one of them outlasts the limit of `caught!`.
+#[test]
+fn walk_catches_reads_its_own() {
+    let run =
+        || tester::test("Test: stale reads", |ctx| random_walk(ctx, broken(Mistake::ReadsItsOwn)));
+    if let Some(report) = tester::ChildTest::broken(SEEDS).env("LAB_LIMIT", "120").run(run) {
+        report.assert_caught(&[&["history"]]);
+    }
+}
