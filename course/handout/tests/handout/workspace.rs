@@ -99,7 +99,7 @@ fn a_workspace_has_only_what_its_student_needs() {
     assert!(
         summary.contains("[Raft, part 3A: ") && summary.contains("](../../kit/docs/dstest.md)")
     );
-    assert!(!summary.contains("Planted bugs") && !workspace.has("book/src/instructors.md"));
+    assert!(!summary.contains("bugs.md") && !workspace.has("book/src/instructors.md"));
 }
 
 #[test]
