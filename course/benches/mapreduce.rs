@@ -1,10 +1,10 @@
 //! Measures a word count over a generated text. The results are the CPU time
 //! and the intermediate bytes of all processes together, and the peak memory of
-//! the largest process.
+//! the largest process. The argument is the size of the text in MB, by default 100.
 //!
 //! ```console
-//! $ cargo bench -p benches --bench mapreduce            # 100 MB
-//! $ cargo bench -p benches --bench mapreduce -- 1000    # 1 GB
+//! $ cargo bench -p benches --bench mapreduce
+//! $ cargo bench -p benches --bench mapreduce -- 1000
 //! ```
 
 #![expect(clippy::print_stdout, reason = "a benchmark may end if its output is closed")]

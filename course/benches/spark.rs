@@ -1,11 +1,11 @@
 //! Compares two word counts over the same generated text: one with our
 //! coordinator and workers, and one on Apache Spark. They run one after the
 //! other on this machine. CPU time and memory are the sums over all processes
-//! of an engine.
+//! of an engine. The argument is the size of the text in MB, by default 100.
 //!
 //! ```console
-//! $ cargo bench -p benches --bench spark            # 100 MB
-//! $ cargo bench -p benches --bench spark -- 1000    # 1 GB
+//! $ cargo bench -p benches --bench spark
+//! $ cargo bench -p benches --bench spark -- 1000
 //! ```
 //!
 //! The benchmark needs Java and a network connection; see

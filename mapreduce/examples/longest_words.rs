@@ -1,12 +1,12 @@
-//! An application in its own program. It finds the longest word for each first
-//! letter.
+//! An application in its own binary. It finds the longest word for each first letter. With
+//! `--local` it runs without a coordinator, for debugging.
 //!
 //! ```console
 //! $ cargo build --release -p mapreduce --bins --examples
 //! $ target/release/mrcoordinator pg-*.txt &
 //! $ target/release/examples/longest_words
 //! $ sort mr-out-*
-//! $ target/debug/examples/longest_words --local pg-*.txt       # without a coordinator, for debugging
+//! $ target/release/examples/longest_words --local pg-*.txt
 //! ```
 
 use std::process::ExitCode;

@@ -5,11 +5,11 @@
 //! This is the system of Dean and Ghemawat, *MapReduce: Simplified Data Processing
 //! on Large Clusters*, OSDI 2004. It runs on one machine, or on a few machines that
 //! share a file system. The crate `mrapps` defines what an application is, and
-//! contains the course's applications.
+//! contains the course's applications. `mrgen` generates texts; you can also use your own.
 //!
 //! ```console
 //! $ cargo build --release -p mapreduce
-//! $ target/release/mrgen texts                                # or your own texts
+//! $ target/release/mrgen texts
 //! $ target/release/mrcoordinator texts/pg-*.txt &
 //! $ target/release/mrworker wc & target/release/mrworker wc
 //! $ sort mr-out-* | head
@@ -47,8 +47,8 @@
 //! A job has a random id. A worker gets the id when it registers, and sends the id
 //! with every call. A worker may still run when its coordinator has ended, for
 //! example if the worker was stopped for a while. The next job may then use the
-//! same address. The old worker cannot work for the next job: the next coordinator
-//! refuses the worker's calls, and no task reads the worker's files.
+//! same address. The old worker cannot work for the next job: the next coordinator rejects the
+//! worker's calls, and no task reads the worker's files.
 //!
 //! A report counts only if it comes from a worker of the job, the worker has the
 //! task, and the task is not done yet (`Job::judge`). The coordinator ignores all
@@ -117,7 +117,7 @@
 //!
 //! # Two transports
 //!
-//! [`Coordinator`] and [`work()`] do not depend on processes. The programs (see
+//! [`Coordinator`] and [`work()`] do not depend on processes. The binaries (see
 //! [`command`]) connect them through sockets. The tests also connect them through
 //! the simulated network, where workers crash, stall and lose replies at random,
 //! depending on the seed.
@@ -170,7 +170,7 @@
 //! | `sequential.rs`, `local.rs` | the whole job in one thread: as the reference, and for debugging |
 //! | `streaming/` | runs the applications in Hadoop and Spark |
 //! | `corpus.rs` | generates texts from a seed |
-//! | `command/` | the programs |
+//! | `command/` | the binaries |
 //!
 //! Data flows one way, from the job to its observers:
 //!

@@ -46,7 +46,7 @@
 //!
 //! * In this crate: write a file with an `App`, and add a line to the table `APPS`
 //!   in `registry.rs`.
-//! * In another crate: write a program whose `main` calls
+//! * In another crate: write a binary whose `main` calls
 //!   `mapreduce::worker_main(&Initials)`. See the example in `mapreduce/examples/`.
 //!
 //! # The course's applications, and ours

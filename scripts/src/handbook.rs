@@ -1,9 +1,9 @@
 //! `handbook` runs the commands in the handbook and in the README, and compares what they print
-//! with the text.
+//! with the text. It checks all chapters by default; `--write` stores the real output in them.
 //!
 //! ```console
-//! $ scripts/handbook                    # check all chapters
-//! $ scripts/handbook raft-2a --write    # write the real output into a chapter
+//! $ scripts/handbook
+//! $ scripts/handbook raft-2a --write
 //! ```
 //!
 //! A command is a line with `$ ` in a code block of the kind `console`. The lines after

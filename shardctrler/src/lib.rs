@@ -43,10 +43,10 @@
 //!
 //! # Bad requests
 //!
-//! The controller refuses an invalid request, such as the Join of a group that
+//! The controller rejects an invalid request, such as the Join of a group that
 //! is present, or the Leave of a group that is not present. The controller then
 //! creates no configuration, and the clerk gets a [`Refusal`]. The servers
-//! decide whether to refuse a request only when they apply it from the log. So
+//! decide whether to reject a request only when they apply it from the log. So
 //! all servers decide the same, and a retry gets the same reply. (The course
 //! does not define what happens to such requests. Up to 2017 its tests repeated
 //! a Join and a Leave, and expected that the repeated request changes neither

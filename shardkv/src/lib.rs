@@ -49,7 +49,7 @@
 //! | Absent | Serving | Reconfigure | the shard had no owner, so it is empty |
 //! | Absent | Awaited | Reconfigure | the last owner still has the contents |
 //! | Awaited | Serving | Install | the contents have arrived, and the group serves clients |
-//! | Serving | Leaving | Reconfigure | the group refuses clients, and the contents no longer change |
+//! | Serving | Leaving | Reconfigure | the group rejects requests, and the contents no longer change |
 //! | Leaving | Absent | Forget | the new owner has committed the contents, so the group deletes them |
 //! | Serving | Absent | Reconfigure | no group is left that could take the contents |
 //!
@@ -78,9 +78,9 @@
 //!       |                     |   Leaving -> Absent             |
 //! ```
 //!
-//! # Why the giver sends the shards
+//! # Why the old owner sends the shards
 //!
-//! The giver could send the shards, or the receiver could fetch them. A
+//! The old owner (the *giver*) could push the shards, or the receiver could fetch them. A
 //! receiver that fetches shards needs a second call, to report that the shards
 //! are committed and that the giver can delete them. The receiver has to repeat
 //! this second call until the giver replies, and needs one more state for these
@@ -114,7 +114,7 @@
 //! * A group decides whether it serves a shard when it executes an operation,
 //!   not when the operation arrives. If the group executes an operation before
 //!   it loses the shard, the contents that it hands over include the effect of
-//!   the operation. After it has lost the shard, it refuses the operation,
+//!   the operation. After it has lost the shard, it rejects the operation,
 //!   which then has no effect.
 //! * A shard is Serving in at most one group. The last owner stops serving the
 //!   shard before it sends the contents for the first time. The next owner

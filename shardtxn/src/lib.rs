@@ -79,8 +79,8 @@
 //! # Locks and configurations
 //!
 //! * **No deadlock.** The log never waits for a lock: an operation that needs a
-//!   locked key is refused. The server tries it again after a short pause.
-//! * **Few livelocks.** Two transactions can refuse each other's locks.
+//!   locked key is rejected. The server tries it again after a short pause.
+//! * **Few livelocks.** Two transactions can abort each other with their locks.
 //!   Transactions on the same keys have the same coordinator, which lets one of
 //!   them begin. The others retry after random pauses, which become longer.
 //! * **A locked key does not move.** A group enters a configuration only when no

@@ -11,7 +11,7 @@
 //! The file `.handout.json` records the files as they were handed out. `--update` replaces
 //! a file only if nobody has changed it.
 //!
-//! This package is apart from the other tools, because it is the first program that an
+//! This package is separate from the other tools, because it is the first binary that an
 //! instructor or a student builds. The other tools use its modules.
 //!
 //! | file | contents |
@@ -32,11 +32,11 @@
 //! | `links` | the links in the Markdown files |
 //! | `manifest`, `packages` | read and make the `Cargo.toml` files |
 //! | `settings` | the profile, the aliases and the other settings of the daily work |
-//! | `facades` | labstd and the packages beside it |
-//! | `stores` | the programs behind `lab cluster` |
+//! | `facades` | labstd and the facades of other crates |
+//! | `stores` | the binaries behind `lab cluster` |
 //! | `record` | `.handout.json` |
 //! | `update`, `readme` | `--update`, and its merge of the README |
-//! | `old_names` | a name in a harness that has two meanings |
+//! | `old_names` | a harness function whose signature differs between releases |
 //! | `originals` | the README and the labs' manifests as the kit has them |
 //! | `class`, `secrets` | an instructor's crates and hidden tests, and who gets them |
 //! | `sync` | brings a folder up to date, for `lab grade` and `handbook` |

@@ -1,5 +1,5 @@
-//! In the harness of shardctrler, `check_kept` has two parameters in 1367befd and three in
-//! a4c7f734. No function can have both, so an update keeps the one that `mine.rs` may call.
+//! In the harness of shardctrler, `check_kept` has two parameters in some workspaces and three in
+//! others. Rust has no overloading, so an update keeps the signature that `mine.rs` may call.
 
 use std::fs;
 use std::path::Path;

@@ -1,9 +1,9 @@
 //! Runs the servers of a key/value lab as processes, with TCP between them and a disk behind
-//! each persister. This is the program behind `scripts/lab cluster`. The chapter "Run your
+//! each persister. It implements `scripts/lab cluster`. The chapter "Run your
 //! store" of the handbook says how to use it.
 //!
-//! The crate knows no lab. A program describes one as a [`Lab`], and calls [`main`]. The same
-//! program then plays three roles:
+//! The crate depends on no lab. A binary describes one as a [`Lab`], and calls [`main`]. The same
+//! binary then plays three roles:
 //!
 //! ```text
 //! shell ──commands──> supervisor ──starts and kills──> nodes <──> nodes
@@ -20,7 +20,7 @@
 //! | `options`, `operands` | the command line, and the commands |
 //! | `layout`, `host` | the nodes, their names, their groups and their addresses |
 //! | `protocol`, `link`, `node` | the calls to a node, their sender, and their receiver |
-//! | `identity`, `replace` | keeps a node with a wrong disk out, and gives it a new one |
+//! | `identity`, `replace` | rejects a node with the wrong disk, and replaces its data |
 //! | `recover` | begins a new cluster from one disk of each group |
 //! | `shell` | reads commands, and finds the cluster that runs them |
 //! | `home` | the folder of a cluster |

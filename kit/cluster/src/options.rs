@@ -22,11 +22,11 @@ pub(crate) struct Options {
     #[arg(long, value_name = "DIR", global = true)]
     pub(crate) data: Option<PathBuf>,
 
-    /// The servers of each group. A folder keeps its number [default: 3].
+    /// Number of servers per group; fixed once the folder has data [default: 3].
     #[arg(long, value_name = "N", global = true, value_parser = value_parser!(u8).range(1..=9))]
     pub(crate) servers: Option<u8>,
 
-    /// The groups of a lab with shards. A folder keeps its number [default: 3].
+    /// Number of groups in a sharded lab; fixed once the folder has data [default: 3].
     #[arg(long, value_name = "N", global = true, value_parser = value_parser!(u8).range(1..=10))]
     pub(crate) groups: Option<u8>,
 
@@ -150,7 +150,7 @@ pub(crate) enum Command {
     Bench(Load),
     /// Stop the cluster. Its data stays.
     Stop,
-    /// Give a node that has lost its data a copy of its leader's.
+    /// Restore a node that has lost its data, with a copy from its leader.
     Replace { node: String },
 }
 

@@ -34,8 +34,8 @@
 //!
 //! Records count from 1, and record 1 has the whole state. Each sync writes one record over the
 //! zeros. So the size of the file never changes, and only the last record can be torn. A torn
-//! record has sectors that still end in zeros. Nobody has learned of it, so the reader drops it.
-//! Everything else is damage: a wrong checksum, a gap before a later record, a file that was cut.
+//! record has sectors that still end in zeros. It was never acknowledged, so the reader drops it.
+//! Everything else is corruption: a wrong checksum, a gap before a later record, a truncated file.
 //! The reader cannot detect a disk that has replaced synced sectors at the end by zeros.
 //!
 //! A new journal replaces the old one at each start, when a record does not fit, and when the

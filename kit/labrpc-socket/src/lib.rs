@@ -53,7 +53,7 @@
 //!
 //! # On the wire
 //!
-//! Both sides begin with a greeting (`handshake.rs`). Each side names the
+//! Both sides begin with a handshake (`handshake.rs`). Each side names the
 //! protocol, and proves that it knows the same token, without revealing the
 //! token. Then both sides send frames (`frame.rs`). Each frame contains its
 //! length and the number of its call, so that many calls can share a
@@ -76,15 +76,15 @@
 //! a secret token ([`Options::token`]). [`Listener::bind`] accepts other TCP
 //! addresses only with a token. Every byte of the token counts, including zeros
 //! at the end, and an empty token is not the same as no token. The frames after
-//! the greeting are neither encrypted nor signed, so the token does not protect
+//! the handshake are neither encrypted nor signed, so the token does not protect
 //! against people who can read or change the network traffic.
 //!
 //! # Limits of a service
 //!
 //! | what is limited | limit | what happens above the limit |
 //! |---|---|---|
-//! | connections whose client has not greeted | 128, for 5 s each | the server closes the oldest |
-//! | connections whose client has greeted | 1,024 | the server refuses the client; [`dial`] returns the error |
+//! | connections before the handshake | 128, for 5 s each | the server closes the oldest |
+//! | connections after the handshake | 1,024 | the server refuses the client; [`dial`] returns the error |
 //! | running calls of a connection | 32 | further calls wait on the client's side |
 //! | bytes of the requests of these calls | [`Options::max_frame`] | further calls wait on the client's side |
 //! | running calls of all connections | 4,096 | further calls wait on the client's side |
@@ -96,11 +96,10 @@
 //!
 //! To let further calls wait on the client's side, the server stops reading
 //! requests. If the system has no file descriptor, memory or thread for a
-//! connection or a call, the server closes the oldest connection whose client
-//! has not greeted, and continues. A call that gets no thread within a quarter
-//! of [`Options::silence`] ends without a reply. If your program also serves
-//! another protocol, such as HTTP, [`Acceptor`] can limit the connections of
-//! that protocol.
+//! connection or a call, the server closes the oldest connection that has not completed the
+//! handshake, and continues. A call that gets no thread within a quarter of [`Options::silence`]
+//! ends without a reply. If your program also serves another protocol, such as HTTP, [`Acceptor`]
+//! can limit the connections of that protocol.
 //!
 //! # Under the virtual clock
 //!

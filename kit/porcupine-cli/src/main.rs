@@ -1,7 +1,7 @@
-//! The program `porcupine`, which checks whether histories in files are
+//! The binary `porcupine`, which checks whether histories in files are
 //! linearizable.
 //!
-//! The program reads all files before it checks or writes anything, so an
+//! It reads all files before it checks or writes anything, so an
 //! invalid file stops it early. `args.rs` contains the command line, `text.rs` reads a file,
 //! `subject.rs` contains a history with its model, `advice.rs` finds a forgotten initial value,
 //! and `show.rs` contains the output.

@@ -32,13 +32,13 @@
 //! assert_eq!(report.verdict, Verdict::Illegal);
 //! ```
 //!
-//! The program `porcupine` checks histories in files; see the package
+//! The binary `porcupine` checks histories in files; see the package
 //! `porcupine-cli`.
 //!
 //! # The search
 //!
 //! A [`Model`] describes a service that executes one operation at a time: the
-//! initial state, whether an output fits a state, and which state follows. The
+//! initial state, whether an output is legal in a state, and which state follows. The
 //! checker searches for a legal order with the algorithm of Wing and Gong
 //! (1993):
 //!
@@ -49,9 +49,8 @@
 //!    operation next. If so, take the operation out of the list, and start
 //!    again at the front.
 //! 3. A return in the list shows that its operation has not taken effect,
-//!    although it should have. So an earlier choice was wrong. Undo the last
-//!    choice: put the chosen operation back, and continue behind its call.
-//!    (`search.rs`)
+//!    although it should have. So an earlier choice was wrong. Backtrack: put the last chosen
+//!    operation back, and continue after its call. (`search.rs`)
 //! 4. If the list is empty, the history is linearizable. If there is no choice
 //!    left to undo, the history is not linearizable.
 //!
@@ -97,7 +96,7 @@
 //! # Output
 //!
 //! [`check_operations_verbose`] keeps the longest partial linearizations.
-//! [`explain()`] names the operation that has no place in any order, and a [`Page`]
+//! [`explain()`] names the first operation that cannot be linearized, and a [`Page`]
 //! shows the history. The page is one HTML file. It has a lane for each client,
 //! and a line through the operations that shows their order. Red strokes mark the
 //! operations that could have come next, but whose outputs the model does not

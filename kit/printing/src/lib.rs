@@ -1,4 +1,4 @@
-//! Functions that print the output of this repository's programs. All crates of
+//! Functions that print the output of this repository's binaries. All crates of
 //! the repository may use this crate. It uses none of them.
 //!
 //! | output | function | if writing fails |

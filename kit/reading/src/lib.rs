@@ -1,8 +1,7 @@
-//! Reads text as people save it. The tools open their users' files and pipes with this crate.
+//! Decodes and normalizes text input. The tools open their users' files and pipes with this crate.
 //!
-//! [`Text`] undoes what has happened to the whole file: gzip, UTF-16, a byte order mark.
-//! [`undecorated`] undoes what has happened to each line of a program's output: colours, and the
-//! prefixes of CI and of containers.
+//! [`Text`] handles the encoding of the whole file: gzip, UTF-16, a byte order mark.
+//! [`undecorated`] strips colours, and the prefixes of CI and of containers, from a line of output.
 
 mod decorations;
 mod gzip;

@@ -1,7 +1,7 @@
 //! Guesses the finding of a failure from its message.
 //!
-//! The releases up to 5b7197e4 have kept only the message, so the sentences here are theirs. They
-//! do not follow the tester's present messages, and no other code reads a message.
+//! Older records have a message but no finding. The patterns here match the wording in those
+//! records, and must not change with the tester's messages. No other code parses a message.
 
 use crate::FailureKind::{self, *};
 use crate::Finding;

@@ -1,7 +1,7 @@
 //! Tests a consensus library that has no threads and no I/O.
 //!
 //! Implement [`Replica`] for the library's node, and call [`test()`]. Clients then use a register on
-//! the nodes while servers crash and the network fails. The kit's guide `docs/your-own-system.md`
+//! the nodes while servers crash and the network fails. The guide `docs/your-own-system.md`
 //! has the steps, and says what is not covered.
 //!
 //! ```
@@ -40,12 +40,12 @@
 //! |---|---|
 //! | `io` | the effects that an adapter asks for |
 //! | `run` | the rounds of faults, and the checks of progress |
-//! | `ambush` | crashes that are aimed at an election, a save or a decision |
+//! | `ambush` | crashes that are timed to hit an election, a save or a decision |
 //! | `server` | calls a node, and carries out its effects |
 //! | `clerk` | the client of the register |
 //! | `ledger` | the decided commands, and the checks of safety |
 //! | `disks` | the saved records |
-//! | `links` | messages, sessions and the limit on storms |
+//! | `links` | messages, sessions and the limit on message storms |
 //! | `text` | the name and the fields of a message, for reports |
 
 // Clippy accepts this only for a whole crate.

@@ -5,11 +5,11 @@
 //! |---|---|
 //! | `run` | what all parts of a run share: its options and its [`Context`] |
 //! | `cluster` | the servers of a test and their network; also as [`processes`] |
-//! | [`faults`] | the faults of the torture tests, and the walk that injects them |
+//! | [`faults`] | randomized and systematic fault injection for the torture tests |
 //! | [`rules`] | the numbered rules of the labs, and their checks at each step |
-//! | `report` | what a run prints, and what it leaves behind |
+//! | `report` | what a run prints, and the files that it writes |
 //! | `driver` | runs a test, and repeats it for its report; uses all of the above |
-//! | [`scenario`] | runs in which a script moves each clock and each message |
+//! | [`scenario`] | runs in which a script advances each clock and delivers each message |
 
 // Clippy accepts this only for a whole crate.
 #![expect(clippy::disallowed_macros, reason = "the allocator needs a real thread-local")]

@@ -1,4 +1,4 @@
-//! The interface for which hidden tests of release a4c7f734 were written.
+//! The interface for older hidden tests, whose `Plan` has the fields of [`OldPlan`].
 
 use std::path::Path;
 use std::sync::Arc;

@@ -17,9 +17,9 @@
 //! | `lanes.js` | lanes, and what they contain |
 //! | `messages.js` | calls between servers and clients |
 //! | `story.js` | turns events into the contents of the lanes |
-//! | `stretch.js` | the last stretch of a run without progress |
-//! | `told.js` | what belongs to the story, and the order of the lanes |
-//! | `cause.js` | the story, the deciding moment and the risk of the failure |
+//! | `stretch.js` | the period without progress at the end of a run |
+//! | `told.js` | which events the failure report includes, and the order of the lanes |
+//! | `cause.js` | the report's steps, and when the failure becomes likely and inevitable |
 //! | `logs.js` | the log of each server at one moment |
 //! | `states.js` | the table of the servers' states |
 //! | `scale.js` | the part of the time axis in the window |

@@ -35,7 +35,7 @@ pub(super) enum Subcommands {
     Cluster(super::cluster::Options),
     /// Replay the last failure, and print the steps that contain some words.
     Grep(super::grep::Options),
-    /// Search for a short run with the same failure, and tell it step by step.
+    /// Search for a short run with the same failure, and print its steps.
     Explain(Explain),
     /// Play a scenario on your code: you run each clock and deliver each message.
     Play(Play),
@@ -92,7 +92,7 @@ pub(super) struct Options {
     #[command(flatten)]
     pub(super) files: Files,
 
-    /// Keep the grades that the file of --json has, also those of students who are not in DIR.
+    /// Keep the grades in the --json file, including those of students who are not in DIR.
     /// Grade only new and changed code.
     #[arg(long, requires = "json")]
     pub(super) resume: bool,
@@ -119,7 +119,7 @@ pub(super) struct Rules {
     #[arg(value_name = "TESTS")]
     pub(super) tests: Vec<String>,
 
-    /// Number of runs of each test in virtual time, each with another seed [default: 10, or 50
+    /// Number of runs of each test in virtual time, each with a different seed [default: 10, or 50
     /// with --fair].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..1 << 32))]
     pub(super) seeds: Option<u64>,
@@ -129,7 +129,7 @@ pub(super) struct Rules {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(0..1 << 32))]
     pub(super) real: Option<u64>,
 
-    /// Make the runs in real time with a process for each server, in the labs that can do so. See
+    /// In real-time runs, start each server as a process, in the labs that support it. See
     /// docs/processes.md.
     #[arg(long)]
     pub(super) processes: bool,
@@ -247,11 +247,11 @@ pub(super) struct Files {
     pub(super) gradebook: Option<PathBuf>,
 
     /// These two submissions belong to one student. The second one counts, unless their platform
-    /// has an order. The JSON file remembers this.
+    /// records which is later. The JSON file remembers this.
     #[arg(long, num_args = 2, value_names = ["EARLIER", "LATER"])]
     pub(super) same: Vec<String>,
 
-    /// Drop the grades that these files have of other submissions, and keep no backup.
+    /// Discard the grades of other submissions in the output files, and keep no backup.
     #[arg(long)]
     pub(super) overwrite: bool,
 }

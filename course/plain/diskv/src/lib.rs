@@ -1,6 +1,6 @@
 //! A plain sharded key/value service with disks: one file for the votes, and one for the store.
 //! A server forgets an instance once its effect is saved; a server that is behind copies a store.
-//! After the loss of its disk, a server votes again only behind an instance decided without it.
+//! After losing its disk, a server votes again only in instances after one decided without it.
 
 // This makes the threads, locks and clocks of `std` run in the simulator.
 #[macro_use]

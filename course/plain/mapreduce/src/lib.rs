@@ -2,7 +2,7 @@
 //!
 //! The package `mapreduce` is the reference solution of the lab. This crate solves the
 //! same lab in the way of a student: it is the skeleton `starter/mapreduce` with all
-//! functions written. The programs are the same: those in
+//! functions written. The binaries are the same: those in
 //! `starter/workspace/mapreduce/src/bin`.
 //!
 //! Both crates pass the same test files, see the package `plain-tests`:

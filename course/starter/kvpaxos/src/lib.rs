@@ -22,7 +22,7 @@
 //!
 //! # How a server executes an operation
 //!
-//! Each instance of Paxos is a place in the common order of all operations. The server
+//! Each instance of Paxos is a position in the common order of all operations. The server
 //! proposes its operation for the first instance that it has not executed, and waits for the
 //! decision. Another server may have proposed an operation for the same instance. If that one
 //! wins, the server executes it, and tries the next instance.

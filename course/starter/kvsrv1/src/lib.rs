@@ -2,7 +2,7 @@
 //!
 //! Clients call a [`Clerk`], which sends requests to the [`KvServer`]. The version of a
 //! key is the number of Puts since the key was created. A Put names the version that it
-//! expects, and the server refuses the Put if the key has another version:
+//! expects, and the server rejects the Put if the key has a different version:
 //!
 //! | the key | Put with version | the server | reply |
 //! |---|---|---|---|
@@ -15,11 +15,11 @@
 //!
 //! The network may lose a request or a reply. The clerk then has to send the request
 //! again. If the server has executed the first copy of a Put, the key has a new version,
-//! so the server refuses the second copy. It also refuses the second copy if the first
+//! so the server rejects the second copy. It also rejects the second copy if the first
 //! one was lost, and another client has changed the key. The clerk cannot know which of
 //! the two has happened. So it returns [`KvError::Maybe`].
 //!
-//! If the server refuses the *first* copy, the Put has certainly changed nothing. Then
+//! If the server rejects the *first* copy, the Put has certainly changed nothing. Then
 //! the clerk must return [`KvError::WrongVersion`].
 //!
 //! # Where to start

@@ -10,7 +10,7 @@
 //! 2. Read `bin/mrsequential.rs`. This program does a whole job in one loop, without
 //!    workers. You may copy its code.
 //! 3. Let a worker call the coordinator: uncomment `call_example` in `worker.rs`, and run
-//!    the programs as shown below.
+//!    the binaries as shown below.
 //! 4. Change the messages: the worker asks for a task, and the coordinator replies with
 //!    the name of a file that no worker has read yet. Then let the worker call Map for
 //!    that file.
@@ -25,32 +25,34 @@
 //!   without a task waits.
 //! * A worker can crash or hang. If a worker has not finished its task after ten seconds,
 //!   the coordinator gives the task to another worker. It must not do so earlier.
-//! * No program may read an incomplete file. Write each file under a temporary name,
+//! * No process may read an incomplete file. Write each file under a temporary name,
 //!   and rename it when it is complete. The temporary name must not begin with
-//!   `mr-out`. For the tests `_X`, let the coordinator rename the outputs: see the handbook.
+//!   `mr-out`. For the `_X` tests, let the coordinator rename the outputs: see the handbook.
 //! * Workers exit when the job is done, and not before. A call that returns `None` means
 //!   that the coordinator has exited, so the job is done.
 //!
 //! # The tests
 //!
-//! `cargo test -p mapreduce twin` runs the course's tests in the simulator, which is quick and
-//! explains failures. `cargo test -p mapreduce MR` runs them with real processes, which takes
-//! about a minute and decides your grade. You can also start the two programs by hand:
+//! `cargo test -p mapreduce twin` runs the simulated versions of the course's tests, which are
+//! quick and explain failures. `cargo test -p mapreduce MR` runs them with real processes, which
+//! takes about a minute and gives the course's points. You can also run a job by hand.
+//! `mrsequential` writes the expected result to `mr-out-0`. Run the coordinator and each worker in
+//! separate terminals, and `sort` when all have exited:
 //!
 //! ```text
 //! cd mapreduce
-//! cargo run --bin mrsequential wc.so pg*.txt  # writes the right result to mr-out-0
+//! cargo run --bin mrsequential wc.so pg*.txt
 //! rm mr-*
-//! cargo run --bin mrcoordinator pg-*.txt      # in one window
-//! cargo run --bin mrworker wc.so              # in others
-//! sort mr-out-*                               # when all have exited
+//! cargo run --bin mrcoordinator pg-*.txt
+//! cargo run --bin mrworker wc.so
+//! sort mr-out-*
 //! ```
 //!
 //! The files `pg-*.txt` have the names of the course's books, but they are generated texts
-//! of invented words. `wc.so` is no file here: it names an application of `mrapps`. You may
+//! of invented words. `wc.so` is not a file here: it names an application of `mrapps`. You may
 //! also name a socket: `mrcoordinator sock123 pg-*.txt` and `mrworker wc.so sock123`.
 //!
-//! The programs and the tests call the functions below. Keep their names and types.
+//! The binaries and the tests call the functions below. Keep their names and types.
 //! Everything else is yours to change, including the messages.
 //!
 //! | function | purpose |
@@ -58,10 +60,10 @@
 //! | [`Coordinator::make`] | creates the coordinator of a job |
 //! | [`Coordinator::done`] | whether the job is done |
 //! | [`coordinator_service`] | the handlers that workers call |
-//! | [`work`] | the life of a worker |
+//! | [`work`] | the main loop of a worker |
 //!
-//! To see what your programs do, use `println!`. A failed test shows the last printed lines.
-//! Keep no state in a `static`: simulated programs would share it.
+//! To see what your code does, use `println!`. A failed test shows the last printed lines.
+//! Keep no state in a `static`: simulated processes would share it.
 
 // With this line, the compiler accepts missing documentation and unnecessary `pub`s.
 #![allow(missing_docs, unreachable_pub)]

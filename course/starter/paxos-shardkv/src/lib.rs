@@ -13,13 +13,13 @@
 //!    complete) and `server.rs`. The comments `Your data here` and `Your code here`, and
 //!    each `todo!`, mark what you write.
 //! 3. First let one group serve all shards: copy the idea from your `kvpaxos`. Then let the
-//!    groups refuse the keys of other groups, and last let the shards move.
+//!    groups reject the keys of other groups, and last let the shards move.
 //! 4. Run the tests: `cargo test -p paxos-shardkv 4B`. Each failure names the first `todo!`
 //!    that the test has reached.
 //!
 //! # How a group changes its configuration
 //!
-//! The servers of a group must agree on the place of the change among the requests of the
+//! The servers of a group must agree on the position of the change among the requests of the
 //! clients. So the change is an operation of Paxos too. A request before it is executed with the
 //! old configuration, and a request after it with the new one.
 //!

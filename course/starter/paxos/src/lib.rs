@@ -17,7 +17,7 @@
 //! 4. Write `done`, `min` and `max`, and free the memory of old instances: `cargo test -p
 //!    paxos forget`.
 //! 5. Run all tests: `cargo test -p paxos 3A`. Then run them with many seeds. Some mistakes
-//!    show only with rare timing, and each seed gives another timing:
+//!    show only with rare timing, and each seed gives a different timing:
 //!    `LAB_RUNS=100 cargo test -p paxos 3A`.
 //!
 //! # One instance
@@ -25,7 +25,7 @@
 //! Each peer has two roles: it proposes values, and it votes for proposals. A proposer works in
 //! rounds, and each round has a number.
 //!
-//! 1. *Prepare*: the proposer asks all peers for a promise. A peer that promises will refuse
+//! 1. *Prepare*: the proposer asks all peers for a promise. A peer that promises will reject
 //!    all lower numbers from now on. Its reply also contains the proposal that it has accepted
 //!    last, if there is one.
 //! 2. *Accept*: if a majority has promised, the proposer asks all peers to accept a value.

@@ -18,7 +18,7 @@
 //!
 //! | what you write | tests |
 //! |---|---|
-//! | groups that refuse the keys of other groups | `cargo test -p shardkv static_shards_4B` |
+//! | groups that reject the keys of other groups | `cargo test -p shardkv static_shards_4B` |
 //! | groups that hand shards over | `cargo test -p shardkv 4B -- --skip challenge` |
 //! | two challenges: delete shards after their hand-over; serve the other shards during a hand-over | `cargo test -p shardkv challenge` |
 //!

@@ -22,7 +22,7 @@
 //! Groups never call each other. `ShardCtrler::change_config_to` does this for every shard
 //! that gets another group:
 //!
-//! 1. It freezes the shard at the old group. From now on, the old group refuses every Get and
+//! 1. It freezes the shard at the old group. From now on, the old group rejects every Get and
 //!    Put for the shard with `WrongGroup`. It returns the keys, values and versions.
 //! 2. It installs the shard at the new group, which serves it from now on.
 //! 3. It deletes the shard at the old group.
@@ -52,7 +52,7 @@
 //! A controller may crash after any of its requests, and the next controller repeats them. In
 //! part 5C, a controller may also be cut off for seconds, and then continue with an old
 //! change. So each request has the number of its configuration. A group must remember, for
-//! each shard, the highest number that it has seen, and refuse the requests of older
+//! each shard, the highest number that it has seen, and reject the requests of older
 //! configurations. If a request with the same number comes again, it must do no harm: for
 //! example, clients may have changed the shard since the first `InstallShard`.
 //!

@@ -1,4 +1,4 @@
-//! The reference kvraft beside etcd: three nodes on loopback, the same disk, sync on.
+//! Compares the reference kvraft with etcd: three nodes on loopback, the same disk, sync on.
 //!
 //! ```console
 //! $ cargo bench -p stores --features kvraft --bench etcd

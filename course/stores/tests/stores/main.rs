@@ -1,4 +1,4 @@
-//! Starts the programs as a user does. `.ci/store` has the slow checks.
+//! Starts the binaries as a user does. `.ci/store` has the slow checks.
 
 #[cfg(unix)]
 mod chapter;

@@ -11,7 +11,7 @@
 //!
 //! | a server says | then somebody relies on it | the server needs after a crash |
 //! |---|---|---|
-//! | "I refuse lower ballots", "I have accepted this value" | a proposer counts the vote | all its votes |
+//! | "I reject lower ballots", "I have accepted this value" | a proposer counts the vote | all its votes |
 //! | "I am done with this instance" | the other servers forget the instance | the state after the instance, or the decision |
 //! | "your Append is executed" | the clerk makes its next request | nothing: a majority has voted for the Append |
 //!

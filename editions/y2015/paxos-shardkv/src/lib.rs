@@ -20,14 +20,14 @@
 //!
 //! The servers of a group agree on one sequence of operations, with [`paxos::Replica`].
 //! The requests of clients are operations in this sequence, and so are the changes of the
-//! configuration. So all servers of a group refuse the same requests: those that come
+//! configuration. So all servers of a group reject the same requests: those that come
 //! after the operation with which the group has lost the shard.
 //!
 //! ```text
 //!  group 1 (owns shard 3)          group 2
 //!     |                               |
 //!     | Enter(config 7)               | Enter(config 7)
-//!     |   refuses shard 3, keeps it   |   waits for shard 3
+//!     |   rejects shard 3, keeps it   |   waits for shard 3
 //!     |--- take_over(7, shard 3) ---->|
 //!     |                               | TakeOver(7, shard 3)
 //!     |<----------------------- true -|   serves shard 3

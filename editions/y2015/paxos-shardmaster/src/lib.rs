@@ -30,13 +30,13 @@
 //! * Move gives one shard to a group. The next Join or Leave may move this shard again.
 //! * Each configuration depends only on the configuration before and on the change, not on
 //!   time, chance or the order of a hash map.
-//! * **A change that makes no sense adds no configuration:** the Join of a group that is
+//! * **An invalid change adds no configuration:** the Join of a group that is
 //!   present, the Leave of a group that is not, or the Move of a shard to an unknown group.
 //!   The clerk's call returns as usual.
 //!
 //! A clerk repeats a request if it gets no reply, and the servers may then execute the
 //! request twice. They do not look for such duplicates, as the course permits. The second
-//! Join or Leave makes no sense, so it changes nothing. For this, a group that has left must
+//! Join or Leave is invalid, so it changes nothing. For this, a group that has left must
 //! not join again.
 //!
 //! # Source files

@@ -28,12 +28,12 @@
 //! ```
 //!
 //! The primary replies only after the backup has confirmed the update. If the backup
-//! refuses or does not reply, the clerk gets [`WrongServer`](PbError::WrongServer). The
+//! rejects it or does not reply, the clerk gets [`WrongServer`](PbError::WrongServer). The
 //! clerk then asks the view service for the primary, and tries again.
 //!
 //! This includes gets. A primary that has lost the view service may have been replaced
 //! without knowing it. Its own data is then old. But the new primary was its backup, and
-//! a server refuses updates if it is not the backup in its current view.
+//! a server rejects updates if it is not the backup in its current view.
 //!
 //! # A new view
 //!

@@ -43,7 +43,7 @@
 //!
 //! The servers remember nothing about their clients. If a request arrives twice, the
 //! second copy finds a newer version, and changes nothing. The cost is an unclear
-//! answer. If the clerk has sent a put more than once, and a server refuses it because
+//! answer. If the clerk has sent a put more than once, and a server rejects it because
 //! of the version, an earlier copy may have taken effect. Then the clerk returns
 //! [`Maybe`](kvsrv1::KvError::Maybe).
 //!

@@ -3,7 +3,7 @@
 //!
 //! One server stores strings under keys. Each key has a version: the number of puts
 //! since the key was created. A put names the version that it expects, and the
-//! server refuses the put if the key has another version. The server never crashes,
+//! server rejects the put if the key has a different version. The server never crashes,
 //! but the network between the clerks and the server loses requests and replies.
 //!
 //! | the key | put with version | effect | reply |
@@ -22,8 +22,8 @@
 //! put that arrives again finds a newer version, and changes nothing. The server
 //! remembers nothing about its clerks.
 //!
-//! The price is an answer that the clerk cannot give. Suppose that a clerk gets no
-//! reply and sends its put again, and then the server refuses the put:
+//! The price is an ambiguous result. Suppose that a clerk gets no
+//! reply and sends its put again, and then the server rejects the put:
 //!
 //! ```text
 //!   clerk                       server            clerk A                    server
@@ -35,13 +35,13 @@
 //! ```
 //!
 //! The clerk sees the same in both cases, so it returns [`KvError::Maybe`]. If the
-//! first request is refused, the put certainly had no effect, and the clerk returns
+//! first request is rejected, the put certainly had no effect, and the clerk returns
 //! [`KvError::WrongVersion`].
 //!
 //! # The lock
 //!
 //! [`lock::Lock`] is a lock for clients on different machines. It uses only get and
-//! put, and shows how a client lives with [`KvError::Maybe`].
+//! put, and shows how a client handles [`KvError::Maybe`].
 //!
 //! # Invariants
 //!

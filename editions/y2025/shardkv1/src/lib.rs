@@ -58,14 +58,14 @@
 //!   of the store's key. So one of several controllers succeeds. The others return an error,
 //!   and have changed nothing.
 //! * **It returns late.** Each request has the number of its configuration, and each group
-//!   remembers for every shard the highest number that it has seen. It refuses the requests
+//!   remembers for every shard the highest number that it has seen. It rejects the requests
 //!   of older changes.
 //!
 //! # Linearizability across moves
 //!
 //! * A group decides whether it serves a shard when it executes an operation, not when the
 //!   operation arrives. All servers of the group decide the same.
-//! * At most one group serves a shard. The giver stops before it returns the contents for
+//! * At most one group serves a shard. The old owner stops before it returns the contents for
 //!   the first time, and the receiver starts when it has them.
 //! * The versions of the keys move with the shard. So a put that a clerk repeats at another
 //!   group takes effect at most once. The clerk returns [`kvsrv1::KvError::Maybe`] if it
@@ -84,7 +84,7 @@
 //!
 //! * A fault-tolerant store: the course stores the configurations on one server that never
 //!   crashes.
-//! * A way back: a change that has begun must be completed. If a group that takes part never
+//! * Rollback: a change that has begun must be completed. If a group that takes part never
 //!   answers again, the configuration can never change again.
 //! * Reuse of a group's id by other servers: a group that has left may join again only with the
 //!   state that it had.

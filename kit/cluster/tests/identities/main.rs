@@ -1,7 +1,7 @@
-//! Checks the invariant of `member.rs` with seeded random walks, and with scripts for cases
-//! that a walk seldom reaches. `LAB_RUNS=n` multiplies the seeds.
+//! Checks the invariant of `member.rs` with randomized fault tests, and with scripts for cases that
+//! they seldom reach. `LAB_RUNS=n` multiplies the seeds.
 //!
-//! Students get all of `src`, and `raft.rs` solves a part of their lab. So this is no unit test.
+//! Students get all of `src`, and `raft.rs` solves a part of their lab. So this is not a unit test.
 
 #[path = "../../src/identity/member.rs"]
 mod member;

@@ -1,6 +1,6 @@
 //! The tests of labstd. The files in `tests/cases` are ordinary Rust, and run three times:
 //!
-//! | test program | crates | clock |
+//! | test binary | crates | clock |
 //! |---|---|---|
 //! | `with_real_crates` | std, parking_lot, crossbeam-channel, rand 0.10 and 0.8, lazy_static | real |
 //! | `in_real_time` | those of labstd | real |
@@ -9,7 +9,7 @@
 //! So the real crates check the expected values. `in_simulator` also has the tests of what
 //! only a simulation does. `with_real_crates` omits `recent.rs`, which needs a newer std.
 //!
-//! An item that would use the machine does not compile:
+//! An item that would bypass the simulator does not compile:
 //!
 //! ```compile_fail,E0425
 //! extern crate labstd as std;

@@ -1,12 +1,12 @@
-//! What a lab gets under the name `rand`: the crate rand 0.10, whose [`rng()`] draws from the
-//! seed of the run. It also has the names of the versions 0.8 and 0.9.
+//! What a lab gets under the name `rand`: the crate rand 0.10, whose [`rng()`] is seeded by the
+//! run. It also has the names of the versions 0.8 and 0.9.
 //!
 //! These versions give one name to different traits. So here [`Rng`], [`RngExt`] and [`RngCore`]
 //! are one trait with all their methods, and so are the traits for slices in [`seq`]. Where one
 //! path has two signatures, as `SeedableRng::from_rng` has, it is that of 0.10.
 //!
 //! The generator of the operating system is missing, so code that uses it does not compile.
-//! Neither do these habits of older versions:
+//! Neither do these idioms of older versions:
 //!
 //! | instead of | write |
 //! |---|---|

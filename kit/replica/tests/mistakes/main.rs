@@ -1,4 +1,4 @@
-//! A correct library passes, and each planted mistake gets a report that names it.
+//! A correct library passes, and each seeded bug gets a report that names it.
 
 mod raft;
 
