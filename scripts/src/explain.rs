@@ -127,7 +127,7 @@ pub(crate) fn explain(
     let Some(mut told) = first else {
         tries.finish();
         bail!(
-            "the time has ended before the story of seed {:#x} ({}): raise --seconds",
+            "time ran out before the report of seed {:#x} ({}): raise --seconds",
             original.recipe.seed,
             Told::size(&original)
         );

@@ -75,11 +75,11 @@ the course's tests, the simulator and the tools";
 
 const AFTER: &str = "\
 Examples:
-  scripts/handout ../labs                                   all labs of 2023
-  scripts/handout ../labs --year 2026 --lab raft            only Raft, with the names of 2026
+  scripts/handout ../labs
+  scripts/handout ../labs --year 2026 --lab raft
   scripts/handout ../labs --lab kvraft --with-solution raft
   scripts/handout --update ../labs
-  scripts/handout --update ../labs --lab kvraft             add the next lab
+  scripts/handout --update ../labs --lab kvraft
   scripts/handout --list --year 2020
 
 Exit status: 0 if the workspace is complete, 2 after an error.";

@@ -212,7 +212,7 @@ impl Old<'_> {
         };
         item.path.ancestors().find(is_taken).map_or(Ok(()), |own| {
             let own = printing::escaped_name(own);
-            Err(format!("the kit now needs the place of your file {own}: move the file"))
+            Err(format!("the kit now needs the path of your file {own}: move the file"))
         })
     }
 

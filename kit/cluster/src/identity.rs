@@ -136,7 +136,7 @@ impl Identity {
 
 /// Returns the number for a disk or a start.
 pub(crate) fn draw() -> Result<u64> {
-    getrandom::u64().context("cannot draw a random number")
+    getrandom::u64().context("cannot generate a random number")
 }
 
 /// Says why a node with an empty disk does not serve yet.

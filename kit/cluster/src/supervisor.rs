@@ -137,7 +137,7 @@ fn socket_options(token: String) -> labrpc_socket::Options {
 
 /// Returns a secret. Without one, all users of this machine could call the nodes.
 fn new_token() -> Result<String> {
-    let half = || getrandom::u64().context("cannot draw a token");
+    let half = || getrandom::u64().context("cannot generate a token");
     Ok(format!("{:016x}{:016x}", half()?, half()?))
 }
 

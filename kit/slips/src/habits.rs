@@ -139,7 +139,7 @@ fn shared_static<'a>(
         true => "all servers share it, and it survives their crashes",
         false => "all servers and all runs share it, so a seed may not repeat its run",
     };
-    let remedy = "keep such state in a server, and draw ids at random";
+    let remedy = "keep such state in a server, and generate random ids";
     Some((name, format!("the static {name} can change, but {harm}\n  {remedy}")))
 }
 

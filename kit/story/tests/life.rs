@@ -87,7 +87,7 @@ fn a_lost_key_shows_the_moves_of_its_shard_and_counts_the_rest() {
     let told = Told::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
     let lines = story::lines(&told.story, Length::Core);
     let expected = [
-        r#"the life of "k" in shard 7 ("#,
+        r#"the history of "k" in shard 7 ("#,
         "S0 is a-0, S2 is b-0",
         r#"test → S0 Ask name="k", data="precious" ⇒ status="Fine""#,
         r#"S2 → S0 Pull part=7, epoch=2 ⇒ rows={"k"="precious"} (with "k")"#,
@@ -281,7 +281,7 @@ fn a_lost_write_of_the_empty_key_is_shown() {
         run.add(None, json!({"kind": "result", "text": "done"}));
     }
     let lost = r#"["b\u0000b"] ⇒ data="""#;
-    run.assert_tells(&Finding::new(FailureKind::WrongHistory).key(""), &["life of \"\"", lost]);
+    run.assert_tells(&Finding::new(FailureKind::WrongHistory).key(""), &["history of \"\"", lost]);
 }
 
 #[test]
@@ -289,7 +289,7 @@ fn a_panic_of_a_client_shows_what_its_clerk_has_returned() {
     let mut run = Run::new();
     run.operation(0, "mine", "");
     run.add(None, json!({"kind": "panic"}));
-    let texts = [r#"the life of "k""#, "an operation ⇒ done", r#"data="mine""#, "test panics"];
+    let texts = [r#"the history of "k""#, "an operation ⇒ done", r#"data="mine""#, "test panics"];
     run.assert_tells(&Finding::new(FailureKind::Panic), &texts);
 }
 

@@ -12,7 +12,7 @@ fn three(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>) -> Harn
 
 #[test]
 fn sweep_new_leader_X() {
-    tester::test("Test: a sweep of a read during a change of leader", |ctx| {
+    tester::test("Test: systematic faults, a read during a change of leader", |ctx| {
         ctx.checks_rules("kvraft:3,4,7,9,13");
         three(ctx, reference(), None).sweep_new_leader(115);
     });
@@ -20,7 +20,7 @@ fn sweep_new_leader_X() {
 
 #[test]
 fn sweep_snapshots_X() {
-    tester::test("Test: a sweep of catching up by a snapshot", |ctx| {
+    tester::test("Test: systematic faults, catching up by a snapshot", |ctx| {
         ctx.checks_rules("kvraft:6,3,9,13");
         three(ctx, reference(), Some(1)).sweep_snapshots(60);
     });

@@ -125,7 +125,7 @@ fn rebased(repository: &Path, patch: &Patch) -> Result<String> {
 
 /// Applies a patch whose context has changed, or matches in several places.
 fn apply(repository: &Path, patch: &Patch, files: &[File<'_>]) -> Result<()> {
-    let mut error = "the place of a hunk is not certain".to_owned();
+    let mut error = "the position of a hunk is ambiguous".to_owned();
     if files.iter().all(File::can_merge) {
         match git::apply(repository, &["--3way"], &patch.text) {
             Ok(()) => return Ok(()),

@@ -31,7 +31,7 @@ pub(super) fn summary(root: &Path, patches: &[Patch]) -> Result<String> {
     let mut text = String::new();
     if !rules.is_empty() {
         text = format!(
-            "{} of {} rules have a planted bug; to test these bugs, run `bughunt rules`\n",
+            "{} of {} rules have a seeded bug; to test these bugs, run `bughunt rules`\n",
             is_missed.len(),
             rules.len()
         );

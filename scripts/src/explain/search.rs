@@ -88,7 +88,7 @@ pub(super) fn failure<'a>(
         let runs = passed.into_inner();
         let needed = if seed.is_some() { tests.len() as u64 } else { 1 };
         useless.into_inner().expect(UNPOISONED).into_iter().next().unwrap_or(match seed {
-            _ if runs < needed => "the time has ended before the test: raise --seconds".to_owned(),
+            _ if runs < needed => "time ran out before the test: raise --seconds".to_owned(),
             Some(seed) => {
                 format!("seed {seed:#x} passes: leave out --seed to search for a failure")
             }
@@ -207,7 +207,7 @@ fn try_change<'a>(
 
 /// Narrows the deciding moment down by bisection.
 pub(super) fn decision(tries: &Tries, best: &Found<'_>, deadline: Instant) -> Decision {
-    tries.progress.set_message("looking for the deciding moment");
+    tries.progress.set_message("finding when the failure becomes inevitable");
     let mut decision = Decision::unknown(best);
     // Many failures need no luck at all, so ask about the beginning first.
     let mut at = Duration::ZERO;
@@ -238,7 +238,7 @@ pub(super) fn risks(
     decision: &Decision,
     deadline: Instant,
 ) -> Vec<Risk> {
-    tries.progress.set_message("measuring the risk of the failure");
+    tries.progress.set_message("measuring the probability of the failure");
     let Decision { open, certain } = *decision;
     // Without a narrow moment, the rise may be anywhere.
     let last = if open > certain / 2 { open } else { certain };

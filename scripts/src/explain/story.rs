@@ -105,10 +105,11 @@ impl<'a> Told<'a> {
             .extend(message.chain(self.story.place.clone()).map(|line| format!("{:15}{line}", "")));
         if let Some((from, to)) = self.story.deciding {
             let [from, to] = [from, to].map(|nanos| nanos as f64 / 1e9);
-            lines.push(format!("\nThe deciding moment (>) is between {from:.4} and {to:.4} s."));
+            lines.push(format!(
+                "\nThe failure becomes inevitable (>) between {from:.4} and {to:.4} s."
+            ));
         } else if self.decision.certain <= RESOLUTION && self.decision.certain < self.run.time {
-            lines
-                .push("\nThis failure needs no luck: other random numbers do not avoid it.".into());
+            lines.push("\nThe failure is inevitable: other random choices do not avoid it.".into());
         }
         lines.join("\n") + "\n"
     }
@@ -117,7 +118,7 @@ impl<'a> Told<'a> {
     pub(super) fn page(&self) -> String {
         let page = self.bundle.join(PAGE);
         let lack = match self.extent {
-            Extent::Story => "the time has ended before the log and the trace: raise --seconds\n",
+            Extent::Story => "time ran out before the log and the trace: raise --seconds\n",
             Extent::Whole => "",
         };
         format!("the page, next to {STEPS} with all steps:\n    {}\n{lack}", page.display())

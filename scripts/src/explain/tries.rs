@@ -181,8 +181,8 @@ impl Tries {
             Tried::Failed(again) if again.hash == found.hash => Ok(Some(*again)),
             Tried::Useless(why) => bail!(why),
             _ => bail!(
-                "seed {:#x} gives another run each time, so no search is possible: run the test \
-                 with LAB_CHECK=1 to find out why",
+                "seed {:#x} gives a different run each time, so no search is possible: run the \
+                 test with LAB_CHECK=1 to find out why",
                 found.recipe.seed
             ),
         }

@@ -27,9 +27,12 @@ pub(super) struct Options {
 
 const AFTER: &str = "\
 Examples:
-  scripts/lab cluster kvraft                   start three servers, and show a prompt
-  scripts/lab cluster kvraft help              list the commands and their options
-  scripts/lab cluster kvraft bench --kills 20  check the store while its servers crash";
+  Start three servers, and show a prompt:
+    scripts/lab cluster kvraft
+  List the commands and their options:
+    scripts/lab cluster kvraft help
+  Check the store while its servers crash:
+    scripts/lab cluster kvraft bench --kills 20";
 
 /// Runs the program. Returns only after an error.
 pub(super) fn run(Options { lab, mut release, mut rest }: Options) -> Result<()> {
@@ -85,5 +88,5 @@ fn build(root: &Path, lab: &str, release: bool) -> Result<PathBuf> {
     command.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
     let messages = cargo::output(&mut command, false)?;
     let program = messages.lines().find_map(|line| cargo::parse::<Message>(line).ok()?.executable);
-    program.with_context(|| format!("Cargo has built no program for {lab}"))
+    program.with_context(|| format!("Cargo has built no binary for {lab}"))
 }

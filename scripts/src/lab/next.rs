@@ -227,7 +227,7 @@ impl<'a> Round<'a> {
                     results.tests[0].run(&run);
                     let Some(failure) = &mut run.failure else { continue };
                     if found.is_none() {
-                        failure.message = "it is not in the test program".to_owned();
+                        failure.message = "it is not in the test binary".to_owned();
                     }
                     failed = Some((failure.finding.kind, outcome.output.clone()));
                     results.tests[0].failure(replay.failed(test, run));

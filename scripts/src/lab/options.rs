@@ -284,8 +284,8 @@ pub(super) struct Gradescope {
 
 const AFTER: &str = "\
 Examples:
-  scripts/lab grade ../alice                     all labs in the folder
-  scripts/lab grade ../alice 2A 2B --seeds 100   two parts of Raft
+  scripts/lab grade ../alice
+  scripts/lab grade ../alice 2A 2B --seeds 100
   scripts/lab grade --all ../submissions raft --fair --secret ../secret --csv grades.csv
 
 Add --require-isolation for code that you do not trust.

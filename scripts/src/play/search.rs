@@ -235,7 +235,7 @@ fn write(path: &Path, text: &str, may_replace: bool) -> Result<()> {
 fn without_result(state: &State) -> String {
     let mut text = format!(
         "None of {} with {} has failed.\nThat proves nothing: \
-         the search misses races and long chains of events, so also run the tests `_X`.\n",
+         the search misses races and long chains of events, so also run the `_X` tests.\n",
         counted(state.tries, "random script"),
         counted(state.commands, "command"),
     );

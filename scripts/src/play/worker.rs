@@ -57,7 +57,7 @@ impl<'a> Worker<'a> {
         let question = Question::Complete { scenario: scenario.to_owned(), words: words.to_vec() };
         match self.ask(&question)?.answers.recv_timeout(PATIENCE)? {
             Answer::Words(words) => Ok(words),
-            other => bail!("the test program has answered {other:?}"),
+            other => bail!("the test binary has answered {other:?}"),
         }
     }
 
@@ -78,7 +78,7 @@ impl<'a> Worker<'a> {
                     let status = process.child.wait()?;
                     if script.servers == 0 {
                         bail!(
-                            "the test program has ended ({status}); `cargo test -p {package}` may say why"
+                            "the test binary ended ({status}); `cargo test -p {package}` may say why"
                         );
                     }
                     let why = format!("the process has ended ({status})");
@@ -117,7 +117,7 @@ impl Process {
         command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
         // A search would take the end by Ctrl-C for a failure.
         crate::platform::without_ctrl_c(&mut command);
-        let mut child = command.spawn().context("cannot start the test program")?;
+        let mut child = command.spawn().context("cannot start the test binary")?;
         let mut output = BufReader::new(child.stderr.take().expect("the output is a pipe"));
         let (sender, answers) = mpsc::channel();
         std::thread::spawn(move || {

@@ -119,7 +119,7 @@ fn difference(first: &Run, again: &Run) -> Option<String> {
     } else if again.failure != first.failure {
         "the same seed fails in another way when it is run again"
     } else if hash(again) != hash(first) {
-        "the same seed gives another trace when it is run again"
+        "the same seed gives a different trace when it is run again"
     } else {
         return None;
     };
@@ -176,6 +176,6 @@ mod tests {
         let differs = |again| difference(&first, &again).unwrap();
         assert!(differs(run(None, "1")).contains("passes"));
         assert!(differs(run(Some("b"), "1")).contains("another way"));
-        assert!(differs(run(Some("a"), "2")).contains("another trace"));
+        assert!(differs(run(Some("a"), "2")).contains("a different trace"));
     }
 }

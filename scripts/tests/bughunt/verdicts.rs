@@ -99,7 +99,7 @@ fn the_check_lists_the_rules_without_a_bug_that_is_caught() {
     ]);
     let chapter = "1. Read.\n## The rules\n1. Vote once.\n2. Vote\n   3. soon.\n4. Count.\n";
     sandbox.write("book/src/labs/vote.md", chapter);
-    let listed = "2 of 3 rules have a planted bug; to test these bugs, run `bughunt rules`\n  \
+    let listed = "2 of 3 rules have a seeded bug; to test these bugs, run `bughunt rules`\n  \
                   declared as missed: vote:2\n  without a bug: vote:4\n";
     let stdout = sandbox.run(0, "--check").stdout;
     assert!(stdout.ends_with(listed), "{stdout}");

@@ -19,14 +19,14 @@ fn run(sandbox: &Sandbox, arguments: &str) -> ChildOutput {
 #[test]
 fn the_end_of_the_time_stops_every_run() {
     let sandbox = rare_lab();
-    for (seed, what) in [(2, "the test"), (1, "the story of seed 0x1 (500 RPCs")] {
+    for (seed, what) in [(2, "the test"), (1, "the report of seed 0x1 (500 RPCs")] {
         let stopped = run(&sandbox, &format!("endless --seconds 2 --seed {seed}"));
-        let error = format!("error: the time has ended before {what}");
+        let error = format!("error: time ran out before {what}");
         assert!(stopped.stderr.contains(&error), "{stopped:?}");
     }
     run(&sandbox, "busy --seconds 2 --seed 1").assert(0, &["S1 crashes"]);
     let only_told = run(&sandbox, "one_bundle --seconds 3 --seed 1 --output kept");
-    only_told.assert(0, &["S1 crashes", "the time has ended before the log and the trace"]);
+    only_told.assert(0, &["S1 crashes", "time ran out before the log and the trace"]);
     assert!(sandbox.path("kept/one_bundle-0x1/story.json").exists());
     assert_eq!(sandbox.read("kept/latest"), "one_bundle");
     assert_eq!(std::fs::read_dir(sandbox.path("kept")).unwrap().count(), 2, "no draft is left");
@@ -37,7 +37,10 @@ fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
     let sandbox = rare_lab();
     let explain = |arguments: &str| run(&sandbox, &format!("--seed 1 --seconds 5 {arguments}"));
     let refused = explain("differs");
-    assert!(refused.stderr.contains("error: seed 0x1 gives another run each time"), "{refused:?}");
+    assert!(
+        refused.stderr.contains("error: seed 0x1 gives a different run each time"),
+        "{refused:?}"
+    );
     let shrunk = explain("shrinks --json out.json");
     shrunk.assert(0, &["8 others are left out", "4   1.500 S1 crashes", "LAB_SEED=0x1 cargo"]);
     assert!(shrunk.stderr.contains("so far: 500 RPCs"), "a first story comes at once: {shrunk:?}");

@@ -135,7 +135,7 @@ fn a_bad_report_fails_only_its_run() {
 fn a_run_that_cannot_be_repeated_causes_a_warning() {
     let sandbox = Sandbox::new();
     let output = sandbox.run("-n 6 --seed-start 0 depends_on_more_2C");
-    output.assert(1, &["warning: the same seed gives another trace"]);
+    output.assert(1, &["warning: the same seed gives a different trace"]);
 }
 
 #[test]

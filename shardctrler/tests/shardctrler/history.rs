@@ -170,7 +170,7 @@ fn explanation(list: &[Config], history: &History, explained: &[usize]) -> Strin
         .map(|config| format!("\n  {config:?}"))
         .collect();
     format!(
-        "the history is not linearizable: after {} of {} calls, none of these calls fits:{calls}\n\
+        "the history is not linearizable: after {} of {} calls, none of these can be next:{calls}\n\
          {} changes have made {} configurations; those near that point:{configs}",
         explained.len(),
         history.len(),

@@ -28,7 +28,7 @@ impl Store for Clerk {
 }
 
 fn gid(key: &str) -> Gid {
-    key.parse().expect("the scene's keys are numbers")
+    key.parse().expect("the workload's keys are numbers")
 }
 
 #[test]

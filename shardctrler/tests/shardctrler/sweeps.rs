@@ -15,7 +15,7 @@ const PATIENCE: Duration = ms(2000);
 /// and then a client asks the old one for a configuration.
 #[test]
 fn sweep_new_leader_X() {
-    tester::test("Test: a sweep of a query during a change of leader", |ctx| {
+    tester::test("Test: systematic faults, a query during a change of leader", |ctx| {
         ctx.checks_rules("shardctrler:9,1,8,10,13,14");
         Faults::new(ctx);
         let cluster = controller(ctx, reference(), Net::Reliable);

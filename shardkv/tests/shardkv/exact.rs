@@ -133,7 +133,7 @@ fn check_quiet(h: &Harness) {
 
 #[test]
 fn exact_state_after_a_walk() {
-    tester::test("Test: exact state after a random walk", |ctx| {
+    tester::test("Test: exact state after random steps", |ctx| {
         let max_raft_state = [1, 100, 1000][labrt::rng().below(3) as usize];
         let h = walk(ctx, groups_of(Group::new), Some(max_raft_state));
         // From now on the network must not repeat requests, because late requests would

@@ -13,7 +13,7 @@ const CLIENTS: usize = 3;
 /// has no faults.
 #[test]
 fn sweep_handover_X() {
-    tester::test("Test: a sweep of a handover", |ctx| {
+    tester::test("Test: systematic faults, a handover", |ctx| {
         ctx.checks_rules("shardkv:1,6,8,14,18");
         Faults::new(ctx);
         let h =

@@ -13,7 +13,7 @@ const PATIENCE: Duration = ms(1000);
 /// write, and meets the late messages of the first one. The controller has no faults.
 #[test]
 fn sweep_transaction_X() {
-    tester::test("Test: a sweep of transactions across two groups", |ctx| {
+    tester::test("Test: systematic faults, transactions across two groups", |ctx| {
         ctx.checks_rules("shardtxn:1,2,3,5,7,10,13");
         Faults::new(ctx);
         let shape = Shape { max_raft_state: one_of(&[None, Some(1)]), ..Shape::groups(2) };

@@ -131,7 +131,7 @@ fn an_update_moves_the_kit_and_keeps_what_the_student_has_put_there() {
 
     let (status, message) = handout(&root, "--update");
     assert_eq!(status, Some(2));
-    assert!(message.contains("the place of your file kit/course.toml: move"), "{message}");
+    assert!(message.contains("the path of your file kit/course.toml: move"), "{message}");
     assert!(workspace.has("labrt") && !workspace.has("kit/labrt"), "nothing was changed");
 
     std::fs::rename(root.join("kit/course.toml"), root.join("kit/plan")).unwrap();

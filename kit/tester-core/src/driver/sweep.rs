@@ -27,14 +27,14 @@ pub(crate) fn search(
     run: impl FnMut(Trial) -> Outcome,
 ) -> Result<Option<String>, Box<Outcome>> {
     if !first.trial.has_all_faults() {
-        return Ok(Some("this run has no point for a fault of LAB_EDITS".to_owned()));
+        return Ok(Some("this run has no injection point for a fault of LAB_EDITS".to_owned()));
     }
     let Some(runs) = first.trial.runs else { return Ok(None) };
     if first.options.config.clock == Clock::Real {
-        return Ok(Some("one run without faults: a sweep needs the virtual clock".to_owned()));
+        return Ok(Some("one run without faults: injection needs the virtual clock".to_owned()));
     }
     if !first.trial.lists {
-        return Ok(Some("only the run of LAB_EDITS, and not the whole sweep".to_owned()));
+        return Ok(Some("only the run of LAB_EDITS, and no other injection point".to_owned()));
     }
     let rng = Generator::from_seed(first.options.config.seed);
     Search { first, run, rng, left: runs }.all().map(Some)
@@ -59,7 +59,7 @@ impl<R: FnMut(Trial) -> Outcome> Search<'_, R> {
                 self.left = self.left.saturating_add(needed);
                 self.left - pairs
             }
-            Some(Runs::Scene) => return Ok("one run without faults has all situations".to_owned()),
+            Some(Runs::Scene) => return Ok("the fault-free run covers all situations".to_owned()),
             Some(Runs::AtMost(runs)) => {
                 self.left = runs;
                 runs - runs / PAIRS

@@ -94,7 +94,7 @@ pub(crate) fn swept(log: &[Incident]) -> Vec<String> {
     for Incident { at, kind } in log {
         lines.push(match kind {
             IncidentKind::Sweep { name, text } => {
-                format!("{name} of the sweep, at {at:.3?}: {text}")
+                format!("{name} is injected at {at:.3?}: {text}")
             }
             IncidentKind::Reached { name, state } => {
                 format!("{name} ends at {at:.3?}, when {state}")

@@ -141,7 +141,7 @@ impl Scene<'_> {
             self.step(situation);
         } else {
             self.walk.faults().miss(situation);
-            self.step("the scene moves on");
+            self.step("the workload moves on");
         }
     }
 
@@ -161,7 +161,7 @@ impl Scene<'_> {
     /// Begins the next step, without a condition.
     #[deprecated = "use `move_on` or `reach`, which check the situation"]
     pub fn reached(&self, state: &str) {
-        self.step(&format!("the scene assumes that {state}"));
+        self.step(&format!("the workload assumes that {state}"));
     }
 
     fn poll(&self, limit: Duration, mut holds: impl FnMut() -> bool) -> bool {

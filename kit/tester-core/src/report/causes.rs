@@ -254,7 +254,7 @@ impl Group {
             Cause::Todo(_) => format!("as in {first}"),
             Cause::Panic(_) => format!("panics at the same line as {first}"),
             Cause::Waits(..) => format!("threads wait at the same lines as in {first}"),
-            Cause::Breach { .. } => format!("breaks the same rule at the same place as {first}"),
+            Cause::Breach { .. } => format!("breaks the same rule at the same line as {first}"),
             Cause::Unknown(_) => format!("has the same symptom as {first}; the cause may differ"),
         }
     }

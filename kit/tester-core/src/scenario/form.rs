@@ -128,7 +128,7 @@ impl Mismatch {
             (0, None) => format!("`{word}` is not a command (choices: {choices})"),
             (_, guess) => {
                 format!(
-                    "`{word}` does not fit here (choices: {choices}){}",
+                    "`{word}` is not valid here (choices: {choices}){}",
                     guess.unwrap_or_default()
                 )
             }

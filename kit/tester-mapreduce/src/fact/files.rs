@@ -158,7 +158,7 @@ impl Tasks<'_> {
             let similar = most_similar(self.steps.iter().filter_map(Step::made), &file.name);
             let similar = similar.map(|name| format!("; the most similar file is {name}"));
             let text = format!(
-                "{}, which no program had made yet{}",
+                "{}, which no process had made yet{}",
                 missed.text,
                 similar.unwrap_or_default()
             );

@@ -73,7 +73,7 @@ fn a_failed_twin_is_one_warning() {
     };
     assert!(output.passed());
     assert_eq!(output.stderr.matches(REPORT).count(), 1, "{}", output.stderr);
-    output.assert_contains(&["warning: a simulated twin fails", "real processes, real clock"]);
+    output.assert_contains(&["warning: a simulated version fails", "real processes, real clock"]);
     assert!(!output.stderr.contains("virtual clock"), "{}", output.stderr);
 }
 
@@ -91,7 +91,7 @@ fn student_and_grader_get_a_failure_that_names_the_static() {
         let Some(output) = child.run(|| programs::test("Test: static", job)) else { return };
         assert!(!output.passed(), "{}", output.stderr);
         output.assert_contains(&[
-            " s\n    the simulated programs share the static DONE (src/lib.rs:2)",
+            " s\n    the simulated processes share the static DONE (src/lib.rs:2)",
         ]);
         assert!(fs::read_to_string(&report).unwrap().contains(r#""shared_static":"DONE"#));
     }

@@ -110,7 +110,7 @@ fn misses_a_write(ctx: &Context) {
 fn a_wrong_value_leads_to_its_write_and_to_the_message_that_should_have_carried_it() {
     let report = report!(misses_a_write);
     let steps = [
-        r#"the life of "k""#,
+        r#"the history of "k""#,
         r#"test → S0 Append ["k", "second"]"#,
         r#"S0: data["k"] "first" → "firstsecond""#,
         r#"S0 → S1 Forward ["k", "second"] (never arrives)"#,
@@ -118,7 +118,7 @@ fn a_wrong_value_leads_to_its_write_and_to_the_message_that_should_have_carried_
     ];
     assert_tells(&report, &steps);
     assert!(!report.contains("raft_state") && !report.contains("describe"), "{report}");
-    let lines = report.lines().skip_while(|line| !line.contains("the life of"));
+    let lines = report.lines().skip_while(|line| !line.contains("the history of"));
     assert!(lines.take_while(|line| !line.starts_with("seed ")).count() <= 15, "{report}");
 }
 
@@ -144,7 +144,7 @@ fn a_story_fits_a_terminal_and_has_the_line_of_each_change() {
     let line = include_str!("stories.rs").lines().position(|it| it.contains("push_str(value)"));
     let site = format!("\"firstsecond\" (stories.rs:{})", line.unwrap() + 1);
     assert_tells(&report, &[&site]);
-    let lines = report.lines().skip_while(|line| !line.contains("the life of"));
+    let lines = report.lines().skip_while(|line| !line.contains("the history of"));
     for line in lines.take_while(|line| line.starts_with(' ')) {
         assert!(line.chars().count() <= 100, "{report}");
     }
@@ -300,7 +300,7 @@ fn only_a_note_that_can_matter_is_printed() {
 #[test]
 fn a_variable_switches_the_story_off() {
     let report = report!(misses_a_write, "LAB_STORY" => "0");
-    assert!(report.contains("--- FAIL") && !report.contains("the life of"), "{report}");
+    assert!(report.contains("--- FAIL") && !report.contains("the history of"), "{report}");
 }
 
 /// Fails after a thread has waited this long for a lock whose holder sleeps.

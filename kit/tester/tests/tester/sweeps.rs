@@ -175,7 +175,7 @@ fn one_fault_of_each_kind_is_found_and_named() {
         ("death", &["stops forever"]),
     ] {
         let Some(failed) = run!(with(mistake)) else { return };
-        failed.assert_caught(&[&["the servers are wrong"], &["the fault of the sweep"], words]);
+        failed.assert_caught(&[&["the servers are wrong"], &["the fault is injected"], words]);
     }
 }
 
@@ -185,11 +185,11 @@ fn a_pair_is_found_recorded_and_replayed() {
     let report = folder.path().join("report");
     let child = with("pair").env("LAB_REPORT", &report).env("LAB_BUNDLE", folder.path());
     let Some(failed) = run!(child.env("LAB_CHECK", "1")) else { return };
-    failed.assert_contains(&["fault 1 of the sweep", "fault 2 of the sweep", "\nbundle "]);
+    failed.assert_contains(&["fault 1 is injected", "fault 2 is injected", "\nbundle "]);
     assert!(!failed.stderr.contains("warning"), "{}", failed.stderr);
 
     let replayed = run!(with("pair").env("LAB_REPORT", &report).env("LAB_EDITS", edits(&failed)));
-    replayed.unwrap().assert_caught(&[&["fault 2 of the sweep"]]);
+    replayed.unwrap().assert_caught(&[&["fault 2 is injected"]]);
     let lines = Vec::from_iter(record::line::read(&report, None).into_iter().flatten());
     let [found, again] = &lines[..] else { panic!("each process has one line: {lines:?}") };
     assert_eq!(found.edits.as_deref(), Some(edits(&failed)));
@@ -198,13 +198,13 @@ fn a_pair_is_found_recorded_and_replayed() {
     let fixed = run!(with("").env("LAB_EDITS", edits(&failed))).unwrap();
     fixed.assert_contains(&["only the run of LAB_EDITS", "Passed"]);
     let changed = run!(with("").env("LAB_EDITS", "fault:999:stalls:0")).unwrap();
-    changed.assert_contains(&["no point for a fault of LAB_EDITS"]);
+    changed.assert_contains(&["no injection point for a fault of LAB_EDITS"]);
 }
 
 #[test]
 fn a_stall_ends_when_the_scene_moves_on() {
     let Some(failed) = run!(with("stall")) else { return };
-    let step = ["when the first note is old", "when the scene is over"];
+    let step = ["when the first note is old", "when the workload is over"];
     failed.assert_caught(&[&["the fault ends at "], &step]);
 }
 
@@ -231,7 +231,7 @@ fn the_output_says_what_has_been_tried() {
     let complete = run!(with("small budget").env("LAB_SWEEP", "all")).unwrap();
     complete.assert_contains(&["  all runs pass: 69 with one fault (of 69 possible), and "]);
     let real = run!(with("cut").env("LAB_CLOCK", "real")).unwrap();
-    real.assert_contains(&["one run without faults: a sweep needs the virtual clock", "Passed"]);
+    real.assert_contains(&["one run without faults: injection needs the virtual clock", "Passed"]);
 }
 
 /// Sweeps a scene with one note. Its situation is that the note has arrived `ARRIVALS` times. With
@@ -268,7 +268,7 @@ fn run_one_note(child: ChildTest, form: &str, arrivals: &str) -> Option<ChildOut
 
 #[test]
 fn a_missed_situation_is_a_warning_and_on_request_a_failure() {
-    const MISSED: &str = "even without faults, the scene has not seen that the note is there";
+    const MISSED: &str = "even without faults, the test never observed that the note is there";
     for form in ["reach", "wait"] {
         let Some(warned) = run_one_note(ChildTest::new(), form, "2") else { return };
         warned.assert_contains(&[&format!("warning: {MISSED}"), "Passed"]);
@@ -281,8 +281,8 @@ fn a_missed_situation_is_a_warning_and_on_request_a_failure() {
 #[test]
 fn a_report_states_no_situation_that_a_fault_has_prevented() {
     for (form, when) in [
-        ("reach", "when the scene moves on"),
-        ("released", "when the scene assumes that the note is there"),
+        ("reach", "when the workload moves on"),
+        ("released", "when the workload assumes that the note is there"),
     ] {
         // The first point is the start of the sender.
         let child = with("late").env("LAB_EDITS", "fault:0:stalls:1");

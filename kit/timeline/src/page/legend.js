@@ -35,7 +35,7 @@ function showLegend() {
     ["crashed", "crashed", has.has("crashed")],
     ["cut", "cut off", has.has("cut off")],
     ["box", "operation", all.some((lane) => lane.operations.length)],
-    ["stretch", "the last stretch", lastStretch],
+    ["stretch", "period without progress", lastStretch],
     ["step", "step of the story", hasRanks],
   ];
   for (const [look, text] of entries.filter(([, , occurs]) => occurs)) {

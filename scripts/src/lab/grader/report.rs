@@ -42,7 +42,7 @@ pub(super) fn static_note(tests: &[Graded]) -> Option<String> {
     let mut failures = tests.iter().flat_map(|test| &test.tally.failures);
     let name = failures.find_map(|failure| failure.finding.as_ref()?.shared_static.as_ref())?;
     Some(format!(
-        "simulated tests fail, perhaps only because their programs share the static {name}"
+        "simulated tests fail, perhaps only because their processes share the static {name}"
     ))
 }
 

@@ -109,7 +109,8 @@ fn failures<'a>(tests: impl Iterator<Item = &'a Total>) -> Vec<(&'a Total, &'a F
 fn static_note(failure: &Failure, alternative: &str) -> String {
     let Some(name) = &failure.finding().shared_static else { return String::new() };
     format!(
-        "  note:       the simulated programs share the static {}\n{:14}remove it, or {alternative}\n",
+        "  note:       the simulated processes share the static {}\n\
+         {:14}remove it, or {alternative}\n",
         escaped(name),
         ""
     )

@@ -97,10 +97,6 @@ test5!(
     "Test: Rejoin of a majority that has forgotten",
     lost_disks::rejoin_mix_1
 );
-test5!(
-    test5_rejoin_mix_3_5,
-    "Test: Rejoin beside replicas that are behind",
-    lost_disks::rejoin_mix_3
-);
+test5!(test5_rejoin_mix_3_5, "Test: Rejoin while replicas are behind", lost_disks::rejoin_mix_3);
 
 tester::parts![("5", 15), ("X", 17)];

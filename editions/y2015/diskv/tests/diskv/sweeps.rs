@@ -10,7 +10,7 @@ use crate::harness::{Harness, Loss, Storage, reference};
 /// their disks have the data.
 #[test]
 fn sweep_crashes_X() {
-    tester::test("Test: a sweep of crashes during a handover", |ctx| {
+    tester::test("Test: systematic crashes during a handover", |ctx| {
         ctx.checks_rules("diskv:1,2,3,12,13");
         let h = Harness::new(ctx, reference(), [2, SERVERS], Storage::Memory);
         let others = [Class::Losses, Class::Delays, Class::Repeats, Class::Doubles];
@@ -28,7 +28,7 @@ fn sweep_crashes_X() {
 /// while the only server that has it is cut off.
 #[test]
 fn sweep_lost_disk_X() {
-    tester::test("Test: a sweep of a lost disk", |ctx| {
+    tester::test("Test: systematic faults, a lost disk", |ctx| {
         ctx.checks_rules("diskv:4,1,7,10,12");
         let h = Harness::one_group(ctx, reference(), SERVERS, Storage::Memory);
         let servers = h.group(0);

@@ -10,7 +10,7 @@ use crate::harness::{harness, reference};
 /// this key.
 #[test]
 fn sweep_proposers_X() {
-    tester::test("Test: a sweep of competing proposers", |ctx| {
+    tester::test("Test: systematic faults, competing proposers", |ctx| {
         ctx.checks_rules("kvpaxos:2,3,4,7,10,11");
         Faults::new(ctx);
         let h = harness(ctx, reference(), 3);

@@ -7,7 +7,7 @@ use crate::harness::{reference, service};
 
 #[test]
 fn sweep_handover_X() {
-    tester::test("Test: a sweep of a handover", |ctx| {
+    tester::test("Test: systematic faults, a handover", |ctx| {
         ctx.checks_rules("paxos-shardkv:3,4,5,7,9,10");
         Faults::new(ctx);
         let service = service(ctx, reference(), [2, SERVERS]);

@@ -15,7 +15,7 @@ const PATIENCE: Duration = ms(1000);
 /// for the newest configuration, with or without its number.
 #[test]
 fn sweep_proposers_X() {
-    tester::test("Test: a sweep of competing proposers", |ctx| {
+    tester::test("Test: systematic faults, competing proposers", |ctx| {
         ctx.checks_rules("paxos-shardmaster:5,4,2,8,10");
         Faults::new(ctx);
         let masters = masters(ctx, reference());

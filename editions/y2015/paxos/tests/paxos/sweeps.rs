@@ -30,7 +30,7 @@ fn propose(services: &mut Services, scene: &Scene<'_>, peers: &[usize], seq: u64
 /// then at once. Then all peers compete, and forget these instances.
 #[test]
 fn sweep_proposers_X() {
-    tester::test("Test: a sweep of competing proposers", |ctx| {
+    tester::test("Test: systematic faults, competing proposers", |ctx| {
         ctx.checks_rules("paxos:1,4,5,6,7,8,11,12");
         let faults = Faults::new(ctx);
         let mut services = Services::new(Group::new(ctx, reference(), 3));

@@ -15,7 +15,7 @@ use crate::harness::{Harness, SECOND, ms, name, reference};
 /// scene, the old primary becomes the backup.
 #[test]
 fn sweep_new_primary_X() {
-    tester::test("Test: a sweep of a read during a change of the view", |ctx| {
+    tester::test("Test: systematic faults, a read during a change of the view", |ctx| {
         ctx.checks_rules("pbservice:1,2,3,4,7,9,10");
         let faults = Faults::new(ctx);
         let h = Harness::started(ctx, reference(), 2, true);
@@ -52,7 +52,7 @@ fn sweep_new_primary_X() {
 /// primary look dead.
 #[test]
 fn sweep_new_backup_X() {
-    tester::test("Test: a sweep of a transfer to a new backup", |ctx| {
+    tester::test("Test: systematic faults, a transfer to a new backup", |ctx| {
         ctx.checks_rules("pbservice:1,4,5,7,9,10");
         const CLIENTS: usize = 4;
         Faults::new(ctx);

@@ -36,7 +36,7 @@ fn ping(name: &str, clerk: &Clerk, viewnum: u64, checker: &Mutex<Checker>) -> Op
 /// that their handlers and the view server's timer meet.
 #[test]
 fn sweep_new_view_X() {
-    tester::test("Test: a sweep of two changes of the view", |ctx| {
+    tester::test("Test: systematic faults, two changes of the view", |ctx| {
         ctx.checks_rules("viewservice:2,3,7,8,9");
         Faults::new(ctx);
         let h = Harness::new(ctx, reference());

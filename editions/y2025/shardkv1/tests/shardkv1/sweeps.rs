@@ -55,7 +55,7 @@ fn move_shard(
 /// A shard goes to another group, and comes back.
 #[test]
 fn sweep_handover_X() {
-    tester::test("Test: a sweep of a handover", |ctx| {
+    tester::test("Test: systematic faults, a handover", |ctx| {
         ctx.checks_rules("shardkv1:1,5,7,9,14");
         Faults::new(ctx);
         let h = Harness::with_group_1(

@@ -187,7 +187,7 @@ impl Faults {
     }
 
     pub(super) fn end_scene(&self) {
-        self.reach("the scene is over");
+        self.reach("the workload is over");
         drop(self.0.scene.with(Option::take));
         self.watch_threads();
     }
@@ -204,12 +204,11 @@ impl Faults {
         if context.trial().with(|trial| trial.injected > 0) {
             return;
         }
-        let text = format!("even without faults, the scene has not seen that {situation}");
+        let text = format!("even without faults, the test never observed that {situation}");
         if let Some(Runs::Scene) = RunOptions::sweep_runs() {
             crate::fail!(NoProgress { waiting: situation }, "{text}");
         }
-        context
-            .warn(&format!("{text}. Your code may be correct, but this sweep checks less of it"));
+        context.warn(&format!("{text}. Your code may be correct, but this test checks less of it"));
     }
 
     /// Ends the faults that wait for this step of the scene.

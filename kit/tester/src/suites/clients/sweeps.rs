@@ -95,7 +95,7 @@ where
 
     #[track_caller]
     fn leader_first(&self) -> [usize; 3] {
-        assert_eq!(self.cluster().n(), 3, "the scene has three servers");
+        assert_eq!(self.cluster().n(), 3, "the workload has three servers");
         let leader = wait_for("a leader", TIMEOUT, || self.cluster().leader());
         [0, 1, 2].map(|k| (leader + k) % 3)
     }

@@ -203,8 +203,8 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
         context.cover("another command gets the index of a waiting call", is_reached);
         if !is_reached {
             context.warn(&format!(
-                "the scene has not seen that another command gets the index of a call of {method}. \
-                 Your code may be correct, but this test checks less of it"
+                "the test never observed that another command gets the index of a call of \
+                 {method}. Your code may be correct, but this test checks less of it"
             ));
         }
         // The old leader hears of the new term only from the message that replaces its entries.
