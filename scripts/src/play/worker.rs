@@ -77,9 +77,7 @@ impl<'a> Worker<'a> {
                 Err(RecvTimeoutError::Disconnected) => {
                     let status = process.child.wait()?;
                     if script.servers == 0 {
-                        bail!(
-                            "the test binary ended ({status}); `cargo test -p {package}` may say why"
-                        );
+                        bail!("the test binary ended ({status}); try `cargo test -p {package}`");
                     }
                     let why = format!("the process has ended ({status})");
                     break End::Failed(FailureKind::Crashed, why);

@@ -37,10 +37,7 @@ fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
     let sandbox = rare_lab();
     let explain = |arguments: &str| run(&sandbox, &format!("--seed 1 --seconds 5 {arguments}"));
     let refused = explain("differs");
-    assert!(
-        refused.stderr.contains("error: seed 0x1 gives a different run each time"),
-        "{refused:?}"
-    );
+    assert!(refused.stderr.contains("error: seed 0x1 gives a different run"), "{refused:?}");
     let shrunk = explain("shrinks --json out.json");
     shrunk.assert(0, &["8 others are left out", "4   1.500 S1 crashes", "LAB_SEED=0x1 cargo"]);
     assert!(shrunk.stderr.contains("so far: 500 RPCs"), "a first story comes at once: {shrunk:?}");
