@@ -355,10 +355,10 @@ def check_story(browser, dslogs, folder):
     assert set(range(107, 117)) <= set(bright) and 100 not in bright, bright
     assert browser.run("return messages.filter((one) => !isDimmed(one)).map((one) => one.call)") == list(range(100, 120))
     assert browser.run("return marks.filter((one) => !isDimmed(one)).map((one) => one.text)") == ["start(seq=100)"]
-    assert texts("#cause h2") == ["Story: 21 of 800 steps, 779 left out"]
+    assert texts("#cause h2") == ["21 of 800 steps, 779 left out"]
     assert texts("#cause .witness.now") == [f"10116 call 116\n{HOSTILE}"]
     assert texts("#topics button") == ["Accept", "Prepare", "actions"]
-    assert texts("#legend span") == ["request", "reply", "operation", "step of the story"]
+    assert texts("#legend span") == ["request", "reply", "operation", "step of the report"]
     assert browser.run("return servers.size === 7 && stage.scrollHeight <= stage.clientHeight")
     # Call 116 has just changed S0.
     assert texts("#states th") == [f"S{server}" for server in range(7)] + ["me", "ballot.round"]
@@ -430,7 +430,7 @@ def check_no_progress(browser, dslogs, folder):
     assert texts("#states th:has(mark)") == ["S2 five-2 behind"]
     assert browser.run("return Math.abs(view.from - 1e9) < 1e8 && view.to > 2e9 && state.cursor === 2e9")
     assert browser.run("return messages.flatMap((one) => one.refusal ?? [])") == ["success=false", "reject=true", 'Err="Stale"']
-    assert "reply that seems to refuse" in texts("#legend span") and overlaps(browser)[1] == []
+    assert "probable rejection" in texts("#legend span") and overlaps(browser)[1] == []
     browser.run("select(messages[0])")
     assert 'term=1, entries=[{command="hello"}]' in texts("#details dd"), texts("#details dd")
     files["story.json"] = {"steps": [{"t": 10**8, "number": 1, "text": "a vote", "rank": 0, "sent": 10**8}]}

@@ -30,7 +30,7 @@ function rowOfPassage(passage) {
 
 function showCause() {
   const panel = byId("cause");
-  const title = leftOut === undefined ? "Story" : `Story: ${passages.length} of ${passages.length + leftOut} steps, ${leftOut} left out`;
+  const title = leftOut === undefined ? "Steps" : `${passages.length} of ${passages.length + leftOut} steps, ${leftOut} left out`;
   if (passages.length) panel.append(make("h2", title), ...passages.map(rowOfPassage));
   if (data.stretch.length) panel.append(make("h2", "The period without progress"), make("pre", data.stretch.join("\n"), { id: "stretch" }));
   const report = data.report.join("\n") || (bundle.message === byId("failure").textContent ? "" : bundle.message);

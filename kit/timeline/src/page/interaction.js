@@ -2,9 +2,9 @@
 
 const KEYS = [
   ["← →", "previous or next event of the server (click its lane first)"], ["+ −", "zoom"],
-  ["Shift ← →", "move"], ["w", "show the witnesses, or the last stretch"], ["o", "dim what the story leaves out, or not"],
-  ["f", "show the failure"], ["d", "show the deciding moment, after lab explain"],
-  ["s", "show or hide the story and the report"], ["0", "show the whole run"], ["a", "change the axis: even distances, or real time"], ["/", "search"],
+  ["Shift ← →", "move"], ["w", "show the key steps, or where there is no progress"], ["o", "dim what the report leaves out, or not"],
+  ["f", "show the failure"], ["d", "show when the failure becomes inevitable, after lab explain"],
+  ["s", "show or hide the report"], ["0", "show the whole run"], ["a", "change the axis: even distances, or real time"], ["/", "search"],
   ["Enter, n", "next match"], ["Shift+Enter, N", "previous match"], ["Esc", "end the search"],
   ["click on a name", "choose a server; click again to fold its lane"],
 ];

@@ -30,13 +30,13 @@ function showLegend() {
     ["follower", "follower (the colour is the term)", has.has("follower")],
     ["request", "request", messages.length],
     ["reply", "reply", messages.some((one) => one.reply)],
-    ["refusal", "reply that seems to refuse", messages.some((one) => one.refusal)],
+    ["refusal", "probable rejection", messages.some((one) => one.refusal)],
     ["lost", "lost", messages.some((one) => one.lost)],
     ["crashed", "crashed", has.has("crashed")],
     ["cut", "cut off", has.has("cut off")],
     ["box", "operation", all.some((lane) => lane.operations.length)],
     ["stretch", "period without progress", lastStretch],
-    ["step", "step of the story", hasRanks],
+    ["step", "step of the report", hasRanks],
   ];
   for (const [look, text] of entries.filter(([, , occurs]) => occurs)) {
     byId("legend").append(make("span", text, { className: look }));
