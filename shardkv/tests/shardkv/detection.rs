@@ -57,6 +57,18 @@ fn a_failure_report_shows_the_shards() {
     ]);
 }
 
+#[test]
+fn a_search_finds_the_calls_to_the_controller() {
+    let body = |ctx: &tester::Context| {
+        let h = Harness::new(ctx, reference(), Net::Reliable, None);
+        h.ctrler().join(&[0]);
+        h.ctrler().config();
+    };
+    let child = ChildTest::new().env("LAB_GREP", "test: =>");
+    let Some(output) = child.run(|| tester::test("Test: a search", body)) else { return };
+    output.assert_contains(&["join([100]) ⇒ ()", "query(None) ⇒ Config { num: 1"]);
+}
+
 // The random walk catches all these mistakes.
 caught!(
     walk_catches_serves_what_it_gave_away,

@@ -114,12 +114,12 @@ impl CtrlerHarness {
     #[track_caller]
     pub(crate) fn join_with_wrong_name(&self, g: usize) {
         let groups = [(gid(g), vec!["nobody".to_owned()])].into_iter().collect();
-        let _ = self.admin.join(&groups);
+        self.changer()(tester::sharded::Change::Join(groups));
     }
 
     /// Returns the newest configuration.
     pub(crate) fn config(&self) -> Config {
-        self.admin.query(None)
+        tester::trace_call(|| "query(None)".to_owned(), || self.admin.query(None))
     }
 
     /// Returns the keys whose shards belong to group `g` now.

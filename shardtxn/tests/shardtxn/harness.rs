@@ -152,7 +152,7 @@ impl Harness {
 
     /// Returns the newest configuration.
     pub(crate) fn config(&self) -> Config {
-        self.admin.query(None)
+        tester::trace_call(|| "query(None)".to_owned(), || self.admin.query(None))
     }
 
     /// Returns one shard of each group that has a shard.

@@ -6,7 +6,8 @@ use paxos_shardmaster::{Clerk, Config, N_SHARDS};
 use tester::{Context, ensure, ensure_eq};
 
 use crate::harness::{
-    MakeServer, Masters, SERVERS, check, clerk_of, clerk_per_server, join, masters, reference,
+    MakeServer, Masters, SERVERS, check, clerk_of, clerk_per_server, join, leave, masters,
+    move_shard, query, reference,
 };
 
 /// Checks the names of a group's servers.
@@ -28,7 +29,7 @@ fn join_and_leave(clerk: &Clerk) -> Vec<Config> {
     check_servers(&configs[3], 1, ["x", "y", "z"]);
     check_servers(&configs[3], 2, ["a", "b", "c"]);
     for _ in 0..2 {
-        clerk.leave(1);
+        leave(clerk, 1);
         configs.push(check(clerk, [2]));
     }
     configs
@@ -40,10 +41,10 @@ fn move_all(clerk: &Clerk) {
     join(clerk, 504, ["4a", "4b", "4c"]);
     let owner = |shard| if shard < N_SHARDS / 2 { 503 } else { 504 };
     for shard in 0..N_SHARDS {
-        let before = clerk.query(None);
-        clerk.move_shard(shard, owner(shard));
+        let before = query(clerk, None);
+        move_shard(clerk, shard, owner(shard));
         if before.shards[shard] != owner(shard) {
-            let num = clerk.query(None).num;
+            let num = query(clerk, None).num;
             ensure!(
                 num > before.num,
                 WrongResult { index: before.num, found: num },
@@ -52,7 +53,7 @@ fn move_all(clerk: &Clerk) {
             );
         }
     }
-    let config = clerk.query(None);
+    let config = query(clerk, None);
     for (shard, gid) in config.shards.iter().enumerate() {
         ensure_eq!(
             *gid,
@@ -62,8 +63,8 @@ fn move_all(clerk: &Clerk) {
             owner(shard)
         );
     }
-    clerk.leave(503);
-    clerk.leave(504);
+    leave(clerk, 503);
+    leave(clerk, 504);
 }
 
 /// Ten clerks add two groups each, and remove one of them.
@@ -76,7 +77,7 @@ fn concurrent(ctx: &Context, masters: &Masters) {
             let gid = i as u64 + 1;
             join(&joins, gid + 1000, ["a", "b", "c"]);
             join(&joins, gid, ["a", "b", "c"]);
-            leaves.leave(gid + 1000);
+            leave(&leaves, gid + 1000);
         })
     };
     let threads: Vec<_> = (0..10).map(run).collect();
@@ -119,7 +120,7 @@ fn basic(ctx: &Context, make: MakeServer, year: u16) {
     ctx.next_part("Test: Historical queries");
     for config in configs {
         ensure_eq!(
-            clerk.query(Some(config.num)),
+            query(&clerk, Some(config.num)),
             config,
             WrongResult { index: config.num },
             "an old configuration has changed"
@@ -151,6 +152,6 @@ fn basic(ctx: &Context, make: MakeServer, year: u16) {
     check_transfers(&before, &joined);
 
     ctx.next_part("Test: Minimal transfers after multiple leaves");
-    (11..=15).for_each(|gid| clerk.leave(gid));
+    (11..=15).for_each(|gid| leave(&clerk, gid));
     check_transfers(&check(&clerk, 1..=10), &joined);
 }

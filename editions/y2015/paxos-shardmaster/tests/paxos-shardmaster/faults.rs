@@ -5,7 +5,9 @@ use std::sync::Arc;
 use paxos_shardmaster::Clerk;
 use tester::ensure;
 
-use crate::harness::{SERVERS, check, clerk_of, clerk_per_server, join, masters, reference};
+use crate::harness::{
+    SERVERS, check, clerk_of, clerk_per_server, join, leave, masters, query, reference,
+};
 
 /// The number of clients.
 const CLIENTS: u64 = 20;
@@ -28,7 +30,7 @@ fn unreliable_4A() {
                 join(&clerk, gid + 1000, ["a", "b", "c"]);
                 join(&clerk, gid, ["a", "b", "c"]);
                 test.note_progress();
-                clerk.leave(gid + 1000);
+                leave(&clerk, gid + 1000);
                 network.set_deaf(deaf, true);
             })
         };
@@ -51,7 +53,7 @@ fn fresh_query_4A() {
         network.enable("end to private", true);
 
         join(&clerk_of(&masters, [1]), 1001, ["a", "b", "c"]);
-        let config = Clerk::new(vec![end]).query(None);
+        let config = query(&Clerk::new(vec![end]), None);
         ensure!(
             config.groups.contains_key(&1001),
             WrongResult { index: config.num, found: config },

@@ -27,7 +27,7 @@
 use std::sync::Arc;
 
 use paxos_shardmaster::{Clerk, Config, ShardMaster};
-use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup, ensure, ensure_eq};
+use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup, ensure, ensure_eq, trace_call};
 
 /// The number of servers.
 pub(crate) const SERVERS: usize = 3;
@@ -83,14 +83,30 @@ pub(crate) fn clerk_per_server(masters: &Masters) -> Vec<Arc<Clerk>> {
 
 /// Adds a group with these servers.
 pub(crate) fn join(clerk: &Clerk, gid: u64, servers: [&str; 3]) {
-    clerk.join(gid, &servers.map(str::to_owned));
+    let servers = servers.map(str::to_owned);
+    trace_call(|| format!("join({gid}, {servers:?})"), || clerk.join(gid, &servers));
+}
+
+/// Removes a group.
+pub(crate) fn leave(clerk: &Clerk, gid: u64) {
+    trace_call(|| format!("leave({gid})"), || clerk.leave(gid));
+}
+
+/// Gives a shard to a group.
+pub(crate) fn move_shard(clerk: &Clerk, shard: usize, gid: u64) {
+    trace_call(|| format!("move_shard({shard}, {gid})"), || clerk.move_shard(shard, gid));
+}
+
+/// Returns the configuration with this number, or the newest one.
+pub(crate) fn query(clerk: &Clerk, num: Option<u64>) -> Config {
+    trace_call(|| format!("query({num:?})"), || clerk.query(num))
 }
 
 /// Checks that the newest configuration has exactly these groups and is
 /// balanced, and returns it.
 #[track_caller]
 pub(crate) fn check(clerk: &Clerk, groups: impl IntoIterator<Item = u64>) -> Config {
-    let config = clerk.query(None);
+    let config = query(clerk, None);
     let groups = Vec::from_iter(groups);
     ensure_eq!(
         Vec::from_iter(config.groups.keys().copied()),

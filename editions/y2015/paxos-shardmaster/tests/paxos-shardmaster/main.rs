@@ -12,6 +12,8 @@ mod basic;
 mod faults;
 mod harness;
 mod mine;
+#[cfg(feature = "fixtures")]
+mod search;
 mod sweeps;
 mod walk;
 

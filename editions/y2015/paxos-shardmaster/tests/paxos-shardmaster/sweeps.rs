@@ -6,7 +6,7 @@ use labrt::time::Duration;
 use tester::faults::{Crashes, Faults, Parties, Walk};
 use tester::{Helper, ensure_eq, ms};
 
-use crate::harness::{check, check_agreement, clerk_of, join, masters, reference};
+use crate::harness::{check, check_agreement, clerk_of, join, masters, query, reference};
 
 /// How long the scene waits for its clients. Then it goes on without them.
 const PATIENCE: Duration = ms(1000);
@@ -39,7 +39,12 @@ fn sweep_proposers_X() {
                 if have_joined && labrt::rng().chance(1, 2) {
                     check(&clerk, [1, 2]);
                 } else if have_joined {
-                    ensure_eq!(clerk.query(Some(2)).num, 2, WrongResult, "the result of query(2)");
+                    ensure_eq!(
+                        query(&clerk, Some(2)).num,
+                        2,
+                        WrongResult,
+                        "the result of query(2)"
+                    );
                 }
             });
             scene.run(ms(30));

@@ -12,7 +12,8 @@ use tester::shares::{self, Change};
 use tester::{Context, Helper, ensure, ensure_eq};
 
 use crate::harness::{
-    Masters, SERVERS, check, check_agreement, clerk_of, join, masters, reference,
+    Masters, SERVERS, check, check_agreement, clerk_of, join, leave, masters, move_shard, query,
+    reference,
 };
 
 /// The number of changes without faults.
@@ -72,11 +73,11 @@ fn small_cases(clerk: &Clerk) {
                 present.insert(gid);
             }
             Change::Leave(gid) => {
-                clerk.leave(gid);
+                leave(clerk, gid);
                 present.remove(&gid);
             }
             Change::Move(shard, gid) => {
-                clerk.move_shard(shard, gid);
+                move_shard(clerk, shard, gid);
                 config.shards[shard] = gid;
                 return config.shards.to_vec();
             }
@@ -113,17 +114,17 @@ fn balance_X() {
                     present.insert(gid)
                 }
                 2 | 3 => {
-                    clerk.leave(gid);
+                    leave(&clerk, gid);
                     present.remove(&gid)
                 }
                 _ if present.contains(&gid) => {
-                    clerk.move_shard(shard as usize, gid);
+                    move_shard(&clerk, shard as usize, gid);
                     is_even = false;
                     true
                 }
                 _ => continue,
             };
-            let next = clerk.query(None);
+            let next = query(&clerk, None);
             let moves = moved(&config, &next);
             ensure!(
                 next.groups.keys().eq(&present),
@@ -153,29 +154,29 @@ fn balance_X() {
                 );
                 // The shares may be uneven now, so it shows if the server balances them.
                 join(&clerk, gid, ["a", "b", "c"]);
-                clerk.leave(GIDS + 1);
+                leave(&clerk, GIDS + 1);
                 ensure_eq!(
-                    clerk.query(None).shards,
+                    query(&clerk, None).shards,
                     next.shards,
                     WrongResult { index: next.num },
                     "the shards after changes that make no sense"
                 );
             }
             ensure_eq!(
-                clerk.query(Some(config.num)),
+                query(&clerk, Some(config.num)),
                 config,
                 WrongResult { index: config.num },
                 "an old configuration has changed"
             );
             config = next;
         }
-        present.into_iter().for_each(|gid| clerk.leave(gid));
+        present.into_iter().for_each(|gid| leave(&clerk, gid));
         ctx.set_limit(shares::TIME_LIMIT);
         small_cases(&clerk);
         // Only `kill` can end the wait of this server.
         masters.partition(&[&[0], &[1, 2]]);
         let clerk = clerk_of(&masters, [0]);
-        ctx.spawn("waiting client", move || clerk.leave(1));
+        ctx.spawn("waiting client", move || leave(&clerk, 1));
         sleep(Duration::from_secs(1));
     });
 }
@@ -193,15 +194,15 @@ fn start_clients(ctx: &Context, masters: &Masters, stop: &Arc<AtomicBool>) -> Ve
                     break;
                 }
                 join(&clerk, gid, ["a", "b", "c"]);
-                let joined = clerk.query(None);
+                let joined = query(&clerk, None);
                 ensure!(
                     joined.groups.contains_key(&gid),
                     WrongResult { index: joined.num, found: joined },
                     "group {gid} is missing after its join: {joined:?}"
                 );
                 sleep(Duration::from_millis(labrt::rng().below(500)));
-                clerk.leave(gid);
-                let left = clerk.query(None);
+                leave(&clerk, gid);
+                let left = query(&clerk, None);
                 ensure!(
                     !left.groups.contains_key(&gid),
                     WrongResult { index: left.num, found: left },
@@ -238,7 +239,7 @@ fn random_faults_X() {
 
         let newest = check(&clerk_of(&masters, 0..SERVERS), []);
         let all = |clerk: Arc<Clerk>| -> Vec<Config> {
-            (0..=newest.num).map(|num| clerk.query(Some(num))).collect()
+            (0..=newest.num).map(|num| query(&clerk, Some(num))).collect()
         };
         let lists: Vec<Vec<Config>> = (0..SERVERS).map(|i| all(clerk_of(&masters, [i]))).collect();
         for num in 0..lists[0].len() {

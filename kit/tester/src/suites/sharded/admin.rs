@@ -12,32 +12,39 @@ macro_rules! controller_calls {
         /// Makes groups join. They receive their shards some time later.
         #[track_caller]
         pub(crate) fn join(&self, groups: &[usize]) {
-            use $crate::sharded::{gid, names};
+            use $crate::sharded::{Change, gid, names};
             let groups = groups.iter().map(|&g| (gid(g), names(g, self.group_size(g)))).collect();
-            _ = self.admin.join(&groups);
+            self.changer()(Change::Join(groups));
         }
 
         /// Makes groups leave. They hand over their shards some time later.
         #[track_caller]
         pub(crate) fn leave(&self, groups: &[usize]) {
             let gids = Vec::from_iter(groups.iter().map(|&g| $crate::sharded::gid(g)));
-            _ = self.admin.leave(&gids);
+            self.changer()($crate::sharded::Change::Leave(gids));
         }
 
         /// Gives a shard to a group.
         #[track_caller]
         pub(crate) fn move_shard(&self, shard: usize, g: usize) {
-            _ = self.admin.move_shard(shard, $crate::sharded::gid(g));
+            self.changer()($crate::sharded::Change::Move(shard, $crate::sharded::gid(g)));
         }
 
         /// Returns a function that changes the configuration, for another thread.
         pub(crate) fn changer(&self) -> impl Fn($crate::sharded::Change) + Send + use<> {
-            use $crate::sharded::Change;
+            use $crate::{sharded::Change, trace_call};
             let admin = std::sync::Arc::clone(&self.admin);
             move |change| match change {
-                Change::Join(groups) => _ = admin.join(&groups),
-                Change::Leave(gids) => _ = admin.leave(&gids),
-                Change::Move(shard, gid) => _ = admin.move_shard(shard, gid),
+                Change::Join(groups) => {
+                    trace_call(|| format!("join({:?})", groups.keys()), || _ = admin.join(&groups));
+                }
+                Change::Leave(gids) => {
+                    trace_call(|| format!("leave({gids:?})"), || _ = admin.leave(&gids));
+                }
+                Change::Move(shard, gid) => {
+                    let text = || format!("move_shard({shard}, {gid})");
+                    trace_call(text, || _ = admin.move_shard(shard, gid));
+                }
             }
         }
     };
