@@ -35,6 +35,7 @@ mod controller;
 mod ctrler;
 mod load;
 mod nodes;
+mod puts;
 mod table;
 
 use std::collections::BTreeMap;
@@ -101,7 +102,7 @@ pub(crate) struct World {
     last_gid: AtomicU64,
     /// The number of controllers so far.
     controllers: AtomicU64,
-    /// The configurations whose newest group a controller has called, with that controller.
+    /// The configurations whose newest group a controller has called, with a sentence about it.
     carried_out: Shared<Vec<(String, ShardConfig)>>,
 }
 

@@ -6,8 +6,10 @@ use std::sync::Arc;
 use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
 use labrt::sync::{Condvar, Mutex};
 use labrt::time::Instant;
+use tester::for_suites::Shared;
 
-use super::Gid;
+use super::puts::Puts;
+use super::{Gid, STORE};
 
 /// What the threads of a controller may do.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -28,6 +30,7 @@ pub(super) struct Breakpoint {
     changed: Condvar,
     /// How often the controller has called each group.
     calls: Mutex<BTreeMap<Gid, u64>>,
+    pub(super) puts: Shared<Puts>,
 }
 
 impl Breakpoint {
@@ -37,6 +40,7 @@ impl Breakpoint {
             state: Mutex::new(State::Running),
             changed: Condvar::new(),
             calls: Mutex::default(),
+            puts: Shared::default(),
         })
     }
 
@@ -122,6 +126,13 @@ impl Transport for WatchedEnd {
         deadline: Option<Instant>,
     ) -> Result<Option<Payload>, CallError> {
         self.breakpoint.pass(self.gid);
-        self.end.call(method, argument, deadline)
+        if self.gid != STORE {
+            self.breakpoint.puts.with(Puts::note_call_to_group);
+        }
+        let reply = self.end.call(method, argument.clone(), deadline)?;
+        if self.gid == STORE && method.as_str() == "KVServer.Put" {
+            self.breakpoint.puts.with(|puts| puts.note_put(argument, reply.clone()));
+        }
+        Ok(reply)
     }
 }

@@ -81,6 +81,7 @@ impl Controller {
             // `peek_at` keeps the lock of the counts out of the schedule.
             let calls = || peek_at(labrt::time::peek(), || self.calls_to(newest_group(new))).ok();
             let before = calls();
+            self.breakpoint.puts.with(std::mem::take);
             trace_call(text, || self.ctrler.change_config_to(new));
             if before.is_some() && calls() > before {
                 self.explain_rivals(new);
@@ -89,21 +90,25 @@ impl Controller {
     }
 
     /// Explains a failure if two controllers have let different groups join under one number.
-    fn explain_rivals(&self, own: &ShardConfig) {
+    fn explain_rivals(&self, config: &ShardConfig) {
+        let group = newest_group(config);
+        let mut evidence = format!("{} called its new group {group}", self.name);
+        if let Some(put) = self.breakpoint.puts.with(|puts| puts.acted_on.take()) {
+            evidence += &format!(" after its {put} was rejected on a retry, which means Maybe");
+        }
         self.world.carried_out.with(|all| {
-            for (rival, other) in all.iter().filter(|(_, other)| other.num == own.num) {
-                let [first, second] = [other, own].map(newest_group);
-                if !own.groups.contains_key(&first) && !other.groups.contains_key(&second) {
-                    let evidence = format!(
-                        "two different configurations have the number {}: {rival} has called \
-                         its new group {first}, and {} its new group {second}; only one may win \
-                         (rule 6)",
-                        own.num, self.name
-                    );
-                    self.world.context.explain(evidence);
+            for (rival, other) in all.iter().filter(|(_, other)| other.num == config.num) {
+                if !config.groups.contains_key(&newest_group(other))
+                    && !other.groups.contains_key(&group)
+                {
+                    self.world.context.explain(format!(
+                        "two different configurations have the number {}, but only one may win \
+                         (rule 6):\n  - {rival}\n  - {evidence}",
+                        config.num
+                    ));
                 }
             }
-            all.push((self.name.clone(), own.clone()));
+            all.push((evidence, config.clone()));
         });
     }
 
