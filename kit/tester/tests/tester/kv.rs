@@ -10,6 +10,7 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use porcupine::kv::{KvInput, KvModel};
 use porcupine::{Limits, Verdict, check_operations, log};
+use tester::faults::Crashes;
 use tester::kv::{self, Generic, Harness, Mix, PutHash};
 use tester::{ChildOutput, ChildTest, Cluster, Columns, Context, Net, caught, test};
 
@@ -37,6 +38,8 @@ enum Fault {
     Forgets,
     /// A change of the crowd's key never returns.
     IgnoresCrowd,
+    /// No change returns.
+    Hangs,
 }
 
 /// A clerk without a server.
@@ -54,6 +57,9 @@ impl Clerk {
         sleep(Duration::from_millis(if self.fault == Fault::Slow { 40 } else { 1 }));
         if self.fault == Fault::IgnoresCrowd && key == "crowd" {
             sleep(Duration::MAX);
+        }
+        if self.fault == Fault::Hangs {
+            sleep(Duration::from_secs(1000));
         }
         let mut store = self.store.lock();
         let values = store.entry(key.to_owned()).or_default();
@@ -423,4 +429,12 @@ fn each_part_of_a_test_prints_its_lines() {
             "  ... Passed --   2.0  3     0    0",
         ]
     );
+}
+
+#[test]
+fn a_stuck_first_write_keeps_the_other_clients_of_a_bulk_idle() {
+    let body = |ctx: &Context| harness(ctx, Fault::Hangs).check_sizes(Crashes::Restart);
+    let Some(output) = ChildTest::new().run(|| test("Test: sizes", body)) else { return };
+    output.assert_contains(&["client 0: ", "longer than 280 seconds"]);
+    assert!(!output.stderr.contains("more pending"), "{}", output.stderr);
 }

@@ -1,5 +1,6 @@
 //! Many keys, large values, and texts that are not plain words.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use labrt::time::Duration;
@@ -89,7 +90,10 @@ impl Bulk {
         let large = |size: usize| (format!("b{size} bytes"), randstring(20).repeat(size / 20));
         pairs.extend(LARGE.map(large));
         let bulk = Bulk(Arc::new(pairs));
-        bulk.share(harness, |client, key, value| client.create(key, value));
+        // One client goes first. If clerks cannot reach the service, the retries of all of them
+        // would keep the simulator busy until the time limit.
+        bulk.share(harness, 0..1, Store::create);
+        bulk.share(harness, 1..bulk.0.len(), Store::create);
         context.cover("a service holds thousands of keys and a megabyte", true);
         bulk
     }
@@ -100,7 +104,7 @@ impl Bulk {
     where
         Client<C, R>: Store,
     {
-        self.share(harness, |client, key, value| match client.fetch(key) {
+        self.share(harness, 0..self.0.len(), |client, key, value| match client.fetch(key) {
             Some(found) if found == value => {}
             Some(found) => fail!(
                 WrongResult { key, expected: value, found },
@@ -117,16 +121,18 @@ impl Bulk {
         });
     }
 
-    /// Lets clients do some work for each pair.
+    /// Lets clients do some work for each pair in `range`.
     #[track_caller]
     fn share<N: Node, C: Send + Sync + 'static, R: Calls>(
         &self,
         harness: &Harness<N, C, R>,
+        range: Range<usize>,
         work: fn(&Client<C, R>, &str, &str),
     ) {
-        let (pairs, clients) = (Arc::clone(&self.0), Amount::Clients.up_to(CLIENTS));
+        let pairs = Arc::clone(&self.0);
+        let clients = Amount::Clients.up_to(CLIENTS).min(range.len());
         harness.spawn_clients_and_wait(clients, move |number, client| {
-            let own = pairs.iter().skip(number).step_by(clients);
+            let own = pairs[range.clone()].iter().skip(number).step_by(clients);
             own.for_each(|(key, value)| work(client, key, value));
         });
     }
