@@ -23,11 +23,16 @@ pub struct Query {
 }
 
 impl Query {
-    /// Splits `text` into words, at the spaces outside of double quotes.
+    /// Splits `text` into words, at the spaces outside of double quotes. An unclosed quote is an
+    /// ordinary character, as in `value="x`.
     pub fn new(text: &str, millis: Option<RangeInclusive<u64>>, prints_all: bool) -> Self {
         let mut is_quoted = false;
+        let mut rest = text;
         let words = text.split(|c: char| {
-            is_quoted ^= c == '"';
+            rest = &rest[c.len_utf8()..];
+            if c == '"' {
+                is_quoted = !is_quoted && has_closing_quote(rest);
+            }
             c.is_whitespace() && !is_quoted
         });
         // A report has `..` for the fields that it leaves out.
@@ -76,6 +81,11 @@ impl Query {
         }
         short
     }
+}
+
+/// Returns whether the next quote ends a phrase. One before a letter or digit begins a new string.
+fn has_closing_quote(text: &str) -> bool {
+    text.split_once('"').is_some_and(|(_, after)| !after.starts_with(char::is_alphanumeric))
 }
 
 fn millis(seconds: &str, default: u64) -> Option<u64> {

@@ -1,7 +1,8 @@
 //! The search in the steps of a run.
 
 use record::step::{Step, What};
-use story::{Query, Search};
+use record::story::Story;
+use story::{Query, Search, Steps, Told};
 
 fn search(words: &str) -> Search {
     Search::new(Query::new(words, None, false), 9_000_000_000, str::to_owned)
@@ -21,6 +22,15 @@ fn words_match_as_typed_or_as_copied_from_a_report() {
         let mut search = search(words);
         add(&mut search, 0, None, What::Action { text });
         assert_eq!(search.finish().len() == 2, found.contains(words), "{words}");
+    }
+}
+
+#[test]
+fn an_unclosed_quote_belongs_to_its_word() {
+    for words in [r#"value="x Put"#, r#"value="x key="k"#, r#"y" "client 1""#] {
+        let mut search = search(words);
+        add(&mut search, 0, None, What::Action { text: r#"client 1 Put key="k", value="x y""# });
+        assert_eq!(search.finish().len(), 2, "{words}");
     }
 }
 
@@ -67,4 +77,15 @@ fn a_long_run_keeps_its_numbers_its_slow_replies_and_its_late_copies() {
     assert!(lines[16].starts_with("... 24971 more"), "{lines:#?}");
     assert_eq!(lines[30], " 25000   0.007 client → S0 Ask 25000 ⇒ true");
     assert!(lines[31].contains("Ask 3 (the network's copy"), "{lines:#?}");
+}
+
+#[test]
+fn details_can_be_skipped() {
+    for keeps_details in [true, false] {
+        let mut steps = Steps::until(9).with_details(keeps_details);
+        let what = What::Detail { text: "a detail" };
+        steps.take(&Step { t: 0, thread: 0, name: "main", server: None, site: None, what });
+        let lines = Told::of_account(Story::default(), steps).all_steps();
+        assert_eq!(lines.contains("a detail"), keeps_details);
+    }
 }

@@ -33,11 +33,7 @@ pub(crate) fn lines(story: &Story, stretch: &Stretch, length: Length) -> Vec<Str
     let room = |core| if length == Length::Core { core } else { usize::MAX };
     let mut lines = Vec::new();
     for list in [&stretch.chain].into_iter().chain(&stretch.history) {
-        let Some((first, rest)) = list.split_first() else { continue };
-        lines.extend(paragraph("", first));
-        for sentence in rest {
-            lines.extend(paragraph("  - ", sentence));
-        }
+        lines.extend(bullets(list));
     }
     for sentence in stretch.threads.iter().take(room(THREADS)) {
         lines.extend(paragraph("", sentence));
@@ -52,6 +48,16 @@ pub(crate) fn lines(story: &Story, stretch: &Stretch, length: Length) -> Vec<Str
         let share = if is_brief || stretch.history.concat().len() >= HISTORY { 2 } else { 1 };
         lines.extend(calls(stretch, story.end, room(CALLS / share)));
         lines.extend(states(&stretch.fields, story.end, room(STATES / share)));
+    }
+    lines
+}
+
+/// Formats a heading and the sentences that follow it.
+pub(crate) fn bullets(list: &[String]) -> Vec<String> {
+    let Some((first, rest)) = list.split_first() else { return Vec::new() };
+    let mut lines = paragraph("", first);
+    for sentence in rest {
+        lines.extend(paragraph("  - ", sentence));
     }
     lines
 }

@@ -344,6 +344,8 @@ fn a_search_has_the_numbers_of_the_report_and_the_lines_of_the_bundle() {
     };
     let Some(report) = run("LAB_BUNDLE", folder.path().to_str().unwrap()) else { return };
     assert_tells(&report, &["to run it again", "LAB_GREP="]);
+    let after_bundle = report.lines().skip_while(|line| !line.starts_with("bundle ")).nth(1);
+    assert!(after_bundle.unwrap().contains("timeline.html"), "{report}");
     let lost = report.lines().find(|line| line.contains("(never arrives)")).unwrap().trim();
     let found = run("LAB_GREP", r#""second"] ->"#).unwrap();
     assert_tells(&found, &["2 matches", r#"⇒ null"#, lost]);
@@ -364,4 +366,19 @@ fn a_run_that_passes_can_be_searched() {
     }
     let report = report!(body, "LAB_TIME" => "1.5..2.5");
     assert_tells(&report, &["2 matches", "test: calls double(2)", "double(2) ⇒ 4", "Passed"]);
+}
+
+#[test]
+fn a_report_begins_with_a_stuck_client_but_not_with_a_busy_one() {
+    fn body(ctx: &Context) {
+        let _cluster = start(ctx);
+        let wait = ms(std::env::var("WAIT").unwrap().parse().unwrap());
+        loop {
+            tester::trace_call(|| "get(k)".to_owned(), || sleep(wait));
+        }
+    }
+    let stuck = report!(body, "WAIT" => "70000");
+    assert_tells(&stuck, &["pending since 70.00 s: test: get(k)", "time limit"]);
+    assert_eq!(stuck.matches("pending since").count(), 1, "{stuck}");
+    assert_tells(&report!(body, "WAIT" => "700"), &["time limit", "pending since"]);
 }
