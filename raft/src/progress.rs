@@ -25,8 +25,20 @@ pub(crate) struct Progress {
     pub(crate) in_flight: Option<Call>,
     /// The time at which the next message is due, with or without entries.
     pub(crate) due: Instant,
-    /// The earliest entry that the leader has gone back to.
-    earliest: u64,
+    mode: Mode,
+}
+
+/// Whether the leader has found an entry at which the peer's log matches its own.
+#[derive(Clone, Copy, Debug)]
+enum Mode {
+    /// The leader searches for a match, and has backtracked as far as `earliest`.
+    ///
+    /// If a call is lost, the next heartbeat asks for the end of the log and gets
+    /// the first hint again. So the leader ignores hints after `earliest`, or the
+    /// search might never end. At worst, it resends entries that the peer has.
+    Probing { earliest: u64 },
+    /// The logs match, so a hint is simply the end of the peer's log.
+    Replicating,
 }
 
 /// What the leader sent in a replication call. The leader needs this record
@@ -51,7 +63,8 @@ impl Progress {
     /// Creates the progress for a peer of a new leader. The leader assumes that
     /// the peer's log equals its own.
     pub(crate) fn new(next_index: u64, now: Instant) -> Self {
-        Progress { match_index: 0, next_index, in_flight: None, due: now, earliest: u64::MAX }
+        let mode = Mode::Probing { earliest: u64::MAX };
+        Progress { match_index: 0, next_index, in_flight: None, due: now, mode }
     }
 
     /// Makes the next message due at `due`, unless it is already due earlier.
@@ -79,6 +92,9 @@ impl Progress {
     pub(crate) fn accepted(&mut self, index: u64) {
         self.match_index = self.match_index.max(index);
         self.next_index = self.next_index.max(self.match_index + 1);
+        if index > 0 {
+            self.mode = Mode::Replicating;
+        }
     }
 
     /// Returns whether the refusal of this call says anything new.
@@ -96,13 +112,11 @@ impl Progress {
 
     /// Goes back to `next_index`, but never to an entry that the peer is known
     /// to have. The next message is due immediately.
-    ///
-    /// The search for the first match can take several calls. If one is lost,
-    /// the next heartbeat asks for the end of the log, and gets the first hint
-    /// again. The search must then go on where it was, or it may never end.
-    pub(crate) fn step_back(&mut self, next_index: u64, now: Instant) {
-        self.earliest = self.earliest.min(next_index);
-        let next_index = if self.match_index == 0 { self.earliest } else { next_index };
+    pub(crate) fn step_back(&mut self, mut next_index: u64, now: Instant) {
+        if let Mode::Probing { earliest } = &mut self.mode {
+            next_index = next_index.min(*earliest);
+            *earliest = next_index;
+        }
         self.next_index = next_index.max(self.match_index + 1);
         self.in_flight = None;
         self.due = now;
