@@ -4,8 +4,9 @@ use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::Net;
+use tester::clients::{Store, check_client_outages};
 use tester::faults::{Crashes, Faults, Kind};
-use tester::kv::{Mix, crowd};
+use tester::kv::{Mix, append, crowd};
 
 use crate::harness::{harness, reference};
 
@@ -61,5 +62,15 @@ fn crowd_X() {
     tester::test("Test: late requests among many clients", |ctx| {
         ctx.checks_rules("kvsrv:5,10");
         crowd(&harness(ctx, reference(), Net::Reliable));
+    });
+}
+
+#[test]
+fn outage_X() {
+    tester::test("Test: a long outage", |ctx| {
+        ctx.checks_rules("kvsrv:1,3,10");
+        Faults::new(ctx);
+        let h = harness(ctx, reference(), Net::Reliable);
+        check_client_outages(h.cluster(), || h.make_clerk(h.all()), &[Store::create, append]);
     });
 }

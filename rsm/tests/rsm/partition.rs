@@ -2,11 +2,11 @@
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::{Context, fail};
+use tester::{Context, ensure, fail};
 
 use crate::client::Callers;
 use crate::counter::Op;
-use crate::harness::{Harness, MakeServer, SERVERS, ms, reference};
+use crate::harness::{Harness, MakeServer, SERVERS, TIMEOUT, ms, reference};
 
 /// How long the callers of a leader without a majority must wait, and how soon they
 /// must return after the partition has healed.
@@ -96,4 +96,29 @@ fn leader_partition_with_snapshots_X() {
 
 pub(crate) fn leader_partition_with_snapshots(ctx: &Context, make: MakeServer) {
     cut_off_leader(ctx, make, Some(1), CALLERS);
+}
+
+#[test]
+fn outage_X() {
+    tester::test("Test: a leader is cut off for a long time", |ctx| {
+        ctx.checks_rules("rsm:5,4,12");
+        let h = Harness::new(ctx, reference(), None);
+        h.check_count(h.inc(), SERVERS);
+        let leader = h.leader();
+        h.cluster().disconnect(leader);
+        let old = h.server(leader);
+        let mut caller = Callers::spawn(ctx, 1, move || old.submit(Op::Dec));
+        let count = h.inc();
+        tester::wait_out_outage(ctx);
+        // Some Rafts step down without a majority, which is a reason to reject the caller.
+        ensure!(
+            caller.within(SECOND).is_empty() || !h.server(leader).is_leader(),
+            Violation { servers: [leader] },
+            "`submit` has returned, although S{leader} is cut off and still leads; the operation \
+             may yet be committed, so its caller must wait without a timeout"
+        );
+        h.cluster().connect(leader);
+        caller.all(TIMEOUT);
+        h.check_count(count, SERVERS);
+    });
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use labrt::sync::Mutex;
 use tester::Net;
-use tester::clients::{Store, WaitingCalls, check_reads_at_old_leaders};
+use tester::clients::{Store, WaitingCalls, check_outages, check_reads_at_old_leaders};
 use tester::faults::Faults;
 
 use crate::harness::{Clerk, Gid, controller, groups, make_clerk, reference};
@@ -81,5 +81,15 @@ fn waiting_calls_X() {
         }
         let history = std::mem::take(&mut *history.lock());
         check_history(ctx, &cluster, history);
+    });
+}
+
+#[test]
+fn outage_X() {
+    tester::test("Test: a long outage", |ctx| {
+        ctx.checks_rules("shardctrler:1,9,14 kvraft:8");
+        Faults::new(ctx);
+        let cluster = controller(ctx, reference(), Net::Reliable);
+        check_outages(&cluster, || make_clerk(&cluster), &[Store::create]);
     });
 }

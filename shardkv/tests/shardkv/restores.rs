@@ -3,9 +3,9 @@
 use tester::Net;
 use tester::clients::Restore;
 use tester::faults::Faults;
-use tester::kv::Client;
+use tester::kv::append;
 
-use crate::harness::{Harness, KvClerk, reference};
+use crate::harness::{Harness, reference};
 
 #[test]
 fn restored_state_X() {
@@ -20,8 +20,4 @@ fn restored_state_X() {
             h.check_restored_handovers(restore, h.ctrler().changer(), client, append);
         });
     });
-}
-
-fn append(client: &Client<KvClerk>, key: &str, text: &str) {
-    client.append(key, text);
 }

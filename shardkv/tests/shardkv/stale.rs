@@ -5,6 +5,8 @@ use labrt::time::Duration;
 use shardkv::Clerk;
 use tester::clients::check_reads_at_old_leaders;
 use tester::faults::{Faults, Kind, Parties, twins};
+use tester::kv::append;
+use tester::sharded::{check_handover_outage, check_retry_at_stale_server};
 use tester::{Amount, Net, SaveAlarm, wait_for};
 
 use crate::harness::{Harness, KEYS, Table, ms, reference, servers, shard_of};
@@ -179,5 +181,29 @@ fn waiting_calls_X() {
         h.check_waiting_calls(h.ctrler().changer(), client, |client, key, text| {
             _ = client.append(key, text);
         });
+    });
+}
+
+#[test]
+fn outage_X() {
+    tester::test("Test: a long outage during a handover", |ctx| {
+        ctx.checks_rules("shardkv:2,8,18 kvraft:8");
+        Faults::new(ctx);
+        let h = Harness::with(ctx, reference(), Net::Reliable, Some(1000), 3);
+        h.ctrler().join(&[0, 1, 2]);
+        let move_shard = |shard, g| h.ctrler().move_shard(shard, g);
+        check_handover_outage(h.groups(), move_shard, || h.ctrler().make_clerk(), append);
+    });
+}
+
+#[test]
+fn stale_server_X() {
+    tester::test("Test: a retry reaches a server that has missed two moves", |ctx| {
+        ctx.checks_rules("shardkv:6,5,18");
+        Faults::new(ctx);
+        let h = Harness::with(ctx, reference(), Net::Reliable, Some(1000), 2);
+        h.ctrler().join(&[0, 1]);
+        let move_shard = |shard, g| h.ctrler().move_shard(shard, g);
+        check_retry_at_stale_server(h.groups(), move_shard, || h.ctrler().make_clerk(), append);
     });
 }

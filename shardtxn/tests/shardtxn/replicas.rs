@@ -4,6 +4,7 @@
 use tester::Net;
 use tester::clients::{ShortLogs, Store, check_reads_at_old_leaders};
 use tester::faults::Faults;
+use tester::sharded::{check_handover_outage, check_retry_at_stale_server};
 
 use crate::harness::{Call, Calls, Client, Harness, Shape, reference};
 
@@ -55,5 +56,37 @@ fn stale_reads_X() {
         Faults::new(ctx);
         let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(1));
         check_reads_at_old_leaders(h.group(0), || SingleKeys(h.client()));
+    });
+}
+
+#[test]
+fn outage_X() {
+    tester::test("Test: a long outage during a handover", |ctx| {
+        ctx.checks_rules("shardtxn:2,10,13");
+        Faults::new(ctx);
+        let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(3));
+        let client = || SingleKeys(h.client());
+        check_handover_outage(
+            h.groups(),
+            |shard, g| h.move_shard(shard, g),
+            client,
+            SingleKeys::append,
+        );
+    });
+}
+
+#[test]
+fn stale_server_X() {
+    tester::test("Test: a retry reaches a server that has missed two moves", |ctx| {
+        ctx.checks_rules("shardtxn:7,13");
+        Faults::new(ctx);
+        let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(2));
+        let client = || SingleKeys(h.client());
+        check_retry_at_stale_server(
+            h.groups(),
+            |shard, g| h.move_shard(shard, g),
+            client,
+            SingleKeys::append,
+        );
     });
 }

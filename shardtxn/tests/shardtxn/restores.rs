@@ -42,13 +42,33 @@ fn restored_transactions_X() {
         let faults = Faults::new(ctx);
         let h = Harness::joined(ctx, reference(), Net::Reliable, shape());
         Restore::each(ctx, |restore| {
-            let scene = Scene { ctx, h: &h, faults: &faults, restore };
+            let scene = Scene { ctx, h: &h, faults: &faults, restore: Some(restore) };
             // The test does not know which group coordinates.
-            scene.open_transaction(0);
-            scene.open_transaction(1);
+            scene.open_transaction(0, || sleep(ms(500)));
+            scene.open_transaction(1, || sleep(ms(500)));
             scene.lost_result();
             scene.late_prepares();
         });
+    });
+}
+
+#[test]
+fn late_decision_X() {
+    tester::test("Test: a long outage during a transaction", |ctx| {
+        ctx.checks_rules("shardtxn:3,1,5,13");
+        let faults = Faults::new(ctx);
+        let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(2));
+        let scene = Scene { ctx, h: &h, faults: &faults, restore: None };
+        for g in [0, 1] {
+            scene.open_transaction(g, || {
+                // Polling at full speed would fill the controller's log.
+                faults.inject(
+                    Kind::SlowReplies.of(parties(h.ctrler())).up_to(ms(500)),
+                    Duration::MAX,
+                );
+                tester::wait_out_outage(ctx);
+            });
+        }
     });
 }
 
@@ -57,14 +77,14 @@ struct Scene<'a> {
     ctx: &'a Context,
     h: &'a Harness,
     faults: &'a Faults,
-    restore: Restore,
+    restore: Option<Restore>,
 }
 
 impl Scene<'_> {
     /// No further request passes between the groups once group `g` has heard of a transfer. So
     /// the coordinator lacks a vote, or the participant lacks the decision. After the restore,
     /// other clients write the locked keys.
-    fn open_transaction(&self, g: usize) {
+    fn open_transaction(&self, g: usize, wait: impl FnOnce()) {
         let (accounts, transfer) = self.accounts(&format!("open-{g}"));
         let payer = self.restore_both(|| {
             // The latency leaves time to cut the links between two steps.
@@ -85,7 +105,7 @@ impl Scene<'_> {
             client.record_as(i + 1);
             client.append(&keys[i], "0");
         });
-        sleep(ms(500));
+        wait();
         self.faults.calm();
         payer.join();
         writers.into_iter().for_each(Helper::join);
@@ -118,7 +138,7 @@ impl Scene<'_> {
 
     /// Opens an account in each group. Returns their keys, and a transfer between them.
     fn accounts(&self, name: &str) -> ([String; 2], impl FnOnce() + Send + use<>) {
-        let name = format!("{name}-{:?}", self.restore);
+        let name = self.restore.map_or(name.to_owned(), |restore| format!("{name}-{restore:?}"));
         let accounts = self.h.shards_of_two_groups().map(|shard| key(shard, &name));
         let [from, to] = accounts.clone();
         let client = self.client();
@@ -133,7 +153,8 @@ impl Scene<'_> {
     }
 
     fn restore_both<T>(&self, change: impl FnOnce() -> T) -> T {
-        self.restore.after(self.h.group(0), || self.restore.after(self.h.group(1), change))
+        let Some(restore) = self.restore else { return change() };
+        restore.after(self.h.group(0), || restore.after(self.h.group(1), change))
     }
 
     fn between_groups(&self, kind: Kind, delay: Duration, lasts: Duration) {

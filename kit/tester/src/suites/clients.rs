@@ -15,6 +15,7 @@ mod history;
 mod load;
 mod logs;
 mod mix;
+pub(crate) mod outages;
 mod page;
 mod partitioner;
 pub(crate) mod restores;
@@ -35,6 +36,8 @@ pub use history::{Calls, RecordedCall};
 pub use load::{SteadyLoad, check_change_under_load};
 pub use logs::ShortLogs;
 pub use mix::{Mix, RandomCalls};
+#[doc(hidden)]
+pub use outages::{check_client_outages, check_outages};
 pub use page::{CheckedPage, Frame};
 pub(crate) use partitioner::ELECTION_TIMEOUT;
 pub use partitioner::Partitioner;

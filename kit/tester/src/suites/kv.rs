@@ -59,3 +59,9 @@ pub fn random_walk<N: Node, C: Clerk>(
 ) {
     clients::random_walk::<N, C, KvCalls>(context, rounds, make_server, make_clerk);
 }
+
+/// Appends and drops the reply, for checks that take a write as a function.
+#[doc(hidden)]
+pub fn append<C: Clerk>(client: &Client<C>, key: &str, text: &str) {
+    client.append(key, text);
+}

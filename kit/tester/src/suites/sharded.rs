@@ -5,6 +5,7 @@
 //! share the bodies of their tests too: see [`y2015`].
 
 mod admin;
+mod outages;
 mod restores;
 mod waiting;
 mod walk;
@@ -14,6 +15,8 @@ use std::any::Any;
 
 use labrpc::{ClientEnd, Name, Network, Service};
 
+#[doc(hidden)]
+pub use self::outages::{check_handover_outage, check_retry_at_stale_server};
 pub use self::walk::Change;
 use crate::{Cluster, Context, Factory, LateRequests, Links, Net, Node, TestNetwork, Watch};
 

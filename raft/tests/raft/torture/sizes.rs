@@ -23,6 +23,47 @@ pub(crate) fn backlog(ctx: &Context, make: MakeRaft) {
     });
 }
 
+/// The logs of S0 and S1 conflict in many terms, and half of S0's replies get lost. A leader that
+/// restarts its search after each loss never finds the match. In `figure_8_unreliable_2C`, that
+/// mistake is only a rare failure.
+pub(crate) fn lossy_backtracking(ctx: &Context, make: MakeRaft) {
+    const TERMS: usize = 20;
+    const COMMAND: &str = "not for S2";
+    let stage = Stage::new(ctx, make, 3, Snapshots::Off);
+    let h = &stage.h;
+    h.cluster().crash(2);
+    h.one(COMMAND.to_owned(), 2, true);
+    // S2 gets no entries. So it cannot win an election, and votes for S0 and S1 in turn.
+    stage.faults.lose_requests(|request| {
+        request.bytes.windows(COMMAND.len()).any(|part| part == COMMAND.as_bytes())
+    });
+    for turn in 0..2 * TERMS {
+        ctx.set_limit(ctx.elapsed() + 3 * CATCH_UP);
+        h.cluster().crash(1 - turn % 2);
+        h.revive(&[turn % 2, 2]);
+        let leader = wait_for("a leader", CATCH_UP, || h.cluster().leader());
+        h.submit(leader, &format!("{COMMAND}: {turn}").into());
+        stage.run(ms(50));
+    }
+    stage.faults.lose_requests(|_| false);
+    let last = h.one(random(), 2, true);
+
+    // All requests arrive, so S0 has no reason to start an election.
+    stage.faults.set([Kind::LostReplies.of(0).per_mille(500).up_to(ms(10))]);
+    let before = h.state(1);
+    h.revive(&[0]);
+    ctx.explain(format!(
+        "S0 returned with conflicting entries of {TERMS} terms, and half of its replies got lost; \
+         after a loss, the leader must go on backtracking where it was"
+    ));
+    // A new leader rightly starts a new search, so an election ends the check.
+    wait_for("S0 to apply all commands", CATCH_UP, || {
+        (h.n_committed(last).0 == 3 || h.state(1) != before).then_some(())
+    });
+    ctx.cover("one leader backtracks through many terms", h.state(1) == before);
+    stage.heal();
+}
+
 /// A server misses empty and large commands. It gets them as entries, or in a snapshot of more
 /// than a megabyte.
 pub(crate) fn sizes(ctx: &Context, make: MakeRaft) {

@@ -8,7 +8,7 @@ use tester::kv::{Client, check_concurrent_appends};
 use tester::sharded::y2015::{SERVERS, ms};
 use tester::{Context, Helper, ensure, randstring};
 
-use crate::harness::{Harness, KvClerk, Loss, MakeServer, Servers, Storage};
+use crate::harness::{Harness, KvClerk, Loss, MakeServer, Servers, Storage, reference};
 use crate::values::{Background, Pair};
 
 /// The number of servers in the tests with a larger group.
@@ -173,6 +173,18 @@ fn append_some(client: &Client<KvClerk>, key: &str, count: u64) -> String {
 /// Three of five servers run, but two of them have lost their disks, and the third misses the
 /// last appends. They must not continue before the other two are back.
 pub(crate) fn rejoin_mix_1(ctx: &Context, make: MakeServer, storage: Storage) {
+    rejoin_after(ctx, make, storage, || sleep(ms(300)));
+}
+
+#[test]
+fn lost_disks_wait_X() {
+    tester::test("Test: servers without their disks wait through a long outage", |ctx| {
+        ctx.checks_rules("diskv:4,10");
+        rejoin_after(ctx, reference(), Storage::Memory, || tester::wait_out_outage(ctx));
+    });
+}
+
+fn rejoin_after(ctx: &Context, make: MakeServer, storage: Storage, wait: impl FnOnce()) {
     let h = Harness::one_group(ctx, make, MANY, storage);
     let servers = h.group(0);
     let (client, key) = (h.client(), randstring(10));
@@ -188,7 +200,7 @@ pub(crate) fn rejoin_mix_1(ctx: &Context, make: MakeServer, storage: Storage) {
     servers.kill_all(&[1, 2], Loss::Lost);
     servers.kill_all(&[3, 4], Loss::Kept);
     servers.restart_all(&[0, 1, 2]);
-    sleep(ms(300));
+    wait();
     let get = Background::get(&h, &key);
     get.check_waits("no majority has its disks");
     servers.restart_all(&[3, 4]);

@@ -43,3 +43,21 @@ fn random_walk_X() {
         clients.stop();
     });
 }
+
+#[test]
+fn outage_X() {
+    tester::test("Test: a long outage during a handover", |ctx| {
+        ctx.checks_rules("diskv:10,12");
+        let h = Harness::new(ctx, reference(), [3, SERVERS], Storage::Memory);
+        h.service.check_handover_outage();
+    });
+}
+
+#[test]
+fn stale_server_X() {
+    tester::test("Test: a retry reaches a server that has missed two moves", |ctx| {
+        ctx.checks_rules("diskv:12 paxos-shardkv:5");
+        let h = Harness::new(ctx, reference(), [2, SERVERS], Storage::Memory);
+        h.service.check_retry_at_stale_server();
+    });
+}

@@ -100,3 +100,23 @@ fn steady_load_X() {
         check_change_under_load(ctx, || service.client(), || service.join(1));
     });
 }
+
+#[test]
+fn outage_X() {
+    tester::test("Test: a long outage during a handover", |ctx| {
+        ctx.checks_rules("paxos-shardkv:3,9,10");
+        Faults::new(ctx);
+        let service = service(ctx, reference(), [3, SERVERS]);
+        service.check_handover_outage();
+    });
+}
+
+#[test]
+fn stale_server_X() {
+    tester::test("Test: a retry reaches a server that has missed two moves", |ctx| {
+        ctx.checks_rules("paxos-shardkv:5,4,10");
+        Faults::new(ctx);
+        let service = service(ctx, reference(), [2, SERVERS]);
+        service.check_retry_at_stale_server();
+    });
+}

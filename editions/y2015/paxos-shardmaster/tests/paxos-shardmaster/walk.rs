@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos_shardmaster::{Clerk, Config, N_SHARDS};
+use tester::clients::{Store, check_outages};
 use tester::faults::{Crashes, Faults, Parties, Walk};
 use tester::shares::{self, Change};
 use tester::{Context, Helper, ensure, ensure_eq};
@@ -248,5 +249,28 @@ fn random_faults_X() {
         for pair in lists[0].windows(2) {
             check_moves(&pair[0], &pair[1]);
         }
+    });
+}
+
+/// A key is a gid, and its value is the name of the group's only server.
+struct Members(Arc<Clerk>);
+
+impl Store for Members {
+    fn create(&self, key: &str, value: &str) {
+        self.0.join(key.parse().expect("keys are numbers"), &[value.to_owned()]);
+    }
+
+    fn fetch(&self, key: &str) -> Option<String> {
+        self.0.query(None).groups.remove(&key.parse().expect("keys are numbers"))?.pop()
+    }
+}
+
+#[test]
+fn outage_X() {
+    tester::test("Test: a long outage", |ctx| {
+        ctx.checks_rules("paxos-shardmaster:5,8,10");
+        Faults::new(ctx);
+        let masters = masters(ctx, reference());
+        check_outages(&masters, || Members(clerk_of(&masters, 0..SERVERS)), &[Store::create]);
     });
 }

@@ -14,4 +14,4 @@ mod mine;
 mod random;
 mod sweeps;
 
-tester::parts![("2A", 9), ("X", 6)];
+tester::parts![("2A", 9), ("X", 7)];

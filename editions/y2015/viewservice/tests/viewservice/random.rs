@@ -272,3 +272,28 @@ fn check_primary_stays(h: &Harness, backup: &Pinger, primary: &str) {
         "the primary, after a restart of its backup"
     );
 }
+
+#[test]
+fn outage_X() {
+    tester::test("Test: a primary never confirms its view", |ctx| {
+        ctx.checks_rules("viewservice:3");
+        let h = Harness::new(ctx, reference());
+        let [primary, backup, _] = &h.servers;
+        primary.ping(0);
+        keep_alive(&h, &[primary]);
+        let confirmed = h.view().viewnum;
+        let mut known = 0;
+        for _ in 0..LONG {
+            primary.ping(confirmed);
+            known = backup.ping(known).viewnum;
+            sleep(PING_INTERVAL);
+        }
+        let view = h.view();
+        let context = ctx.clone();
+        let outage = ctx.spawn("outage", move || tester::wait_out_outage(&context));
+        while !outage.is_finished() {
+            ensure_eq!(backup.ping(view.viewnum), view, Violation, "an unconfirmed view must stay");
+            sleep(PING_INTERVAL);
+        }
+    });
+}

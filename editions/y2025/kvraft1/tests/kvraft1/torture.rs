@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use labrt::thread::sleep;
-use tester::clients::{Restore, ShortLogs, Store, WaitingCalls, check_reads_at_old_leaders};
+use tester::clients::{
+    Restore, ShortLogs, Store, WaitingCalls, check_outages, check_reads_at_old_leaders,
+};
 use tester::faults::{Crashes, Faults};
 use tester::versioned::{
     check_certain_results, check_restored_puts, check_unusual_arguments, random_walk,
@@ -156,5 +158,15 @@ fn waiting_calls_X() {
         let rival = h.make_clerk(h.all());
         let mut scene = WaitingCalls::new([h.cluster()], move |_, key| rival.create(key, "b"));
         scene.check_writes(h.make_clerk(h.all()), &[Store::create]);
+    });
+}
+
+#[test]
+fn outage_X() {
+    tester::test("Test: a long outage", |ctx| {
+        ctx.checks_rules("kvraft1:3,1,4,10");
+        Faults::new(ctx);
+        let h = harness(ctx, reference(), 3, Net::Reliable, None);
+        check_outages(h.cluster(), || h.make_clerk(h.all()), &[Store::create]);
     });
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::clients::Mix;
+use tester::clients::{Mix, Store, check_client_outages};
 use tester::faults::{Class, Crashes, Faults, Kind, Parties, Walk};
 use tester::versioned::{KvError, check_certain_results, check_unusual_arguments};
 use tester::{Context, Helper, Net, ensure, ensure_eq, ms};
@@ -163,5 +163,34 @@ fn unusual_arguments_X() {
     tester::test("Test: empty strings, versions that do not exist yet", |ctx| {
         ctx.checks_rules("kvsrv1:11");
         check_unusual_arguments(&harness(ctx, reference(), Net::Reliable).make_clerk([0]));
+    });
+}
+
+#[test]
+fn outage_X() {
+    tester::test("Test: a long outage", |ctx| {
+        ctx.checks_rules("kvsrv1:10,5");
+        Faults::new(ctx);
+        let h = harness(ctx, reference(), Net::Reliable);
+        check_client_outages(h.cluster(), || h.make_clerk(h.all()), &[Store::create]);
+    });
+}
+
+#[test]
+fn slow_holder_X() {
+    tester::test("Test: a client holds a lock for a long time", |ctx| {
+        ctx.checks_rules("kvsrv1:6,9");
+        let h = harness(ctx, reference(), Net::Reliable);
+        // The latency bounds the cost of a client that polls without a pause.
+        h.cluster().network().set_latency(Latency::round_trip(ms(20), ms(20)));
+        let client = h.make_clerk([0]);
+        let clerk = Recorded(&client);
+        let lock = Lock::new(&clerk, "a");
+        lock.acquire();
+        let waiters = h.spawn_clients(1, |_, client| Lock::new(&Recorded(client), "a").acquire());
+        tester::wait_out_outage(ctx);
+        ensure!(!waiters[0].is_finished(), Violation, "two clients acquired the lock");
+        lock.release();
+        waiters.into_iter().for_each(Helper::join);
     });
 }

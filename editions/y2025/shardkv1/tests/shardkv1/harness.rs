@@ -183,6 +183,8 @@ pub(crate) type Clerks = versioned::Harness<Box<dyn Node>, KvClerk>;
 /// The service under test. Only the test's own thread has it.
 pub(crate) struct Harness {
     clerks: Clerks,
+    /// The connections from all clerks to the groups.
+    clerk_links: Links,
     world: Arc<World>,
     first: Option<Arc<Controller>>,
 }
@@ -210,11 +212,12 @@ impl Harness {
             controllers: AtomicU64::new(0),
             carried_out: Shared::default(),
         });
-        let links = world.links();
+        let clerk_links = world.links();
+        let links = clerk_links.clone();
         let clerks = versioned::Harness::new(store, move |mut ends| {
             nodes::clerk(ends.pop().expect("there is one store"), links.make_end())
         });
-        Harness { clerks, world, first: None }
+        Harness { clerks, clerk_links, world, first: None }
     }
 
     /// Starts the service with the first group, which has all shards.
@@ -250,6 +253,11 @@ impl Harness {
         let mut client = self.clerks.make_clerk([0]);
         client.record_as(number);
         client
+    }
+
+    /// Connects all clerks to the groups, or cuts them off. Controllers are not affected.
+    pub(crate) fn connect_clerks(&self, connected: bool) {
+        self.clerk_links.open_all(connected);
     }
 
     /// The world, for other threads.

@@ -1,13 +1,18 @@
 //! Leaders that are cut off from their group or from their clients.
 
+use std::sync::Arc;
+
 use labrt::thread::sleep;
 use shardkv1::shardcfg::{GID_1, ShardConfig, key2shard};
-use tester::clients::{RandomCalls, Store, WaitingCalls, check_reads_at_old_leaders};
-use tester::faults::Faults;
+use tester::clients::{
+    RandomCalls, Store, Unanswered, WaitingCalls, check_outages, check_reads_at_old_leaders,
+    parties,
+};
+use tester::faults::{Faults, Kind, Parties};
 use tester::versioned::{check_certain_results, check_unusual_arguments};
-use tester::{Net, SaveAlarm};
+use tester::{Amount, Net, SaveAlarm};
 
-use crate::harness::{Harness, Load, ms, names, reference};
+use crate::harness::{Gid, Harness, Load, World, ms, names, reference};
 use crate::sweeps::{KEY, give_shard};
 
 /// How many leaders are cut off.
@@ -102,14 +107,65 @@ fn waiting_calls_X() {
             // A new client does not know the old owner.
             let reader = h.client(0);
             move || {
-                let num = give_shard(&world, gids[owner]);
-                // A controller may give up, and leave its change to the next one.
-                while world.controller().query().num < num {
-                    sleep(ms(100));
-                    world.controller().init();
-                }
+                hand_over(&world, gids[owner]);
                 reader.read(KEY);
             }
         });
     });
+}
+
+#[test]
+fn group_outage_X() {
+    tester::test("Test: clients wait through a long outage", |ctx| {
+        ctx.checks_rules("shardkv1:17,18,14 kvraft1:3");
+        Faults::new(ctx);
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
+        check_outages(&h.group(GID_1), || h.clerks().make_clerk([0]), &[Store::create]);
+    });
+}
+
+/// A leader is cut off while a shard leaves its group and returns. Then it gets the retry of a put
+/// that the other group has executed. The history must be linearizable.
+#[test]
+fn stale_server_X() {
+    tester::test("Test: a retry reaches a server that has missed two moves", |ctx| {
+        ctx.checks_rules("shardkv1:3,9,14 kvraft1:4");
+        Amount::Servers.need(3);
+        let faults = Faults::new(ctx);
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
+        let other = h.new_gid();
+        h.start_group(other);
+        let writer = h.client(0);
+        writer.read(KEY);
+        let home = h.group(GID_1);
+        let stale = home.leader().unwrap_or(0);
+        let stale_id = Parties::from(home.server_id(stale));
+        home.disconnect(stale);
+        faults.set([Kind::Deaf.of(stale_id)]);
+        hand_over(&h.world(), other);
+        writer.create(KEY, "first");
+        let put = Unanswered::start(&[&h.group(other)], move || _ = writer.put(KEY, "second", 1));
+        h.connect_clerks(false);
+        // A reply that is on its way must still get lost.
+        sleep(ms(500));
+        faults.set([Kind::Deaf.of(stale_id)]);
+        hand_over(&h.world(), GID_1);
+
+        faults.set([Kind::Deaf.of(parties(&home) & !stale_id).against(Parties::CLIENTS)]);
+        h.connect_clerks(true);
+        sleep(ms(4000));
+        home.connect(stale);
+        put.finish();
+        h.client(1).read(KEY);
+    });
+}
+
+/// Gives the shard of [`KEY`] to a group, and waits until the change is complete.
+fn hand_over(world: &Arc<World>, gid: Gid) {
+    let num = give_shard(world, gid);
+    // A controller may give up, and leave its change to the next one.
+    while world.controller().query().num < num {
+        sleep(ms(100));
+        world.controller().init();
+    }
 }

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use labrt::thread::sleep;
 use labrt::time::Instant;
 use shardkv1::shardcfg::{N_SHARDS, key2shard};
 use tester::{Net, ensure, ensure_eq};
@@ -136,9 +135,8 @@ fn outage_X() {
         h.start_group(gid);
         h.shut_down(gid);
         let change = ctx.spawn("controller", move || controller.join(gid));
-        sleep(ms(if labrt::clock() == labrt::Clock::Virtual { 65_000 } else { 1000 }));
+        tester::wait_out_outage(ctx);
         h.start(gid);
-        ctx.set_limit(ctx.elapsed() + ms(120_000));
         change.join();
         h.controller().init();
         table.check(&client);

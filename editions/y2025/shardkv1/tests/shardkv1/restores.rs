@@ -14,7 +14,7 @@ const KEY: &str = "k";
 
 /// How often a controller turns to another group in a move: to freeze, to install and to delete.
 /// Twice more are for a controller that first looks whether the groups are up.
-const VISITS: usize = 5;
+pub(crate) const VISITS: usize = 5;
 
 #[test]
 fn restored_state_X() {
@@ -39,7 +39,7 @@ fn restored_state_X() {
 
 /// Begins to move the shard of [`KEY`] from one group to the other. Returns the next
 /// configuration, and the controller, which has stopped before its first call to a group.
-fn begin_move(h: &Harness, other: Gid) -> (ShardConfig, Option<Stopped>) {
+pub(crate) fn begin_move(h: &Harness, other: Gid) -> (ShardConfig, Option<Stopped>) {
     let controller = h.controller();
     let mut next = controller.query();
     next.num += 1;
@@ -51,7 +51,7 @@ fn begin_move(h: &Harness, other: Gid) -> (ShardConfig, Option<Stopped>) {
 }
 
 /// Lets a new controller complete a move, whether or not it has begun.
-fn complete(h: &Harness, next: &ShardConfig) {
+pub(crate) fn complete(h: &Harness, next: &ShardConfig) {
     let controller = h.controller();
     controller.init();
     if controller.query().num < next.num {
@@ -95,11 +95,8 @@ fn old_controllers(h: &Harness, restore: Restore, other: Gid) {
     let mut version = client.put_at_least_once(KEY, "old", 1);
     let mut old = Vec::new();
     let mut move_and_write = |visits: usize| {
-        let (next, mut stopped) = begin_move(h, other);
-        for _ in 0..visits {
-            stopped = stopped.and_then(Stopped::finish_visit).and_then(Stopped::pass_store);
-        }
-        old.extend(stopped);
+        let (next, stopped) = begin_move(h, other);
+        old.extend(stopped.and_then(|stopped| stopped.visit_groups(visits)));
         complete(h, &next);
         version = client.put_at_least_once(KEY, "new", version);
     };

@@ -5,9 +5,12 @@
 
 use labrt::time::Duration;
 use shardkv1::shardcfg::key2shard;
-use tester::{Context, Net, ensure_eq, wait_for};
+use tester::{Context, Net, ensure, ensure_eq, wait_for};
 
-use crate::harness::{Gid, Harness, Load, MakeServer, Stopped, join_or_leave, ms, reference};
+use crate::harness::{
+    Controller, Gid, Harness, Load, MakeServer, Stopped, Table, join_or_leave, ms, reference,
+};
+use crate::restores::{VISITS, begin_move, complete};
 
 /// How many clients read and write.
 const CLIENTS: usize = 5;
@@ -105,5 +108,45 @@ fn come_back_X() {
                 "a controller has repeated an old change"
             );
         });
+    });
+}
+
+/// Controllers stop before each request of a move, or of its recovery, and others complete the
+/// move. They resume when one of the two groups has left and is switched off.
+#[test]
+fn departed_group_X() {
+    tester::test("Test: old controllers call a group that has left", |ctx| {
+        ctx.checks_rules("shardkv1:14,6");
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
+        let client = h.client(0);
+        let table = Table::put(&client);
+        let gid = h.new_gid();
+        ensure!(h.controller().join_groups([gid]), NoEffect, "group {gid} has not joined");
+        let mut old = Vec::new();
+        for visits in 0..VISITS {
+            for _direction in 0..2 {
+                let (next, changing) = begin_move(&h, gid);
+                old.extend(changing.and_then(|stopped| stopped.visit_groups(visits)));
+                let recovering = h.controller().stop_after(0, Controller::init);
+                old.extend(recovering.and_then(|stopped| stopped.visit_groups(visits)));
+                complete(&h, &next);
+                ctx.set_limit(ctx.elapsed() + ROUND);
+            }
+        }
+        ensure!(h.controller().leave_groups([gid]), NoEffect, "group {gid} has not left");
+        let last = h.controller().query();
+        ctx.explain(format!(
+            "group {gid} has left and is switched off; a controller that gets no reply must check \
+             whether another one has completed its change"
+        ));
+        for stopped in old {
+            ctx.set_limit(ctx.elapsed() + ROUND);
+            let resumed = ctx.spawn("administrator", move || stopped.resume());
+            wait_for("an old controller to return", ms(60_000), || {
+                resumed.is_finished().then_some(())
+            });
+        }
+        ensure_eq!(h.controller().query(), last, WrongResult, "the last configuration must stay");
+        table.check(&client);
     });
 }

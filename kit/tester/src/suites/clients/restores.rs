@@ -178,7 +178,7 @@ pub fn parties<N: Node>(group: &Cluster<N>) -> Parties {
     (0..group.n()).map(|i| group.server_id(i)).collect()
 }
 
-fn faults<N: Node>(group: &Cluster<N>) -> Faults {
+pub(crate) fn faults<N: Node>(group: &Cluster<N>) -> Faults {
     group.context().faults().expect("the test has called Faults::new")
 }
 

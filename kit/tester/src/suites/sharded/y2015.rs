@@ -17,7 +17,7 @@ pub use self::changes::Changes;
 pub use self::master::{Admin, Master};
 use super::{Gid, gid};
 use crate::faults::{Crashes, Walk};
-use crate::kv::{Clerk, Client, Harness};
+use crate::kv::{Clerk, Client, Harness, append};
 pub use crate::ms;
 use crate::{Cluster, Columns, Context, LateRequests, Links, Net, Node, Setup, TestNetwork};
 
@@ -132,6 +132,28 @@ impl<N: Node, C: Clerk> Service<N, C> {
     pub fn leave(&self, g: usize) {
         crate::note_detail(|| format!("calls leave({})", gid(g)));
         self.groups[g].context().await_call(|| self.admin().leave(gid(g)));
+    }
+
+    /// Runs [`super::check_handover_outage`] on this service.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn check_handover_outage(&self) {
+        super::check_handover_outage(&self.groups, self.join_all(), || self.client(), append);
+    }
+
+    /// Runs [`super::check_retry_at_stale_server`] on this service.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn check_retry_at_stale_server(&self) {
+        super::check_retry_at_stale_server(&self.groups, self.join_all(), || self.client(), append);
+    }
+
+    /// Adds all groups. Returns a function that gives a shard to group `g`.
+    fn join_all(&self) -> impl Fn(usize, usize) {
+        for g in 0..self.groups.len() {
+            self.join(g);
+        }
+        |shard, g| self.admin().move_shard(shard, gid(g))
     }
 
     /// Kills server `i` of group `g`.

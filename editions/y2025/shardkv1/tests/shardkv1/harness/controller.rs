@@ -244,6 +244,11 @@ impl Stopped {
         if self.callee == STORE { self.finish_visit() } else { Some(self) }
     }
 
+    /// Lets the controller visit this many groups, and stops it before it calls the next one.
+    pub(crate) fn visit_groups(self, visits: usize) -> Option<Stopped> {
+        (0..visits).try_fold(self.pass_store()?, |stopped, _| stopped.finish_visit()?.pass_store())
+    }
+
     /// Lets the controller complete its work.
     pub(crate) fn resume(self) {
         self.controller.log("continues");

@@ -1,0 +1,14 @@
+//! The length of an outage, for rules that say "waits until" or "keeps trying".
+
+use labrt::Clock;
+use labrt::time::Duration;
+
+use crate::Context;
+
+/// Sleeps for longer than a plausible timeout or retry limit; in real time, for ten seconds.
+/// Afterwards the test has the usual two minutes again.
+pub fn wait_out_outage(context: &Context) {
+    let outage = Duration::from_secs(if labrt::clock() == Clock::Virtual { 65 } else { 10 });
+    context.set_limit(context.elapsed() + outage + Duration::from_secs(120));
+    context.step("outage", format!("an outage of {outage:?}"), || labrt::thread::sleep(outage));
+}

@@ -1,0 +1,76 @@
+//! Calls that are pending during a long outage. Neither a clerk nor a server may give up on them.
+
+use super::bulk::Store;
+use super::mix::TIMEOUT;
+use super::restores::{check_value, faults, parties};
+use crate::faults::{Fault, Kind, Parties};
+use crate::{Cluster, Node, ms, wait_for, wait_out_outage};
+
+/// A call that gives a new key its value.
+pub(crate) type Write<S> = fn(&S, &str, &str);
+
+/// Like [`check_client_outages`], and then the servers have no majority.
+#[track_caller]
+pub fn check_outages<N: Node, S: Store>(
+    group: &Cluster<N>,
+    client: impl Fn() -> S,
+    writes: &[Write<S>],
+) {
+    check_client_outages(group, &client, writes);
+    let no_majority = Kind::Outage.of(parties(group)).against(parties(group));
+    check_calls(group, client, writes, &["3"], &[no_majority], || ());
+}
+
+/// Loses all requests of clients for a long time, and then all replies.
+#[track_caller]
+pub fn check_client_outages<N: Node, S: Store>(
+    group: &Cluster<N>,
+    client: impl Fn() -> S,
+    writes: &[Write<S>],
+) {
+    let no_requests = Kind::Outage.of(parties(group)).against(Parties::CLIENTS);
+    check_calls(group, &client, writes, &["1"], &[no_requests], || ());
+    let no_replies = Kind::OneWay.of(Parties::CLIENTS).against(parties(group));
+    check_calls(group, &client, writes, &["2"], &[no_replies], || ());
+}
+
+/// Injects the cuts and runs `change`. Then, for each key, one client reads it, and others write
+/// new keys that begin with it. Keys are numbers, because a controller's are gids.
+#[track_caller]
+pub(crate) fn check_calls<N: Node, S: Store>(
+    group: &Cluster<N>,
+    client: impl Fn() -> S,
+    writes: &[Write<S>],
+    keys: &[&'static str],
+    cuts: &[Fault],
+    change: impl FnOnce(),
+) {
+    let context = group.context();
+    context.explain("in this test, calls must outlast a long outage: look for a limit on retries");
+    // A clerk's constructor may call the servers, so it runs before the outage.
+    let mut calls: Vec<Box<dyn FnOnce() + Send>> = Vec::new();
+    for &key in keys {
+        let reader = client();
+        reader.create(key, "old");
+        calls.push(Box::new(move || check_value(&reader, key, "old")));
+        for (number, &write) in writes.iter().enumerate() {
+            let writer = client();
+            let key = format!("{key}{number}");
+            calls.push(Box::new(move || {
+                write(&writer, &key, "new");
+                check_value(&writer, &key, "new");
+            }));
+        }
+    }
+    // The delay bounds the cost of a clerk that retries without a pause.
+    let delay = Kind::SlowReplies.up_to(ms(50)).against(Parties::CLIENTS);
+    faults(group).set(cuts.iter().copied().chain([delay]));
+    change();
+    let callers = Vec::from_iter(calls.into_iter().map(|call| context.spawn("client", call)));
+    wait_out_outage(context);
+    faults(group).calm();
+    for caller in callers {
+        wait_for("a reply after the outage", TIMEOUT, || caller.is_finished().then_some(()));
+        caller.join();
+    }
+}
