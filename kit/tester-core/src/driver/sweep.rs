@@ -1,4 +1,4 @@
-//! The runs of a sweep: single faults first, then pairs.
+//! The runs of a sweep: single faults first, then late copies, then pairs.
 
 use labrt::{Clock, Generator};
 
@@ -52,6 +52,7 @@ impl<R: FnMut(Trial) -> Outcome> Search<'_, R> {
     fn all(mut self) -> Result<String, Box<Outcome>> {
         let listing = &self.first.trial.listing;
         let (singles, needed) = listing.covering(&mut self.rng);
+        let copies = listing.late_copies();
         let all = singles.len() as u64;
         let most = match RunOptions::sweep_runs() {
             None => {
@@ -70,6 +71,10 @@ impl<R: FnMut(Trial) -> Outcome> Search<'_, R> {
             }
         };
         let passed = self.try_each(&[], &singles, most)?;
+        if !matches!(RunOptions::sweep_runs(), Some(Runs::AtMost(_))) {
+            self.left = self.left.saturating_add(copies.len() as u64);
+        }
+        let late = self.try_each(&[], &copies, u64::MAX)?;
         let mut pairs = 0;
         for (done, &single) in singles.iter().enumerate() {
             if self.left < 2 {
@@ -79,9 +84,10 @@ impl<R: FnMut(Trial) -> Outcome> Search<'_, R> {
             let share = self.left.div_ceil((singles.len() - done) as u64);
             pairs += self.try_each(&[single], &seconds, share.max(SECONDS))?;
         }
-        let [passed, all, pairs] = [passed, all, pairs].map(grouped);
+        let [passed, all, pairs, late] = [passed, all, pairs, late].map(grouped);
         Ok(format!(
-            "all runs pass: {passed} with one fault (of {all} possible), and {pairs} with two"
+            "all runs pass: {passed} with one fault (of {all} possible), {pairs} with two, and \
+             {late} with late copies"
         ))
     }
 

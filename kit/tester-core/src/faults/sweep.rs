@@ -43,6 +43,13 @@
 //! several runs: it ends after 20 ms, at each later [`Scene::move_on`], and at the end of the
 //! scene. None lasts longer than five seconds.
 //!
+//! # Late copies
+//!
+//! If the walk allows [`Class::Repeats`](super::Class::Repeats), there is one more run for each RPC
+//! method and each step after its first reply. At that step, the method's answered requests of the
+//! last five seconds arrive again, before [`Scene::move_on`] returns. The end of the scene is a step
+//! too, and so is a restart of the leaders after it, where servers may restart.
+//!
 //! # Write a scene
 //!
 //! * A fault may keep any step from happening. So demand no progress inside the scene, and make
@@ -68,6 +75,7 @@
 //! The first run that fails is the failure of the test, and its replay command has its faults in
 //! `LAB_EDITS`. With this variable, and in real time, the test makes only one run.
 
+mod copies;
 mod injection;
 mod order;
 mod points;
@@ -75,17 +83,21 @@ mod trial;
 
 use labrt::time::{self, Duration};
 
+pub(super) use self::copies::Answered;
 pub(crate) use self::injection::Injection;
 pub(super) use self::points::{Playing, Point, Scope};
 pub(crate) use self::trial::Trial;
-use super::Walk;
 use super::walk::LOOK;
+use super::{Kind, Parties, Walk};
 
 /// How long the shortest faults last. Other messages overtake them, but no timer expires.
 const MOMENT: Duration = Duration::from_millis(20);
 
 /// The longest time of a fault. A stalled thread may hold a lock that the scene needs to go on.
 const LONGEST: Duration = Duration::from_secs(5);
+
+/// How long late copies wait for a restarted leader to win an election.
+const ELECTION: Duration = Duration::from_secs(2);
 
 /// The scene of a [`sweep`](Walk::sweep), while it runs.
 pub struct Scene<'a> {
@@ -103,6 +115,11 @@ impl Walk<'_> {
     pub fn sweep<T>(&self, runs: u64, scene: impl FnOnce(&Scene<'_>) -> T) -> T {
         self.faults().begin_scene(self.scope_of_sweep(), runs);
         let result = scene(&Scene { walk: self });
+        self.faults().reach("the workload is over");
+        let leaders = self.restartable_leaders();
+        if !leaders.is_empty() && self.faults().offer_restart() {
+            Scene { walk: self }.restart(&leaders);
+        }
         self.faults().end_scene();
         self.heal();
         result
@@ -162,6 +179,20 @@ impl Scene<'_> {
     #[deprecated = "use `move_on` or `reach`, which check the situation"]
     pub fn reached(&self, state: &str) {
         self.step(&format!("the workload assumes that {state}"));
+    }
+
+    /// Restarts these leaders and lets them lead again, because a follower would reject the copies
+    /// of their clients' requests unread.
+    fn restart(&self, leaders: &[(usize, Parties)]) {
+        let faults = self.walk.faults();
+        for &(leader, cluster) in leaders {
+            faults.inject(Kind::Crash.of(leader), Duration::ZERO);
+            faults
+                .inject(Kind::Deaf.of(cluster).against(cluster & !Parties::from(leader)), ELECTION);
+        }
+        self.run(LOOK);
+        self.poll(ELECTION, || self.walk.restartable_leaders() == leaders);
+        self.step("each leader has restarted");
     }
 
     fn poll(&self, limit: Duration, mut holds: impl FnMut() -> bool) -> bool {

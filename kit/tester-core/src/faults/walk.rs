@@ -260,6 +260,20 @@ impl<'a> Walk<'a> {
         sweep::Scope { context: self.context.clone(), kinds: self.allowed.clone(), victims, groups }
     }
 
+    /// Returns the leader and the servers of each cluster in which a sweep may restart the leader
+    /// and cut links.
+    pub(super) fn restartable_leaders(&self) -> Vec<(usize, Parties)> {
+        let is_allowed = self.allowed.contains(&Kind::Crash) && self.allowed.contains(&Kind::Deaf);
+        let mut found = Vec::new();
+        for group in &self.groups {
+            let View { leaders, servers, .. } = group.seen.borrow().view;
+            if is_allowed && group.allows(Kind::Crash) && servers & self.spared == Parties::NONE {
+                found.extend(leaders.ids().next().map(|leader| (leader, servers)));
+            }
+        }
+        found
+    }
+
     /// Cuts off one of these servers or their leader, and lets it return before the time is over.
     fn cut_off(&self, servers: Parties, time: Duration) {
         let Some(group) =

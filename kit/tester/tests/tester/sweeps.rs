@@ -27,6 +27,8 @@ struct Seen {
     has_old_check: AtomicBool,
     /// How many notes S1 has found on its disk after a restart, plus one.
     restored: AtomicU64,
+    /// The note that has arrived last.
+    latest: AtomicU64,
 }
 
 struct Peer {
@@ -34,6 +36,7 @@ struct Peer {
     disk: Arc<Persister>,
     seen: Arc<Seen>,
     life: Arc<()>,
+    leads: bool,
 }
 
 impl Peer {
@@ -41,7 +44,8 @@ impl Peer {
         if setup.me == 1 && setup.incarnation > 1 {
             seen.restored.store(setup.persister.raft_state_size() as u64 + 1, Relaxed);
         }
-        Peer { ends: setup.ends, disk: setup.persister, seen, life: Arc::default() }
+        let leads = setup.me == 1 && std::env::var("LEADER").is_ok();
+        Peer { ends: setup.ends, disk: setup.persister, seen, life: Arc::default(), leads }
     }
 
     fn send(&self, note: usize) {
@@ -61,6 +65,7 @@ impl Node for Peer {
         let (disk, seen, lock) = (Arc::clone(&self.disk), Arc::clone(&self.seen), Mutex::new(()));
         vec![Service::new("Notes").method("Put", move |note: usize| {
             seen.arrivals[note].fetch_add(1, Relaxed);
+            seen.latest.store(note as u64, Relaxed);
             seen.has_old_request.fetch_or(note == 0 && seen.has_moved.load(Relaxed), Relaxed);
             let has_moved = || (lock.lock(), seen.has_moved.load(Relaxed)).1;
             seen.has_old_check.fetch_or(has_moved() != has_moved(), Relaxed);
@@ -76,7 +81,7 @@ impl Node for Peer {
     }
 
     fn is_leader(&self) -> bool {
-        false
+        self.leads
     }
 }
 
@@ -124,6 +129,8 @@ fn notes(ctx: &Context) {
         "crash after a save" => restored == 2 && !replies[0],
         "crash after a reply" => restored == 3 && replies[1],
         "crash of the sender" => has_restart && restored == 0,
+        "copies" => arrivals == [2, 2] && seen.latest.load(Relaxed) == 0,
+        "copies after a restart" => arrivals == [2, 2] && restored == 3,
         "cut" => arrivals == [0, 0],
         "death" => living < 3,
         "pair" => arrivals == [2, 0],
@@ -202,6 +209,18 @@ fn a_pair_is_found_recorded_and_replayed() {
 }
 
 #[test]
+fn copies_arrive_newest_first_and_also_after_a_restart() {
+    for (mistake, when) in [
+        ("copies", "when the workload is over"),
+        ("copies after a restart", "when each leader has restarted"),
+    ] {
+        let Some(failed) = run!(with(mistake).env("LEADER", "1")) else { return };
+        let replayed = run!(with(mistake).env("LEADER", "1").env("LAB_EDITS", edits(&failed)));
+        replayed.unwrap().assert_caught(&[&["a copy of each request Notes.Put"], &[when]]);
+    }
+}
+
+#[test]
 fn a_stall_ends_when_the_scene_moves_on() {
     let Some(failed) = run!(with("stall")) else { return };
     let step = ["when the first note is old", "when the workload is over"];
@@ -211,7 +230,7 @@ fn a_stall_ends_when_the_scene_moves_on() {
 #[test]
 fn no_fault_breaks_the_rules_of_the_walk() {
     for mistake in ["majority", "not allowed"] {
-        let Some(output) = run!(with(mistake)) else { return };
+        let Some(output) = run!(with(mistake).env("LEADER", "1")) else { return };
         assert!(output.passed(), "{}", output.stderr);
     }
 }
@@ -223,13 +242,13 @@ fn the_output_says_what_has_been_tried() {
     // 7 faults that do not last.
     let Some(whole) = run!(with("").env("LAB_SWEEP", "100")) else { return };
     whole.assert_contains(&[
-        "  all runs pass: 69 with one fault (of 69 possible), and ",
-        "with two\n  ... Passed",
+        "  all runs pass: 69 with one fault (of 69 possible), ",
+        "with two, and 2 with late copies\n  ... Passed",
     ]);
     let sample = run!(with("").env("LAB_SWEEP", "20")).unwrap();
-    sample.assert_contains(&["  all runs pass: 16 with one fault (of 69 possible), and "]);
+    sample.assert_contains(&["  all runs pass: 16 with one fault (of 69 possible), "]);
     let complete = run!(with("small budget").env("LAB_SWEEP", "all")).unwrap();
-    complete.assert_contains(&["  all runs pass: 69 with one fault (of 69 possible), and "]);
+    complete.assert_contains(&["  all runs pass: 69 with one fault (of 69 possible), "]);
     let real = run!(with("cut").env("LAB_CLOCK", "real")).unwrap();
     real.assert_contains(&["one run without faults: injection needs the virtual clock", "Passed"]);
 }

@@ -13,6 +13,7 @@
 mod agreement;
 mod forgetting;
 mod harness;
+mod late;
 mod mine;
 #[cfg(feature = "fixtures")]
 mod misuse;

@@ -75,6 +75,14 @@ impl Services {
         }
     }
 
+    /// All services are done with the instances up to `seq`, even with those that they have missed.
+    pub(crate) fn all_done(&mut self, seq: u64) {
+        for i in self.group.all() {
+            self.services[i].needs = seq + 1;
+            self.group.peer(i).done(seq);
+        }
+    }
+
     /// Checks everything that the living peers report.
     pub(crate) fn check(&mut self) {
         for i in self.living() {

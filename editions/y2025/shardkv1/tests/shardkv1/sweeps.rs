@@ -31,7 +31,7 @@ pub(crate) fn give_shard(world: &Arc<World>, gid: Gid) -> u64 {
     next.num
 }
 
-/// Moves the shard while one client makes calls. Then another client makes calls, which a late
+/// Moves the shard while one client makes calls. Then another client writes, which a late
 /// message of the change must not undo. Returns all threads.
 fn move_shard(
     h: &Harness,
@@ -39,15 +39,17 @@ fn move_shard(
     gid: Gid,
     [first, second]: [Client<KvClerk>; 2],
 ) -> [Helper<()>; 3] {
-    let start_client = |client: Client<KvClerk>| {
-        let calls = move || (0..3).for_each(|_| client.read_or_write(KEY, &randstring(4)));
-        h.context().spawn("client", calls)
-    };
-    let during = start_client(first);
+    let calls = move || (0..3).for_each(|_| first.read_or_write(KEY, &randstring(4)));
+    let during = h.context().spawn("client", calls);
     let world = h.world();
     let change = h.context().spawn("controller", move || _ = give_shard(&world, gid));
     scene.wait_until("the controller has made its change", PATIENCE, || change.is_finished());
-    let after = start_client(second);
+    let after = h.context().spawn("client", move || {
+        // If this put is rejected, the first client has written. The history has the results.
+        let version = second.get(KEY).map_or(0, |(_, version)| version);
+        _ = second.put(KEY, &randstring(4), version);
+        (0..2).for_each(|_| second.read_or_write(KEY, &randstring(4)));
+    });
     scene.wait_until("a client has got its replies", PATIENCE, || after.is_finished());
     [during, change, after]
 }
@@ -56,7 +58,7 @@ fn move_shard(
 #[test]
 fn sweep_handover_X() {
     tester::test("Test: systematic faults, a handover", |ctx| {
-        ctx.checks_rules("shardkv1:1,5,7,9,14");
+        ctx.checks_rules("shardkv1:1,4,5,7,9,14");
         Faults::new(ctx);
         let h = Harness::with_group_1(
             ctx,

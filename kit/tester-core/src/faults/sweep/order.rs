@@ -70,6 +70,10 @@ impl Entry {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Listing {
     entries: Vec<Entry>,
+    /// The first reply of each method whose requests may arrive again.
+    first_replies: Vec<Entry>,
+    /// Whether the leaders can restart after the last step.
+    pub(super) has_restart: bool,
     /// The times at which the scene has moved on.
     steps: Vec<Duration>,
     /// The threads that have locked or used an atomic in the code under test, and have not
@@ -117,7 +121,7 @@ impl Listing {
                 _ if scope.is_inside(point) => Family::Message,
                 _ => Family::Outside,
             });
-            self.entries.push(Entry {
+            let entry = Entry {
                 point: number,
                 kind,
                 time: time::peek(),
@@ -125,7 +129,12 @@ impl Listing {
                 family,
                 place: hash((place, kind as usize)),
                 circumstances,
-            });
+            };
+            if kind != Kind::Repeated {
+                self.entries.push(entry);
+            } else if self.first_replies.iter().all(|first| first.place != entry.place) {
+                self.first_replies.push(entry);
+            }
         }
     }
 
@@ -172,6 +181,16 @@ impl Listing {
             }
         }
         ([first, rest].concat(), covered.len() as u64)
+    }
+
+    /// Returns the faults that deliver late copies: one for each method and each later step.
+    pub(crate) fn late_copies(&self) -> Vec<Injection> {
+        let last = self.steps.len() + usize::from(self.has_restart);
+        let mut all = Vec::new();
+        for entry in &self.first_replies {
+            all.extend((1..=last - entry.step).map(|steps| entry.injection(steps)));
+        }
+        all
     }
 
     /// Returns each entry with each number of steps that it can last.

@@ -5,6 +5,7 @@ use std::ops::Range;
 use labrt::stall::{self, Stop};
 use labrt::time::{self, Duration};
 
+use super::copies::{self, Answered};
 use super::{Injection, LONGEST, MOMENT};
 use crate::faults::fault_log::{Incident, IncidentKind};
 use crate::faults::held::Trigger;
@@ -35,7 +36,7 @@ impl Point<'_> {
                 &[LostRequests, HeldRequests, Late, Doubled, OneWay, Deaf, Crash, Death]
             }
             Point::Message { is_request: false, .. } => {
-                &[LostReplies, HeldReplies, HeldCopies, OneWay, CrashAfterReply, Death]
+                &[LostReplies, HeldReplies, HeldCopies, Repeated, OneWay, CrashAfterReply, Death]
             }
             Point::Save(_) => &[CrashBeforeSave, CrashAfterSave],
         }
@@ -76,6 +77,9 @@ impl Point<'_> {
             Kind::Late => format!("{message} is held, and its call fails"),
             Kind::Doubled => format!("{message} arrives twice"),
             Kind::HeldCopies => format!("a copy of the request {method} of {to} to {who} is held"),
+            Kind::Repeated => {
+                format!("a copy of each request {method} arrives when the fault ends")
+            }
             Kind::OneWay => format!("no message gets from {who} to {to}"),
             Kind::Deaf => format!("{who} cannot call {to}"),
             Kind::Death => format!("{who} stops forever, right {side} {message}"),
@@ -157,6 +161,8 @@ enum Holds {
     Cut(Fault),
     /// [`Held`](crate::faults::held::Held) counts the steps for it.
     Message,
+    /// The requests of a method since the fault began.
+    Copies(String, Vec<Answered>),
 }
 
 impl Injection {
@@ -186,8 +192,32 @@ impl Faults {
         }
     }
 
+    /// Lists a restart as a step after the scene. Returns whether this run has copies that wait
+    /// for it.
+    pub(super) fn offer_restart(&self) -> bool {
+        self.0.scene.with(|scene| {
+            let Some(Playing { scope, lasting, .. }) = scene else { return false };
+            scope.context.trial().with(|trial| trial.listing.has_restart = true);
+            lasting.iter().any(|fault| matches!(fault.holds, Holds::Copies(..)))
+        })
+    }
+
+    /// Keeps the request of a reply, if this run repeats its method.
+    pub(in crate::faults) fn keep_copy(&self, reply: Point<'_>, request: impl Fn() -> Answered) {
+        self.0.scene.with(|scene| {
+            let Some(Playing { scope, lasting, .. }) = scene else { return };
+            for fault in lasting {
+                if let Holds::Copies(repeated, requests) = &mut fault.holds
+                    && matches!(reply, Point::Message { method, .. } if method == repeated)
+                    && scope.allows(Kind::Repeated, &reply, self)
+                {
+                    requests.push(request());
+                }
+            }
+        });
+    }
+
     pub(super) fn end_scene(&self) {
-        self.reach("the workload is over");
         drop(self.0.scene.with(Option::take));
         self.watch_threads();
     }
@@ -228,6 +258,7 @@ impl Faults {
                 Holds::Thread(thread) => stall::release_thread(thread),
                 Holds::Cut(cut) => self.retain(|active| active.fault != cut),
                 Holds::Message => {}
+                Holds::Copies(_, requests) => copies::deliver(requests),
             }
         }
         self.0.held.signal(Trigger::Step);
@@ -288,11 +319,16 @@ impl Playing {
             (Kind::OneWay | Kind::Deaf, Point::Message { from: Some(from), to: Some(to), .. }) => {
                 Holds::Cut(kind.of(to).against(from))
             }
+            (Kind::Repeated, Point::Message { method, .. }) => {
+                Holds::Copies(method.to_owned(), Vec::new())
+            }
             _ => Holds::Message,
         };
         let cut = if let Holds::Cut(cut) = holds { Some(cut) } else { None };
         if steps > 0 {
-            self.lasting.push(Lasting { name, steps, until: now + LONGEST, holds });
+            // Late copies expire one by one.
+            let until = if kind == Kind::Repeated { Duration::MAX } else { now + LONGEST };
+            self.lasting.push(Lasting { name, steps, until, holds });
         } else {
             self.scope.context.note(Incident::now(IncidentKind::Heal));
         }
