@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use diskv::Disk;
 use labrt::sync::Mutex;
@@ -50,10 +50,12 @@ impl Disk for Memory {
 }
 
 /// A disk as one incarnation of a server sees it. After the failure of the machine, the disk
-/// keeps its contents, and the server's operations change nothing.
+/// keeps its contents. The server's threads run until they see `kill`, so they get a private copy:
+/// correct code may panic if a file that it has just written is missing.
 pub(crate) struct Mounted {
     machine: Arc<Machine>,
     disk: Arc<dyn Disk>,
+    copy: OnceLock<Memory>,
     /// Held during each change, so that nothing follows a torn one.
     changing: Mutex<()>,
 }
@@ -61,12 +63,31 @@ pub(crate) struct Mounted {
 impl Mounted {
     /// Puts the disk of an earlier machine into a machine.
     pub(crate) fn new(machine: Arc<Machine>, disk: Arc<dyn Disk>) -> Arc<Self> {
-        Arc::new(Mounted { machine, disk, changing: Mutex::default() })
+        Arc::new(Mounted { machine, disk, copy: OnceLock::new(), changing: Mutex::default() })
     }
 
     /// Waits for a change that is in progress. The next incarnation must not see one.
     pub(crate) fn unmount(&self) {
-        drop(self.changing.lock());
+        let _changing = self.changing.lock();
+        self.detach();
+    }
+
+    /// Returns the private copy, which the first call makes. The caller holds `changing`.
+    fn detach(&self) -> &Memory {
+        self.copy.get_or_init(|| {
+            let mut files = BTreeMap::new();
+            for file in self.disk.list().expect("the disk works") {
+                let contents = self.disk.read(&file).expect("the disk works");
+                files.insert(file, contents.unwrap_or_default());
+            }
+            Memory(Mutex::new(files))
+        })
+    }
+
+    /// Reads the disk, or the copy if there is one when the read ends.
+    fn view<T>(&self, read: impl Fn(&dyn Disk) -> T) -> T {
+        let result = read(&*self.disk);
+        self.copy.get().map_or(result, |copy| read(copy))
     }
 
     /// Changes the disk, unless the machine has failed. If the machine fails during this
@@ -74,7 +95,7 @@ impl Mounted {
     fn change(
         &self,
         what: std::fmt::Arguments<'_>,
-        change: impl FnOnce(&dyn Disk) -> io::Result<()>,
+        change: impl Fn(&dyn Disk) -> io::Result<()>,
         torn: impl FnOnce(&dyn Disk) -> io::Result<()>,
     ) -> io::Result<()> {
         let _changing = self.changing.lock();
@@ -85,10 +106,11 @@ impl Mounted {
             }
             Save::Interrupted => {
                 note_detail(|| format!("crashes while it {what}"));
-                torn(&*self.disk)
+                let result = change(self.detach());
+                torn(&*self.disk).and(result)
             }
         });
-        result.unwrap_or(Ok(()))
+        result.unwrap_or_else(|| change(self.detach()))
     }
 }
 
@@ -104,7 +126,7 @@ fn perhaps(change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
 
 impl Disk for Mounted {
     fn read(&self, file: &str) -> io::Result<Option<Vec<u8>>> {
-        let contents = self.disk.read(file)?;
+        let contents = self.view(|disk| disk.read(file))?;
         note_detail(|| match &contents {
             Some(bytes) => format!("reads {} bytes from {file}", bytes.len()),
             None => format!("does not find {file}"),
@@ -145,6 +167,28 @@ impl Disk for Mounted {
     }
 
     fn list(&self) -> io::Result<Vec<String>> {
-        self.disk.list()
+        self.view(|disk| disk.list())
     }
+}
+
+#[cfg(feature = "fixtures")]
+#[test]
+fn a_crashed_server_still_reads_its_own_files() {
+    use crate::harness::{Harness, Loss, Storage, reference};
+
+    tester::test("Test: the disk of a crashed server", |ctx| {
+        let (sender, disks) = labrt::channel::unbounded();
+        let make = tester::Factory::new(move |setup, (member, disk): (_, Arc<dyn Disk>)| {
+            sender.send(Arc::clone(&disk)).unwrap();
+            reference().make(setup, (member, disk))
+        });
+        let h = Harness::one_group(ctx, make, 1, Storage::Memory);
+        let old = disks.recv().unwrap();
+        old.write("file", b"before").unwrap();
+        h.group(0).kill(0, Loss::Kept);
+        old.append("file", b", after").unwrap();
+        h.group(0).restart(0);
+        assert_eq!(old.read("file").unwrap().unwrap(), b"before, after");
+        assert_eq!(disks.recv().unwrap().read("file").unwrap().unwrap(), b"before");
+    });
 }
