@@ -38,6 +38,10 @@ pub(crate) fn basic(ctx: &Context, make: MakeServer, year: u16) {
         clerk.join(&Groups::from([(gid, vec![name('b')])]));
         clerk.leave(&[gid + 1000]);
     });
+    if year <= 2017 {
+        // In these years, the last group never leaves.
+        clerk.leave(&[2]);
+    }
     check(&clerk, &[100, 110, 120, 130, 140, 150, 160, 170, 180, 190]);
 
     ctx.next_part("Test (4A): Minimal transfers after joins");
@@ -89,8 +93,9 @@ fn leave_join(clerk: &Clerk, year: u16) -> [Config; 6] {
     if year <= 2017 {
         clerk.leave_again(&[1]);
         check(clerk, &[2]);
+    } else {
+        clerk.leave(&[2]);
     }
-    clerk.leave(&[2]);
     history[5] = clerk.query(None);
     history
 }

@@ -129,7 +129,7 @@ caught!(
     "groups"
 );
 // The controller rejects a repeated join or leave. A repeated move only adds a configuration.
-caught!(repeats, random_walk, broken(Mistake::Repeats), SEEDS, "executed twice" | "have made");
+caught!(repeats, random_walk, broken(Mistake::Repeats), SEEDS, "executed twice");
 caught!(reshuffles, minimal_again, broken(Mistake::Reshuffles), SEEDS, "moved between old groups");
 caught!(walk_catches_reshuffles, random_walk, broken(Mistake::Reshuffles), SEEDS, "breaks rule 4");
 

@@ -169,12 +169,14 @@ fn explanation(list: &[Config], history: &History, explained: &[usize]) -> Strin
         .iter()
         .map(|config| format!("\n  {config:?}"))
         .collect();
+    let requested = history.iter().filter(|call| call.output.is_none()).count();
+    let made = list.len() - 1;
+    let surplus = if made > requested { ", so one was executed twice" } else { "" };
     format!(
         "the history is not linearizable: after {} of {} calls, none of these can be next:{calls}\n\
-         {} changes have made {} configurations; those near that point:{configs}",
+         {requested} changes have made {made} configurations{surplus}; \
+         those near that point:{configs}",
         explained.len(),
         history.len(),
-        history.iter().filter(|call| call.output.is_none()).count(),
-        list.len() - 1
     )
 }

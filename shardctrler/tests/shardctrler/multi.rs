@@ -40,6 +40,10 @@ fn multi(ctx: &Context, make: MakeServer, year: u16) {
         clerk.join(&joining);
         clerk.leave(&[gid + 1000, gid + 2000]);
     });
+    if year <= 2017 {
+        // In these years, the last group never leaves.
+        clerk.leave(&[2]);
+    }
     check(&clerk, &Vec::from_iter(1000..1010));
 
     ctx.next_part("Test (4A): Minimal transfers after multijoins");
@@ -77,7 +81,9 @@ fn leave_join(clerk: &Clerk, year: u16) {
     clerk.leave(&[1, 3]);
     check(clerk, &[2]);
     check_servers(clerk, 2, &["a", "b", "c"]);
-    clerk.leave(&[2]);
+    if year > 2017 {
+        clerk.leave(&[2]);
+    }
 }
 
 /// Checks that another server has the same configuration after a crash of the
