@@ -48,12 +48,18 @@ pub(crate) fn read(root: &Path, folders: &Folders) -> Vec<Batch> {
     for file in files.map(|file| file.path()).filter(|file| file.is_file()) {
         batches.extend(Batch::of_lines(&fs::read(file).unwrap_or_default()));
     }
-    let real = |folder: &Path| folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
-    let root = real(root);
-    batches.retain(|batch| batch.workspace.as_ref().is_none_or(|own| real(own) == root));
+    let is_own = |stored: &Path| is_workspace(stored, root, &folders.target_directory);
+    batches.retain(|batch| batch.workspace.as_deref().is_none_or(is_own));
     batches.retain(|batch| batch.failed <= batch.runs);
     batches.sort_by_key(|batch| batch.began);
     batches
+}
+
+/// Returns whether a path that is stored in `target` means the workspace at `root`. Workspaces can
+/// share a target folder, and a renamed one takes its target folder along.
+pub(crate) fn is_workspace(stored: &Path, root: &Path, target: &Path) -> bool {
+    let real = |folder: &Path| folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
+    real(stored) == real(root) || !stored.exists() && real(target).starts_with(real(root))
 }
 
 /// Returns a batch of the test `a::NAME`, in which at most one run has failed.

@@ -27,8 +27,7 @@ pub struct Code(BTreeMap<PathBuf, String>);
 #[derive(Debug)]
 pub struct Present {
     root: PathBuf,
-    /// The hash of each lab, and the time of its newest file.
-    labs: RefCell<BTreeMap<PathBuf, (String, Option<SystemTime>)>>,
+    labs: RefCell<BTreeMap<PathBuf, Lab>>,
 }
 
 impl Present {
@@ -40,7 +39,7 @@ impl Present {
     /// Returns the code of the labs in these folders.
     pub fn code(&self, labs: &[PathBuf]) -> Code {
         let labs = labs.iter().map(|lab| lab.strip_prefix(&self.root).unwrap_or(lab));
-        Code(labs.map(|lab| (lab.to_owned(), self.lab(lab).0)).collect())
+        Code(labs.map(|lab| (lab.to_owned(), self.lab(lab).hash)).collect())
     }
 
     /// Returns whether a batch has run the present code. The batches of earlier releases have
@@ -48,37 +47,85 @@ impl Present {
     pub fn has(&self, batch: &Batch, labs: &[PathBuf]) -> bool {
         match &batch.code {
             Some(Code(then)) => {
-                !then.is_empty() && then.iter().all(|(lab, hash)| self.lab(lab).0 == *hash)
+                !then.is_empty() && then.iter().all(|(lab, hash)| self.lab(lab).has_hash(hash))
             }
-            None => labs.iter().all(|lab| self.lab(lab).1 <= Some(batch.began)),
+            None => labs.iter().all(|lab| self.lab(lab).newest <= Some(batch.began)),
         }
     }
 
-    fn lab(&self, lab: &Path) -> (String, Option<SystemTime>) {
+    fn lab(&self, lab: &Path) -> Lab {
         let mut labs = self.labs.borrow_mut();
-        let known = labs.entry(self.root.join(lab)).or_insert_with_key(|folder| {
-            let mut files = rust_files(folder);
-            // The student's own tests change no other result.
-            files.retain(|it| !(it.ends_with("mine.rs") && it.starts_with(folder.join("tests"))));
-            let mut hash = DefaultHasher::new();
-            let mut newest = None;
-            for (file, contents) in with_included(folder, files) {
-                (file.strip_prefix(folder).unwrap_or(&file), contents).hash(&mut hash);
-                newest = newest.max(modified(&file));
-            }
-            (format!("{:016x}", hash.finish()), newest)
-        });
-        known.clone()
+        labs.entry(self.root.join(lab)).or_insert_with_key(|folder| Lab::read(folder)).clone()
     }
 }
+
+#[derive(Clone, Debug)]
+struct Lab {
+    hash: String,
+    /// The hash that earlier releases stored. It omits scenarios, and depends on Rust's version.
+    old_hash: String,
+    /// The time of the newest source.
+    newest: Option<SystemTime>,
+}
+
+impl Lab {
+    fn read(folder: &Path) -> Self {
+        let mut files = rust_files(folder);
+        // The student's own tests change no other result.
+        files.retain(|it| !(it.ends_with("mine.rs") && it.starts_with(folder.join("tests"))));
+        let sources = with_included(folder, files);
+        let mut old_hash = DefaultHasher::new();
+        for (file, contents) in &sources {
+            (file.strip_prefix(folder).unwrap_or(file), hash_of(contents)).hash(&mut old_hash);
+        }
+        #[expect(deprecated, reason = "std specifies the algorithm of no other hasher")]
+        let mut hash = std::hash::SipHasher::new();
+        let mut newest = None;
+        for (file, contents) in with_scenarios(folder, sources) {
+            // The path of a file outside the lab would change if the workspace moves.
+            let name = file.strip_prefix(folder).map(Path::to_string_lossy).unwrap_or_default();
+            hash.write(
+                format!("{} {}\n", printing::with_slashes(&name), contents.len()).as_bytes(),
+            );
+            hash.write(&contents);
+            newest = newest.max(modified(&file));
+        }
+        Lab {
+            hash: format!("{:016x}", hash.finish()),
+            old_hash: format!("{:016x}", old_hash.finish()),
+            newest,
+        }
+    }
+
+    fn has_hash(&self, hash: &str) -> bool {
+        self.hash == hash || self.old_hash == hash
+    }
+}
+
+/// Files and their contents.
+type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 /// Returns a hash of each source of a lab: its manifest, its Rust files, and what these include.
 /// Other files, such as the logs of its tests, do not count.
 pub fn sources(lab: &Path) -> BTreeMap<PathBuf, u64> {
-    with_included(lab, rust_files(lab))
+    let files = with_scenarios(lab, with_included(lab, rust_files(lab)));
+    files.into_iter().map(|(file, contents)| (file, hash_of(&contents))).collect()
 }
 
-fn with_included(lab: &Path, mut files: Vec<PathBuf>) -> BTreeMap<PathBuf, u64> {
+/// Adds the scenarios that a source names. A macro of the tester includes them.
+fn with_scenarios(lab: &Path, mut sources: Files) -> Files {
+    let code = String::from_iter(sources.values().map(|it| String::from_utf8_lossy(it)));
+    for file in entries(&lab.join("scenarios")) {
+        let name = format!("\"{}\"", file.file_stem().unwrap_or_default().display());
+        if file.extension() == Some("scenario".as_ref()) && code.contains(&name) {
+            let contents = fs::read(&file).unwrap_or_default();
+            sources.insert(file, contents);
+        }
+    }
+    sources
+}
+
+fn with_included(lab: &Path, mut files: Vec<PathBuf>) -> Files {
     files.push(lab.join("Cargo.toml"));
     let mut sources = BTreeMap::new();
     while let Some(file) = files.pop() {
@@ -91,7 +138,7 @@ fn with_included(lab: &Path, mut files: Vec<PathBuf>) -> BTreeMap<PathBuf, u64> 
             let places = [file.with_file_name(name), lab.join(name.trim_start_matches('/'))];
             files.extend(places.iter().find_map(|place| inside(lab, place)));
         }
-        sources.insert(file, hash_of(&contents));
+        sources.insert(file, contents);
     }
     sources
 }
@@ -147,6 +194,14 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_stored_hash_is_siphash_2_4() {
+        let lab = tempfile::tempdir().unwrap();
+        fs::write(lab.path().join("lib.rs"), "code").unwrap();
+        // OpenSSL's result for "lib.rs 4\ncode" and a key of zeros.
+        assert_eq!(Lab::read(lab.path()).hash, "f5900f7017e8b482");
+    }
+
+    #[test]
     fn only_the_contents_of_what_is_compiled_count() {
         let root = tempfile::tempdir().unwrap();
         let write = |name: &str, text: &str| {
@@ -156,6 +211,7 @@ mod tests {
             Present::at(root.path()).code(&["raft".into()])
         };
         let library = r#"include!("limit.in"); #[path = "../../common.rs"] mod a; include!("lib.rs");
+            scenario_test!(late_X, rules = "raft:1", Lab, "late");
             const A: &str = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/a.txt"));"#;
         let mut code = write("src/lib.rs", library);
         assert_eq!(write("src/lib.rs", library), code);
@@ -164,6 +220,8 @@ mod tests {
             ("../common.rs", true),
             ("a.txt", true),
             ("Cargo.toml", true),
+            ("scenarios/late.scenario", true),
+            ("scenarios/saved.scenario", false),
             ("tests/raft/main.rs", true),
             ("tests/raft/mine.rs", false),
             ("src/debug.log", false),

@@ -302,6 +302,8 @@ impl Part {
         for batch in of_lab.filter(|batch| name::tag(&batch.test) == Some(name::TORTURE)) {
             by_test.entry(name::leaf(&batch.test)).or_default().push(batch);
         }
+        // A replaced test cannot run again, so its failure would stay forever.
+        by_test.retain(|test, _| record::replaced::successor(&self.package, test).is_none());
         let total = |(test, own): (&str, _)| {
             Total::of(test.to_owned(), own, |it| present.has(it, &self.folders))
         };
@@ -404,6 +406,18 @@ mod tests {
 
     fn progress(handout: &Handout, root: &Path, batches: &[Batch]) -> Progress {
         Progress::of(handout, root, batches.to_vec(), Skipped::read(root, root))
+    }
+
+    #[test]
+    fn the_failure_of_a_replaced_test_leaves_the_status() {
+        let batches = [
+            latest("raft", "late_append_refusal_X", Some("two leaders")),
+            latest("raft", "append_terms_X", None),
+        ];
+        let progress = progress(&Handout::of_all_labs(), &handout::kit().unwrap(), &batches);
+        let table = table_of_states(&progress);
+        let row = table.lines().find(|row| row.starts_with("raft _X")).unwrap();
+        assert!(row.contains("1 of 1") && !row.contains("of 2"), "{row}");
     }
 
     #[test]

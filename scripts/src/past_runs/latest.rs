@@ -58,7 +58,8 @@ pub(crate) fn save(
         new.workspace = Some(root.to_owned());
         new.code = Some(test.code.clone());
         entries.retain(|old| {
-            let is_own = (&old.workspace, &old.package) == (&new.workspace, &new.package);
+            let is_own = old.package == new.package
+                && old.workspace.as_ref().is_some_and(|it| super::is_workspace(it, root, target));
             let is_repeated =
                 old.failed == 1 && old.failures.first() == repeated && repeated.is_some();
             !(is_own && old.test == new.test && (is_repeated || new.replaces(old)))
@@ -124,6 +125,18 @@ mod tests {
         let text = std::fs::read_to_string(&file).unwrap();
         std::fs::write(file, text.replace(r#""workspace":"/bob","#, "")).unwrap();
         assert_eq!(runs("/carol"), 5, "an earlier version has not named the workspace");
+    }
+
+    #[test]
+    fn a_renamed_workspace_keeps_its_results() {
+        let folder = tempfile::tempdir().unwrap();
+        let old = folder.path().join("old");
+        let new = folder.path().join("new");
+        std::fs::create_dir_all(old.join("target")).unwrap();
+        let test = test("a::x_2A", 1);
+        save_runs(old.to_str().unwrap(), &old.join("target"), &test, 3);
+        std::fs::rename(old, &new).unwrap();
+        assert_eq!(runs(new.to_str().unwrap(), &new.join("target"), &test), 3);
     }
 
     #[test]

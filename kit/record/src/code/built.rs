@@ -24,7 +24,8 @@ pub struct Changes {
 
 /// Compares a test program with the labs in these folders of the workspace at `root`.
 pub fn check(program: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
-    let mut lists = vec![program.with_extension("d")];
+    let own = program.with_extension("d");
+    let mut lists = vec![own.clone()];
     lists.extend(program.parent().into_iter().flat_map(|built| source_lists(built, labs)));
     lists.sort_by_cached_key(|list| std::cmp::Reverse(modified(list)));
     let mut changes = Changes::default();
@@ -37,7 +38,10 @@ pub fn check(program: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
         let sources = Vec::from_iter(names.map(|name| root.join(name.replace("\\ ", " "))));
         let changed = changed_since(list, read, &sources);
         if sources.iter().any(|source| modified(source).is_none_or(|time| time > read)) {
-            changes.is_edited |= changed.iter().any(|source| !in_newer_build.contains(source));
+            // A list begins with the crate's root. An older build may list a file that is gone.
+            let is_superseded = *list != own && in_newer_build.contains(&sources[0]);
+            let has_edit = changed.iter().any(|source| !in_newer_build.contains(source));
+            changes.is_edited |= has_edit && !is_superseded;
         } else {
             for source in changed {
                 // The clock of the file system may be ahead of ours.
@@ -130,6 +134,22 @@ mod tests {
         fs::write(path, text).unwrap();
         let time = SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
         File::options().append(true).open(path).unwrap().set_modified(time).unwrap();
+    }
+
+    #[test]
+    fn a_source_of_only_an_older_build_does_not_count() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        write(&root.join("lib.rs"), "mod new;", 20);
+        write(&root.join("new.rs"), "", 20);
+        for (seconds, list) in [(10, "lib.rs:\nold.rs:\n"), (30, "lib.rs:\nnew.rs:\n")] {
+            write(&root.join(format!("raft-{seconds}.d")), list, seconds);
+            write(&root.join(format!("libraft-{seconds}.rlib")), "", seconds);
+        }
+        let check = || check(&root.join("kv-1"), root, &[root.join("raft")]);
+        assert_eq!(check(), Changes::default());
+        fs::remove_file(root.join("new.rs")).unwrap();
+        assert!(check().is_edited);
     }
 
     #[test]
