@@ -22,6 +22,8 @@ mod macos;
 mod signalled;
 #[cfg(windows)]
 mod suspended;
+#[cfg(any(windows, all(target_os = "macos", target_arch = "aarch64")))]
+mod symbols;
 #[cfg(unix)]
 mod unix;
 #[cfg(windows)]

@@ -74,7 +74,13 @@ fn bind_hidden(path: &Path) -> io::Result<Socket> {
     })?;
     let socket = Socket::new(domain, Type::STREAM, None)?;
     socket.bind(&system)?;
-    fs::set_permissions(&hidden, Permissions::from_mode(0o600))?;
+    if let Err(error) = fs::set_permissions(&hidden, Permissions::from_mode(0o600)) {
+        // The shared folders of a container on macOS reject this for a socket. A client needs
+        // write permission, so the usual umask keeps other users out too.
+        if fs::metadata(&hidden)?.mode() & 0o022 != 0 {
+            return Err(error);
+        }
+    }
     socket.listen(BACKLOG)?;
     fs::rename(&hidden, path)?;
     Ok(socket)

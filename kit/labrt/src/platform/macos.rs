@@ -122,3 +122,13 @@ pub(super) fn is_in_program(context: &libc::ucontext_t) -> bool {
     let instruction = registers.__rip;
     (start..start + size).contains(&instruction)
 }
+
+/// Returns the frame that a signal has interrupted. On ARM, the signal trampoline has no unwind
+/// information for it, so a backtrace in the handler continues at its caller.
+#[cfg(target_arch = "aarch64")]
+pub(super) fn interrupted_frame(context: &libc::ucontext_t) -> String {
+    // SAFETY: the kernel passes valid registers.
+    let instruction = unsafe { (*context.uc_mcontext).__ss.__pc };
+    // A return address stands for the byte before it.
+    super::symbols::frames(&[instruction + 1])
+}

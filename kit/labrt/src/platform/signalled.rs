@@ -60,6 +60,8 @@ extern "C" fn answer(_: libc::c_int, _: *mut libc::siginfo_t, context: &libc::uc
         return HAS_ANSWERED.store(true, Relaxed);
     }
     let mut snapshot = Snapshot { frames: backtrace::whole(), ..Snapshot::default() };
+    #[cfg(all(target_os = "macos", target_arch = "aarch64"))]
+    snapshot.frames.insert_str(0, &os::interrupted_frame(context));
     if let Some(sim) = sim::current() {
         snapshot.description = sim.describe_current().unwrap_or_default();
         snapshot.thread = sim.label();

@@ -7,7 +7,6 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::ffi::CStr;
-use std::fmt::Write;
 use std::os::windows::io::{AsRawHandle, HandleOrInvalid, HandleOrNull, OwnedHandle};
 use std::ptr::null_mut;
 use std::time::Duration;
@@ -163,7 +162,8 @@ pub(crate) fn snapshot(thread: OsThread, _is_computing: bool) -> Snapshot {
     });
     drop(simulations);
     let activity = Activity { label: format!("thread {}", thread.0), ..Activity::default() };
-    let mut snapshot = Snapshot { frames: frames(&calls), activity, ..Snapshot::default() };
+    let mut snapshot =
+        Snapshot { frames: super::symbols::frames(&calls), activity, ..Snapshot::default() };
     if let Some((site, nanos)) = simulated.flatten() {
         snapshot.description = format!("{} spawned at {site}", label.text());
         snapshot.thread = label.text().to_owned();
@@ -204,19 +204,4 @@ fn walk_stack(registers: &mut CONTEXT, calls: &mut Vec<u64>) {
         }
         calls.push(registers.Rip);
     }
-}
-
-/// Returns the calls in the format of std's backtraces.
-fn frames(calls: &[u64]) -> String {
-    let mut text = String::new();
-    for &call in calls {
-        ::backtrace::resolve(call as *mut _, |symbol| {
-            if let (Some(name), Some(file), Some(line)) =
-                (symbol.name(), symbol.filename(), symbol.lineno())
-            {
-                let _ = writeln!(text, "0: {name:#}\nat {}:{line}", file.display());
-            }
-        });
-    }
-    text
 }
