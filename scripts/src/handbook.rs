@@ -26,11 +26,13 @@
 //! | `chapter` | finds the commands in a chapter, and replaces their output |
 //! | `links` | checks the links between Markdown files |
 //! | `output` | compares the output with the text |
+//! | `shell` | finds commands that cannot be pasted into zsh |
 //! | `workspace` | the workspaces in which the commands run |
 
 mod chapter;
 mod links;
 mod output;
+mod shell;
 mod workspace;
 
 use std::path::{Path, PathBuf};
@@ -102,6 +104,7 @@ fn run(options: &Options) -> Result<usize> {
     }
     let mut chapters = read_chapters(&root, &options.chapters)?;
     let mut wrong = links::check(&root)?;
+    wrong.extend(shell::check(&root)?);
     wrong.iter().for_each(|error| printing::error_line!("{error}"));
 
     let mut examples: Vec<Example> = chapters.iter().flat_map(Chapter::examples).collect();

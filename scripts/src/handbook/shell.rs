@@ -1,0 +1,68 @@
+//! Finds comments in the shell commands of a page. An interactive zsh, the default shell of macOS,
+//! passes them to the command as arguments.
+
+use std::path::Path;
+
+use anyhow::{Context, Error, Result};
+
+use crate::files::cannot;
+
+/// Returns a message for each such comment in the Markdown files of the repository.
+pub(super) fn check(root: &Path) -> Result<Vec<String>> {
+    let mut pages = handout::git::files(root).map_err(Error::msg)?;
+    pages.retain(|path| path.extension() == Some("md".as_ref()));
+    let mut errors = Vec::new();
+    for path in pages {
+        let page = std::fs::read_to_string(root.join(&path));
+        for line in comments(&page.with_context(|| cannot("read", &path))?) {
+            let advice = "zsh takes this comment for arguments: move it into the text";
+            errors.push(format!("{}:{line}: {advice}", path.display()));
+        }
+    }
+    Ok(errors)
+}
+
+/// Returns the numbers of the lines that have such a comment.
+fn comments(page: &str) -> Vec<usize> {
+    let mut numbers = Vec::new();
+    let mut language = None;
+    for (index, line) in page.lines().map(str::trim_start).enumerate() {
+        if let Some(fence) = line.strip_prefix("```") {
+            language = fence.split_whitespace().next();
+        }
+        let is_command = match language {
+            Some("sh" | "bash" | "zsh" | "shell") => true,
+            Some("console") => line.starts_with("$ "),
+            _ => false,
+        };
+        if is_command && has_comment(line) {
+            numbers.push(index + 1);
+        }
+    }
+    numbers
+}
+
+fn has_comment(command: &str) -> bool {
+    let mut quote = None;
+    let mut previous = ' ';
+    for letter in command.chars() {
+        match (quote, letter) {
+            (None, '#') if previous.is_whitespace() => return true,
+            (None, '"' | '\'') => quote = Some(letter),
+            (Some(open), _) if open == letter => quote = None,
+            _ => {}
+        }
+        previous = letter;
+    }
+    false
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_comments_in_commands_are_found() {
+        let page = "```sh\nls # one\n# two\ngrep ' #' a#b\n```\n# Heading\n\
+                    ```console skeleton\n$ echo \"it's\" # three\n# output\n```";
+        assert_eq!(super::comments(page), [2, 3, 8]);
+    }
+}
