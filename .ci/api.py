@@ -25,23 +25,11 @@ IGNORED = {"path", "has_body", "is_const", "const", "value"}
 # The field that holds the default of each kind of item in a trait.
 DEFAULT = {"function": "has_body", "assoc_const": "value", "assoc_type": "type"}
 
-# The modules of MapReduce's harness shared these with each other. No test can name their types.
-INTERNAL = (
-    "tests of mapreduce: the type ",
-    "tests of mapreduce::simulated_job::Program::note ",
-)
+# To a test, a wrapper and its target are one type.
+SAME = {"struct tests of mapreduce::simulated_job::Job": "struct tester_mapreduce::job::Job"}
 
-# To a test, these are one type: a wrapper and its target, and a type without a path that has moved.
-SAME = {
-    "struct tests of mapreduce::simulated_job::Job": "struct tester_mapreduce::job::Job",
-    "enum tests of mapreduce::simulated_job::journal::Who": "enum tester_mapreduce::journal::Who",
-    "enum tests of mapreduce::simulated_job::journal::Ending": (
-        "enum tester_mapreduce::journal::Ending"
-    ),
-    "struct tests of mapreduce::simulated_job::program::Machine": (
-        "struct tester_mapreduce::program::Machine"
-    ),
-}
+# These libraries define types that a lab's harness returns.
+HARNESSES = {"tester_mapreduce": "tests of mapreduce"}
 
 NO_ARGUMENTS: Json = {"angle_bracketed": {"args": [], "constraints": []}}
 
@@ -150,8 +138,9 @@ class Api:
         named = {item.definition() for _, item in self.public}
         for definition, item in self.defined.items():
             is_unnamed = with_internal or definition not in named
-            if is_unnamed and definition.startswith(("struct tests of ", "enum tests of ")):
-                program = definition.partition(" ")[2].partition("::")[0]
+            program = definition.partition(" ")[2].partition("::")[0]
+            program = HARNESSES.get(program, program)
+            if is_unnamed and item.kind in ("struct", "enum") and program.startswith("tests of "):
                 self.public.append((f"{program}: the type {item.data['name']}", item))
 
     def visible(self, items: list[Item]) -> list[Item]:
@@ -293,7 +282,7 @@ def breaks(old: Api, new: Api) -> Iterator[str]:
 
 def main() -> None:
     old, new = Api(sys.argv[1], with_internal=False), Api(sys.argv[2], with_internal=True)
-    found = sorted({line for line in breaks(old, new) if not any(it in line for it in INTERNAL)})
+    found = sorted(set(breaks(old, new)))
     for line in found:
         print(f"error: {line}", file=sys.stderr)
     if found:

@@ -13,12 +13,11 @@ fn main() {
     for entry in fs::read_dir(TESTS).into_iter().flatten().flatten() {
         let path = entry.path();
         let source = fs::read_to_string(&path).unwrap_or_default();
-        let is_old = source.contains("app_crashes") && !source.contains("Job::start");
-        if is_old {
+        if source.contains("app_crashes") && !source.contains("Job::start") {
             println!("cargo::rustc-cfg=old_plan");
         }
         // A new test file also adds a line to `main.rs`.
-        if is_old || path.ends_with("main.rs") {
+        if path.is_file() {
             println!("cargo::rerun-if-changed={}", path.display());
         }
     }

@@ -10,15 +10,14 @@ mod glibc;
 use std::collections::BTreeMap;
 use std::panic::catch_unwind;
 use std::path::Path;
-use std::sync::Arc;
 
 use labrt::thread;
 use labrt::time::Duration;
 use tester::programs::Shared;
 
-use crate::env::{Faults, LONGEST};
+use crate::env::LONGEST;
 use crate::journal::{File, Step, Verb, What, Who};
-use crate::plan::{Mode, Plan};
+use crate::plan::Mode;
 use crate::program::{Machine, Program};
 
 /// Whether the tests can watch files on this platform.
@@ -30,29 +29,21 @@ pub fn are_watched() -> bool {
     ARE_WATCHED && std::env::var_os("MR_INTERCEPT").is_none_or(|value| value != "0")
 }
 
-/// The open files of a job, and the faults at its file operations.
+/// The file locks of a job, and the crash point that a test has selected.
 #[allow(dead_code, reason = "not all platforms can watch files")]
 pub(crate) struct Files {
     are_watched: bool,
-    /// File operations are many, so with a shared budget they would leave no faults for calls.
-    faults: Arc<Faults>,
-    pub(crate) trap: Shared<Option<Trap>>,
     /// A worker, and the number of crash points up to its crash. Zero means that it has crashed.
     countdown: Shared<Option<(Who, usize)>>,
-    /// The files that are open for writing, by their descriptors.
-    written: Shared<BTreeMap<i32, Written>>,
     /// The descriptors that may hold a lock, and their owners.
     locked: Shared<BTreeMap<i32, Who>>,
 }
 
 impl Files {
-    pub(crate) fn new(plan: &Plan) -> Self {
+    pub(crate) fn new() -> Self {
         Files {
             are_watched: are_watched(),
-            faults: Faults::new(plan.faults / 2),
-            trap: Shared::new(plan.trap),
             countdown: Shared::default(),
-            written: Shared::default(),
             locked: Shared::default(),
         }
     }
@@ -80,7 +71,7 @@ pub struct Trap {
 
 /// A file that is open for writing.
 #[derive(Clone)]
-struct Written {
+pub struct Written {
     file: File,
     writes: u64,
 }
@@ -144,7 +135,7 @@ impl Program {
             self.crash_here(&when());
         }
         let mut time = Duration::from_micros(labrt::rng().below(200));
-        if self.who != Who::Coordinator && self.machine.files.faults.strike(50) {
+        if self.who != Who::Coordinator && self.machine.faults.strike(50) {
             if labrt::rng().chance(1, 2) {
                 self.crash_here(&when());
             }
@@ -165,12 +156,9 @@ impl Program {
         let has_step = |fits: &dyn Fn(&Step) -> bool| {
             self.machine.journal.with(|journal| journal.steps.iter().any(fits))
         };
-        let Some(trap @ Trap { worker: None, .. }) = self.machine.files.trap.get() else { return };
+        let Some(trap @ Trap { worker: None, .. }) = self.machine.trap.get() else { return };
         if has_step(&|step| step.who == self.who && step.call().is_some()) {
-            self.machine
-                .files
-                .trap
-                .with(|slot| *slot = Some(Trap { worker: Some(self.who), ..trap }));
+            self.machine.trap.with(|slot| *slot = Some(Trap { worker: Some(self.who), ..trap }));
             self.note_fault(format!("hung before it created {name}, until Reduce was called"));
             while !has_step(&|step| matches!(step.what, What::Reduces(..))) {
                 sleep(Duration::from_millis(50));
@@ -180,7 +168,7 @@ impl Program {
 
     fn after_creating(&self, name: &str) {
         let when = || format!("after it created {name}");
-        let is_last = self.machine.files.trap.with(|trap| match trap {
+        let is_last = self.machine.trap.with(|trap| match trap {
             Some(Trap { files, worker }) if *worker == Some(self.who) => {
                 *files = files.saturating_sub(1);
                 *files == 0
@@ -193,7 +181,7 @@ impl Program {
     /// Makes a step of the first, second, fourth, eighth... write to a file. Without a buffer,
     /// a file may get thousands.
     fn before_writing(&self, descriptor: i32) {
-        let written = self.machine.files.written.with(|all| {
+        let written = self.machine.written.with(|all| {
             let written = all.get_mut(&descriptor)?;
             written.writes += 1;
             written.writes.is_power_of_two().then(|| written.file.clone())

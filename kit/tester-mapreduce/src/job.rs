@@ -103,7 +103,10 @@ impl<'a> Job<'a> {
             first_id: IDS * JOBS.get(),
             mode,
             is_coordinator_gone: Shared::default(),
-            files: Files::new(&plan),
+            faults: Faults::new(plan.faults / 2),
+            trap: Shared::new(plan.trap),
+            written: Shared::default(),
+            files: Files::new(),
             marks: Shared::default(),
             stalls: Shared::default(),
         });
@@ -280,7 +283,7 @@ impl<'a> Job<'a> {
 
     /// Returns whether a worker has got into the plan's trap.
     pub fn has_trapped(&self) -> bool {
-        self.machine.files.trap.get().is_some_and(|trap| trap.worker.is_some())
+        self.machine.trap.get().is_some_and(|trap| trap.worker.is_some())
     }
 
     /// Returns the reports of the job's workers.

@@ -1,5 +1,5 @@
 //! What the harness sees of a job, step by step. The journal decides no verdict: it is read only
-//! after a check has failed.
+//! after a check has failed. Hidden tests reach it through `Program::machine`.
 
 use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
@@ -52,7 +52,7 @@ pub enum Ending {
 
 impl Ending {
     /// Returns whether the program has ended itself, with a status other than 0.
-    pub(crate) fn is_failure(&self) -> bool {
+    pub fn is_failure(&self) -> bool {
         matches!(self, Ending::Exited(status, _) if *status != Some(0))
     }
 }
@@ -72,7 +72,7 @@ impl fmt::Display for Ending {
 /// What a step does to a file.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(dead_code, reason = "not all platforms can watch files")]
-pub(crate) enum Verb {
+pub enum Verb {
     /// Creates a file, or empties one.
     Creates,
     /// Opens a file for writing, and keeps its contents.
@@ -106,24 +106,24 @@ impl fmt::Display for Verb {
 
 /// A file under its present name. The inode identifies it after a rename.
 #[derive(Clone, Debug)]
-pub(crate) struct File {
-    pub(crate) name: String,
-    pub(crate) inode: u64,
+pub struct File {
+    pub name: String,
+    pub inode: u64,
 }
 
 /// A call that has reached the coordinator.
-pub(crate) struct Call {
-    pub(crate) method: String,
+pub struct Call {
+    pub method: String,
     /// The argument and the reply are JSON.
-    pub(crate) argument: String,
+    pub argument: String,
     /// When the worker made the call. All copies of a call have the same time.
-    pub(crate) sent: f64,
-    pub(crate) reply: Option<(f64, String)>,
+    pub sent: f64,
+    pub reply: Option<(f64, String)>,
     /// The steps with the coordinator's states before and after the call, if these differ.
-    pub(crate) states: Option<(usize, usize)>,
+    pub states: Option<(usize, usize)>,
 }
 
-pub(crate) enum What {
+pub enum What {
     /// Calls Map with this name and this number of bytes.
     Maps(String, usize),
     /// Map returns for this name, and has emitted these pairs.
@@ -169,53 +169,53 @@ impl fmt::Display for What {
     }
 }
 
-pub(crate) struct Step {
+pub struct Step {
     /// In seconds on the run's clock.
-    pub(crate) at: f64,
-    pub(crate) who: Who,
-    pub(crate) what: What,
+    pub at: f64,
+    pub who: Who,
+    pub what: What,
     /// The calls that have led to the step. Only a report looks up their lines.
     callers: Option<Backtrace>,
 }
 
 impl Step {
     /// Returns the line of the code under test that has made the step.
-    pub(crate) fn line(&self) -> Option<String> {
+    pub fn line(&self) -> Option<String> {
         labrt::callers_in(self.callers.as_ref()?).into_iter().next()
     }
 
     /// Returns the line in parentheses, to follow the name of the program.
-    pub(crate) fn in_line(&self) -> String {
+    pub fn in_line(&self) -> String {
         self.line().map(|line| format!(" ({line})")).unwrap_or_default()
     }
 
     /// Returns the name that the step gives to a file.
-    pub(crate) fn made(&self) -> Option<&str> {
+    pub fn made(&self) -> Option<&str> {
         let (verb, file) = self.file()?;
         matches!(verb, Verb::Creates | Verb::Renames(_)).then_some(&file.name)
     }
 
     /// Returns the name of the file that the step makes, changes or removes.
-    pub(crate) fn changed(&self) -> Option<&str> {
+    pub fn changed(&self) -> Option<&str> {
         let (verb, file) = self.file()?;
         (!matches!(verb, Verb::Reads(_) | Verb::Misses | Verb::Closes)).then_some(&file.name)
     }
 
-    pub(crate) fn file(&self) -> Option<(&Verb, &File)> {
+    pub fn file(&self) -> Option<(&Verb, &File)> {
         match &self.what {
             What::File(verb, file) => Some((verb, file)),
             _ => None,
         }
     }
 
-    pub(crate) fn state(&self) -> Option<&str> {
+    pub fn state(&self) -> Option<&str> {
         match &self.what {
             What::State(state) => Some(state),
             _ => None,
         }
     }
 
-    pub(crate) fn call(&self) -> Option<&Call> {
+    pub fn call(&self) -> Option<&Call> {
         match &self.what {
             What::Call(call) => Some(call),
             _ => None,
@@ -225,20 +225,20 @@ impl Step {
 
 /// A job and its steps.
 #[derive(Default)]
-pub(crate) struct Journal {
+pub struct Journal {
     /// The name and the length of each input.
-    pub(crate) inputs: Vec<(String, usize)>,
-    pub(crate) reduces: usize,
-    pub(crate) begin: f64,
+    pub inputs: Vec<(String, usize)>,
+    pub reduces: usize,
+    pub begin: f64,
     /// The number of workers that have started.
-    pub(crate) workers: usize,
+    pub workers: usize,
     /// Whether a worker has asked for the combiner, which changes the values that Reduce gets.
-    pub(crate) has_combined: bool,
-    pub(crate) steps: Vec<Step>,
+    pub has_combined: bool,
+    pub steps: Vec<Step>,
     /// The step with the latest state of the coordinator.
-    pub(crate) state: Option<usize>,
+    pub state: Option<usize>,
     /// The numbers of the outputs that existed at the last look.
-    pub(crate) outputs: Vec<usize>,
+    pub outputs: Vec<usize>,
     /// The numbers of the outputs that were missing at the latest check.
     pub(crate) missing: Vec<usize>,
     /// The inode into which each program is about to write. After a crash, the entry stays.
@@ -254,7 +254,7 @@ pub(crate) fn now() -> f64 {
 
 impl Journal {
     /// Adds a step of the calling thread, also to the trace of a recorded run. Returns its index.
-    pub(crate) fn add(&mut self, who: Who, what: What) -> usize {
+    pub fn add(&mut self, who: Who, what: What) -> usize {
         // A backtrace takes time, and the other steps are frequent or never cited.
         let has_line = match &what {
             What::File(verb, _) => *verb != Verb::Closes && who != Who::Test,
@@ -277,7 +277,7 @@ impl Journal {
     }
 
     /// Returns the step at which a program has ended.
-    pub(crate) fn end_of(&self, who: Who) -> Option<(usize, &Ending)> {
+    pub fn end_of(&self, who: Who) -> Option<(usize, &Ending)> {
         self.steps.iter().enumerate().find_map(|(index, step)| match &step.what {
             What::Ends(ending) if step.who == who => Some((index, ending)),
             _ => None,
@@ -285,18 +285,18 @@ impl Journal {
     }
 
     /// Returns the step at which `done` has returned true.
-    pub(crate) fn done(&self) -> Option<usize> {
+    pub fn done(&self) -> Option<usize> {
         self.steps.iter().rposition(|step| matches!(step.what, What::Done(Some(true))))
     }
 
     /// Returns the step at which a program has panicked.
-    pub(crate) fn panic(&self) -> Option<usize> {
+    pub fn panic(&self) -> Option<usize> {
         self.next(0, |step| matches!(step.what, What::Ends(Ending::Panicked)))
     }
 
     /// Returns the coordinator's states before and after the call at a step, if they differ and
     /// no other call can be the reason.
-    pub(crate) fn effect(&self, index: usize) -> Option<(&str, &str)> {
+    pub fn effect(&self, index: usize) -> Option<(&str, &str)> {
         let arrived = self.steps[index].at;
         let (before, after) = self.steps[index].call()?.states?;
         let replied = |index: usize| Some(self.steps[index].call()?.reply.as_ref()?.0);
@@ -311,7 +311,7 @@ impl Journal {
     }
 
     /// Returns the coordinator's states before and after a step, if no call has made this change.
-    pub(crate) fn own_change(&self, index: usize) -> Option<(&str, &str)> {
+    pub fn own_change(&self, index: usize) -> Option<(&str, &str)> {
         let after = self.steps[index].state()?;
         let before = self.last(index, |step| step.state().is_some())?;
         let is_in_call = |step: &Step| {
@@ -326,12 +326,12 @@ impl Journal {
     }
 
     /// Returns the last step before the index `end` that fits.
-    pub(crate) fn last(&self, end: usize, fits: impl Fn(&Step) -> bool) -> Option<usize> {
+    pub fn last(&self, end: usize, fits: impl Fn(&Step) -> bool) -> Option<usize> {
         self.steps[..end].iter().rposition(fits)
     }
 
     /// Returns the first step from the index `start` on that fits.
-    pub(crate) fn next(&self, start: usize, fits: impl Fn(&Step) -> bool) -> Option<usize> {
+    pub fn next(&self, start: usize, fits: impl Fn(&Step) -> bool) -> Option<usize> {
         Some(start + self.steps[start..].iter().position(fits)?)
     }
 }

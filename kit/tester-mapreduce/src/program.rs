@@ -1,6 +1,7 @@
 //! A simulated coordinator or worker, and the machine that the programs of a job share.
 
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::panic::Location;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -11,7 +12,8 @@ use labrt::time::Duration;
 use tester::programs::Shared;
 
 use crate::Coordinator;
-use crate::files::Files;
+use crate::env::Faults;
+use crate::files::{Files, Trap, Written};
 use crate::journal::{Ending, Journal, What, Who};
 use crate::outputs::Outputs;
 use crate::plan::Mode;
@@ -22,16 +24,22 @@ use crate::races::Stalls;
 pub struct Machine {
     /// The folder of the job.
     pub folder: PathBuf,
-    pub(crate) journal: Shared<Journal>,
+    pub journal: Shared<Journal>,
     /// `None` until `make` has returned.
-    pub(crate) coordinator: Shared<Option<Arc<dyn Coordinator>>>,
+    pub coordinator: Shared<Option<Arc<dyn Coordinator>>>,
     /// Whether the outputs are read as the course's tests read them.
     pub(crate) is_twin: bool,
     /// The outputs when `done` has returned true.
-    pub(crate) at_done: Shared<Option<Outputs>>,
+    pub at_done: Shared<Option<Outputs>>,
     pub(crate) is_coordinator_gone: Shared<bool>,
     /// The id of the coordinator's process. The workers have the next ones.
-    pub(crate) first_id: u32,
+    pub first_id: u32,
+    /// The faults at file operations. These are many, so with a shared budget they would leave no
+    /// faults for calls.
+    pub faults: Arc<Faults>,
+    pub trap: Shared<Option<Trap>>,
+    /// The files that are open for writing, by their descriptors.
+    pub written: Shared<BTreeMap<i32, Written>>,
     pub(crate) mode: Mode,
     pub(crate) files: Files,
     pub(crate) marks: Shared<Option<Marks>>,
@@ -98,7 +106,7 @@ impl Program {
     }
 
     /// Adds a step to the journal, unless the program has ended.
-    pub(crate) fn note(&self, what: What) {
+    pub fn note(&self, what: What) {
         if !self.has_ended() {
             self.machine.journal.with(|journal| journal.add(self.who, what));
         }
@@ -177,9 +185,10 @@ impl thread::Program for Program {
     }
 
     fn prints(&self, text: &str) {
+        let is_shown = tester::programs::wants_output();
         for line in text.lines().filter(|line| !line.trim().is_empty()) {
             // A replay would show all lines again.
-            if tester::is_uncaptured() && !labrt::replaying() && !self.has_ended() {
+            if is_shown && !labrt::replaying() && !self.has_ended() {
                 printing::error_line!("{:7.3} {}: {line}", crate::journal::now(), self.who);
             }
             self.note(What::Prints(line.to_owned()));

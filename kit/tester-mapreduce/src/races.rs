@@ -6,15 +6,16 @@
 
 mod stalls;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use labrt::thread;
 use labrt::time::{self, Duration};
-use tester::Context;
 use tester::programs::Shared;
+use tester::{Context, finding};
 
 use crate::short_job::{Phase, short_job};
-use crate::{Job, Program, Site, Solution};
+use crate::{Check, Job, Program, Site, Solution};
 pub(crate) use stalls::Stalls;
 
 /// A timer that began with the task fires just after this time.
@@ -28,6 +29,9 @@ const POLL: Duration = Duration::from_millis(4);
 
 /// A late attempt ends after this time, even if no thread has stalled.
 const LATEST: Duration = Duration::from_secs(16);
+
+/// The first requests for tasks meet stalls for this time.
+const FIRST_REQUESTS: Duration = Duration::from_millis(500);
 
 /// What the report of each phase's first task races with.
 #[derive(Clone, Copy, PartialEq)]
@@ -79,6 +83,40 @@ pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
             }
         }
         tried += 1;
+    }
+}
+
+/// Runs a job for each call site that the first requests for tasks reach. They arrive together,
+/// and no two may get the same task.
+pub fn stall_first_requests(test: &Context, solution: Solution) {
+    let site = Site::new(test);
+    let run = |target| {
+        let stalls = Stalls::new(target, Duration::from_millis(20), false);
+        let deadline = time::peek() + FIRST_REQUESTS;
+        stalls.allow_until(deadline);
+        let begun = Arc::new(Shared::new(Vec::new()));
+        let noted = Arc::clone(&begun);
+        let hook = move |_: &Program, _, task: &str| {
+            // No task ends before the deadline, so there is no reason for a backup task.
+            if let Some(rest) = deadline.checked_sub(time::peek()) {
+                noted.with(|tasks| tasks.push(task.to_owned()));
+                thread::sleep(rest);
+            }
+        };
+        let (folder, plan) = short_job(3, 3, Box::new(hook));
+        let mut job = Job::start(solution, &site, folder.path(), plan);
+        stalls.inject(&job);
+        job.check();
+        let found = begun.get();
+        if BTreeSet::from_iter(&found).len() < found.len() {
+            let message =
+                format!("two workers got one task at once: the first tasks were {found:?}");
+            job.fail(Check::Repeats, finding!(WrongResult { found }), message);
+        }
+        stalls.finish()
+    };
+    for point in run(None) {
+        run(Some(point));
     }
 }
 

@@ -11,6 +11,11 @@ pub(crate) fn shows_output() -> bool {
     has_argument(&["--show-output"])
 }
 
+/// Returns whether the user has asked to see what the processes of a test print.
+pub fn wants_output() -> bool {
+    is_uncaptured() || shows_output()
+}
+
 /// Returns whether a program reads the results, as an editor's test explorer does. It shows only
 /// what libtest has captured.
 pub(crate) fn is_read_by_program() -> bool {

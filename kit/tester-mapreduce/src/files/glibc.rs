@@ -65,7 +65,7 @@ impl Named<'_> {
         let descriptor = open();
         if descriptor >= 0 {
             let written = Written { file: self.file(), writes: 0 };
-            program.machine.files.written.with(|all| all.insert(descriptor, written));
+            program.machine.written.with(|all| all.insert(descriptor, written));
             program.note_file(if is_new { Verb::Creates } else { Verb::Extends }, self.file());
             program.after_creating(name);
         } else {
@@ -109,9 +109,8 @@ unsafe extern "C" fn write(descriptor: c_int, bytes: *const c_void, length: usiz
 #[unsafe(no_mangle)]
 unsafe extern "C" fn close(descriptor: c_int) -> c_int {
     if let Some(program) = watched_program() {
-        let files = &program.machine.files;
-        files.locked.with(|all| all.remove(&descriptor));
-        if let Some(written) = files.written.with(|all| all.remove(&descriptor)) {
+        program.machine.files.locked.with(|all| all.remove(&descriptor));
+        if let Some(written) = program.machine.written.with(|all| all.remove(&descriptor)) {
             program.note_file(Verb::Closes, written.file);
         }
     }

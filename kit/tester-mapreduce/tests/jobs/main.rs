@@ -4,7 +4,7 @@ mod solution;
 
 use std::fs;
 
-use solution::{SOLUTION, WAY};
+use solution::{SOLUTION, UNLOCKS, WAY};
 use tester::{ChildTest, RunOptions, programs};
 use tester_mapreduce::races::{self, Rival};
 use tester_mapreduce::{ARE_WATCHED, publishing};
@@ -66,6 +66,15 @@ fn interception_leaves_a_run_without_file_faults_unchanged() {
         hashes.push(line["hash"].as_str().unwrap().to_owned());
     }
     assert_eq!(hashes[0], hashes[1]);
+}
+
+#[test]
+fn a_race_between_the_first_requests_fails() {
+    let test = || programs::test("Test: races", |ctx| races::stall_first_requests(ctx, SOLUTION));
+    let Some(correct) = child("rename", true).run(test) else { return };
+    assert!(correct.passed(), "{}", correct.stderr);
+    let Some(wrong) = child("rename", true).env(UNLOCKS, "1").run(test) else { return };
+    wrong.assert_contains(&["two workers got one task at once", "rule 4 is broken"]);
 }
 
 #[test]

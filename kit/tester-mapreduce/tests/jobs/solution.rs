@@ -15,6 +15,9 @@ use tester_mapreduce::{Coordinator, OnClose, Solution};
 
 pub(crate) const WAY: &str = "WAY_TO_PUBLISH";
 
+/// With this variable, the coordinator releases its lock before it marks a task as assigned.
+pub(crate) const UNLOCKS: &str = "UNLOCKS_TOO_EARLY";
+
 pub(crate) const SOLUTION: Solution = Solution { make, work };
 
 fn publish(way: &str, name: &str, text: &str) -> io::Result<()> {
@@ -83,6 +86,10 @@ impl TasksService for Table {
         let task = tasks.iter().position(|due| due.is_some_and(|due| due <= now))?;
         if task >= count && tasks[..count].iter().any(Option::is_some) {
             return None;
+        }
+        if std::env::var_os(UNLOCKS).is_some() {
+            drop(tasks);
+            tasks = self.0.lock();
         }
         tasks[task] = Some(now + Duration::from_secs(10));
         Some((task, count))

@@ -61,8 +61,11 @@ fn programs_may_print_any_amount_of_any_bytes() {
 
 #[test]
 fn a_failure_shows_the_last_lines_and_keeps_the_folder() {
-    for (child, is_live) in [(ChildTest::new(), false), (ChildTest::new().arg("--nocapture"), true)]
-    {
+    for (child, is_live) in [
+        (ChildTest::new(), false),
+        (ChildTest::new().arg("--nocapture"), true),
+        (ChildTest::new().arg("--show-output"), true),
+    ] {
         let Some(output) = child.run(|| {
             tester::test_mostly_waiting("Test: a planted failure", |context| {
                 job(context, "echo passes", ["a 1", "b 2"]);
