@@ -229,7 +229,8 @@ impl Changes {
     fn maps(&mut self, path: &str, old: Vec<(&str, &str)>, new: Vec<(&str, &str)>, depth: usize) {
         // Most steps change one entry of a large map.
         let first = old.iter().zip(&new).take_while(|(a, b)| a == b).count();
-        let (old, new) = (&old[first..], &new[first..]);
+        let old = &old[first..];
+        let new = &new[first..];
         let last = old.iter().rev().zip(new.iter().rev()).take_while(|(a, b)| a == b).count();
         let mut old = BTreeMap::from_iter(old[..old.len() - last].iter().copied());
         for &(key, new) in &new[..new.len() - last] {
@@ -259,7 +260,8 @@ impl Changes {
             return;
         }
         let first = old.iter().zip(new).take_while(|(one, other)| one == other).count();
-        let (old, new) = (&old[first..], &new[first..]);
+        let old = &old[first..];
+        let new = &new[first..];
         // A log may lose its beginning, and a queue moves on.
         let last = old.iter().rev().zip(new.iter().rev()).take_while(|(a, b)| a == b).count();
         let (old, new) = (&old[..old.len() - last], &new[..new.len() - last]);

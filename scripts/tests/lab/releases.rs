@@ -99,7 +99,8 @@ fn a_result_with_a_hash_is_current_until_its_sources_change() {
 /// Returns a workspace without sources, whose target folder has what a release has kept.
 fn workspace_with_results(release: &str, year: u16) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
-    let (root, target) = (folder.path(), folder.path().join("target"));
+    let root = folder.path();
+    let target = folder.path().join("target");
     let record = serde_json::json!({"year": year, "labs": [], "with_solution": [], "kit": {}});
     fs::write(root.join(".handout.json"), record.to_string()).unwrap();
     fs::write(root.join("Cargo.toml"), "[workspace]").unwrap();

@@ -164,7 +164,8 @@ fn watch_progress(ctx: &Context, folder: &Path) {
     ctx.extend_limit_on_progress();
     let (running, ended) = bounded::<()>(0);
     ctx.at_end(move || drop(running));
-    let (test, folder) = (ctx.clone(), folder.to_owned());
+    let test = ctx.clone();
+    let folder = folder.to_owned();
     let mut files = count_files(&folder);
     ctx.spawn("progress", move || {
         while ended.recv_timeout(Duration::from_secs(50)) == Err(RecvTimeoutError::Timeout) {

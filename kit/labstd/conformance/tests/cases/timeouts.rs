@@ -110,7 +110,8 @@ fn a_channel_times_out_after_its_deadline() {
 #[test]
 fn a_lock_times_out_after_its_deadline() {
     check(|| {
-        let (mutex, rwlock) = (Mutex::new(()), RwLock::new(()));
+        let mutex = Mutex::new(());
+        let rwlock = RwLock::new(());
         let _guards = (mutex.lock(), rwlock.write());
         cross(&[
             &|time| mutex.try_lock_for(time).is_none(),
@@ -127,10 +128,12 @@ fn a_lock_times_out_after_its_deadline() {
 fn a_condition_variable_times_out_after_its_deadline() {
     check(|| {
         // A lock takes time, which would hide an early timeout. So the guards outlive the waits.
-        let (mutex, signal) = (Mutex::new(()), Condvar::new());
+        let mutex = Mutex::new(());
+        let signal = Condvar::new();
         let guard = RefCell::new(mutex.lock());
         let guard = || guard.borrow_mut();
-        let (std_mutex, std_signal) = (std::sync::Mutex::new(()), std::sync::Condvar::new());
+        let std_mutex = std::sync::Mutex::new(());
+        let std_signal = std::sync::Condvar::new();
         let std_guard = Cell::new(std_mutex.lock().ok());
         let take = || std_guard.take().unwrap();
         let keep = |(guard, result): (_, std::sync::WaitTimeoutResult)| {

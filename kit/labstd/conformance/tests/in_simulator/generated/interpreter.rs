@@ -91,7 +91,8 @@ impl World {
     }
 
     fn job(self: &Arc<Self>, block: &Block) -> impl FnOnce() + use<> {
-        let (world, block) = (Arc::clone(self), block.clone());
+        let world = Arc::clone(self);
+        let block = block.clone();
         move || world.run(&block)
     }
 
@@ -174,7 +175,8 @@ impl World {
     }
 
     fn signal(self: &Arc<Self>, body: &Block) {
-        let (is_done, changed) = (Mutex::new(false), Condvar::new());
+        let is_done = Mutex::new(false);
+        let changed = Condvar::new();
         thread::scope(|scope| {
             scope.spawn(|| {
                 self.run(body);
