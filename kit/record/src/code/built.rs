@@ -141,7 +141,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
         write(&root.join("lib.rs"), "mod new;", 20);
-        write(&root.join("new.rs"), "", 20);
+        write(&root.join("new.rs"), "fn moved() {}", 20);
         for (seconds, list) in [(10, "lib.rs:\nold.rs:\n"), (30, "lib.rs:\nnew.rs:\n")] {
             write(&root.join(format!("raft-{seconds}.d")), list, seconds);
             write(&root.join(format!("libraft-{seconds}.rlib")), "", seconds);
