@@ -136,7 +136,8 @@ class Api:
             self.public += self.walk(root.data["name"], root)
         # A harness may return a type whose module is private.
         named = {item.definition() for _, item in self.public}
-        for definition, item in self.defined.items():
+        # If two types have the same name, the last one counts in signatures.
+        for definition, item in sorted(self.defined.items(), key=lambda it: it[0] not in named):
             is_unnamed = with_internal or definition not in named
             program = definition.partition(" ")[2].partition("::")[0]
             program = HARNESSES.get(program, program)
@@ -206,7 +207,7 @@ class Api:
         return result
 
     def wrapped(self, blocks: list[Item]) -> list[Item]:
-        """Returns the blocks of methods that a harness's type has through `Deref`."""
+        """Returns the types whose fields and methods a harness's type has through `Deref`."""
         for block in blocks:
             is_deref = block.inner["trait"] and block.inner["trait"]["path"] == "Deref"
             if not is_deref or " tests of " not in block.definition(block.crate["root"]):
@@ -214,8 +215,7 @@ class Api:
             for part in block.items(block.inner["items"]):
                 path = part.kind == "assoc_type" and part.inner["type"].get("resolved_path")
                 if target := path and self.defined.get(part.definition(path["id"])):
-                    own = target.items(target.inner["impls"])
-                    return [it for it in own if not it.inner["trait"]]
+                    return [target]
         return []
 
     def offers(self, path: str, item: Item, known: dict[str, Json]) -> Iterator[tuple[str, str]]:
@@ -229,10 +229,13 @@ class Api:
         yield path, json.dumps([item.kind, self.plain(item, declaration, known)])
         if item.kind == "function" and inner["header"]["is_const"]:
             yield f"{path} in constants", ""
+        blocks = item.items(inner["impls"] if item.kind in ("struct", "enum") else [])
+        for wrapped in self.wrapped(blocks):
+            parts += wrapped.members()[0]
+            blocks += [it for it in wrapped.items(wrapped.inner["impls"]) if not it.inner["trait"]]
         for part in self.visible(item.items(inner["items"]) if item.kind == "trait" else parts):
             yield from self.offers(f"{path}::{part.data['name']}", part, known)
-        blocks = item.items(inner["impls"] if item.kind in ("struct", "enum") else [])
-        for block in blocks + self.wrapped(blocks) + self.implemented.get(item.definition(), []):
+        for block in blocks + self.implemented.get(item.definition(), []):
             trait, target = block.inner["trait"], block.inner["for"]
             if not trait:
                 for part in self.visible(block.items(block.inner["items"])):

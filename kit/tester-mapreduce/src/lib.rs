@@ -50,6 +50,6 @@ pub use {
     job::Job,
     journal::Who,
     plan::{Plan, Site},
-    program::Program,
+    program::{Machine, Program},
     solution::{Coordinator, OnClose, Solution},
 };

@@ -24,6 +24,7 @@ use crate::races::Stalls;
 pub struct Machine {
     /// The folder of the job.
     pub folder: PathBuf,
+    /// The events of the job.
     pub journal: Shared<Journal>,
     /// `None` until `make` has returned.
     pub coordinator: Shared<Option<Arc<dyn Coordinator>>>,
@@ -37,6 +38,7 @@ pub struct Machine {
     /// The faults at file operations. These are many, so with a shared budget they would leave no
     /// faults for calls.
     pub faults: Arc<Faults>,
+    /// The state of the plan's trap.
     pub trap: Shared<Option<Trap>>,
     /// The files that are open for writing, by their descriptors.
     pub written: Shared<BTreeMap<i32, Written>>,

@@ -115,8 +115,13 @@ pub fn stall_first_requests(test: &Context, solution: Solution) {
         }
         stalls.finish()
     };
-    for point in run(None) {
-        run(Some(point));
+    let mut points = run(None);
+    let mut tried = 0;
+    while let Some(&point) = points.get(tried) {
+        let mut reached = run(Some(point));
+        reached.retain(|point| !points.contains(point));
+        points.extend(reached);
+        tried += 1;
     }
 }
 

@@ -1,6 +1,7 @@
 //! The interface to the code under test. It has no type parameters, so an edit of that code does
 //! not compile this crate again.
 
+use std::any::Any;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -22,7 +23,7 @@ pub struct Solution {
 pub type OnClose = Box<dyn FnOnce() + Send>;
 
 /// The coordinator under test.
-pub trait Coordinator: Send + Sync {
+pub trait Coordinator: Any + Send + Sync {
     /// Returns whether the job is done.
     fn done(&self) -> bool;
 

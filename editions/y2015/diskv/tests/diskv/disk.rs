@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use diskv::Disk;
-use labrt::sync::Mutex;
+use labrt::sync::{Mutex, OnceLock};
 use tester::faults::{Machine, Save};
 use tester::note_detail;
 
@@ -171,8 +171,8 @@ impl Disk for Mounted {
     }
 }
 
-#[cfg(feature = "fixtures")]
 #[test]
+#[cfg_attr(false, ignore = "in a workspace")]
 fn a_crashed_server_still_reads_its_own_files() {
     use crate::harness::{Harness, Loss, Storage, reference};
 
