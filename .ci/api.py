@@ -25,9 +25,6 @@ IGNORED = {"path", "has_body", "is_const", "const", "value"}
 # The field that holds the default of each kind of item in a trait.
 DEFAULT = {"function": "has_body", "assoc_const": "value", "assoc_type": "type"}
 
-# To a test, a wrapper and its target are one type.
-SAME = {"struct tests of mapreduce::simulated_job::Job": "struct tester_mapreduce::job::Job"}
-
 # These libraries define types that a lab's harness returns.
 HARNESSES = {"tester_mapreduce": "tests of mapreduce"}
 
@@ -92,6 +89,10 @@ def borrowed_type(bounds: Json) -> Json:
     return None
 
 
+def crate_of(definition: str) -> str:
+    return definition.partition(" ")[2].partition("::")[0]
+
+
 def test_program(file: Path) -> Json:
     """Reads a lab's tests as if they were a library, whose user is their module `mine`."""
     crate = json.loads(file.read_text())
@@ -130,17 +131,22 @@ class Api:
             for block in trait.items(trait.inner["implementations"]):
                 if target := block.inner["for"].get("resolved_path"):
                     self.implemented.setdefault(block.definition(target["id"]), []).append(block)
+        # To a test, a harness's wrapper and its target in a library of `HARNESSES` are one type.
+        self.wrappers: dict[str, str] = {}
+        for wrapper in (item for item in self.defined.values() if item.kind == "struct"):
+            for wrapped in self.wrapped(wrapper.items(wrapper.inner["impls"])):
+                if crate_of(wrapped.definition()) in HARNESSES:
+                    self.wrappers[wrapped.definition()] = wrapper.definition()
         self.public: list[tuple[str, Item]] = []
         for crate in crates:
             root = Item(crate, crate["index"][str(crate["root"])])
             self.public += self.walk(root.data["name"], root)
         # A harness may return a type whose module is private.
-        named = {item.definition() for _, item in self.public}
+        named = {item.definition() for path, item in self.public if path.startswith("tests of ")}
         # If two types have the same name, the last one counts in signatures.
         for definition, item in sorted(self.defined.items(), key=lambda it: it[0] not in named):
             is_unnamed = with_internal or definition not in named
-            program = definition.partition(" ")[2].partition("::")[0]
-            program = HARNESSES.get(program, program)
+            program = HARNESSES.get(crate_of(definition), crate_of(definition))
             if is_unnamed and item.kind in ("struct", "enum") and program.startswith("tests of "):
                 self.public.append((f"{program}: the type {item.data['name']}", item))
 
@@ -198,7 +204,8 @@ class Api:
         if "id" in value:
             name = item.definition(value["id"])
             name = self.follow(self.defined[name]).definition() if name in self.defined else name
-            result["id"] = SAME.get(name) or self.renamed.get(name, name)
+            name = self.wrappers.get(name, name)
+            result["id"] = self.renamed.get(name, name)
             if name in self.gained and result["args"]:
                 kept = len(self.defined[name].parameters()) - len(self.gained[name])
                 del result["args"]["angle_bracketed"]["args"][kept:]
@@ -277,6 +284,8 @@ def breaks(old: Api, new: Api) -> Iterator[str]:
             yield f"{name} is gone" if name in gone else f"{name} has another declaration"
     lists = dict(one for at in new.public for one in new.lists(*at))
     for path, members in (one for at in old.public for one in old.lists(*at)):
+        if path.partition(": the type ")[0] in HARNESSES.values():
+            continue  # A literal or a pattern needs the type's path, which these tests lack.
         if path in names and path not in lists:
             yield f"{path} now has private parts, or is non-exhaustive"
         for added in lists.get(path, set()) - members:

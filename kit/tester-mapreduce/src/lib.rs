@@ -23,7 +23,8 @@ pub mod env;
 mod fact;
 mod files;
 mod job;
-mod journal;
+#[doc(hidden)]
+pub mod journal;
 #[doc(hidden)]
 pub mod outputs;
 mod plan;
@@ -46,7 +47,7 @@ mod watched;
 pub use {
     checks::{Check, WITH_FAULTS},
     connection::Call,
-    files::{ARE_WATCHED, Trap, are_watched},
+    files::{ARE_WATCHED, Trap, Written, are_watched},
     job::Job,
     journal::Who,
     plan::{Plan, Site},
