@@ -120,3 +120,31 @@ fn stale_server_X() {
         service.check_retry_at_stale_server();
     });
 }
+
+/// A request waits at a server that is cut off from its peers, while the shard leaves the group.
+#[test]
+fn stale_owner_X() {
+    tester::test("Test: a shard leaves while a request waits", |ctx| {
+        ctx.checks_rules("paxos-shardkv:4,3,10");
+        let faults = Faults::new(ctx);
+        let service = service(ctx, reference(), [2, SERVERS]);
+        service.join(0);
+        let owner = &service.groups()[0];
+        let stale = Parties::from(owner.server_id(0));
+        let peers = Parties::from_iter((1..owner.n()).map(|i| owner.server_id(i)));
+        let client = service.client();
+        client.put("k", "old");
+        faults.set([
+            Kind::Partition.of(stale).against(!Parties::CLIENTS),
+            Kind::Partition.of(peers).against(Parties::CLIENTS),
+        ]);
+        let writer = ctx.spawn("writer", move || client.put("k", "new"));
+        sleep(ms(1000));
+        service.join(1);
+        service.leave(0);
+        sleep(ms(3000));
+        faults.calm();
+        writer.join();
+        service.client().check("k", "new");
+    });
+}
