@@ -92,7 +92,7 @@ pub(super) fn wait_until_freed(
         crate::raise(finding, message);
     }
     context.warn_about(Warning::OF_LEAK.to_owned(), &message);
-    context.on_leak().with(|on_leak| *on_leak = OnLeak::Ignore);
+    context.ignore_leaks();
 }
 
 /// Returns the threads that the code of a server has started, in any incarnation.

@@ -26,6 +26,13 @@ pub trait Node: Send + Sync + 'static {
     /// The services that other servers and clerks call on this server.
     fn services(&self) -> Vec<Service>;
 
+    /// Calls `listen` with the services when the server is ready, which may be after this call has
+    /// returned. Until then, calls to the server fail.
+    #[doc(hidden)]
+    fn offer_services(&self, listen: Box<dyn FnOnce(Vec<Service>) + Send>) {
+        listen(self.services());
+    }
+
     /// Stops the server permanently. Returns immediately; the server's threads
     /// end soon after.
     fn kill(&self);
@@ -157,6 +164,10 @@ macro_rules! node {
 }
 
 impl<N: Node + ?Sized> Node for Box<N> {
+    fn offer_services(&self, listen: Box<dyn FnOnce(Vec<Service>) + Send>) {
+        (**self).offer_services(listen);
+    }
+
     fn services(&self) -> Vec<Service> {
         N::services(self)
     }

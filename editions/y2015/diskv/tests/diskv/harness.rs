@@ -38,6 +38,7 @@ use tester::sharded::{Gid, gid};
 use tester::{Cluster, Context, Factory, Node, Setup, Watch};
 
 use crate::disk::{Memory, Mounted};
+use crate::starting;
 
 /// Makes the servers of the groups.
 pub(crate) type MakeServer = Factory<Box<dyn Node>, (Member, Arc<dyn Disk>)>;
@@ -73,6 +74,10 @@ pub(crate) struct MachineNode {
 impl Node for MachineNode {
     fn services(&self) -> Vec<labrpc::Service> {
         self.server.services()
+    }
+
+    fn offer_services(&self, listen: Box<dyn FnOnce(Vec<labrpc::Service>) + Send>) {
+        self.server.offer_services(listen);
     }
 
     fn kill(&self) {
@@ -151,11 +156,19 @@ impl Harness {
     pub(crate) fn new(ctx: &Context, make: MakeServer, size: [usize; 2], storage: Storage) -> Self {
         let disks = Arc::new(Disks::new(storage));
         let (all, faults) = (Arc::clone(&disks), Faults::new(ctx));
+        let test = ctx.clone();
         let make_server = move |setup: Setup, member: Member| {
             let machine = faults.booting().expect("the server has a machine");
             machine.crash_at(all.crash_point.lock().take());
             let disk = Mounted::new(machine, all.of(member.gid, setup.me));
-            MachineNode { server: make.make(setup, (member, Arc::clone(&disk) as _)), disk }
+            let extra = (member, Arc::clone(&disk) as _);
+            let server = if setup.incarnation == 1 {
+                make.make(setup, extra)
+            } else {
+                let make = make.clone();
+                starting::start(&test, move || make.make(setup, extra))
+            };
+            MachineNode { server, disk }
         };
         let make_clerk = |masters, make_end| KvClerk(Clerk::new(masters, make_end));
         let master =

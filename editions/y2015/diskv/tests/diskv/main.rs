@@ -9,8 +9,7 @@
 //! 3. The tests check most values that Go reads and ignores, and wait for the Get that must
 //!    hang while servers are down. In Go nobody waits for it.
 //! 4. The two appends of `test5_rejoin_mix_3_5` have a clerk each. In Go they share one.
-//! 5. The constructor of a server runs on the test's thread, so it must not wait for servers
-//!    that are down. In Go it runs in the server's process.
+//! 5. A restart waits up to five seconds for the server's constructor. Go does not wait.
 
 // A test's name ends in the tag of its part, in capitals.
 #![allow(non_snake_case)]
@@ -25,6 +24,7 @@ mod mine;
 #[cfg(feature = "fixtures")]
 mod releases;
 mod restarts;
+mod starting;
 mod sweeps;
 mod values;
 mod walk;
