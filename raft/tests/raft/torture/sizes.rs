@@ -2,7 +2,7 @@
 
 use labrt::time::Duration;
 use tester::faults::{Kind, one_of};
-use tester::{Amount, Context, randstring, wait_for};
+use tester::{Amount, Context, ensure, randstring, wait_for};
 
 use super::stage::Stage;
 use crate::harness::{MakeRaft, Proposal, Snapshots, ms, random};
@@ -28,6 +28,8 @@ pub(crate) fn backlog(ctx: &Context, make: MakeRaft) {
 /// mistake is only a rare failure.
 pub(crate) fn lossy_backtracking(ctx: &Context, make: MakeRaft) {
     const TERMS: usize = 20;
+    // A search needs about two calls per term. The rest is for heartbeats during its pauses.
+    const MOST_CALLS: u64 = 150 * TERMS as u64;
     const COMMAND: &str = "not for S2";
     let stage = Stage::new(ctx, make, 3, Snapshots::Off);
     let h = &stage.h;
@@ -52,14 +54,27 @@ pub(crate) fn lossy_backtracking(ctx: &Context, make: MakeRaft) {
     stage.faults.set([Kind::LostReplies.of(0).per_mille(500).up_to(ms(10))]);
     let before = h.state(1);
     h.revive(&[0]);
-    ctx.explain(format!(
-        "S0 returned with conflicting entries of {TERMS} terms, and half of its replies got lost; \
-         after a loss, the leader must go on backtracking where it was"
-    ));
-    // A new leader rightly starts a new search, so an election ends the check.
-    wait_for("S0 to apply all commands", CATCH_UP, || {
-        (h.n_committed(last).0 == 3 || h.state(1) != before).then_some(())
-    });
+    // The leader may pause after a lost call, so the test counts calls and sets no deadline.
+    let mut calls = 0;
+    while h.n_committed(last).0 < 3 {
+        // A new leader rightly starts a new search.
+        if h.state(1) != before {
+            ctx.print("  backtracking was checked only until the next election");
+            break;
+        }
+        ensure!(
+            calls < MOST_CALLS,
+            NoProgress { waiting: "S0 to apply all commands" },
+            "S0 is still behind after {calls} calls, although only {TERMS} terms conflict\n\
+             half of its replies got lost; after a loss, the leader must go on backtracking \
+             where it was"
+        );
+        stage.run(ms(100));
+        if h.cluster().rpc_count(0) > calls {
+            calls = h.cluster().rpc_count(0);
+            ctx.set_limit(ctx.elapsed() + 2 * CATCH_UP);
+        }
+    }
     ctx.cover("one leader backtracks through many terms", h.state(1) == before);
     stage.heal();
 }
