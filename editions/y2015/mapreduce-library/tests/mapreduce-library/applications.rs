@@ -33,7 +33,7 @@ fn applications() -> [Option<Application>; 2] {
 
 /// Runs a job on these texts, and returns its output.
 fn run_job(texts: &Texts, (map, reduce): Application, n_reduce: usize) -> String {
-    let folder = labrt::outside(tempfile::tempdir).expect("a folder");
+    let folder = crate::harness::job_folder();
     let path = folder.path();
     texts.iter().for_each(|(file, text)| fs::write(path.join(file), text).expect("there is room"));
     let files = texts.keys().cloned().collect();

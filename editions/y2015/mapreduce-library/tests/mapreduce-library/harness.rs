@@ -15,6 +15,14 @@ use tester::{Columns, Context, Net, RunOptions, TestNetwork, ensure, ensure_eq, 
 /// The inputs of the course's tests contain all numbers from 0 to `NUMBERS - 1`.
 const NUMBERS: usize = 100_000;
 
+/// The name of a job's folder begins with this, which tells its files from the tester's own.
+pub(crate) const FOLDER_PREFIX: &str = ".mr-library-job-";
+
+/// Creates the folder of a job.
+pub(crate) fn job_folder() -> TempDir {
+    labrt::outside(|| TempDir::with_prefix(FOLDER_PREFIX)).expect("a folder")
+}
+
 /// Emits each word, without a value.
 pub(crate) fn map(file: &str, contents: &str) -> Vec<KeyValue> {
     tester::note_detail(|| format!("calls Map for {file} ({} bytes)", contents.len()));
@@ -46,7 +54,7 @@ impl Harness {
 
     /// Creates a job as [`new`](Self::new) does, with `count` numbers.
     pub(crate) fn of(ctx: &Context, count: usize, files: usize, n_reduce: usize) -> Self {
-        let folder = labrt::outside(tempfile::tempdir).expect("a folder");
+        let folder = job_folder();
         let names: Vec<String> =
             (0..files).map(|number| format!("824-mrinput-{number}.txt")).collect();
         for (number, name) in names.iter().enumerate() {

@@ -13,6 +13,8 @@
 #![allow(non_snake_case)]
 
 mod applications;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(target_feature = "crt-static")))]
+mod file_steps;
 mod harness;
 mod mine;
 mod numbers;
