@@ -53,10 +53,7 @@ pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
         Rival::EndOfPhase => (2, 2, Duration::from_millis(1500)),
         Rival::OtherCalls => (2, 4, Duration::from_millis(20)),
     };
-    // The first job has no stall. Each job may reach further call sites.
-    let mut targets = vec![(None, NEAR_LIMIT)];
-    let mut tried = 0;
-    while let Some(&(target, hang)) = targets.get(tried) {
+    explore((None, NEAR_LIMIT), |(target, hang)| {
         let stalls = Stalls::new(target, length, rival == Rival::OtherCalls);
         let was_early = Arc::new(Shared::new(false));
         let timing = Timing {
@@ -74,23 +71,20 @@ pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
         let mut job = Job::start(solution, &site, folder.path(), plan);
         stalls.inject(&job);
         job.check();
+        let mut targets = Vec::new();
         if was_early.get() && hang == NEAR_LIMIT {
             targets.push((target, PAST_LIMIT));
         }
-        for point in stalls.finish() {
-            if !targets.contains(&(Some(point), NEAR_LIMIT)) {
-                targets.push((Some(point), NEAR_LIMIT));
-            }
-        }
-        tried += 1;
-    }
+        targets.extend(stalls.finish().into_iter().map(|point| (Some(point), NEAR_LIMIT)));
+        targets
+    });
 }
 
 /// Runs a job for each call site that the first requests for tasks reach. They arrive together,
 /// and no two may get the same task.
 pub fn stall_first_requests(test: &Context, solution: Solution) {
     let site = Site::new(test);
-    let run = |target| {
+    explore(None, |target| {
         let stalls = Stalls::new(target, Duration::from_millis(20), false);
         let deadline = time::peek() + FIRST_REQUESTS;
         stalls.allow_until(deadline);
@@ -113,14 +107,20 @@ pub fn stall_first_requests(test: &Context, solution: Solution) {
                 format!("two workers got one task at once: the first tasks were {found:?}");
             job.fail(Check::Repeats, finding!(WrongResult { found }), message);
         }
-        stalls.finish()
-    };
-    let mut points = run(None);
+        stalls.finish().into_iter().map(Some).collect()
+    });
+}
+
+/// Runs a job without a stall, and then one for each target that any job has reached.
+fn explore<T: Copy + PartialEq>(no_stall: T, run: impl Fn(T) -> Vec<T>) {
+    let mut targets = vec![no_stall];
     let mut tried = 0;
-    while let Some(&point) = points.get(tried) {
-        let mut reached = run(Some(point));
-        reached.retain(|point| !points.contains(point));
-        points.extend(reached);
+    while let Some(&target) = targets.get(tried) {
+        for reached in run(target) {
+            if !targets.contains(&reached) {
+                targets.push(reached);
+            }
+        }
         tried += 1;
     }
 }
