@@ -4,6 +4,7 @@ use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::Net;
+use tester::clients::cast::BUSY;
 use tester::clients::{Store, check_client_outages};
 use tester::faults::{Crashes, Faults, Kind};
 use tester::kv::{Mix, append, crowd};
@@ -72,5 +73,20 @@ fn outage_X() {
         Faults::new(ctx);
         let h = harness(ctx, reference(), Net::Reliable);
         check_client_outages(h.cluster(), || h.make_clerk(h.all()), &[Store::create, append]);
+    });
+}
+
+#[test]
+fn sweep_late_requests_X() {
+    tester::test("Test: systematic faults, late requests", |ctx| {
+        ctx.checks_rules("kvsrv:5,3,11");
+        Faults::new(ctx);
+        harness(ctx, reference(), Net::Reliable).sweep_late_requests(|client| {
+            for _ in 0..2 {
+                client.put(BUSY, &tester::randstring(4));
+                client.append(BUSY, &tester::randstring(4));
+                client.get(BUSY);
+            }
+        });
     });
 }

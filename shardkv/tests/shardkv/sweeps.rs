@@ -1,5 +1,6 @@
 //! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
 
+use tester::clients::cast::reader_of;
 use tester::faults::{Crashes, Faults, Walk, one_of};
 use tester::{Helper, Net};
 
@@ -8,6 +9,8 @@ use crate::walk::repetitive_call;
 
 /// How many clients there are, and how many keys.
 const CLIENTS: usize = 3;
+
+const KEYS: [&str; CLIENTS] = ["0", "1", "2"];
 
 /// All shards go to another group and come back, while clients read and write. The controller
 /// has no faults.
@@ -21,14 +24,14 @@ fn sweep_handover_X() {
         h.ctrler().join(&[0]);
         let mut checker = h.ctrler().make_clerk();
         checker.record_as(CLIENTS);
-        let keys = (0..CLIENTS).map(|key| key.to_string());
-        keys.clone().for_each(|key| checker.put(&key, "first"));
+        KEYS.iter().for_each(|key| checker.put(key, "first"));
         let mix = Mix::start(&h, CLIENTS, ms(200), repetitive_call);
         let walk =
             Walk::new(ctx).over(h.group(0), Crashes::Restart).over(h.group(1), Crashes::Restart);
         let mut readers = Vec::new();
+        let read = reader_of(h.ctrler().clerks(), &KEYS);
         // The test's own thread calls the controller, which no fault of this walk can delay.
-        walk.sweep(35, |scene| {
+        walk.sweep_with_readers(35, read, |scene| {
             for (old, new) in [(0, 1), (1, 0)] {
                 h.ctrler().join(&[new]);
                 h.ctrler().leave(&[old]);
@@ -44,6 +47,6 @@ fn sweep_handover_X() {
         });
         mix.join();
         readers.into_iter().for_each(Helper::join);
-        keys.for_each(|key| drop(checker.get(&key)));
+        KEYS.iter().for_each(|key| drop(checker.get(key)));
     });
 }

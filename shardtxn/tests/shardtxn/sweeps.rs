@@ -1,5 +1,7 @@
 //! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
 
+use std::cell::Cell;
+
 use labrt::time::Duration;
 use tester::faults::{Crashes, Faults, Walk, one_of};
 use tester::{Helper, Net};
@@ -22,10 +24,10 @@ fn sweep_transaction_X() {
         let mut checker = h.client();
         checker.record_as(0);
         checker.multi_put(&[(&a, "100"), (&b, "200")]);
-        let mut numbers = 1..;
-        let mut start = |call: Call| {
+        let number = Cell::new(1);
+        let start = |call: Call| {
             let mut client = h.client();
-            client.record_as(numbers.next().expect("there is no end"));
+            client.record_as(number.replace(number.get() + 1));
             ctx.spawn("client", move || drop(client.make(call)))
         };
         let acts = [
@@ -34,9 +36,10 @@ fn sweep_transaction_X() {
         ];
         let walk =
             Walk::new(ctx).over(h.group(0), Crashes::Restart).over(h.group(1), Crashes::Restart);
-        let clients = walk.sweep(30, |scene| {
+        let read = || vec![start(Call::MultiGet(vec![a.clone(), b.clone()]))];
+        let clients = walk.sweep_with_readers(30, read, |scene| {
             acts.map(|calls| {
-                let clients = calls.map(&mut start);
+                let clients = calls.map(start);
                 scene.reach("a transfer has ended", PATIENCE, || {
                     clients.iter().all(Helper::is_finished)
                 });

@@ -48,7 +48,8 @@
 //! If the walk allows [`Class::Repeats`](super::Class::Repeats), there is one more run for each RPC
 //! method and each step after its first reply. At that step, the method's answered requests of the
 //! last five seconds arrive again, before [`Scene::move_on`] returns. The end of the scene is a step
-//! too, and so is a restart of the leaders after it, where servers may restart.
+//! too, and so is a restart of the leaders after it, where servers may restart. A later write could
+//! hide what the copies have changed, so [`Walk::sweep_with_readers`] reads the data first.
 //!
 //! # Write a scene
 //!
@@ -81,6 +82,8 @@ mod order;
 mod points;
 mod trial;
 
+use std::cell::RefCell;
+
 use labrt::time::{self, Duration};
 
 pub(super) use self::copies::Answered;
@@ -89,6 +92,7 @@ pub(super) use self::points::{Playing, Point, Scope};
 pub(crate) use self::trial::Trial;
 use super::walk::LOOK;
 use super::{Kind, Parties, Walk};
+use crate::{Helper, wait_for};
 
 /// How long the shortest faults last. Other messages overtake them, but no timer expires.
 const MOMENT: Duration = Duration::from_millis(20);
@@ -99,9 +103,17 @@ const LONGEST: Duration = Duration::from_secs(5);
 /// How long late copies wait for a restarted leader to win an election.
 const ELECTION: Duration = Duration::from_secs(2);
 
+/// How long a step waits for its readers. The scene itself may have made the service unavailable.
+const READING: Duration = Duration::from_secs(2);
+
+/// How long the labs' rules allow a call to take after the last fault.
+const RECOVERY: Duration = Duration::from_secs(60);
+
 /// The scene of a [`sweep`](Walk::sweep), while it runs.
 pub struct Scene<'a> {
     walk: &'a Walk<'a>,
+    spawn_readers: &'a dyn Fn() -> Vec<Helper<()>>,
+    readers: RefCell<Vec<Helper<()>>>,
 }
 
 impl Walk<'_> {
@@ -113,15 +125,43 @@ impl Walk<'_> {
     ///
     /// If the test has had a sweep before.
     pub fn sweep<T>(&self, runs: u64, scene: impl FnOnce(&Scene<'_>) -> T) -> T {
+        self.sweep_with_readers(runs, Vec::new, scene)
+    }
+
+    /// Like [`sweep`](Self::sweep), but checks the data right after [late copies](self#late-copies).
+    ///
+    /// `spawn_readers` starts the threads that do this. The scene waits up to two seconds for them,
+    /// and they must finish within a minute after the faults have ended.
+    ///
+    /// # Panics
+    ///
+    /// If the test has had a sweep before.
+    pub fn sweep_with_readers<T>(
+        &self,
+        runs: u64,
+        spawn_readers: impl Fn() -> Vec<Helper<()>>,
+        play: impl FnOnce(&Scene<'_>) -> T,
+    ) -> T {
         self.faults().begin_scene(self.scope_of_sweep(), runs);
-        let result = scene(&Scene { walk: self });
-        self.faults().reach("the workload is over");
+        let scene =
+            Scene { walk: self, spawn_readers: &spawn_readers, readers: RefCell::default() };
+        let result = play(&scene);
+        if self.faults().reach("the workload is over") {
+            scene.run(LOOK);
+            scene.read();
+        }
         let leaders = self.restartable_leaders();
         if !leaders.is_empty() && self.faults().offer_restart() {
-            Scene { walk: self }.restart(&leaders);
+            scene.restart(&leaders);
         }
         self.faults().end_scene();
         self.heal();
+        for reader in scene.readers.into_inner() {
+            wait_for("the reply to a client, after the last fault", RECOVERY, || {
+                reader.is_finished().then_some(())
+            });
+            reader.join();
+        }
         result
     }
 }
@@ -207,7 +247,16 @@ impl Scene<'_> {
     }
 
     fn step(&self, state: &str) {
-        self.walk.faults().reach(state);
+        let has_copies = self.walk.faults().reach(state);
         self.run(LOOK);
+        if has_copies {
+            self.read();
+        }
+    }
+
+    fn read(&self) {
+        let readers = (self.spawn_readers)();
+        self.poll(READING, || readers.iter().all(Helper::is_finished));
+        self.readers.borrow_mut().extend(readers);
     }
 }

@@ -319,3 +319,33 @@ fn each_place_gets_each_fault_without_any_budget() {
     let Some(output) = run_one_note(ChildTest::new(), "reach", "1") else { return };
     output.assert_contains(&[" 19 with one fault"]);
 }
+
+#[test]
+fn a_reader_sees_late_copies_before_the_next_write() {
+    let body = |ctx: &Context| {
+        Faults::new(ctx);
+        let seen = Arc::<Seen>::default();
+        let shared = Arc::clone(&seen);
+        let cluster =
+            Cluster::new(ctx, 2, Net::Reliable, move |s| Peer::new(s, Arc::clone(&shared)));
+        let read = || {
+            let seen = Arc::clone(&seen);
+            vec![ctx.spawn("reader", move || {
+                labrt::thread::sleep(ms(500));
+                assert_eq!(seen.latest.load(Relaxed), 1, "the old note is back");
+            })]
+        };
+        Walk::new(ctx).over(&cluster, Crashes::Never).sweep_with_readers(0, read, |scene| {
+            let write = |note| {
+                on_behalf_of(Some(0), || cluster.node(0).unwrap().send(note));
+                scene.run(ms(50));
+            };
+            write(0);
+            write(1);
+            scene.move_on("both notes are there", true);
+            write(1);
+        });
+    };
+    let Some(failed) = ChildTest::new().run(|| tester::test("Test", body)) else { return };
+    failed.assert_caught(&[&["the old note is back"], &["when both notes are there"]]);
+}

@@ -1,6 +1,6 @@
 //! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
 
-use tester::clients::cast::{Cast, NEW, keep_busy};
+use tester::clients::cast::{BUSY, Cast, NEW, keep_busy, reader_of};
 use tester::faults::{Crashes, Faults, Walk};
 use tester::ms;
 
@@ -18,7 +18,9 @@ fn sweep_proposers_X() {
         let mut all = [0, 1, 2];
         labrt::rng().shuffle(&mut all);
         let [behind, others @ ..] = all;
-        Walk::new(ctx).over(h.cluster(), Crashes::Minority).sweep(90, |scene| {
+        let walk = Walk::new(ctx).over(h.cluster(), Crashes::Minority);
+        let read = reader_of(&h, &[BUSY, NEW]);
+        walk.sweep_with_readers(90, read, |scene| {
             cast.start([behind], |client| client.put(NEW, "first"));
             cast.start(others, keep_busy);
             cast.run(scene, all, keep_busy);

@@ -143,6 +143,7 @@ fn stale_owner_X() {
         service.join(1);
         service.leave(0);
         sleep(ms(3000));
+        ctx.cover("a put is pending after its group has left", !writer.is_finished());
         faults.calm();
         writer.join();
         service.client().check("k", "new");

@@ -3,7 +3,7 @@
 //! The service survives only one failure at a time, and each scene has its own. So no fault
 //! crashes a server.
 
-use tester::clients::cast::{Cast, NEW, keep_busy};
+use tester::clients::cast::{BUSY, Cast, NEW, keep_busy, reader_of};
 use tester::faults::{Crashes, Faults, Kind, Parties, Walk};
 use viewservice::PING_INTERVAL;
 
@@ -23,7 +23,9 @@ fn sweep_new_primary_X() {
         let cut = Kind::Partition.of(h.servers().server_id(old));
         let views = || h.clerks().all();
         let mut cast = Cast::new(h.clerks(), 5);
-        Walk::new(ctx).over(h.servers(), Crashes::Never).sweep(100, |scene| {
+        let walk = Walk::new(ctx).over(h.servers(), Crashes::Never);
+        let read = reader_of(h.clerks(), &[BUSY, NEW]);
+        walk.sweep_with_readers(100, read, |scene| {
             h.link_to_views(old, false);
             cast.start(views(), keep_busy);
             cast.start(views(), keep_busy);
@@ -60,7 +62,9 @@ fn sweep_new_backup_X() {
         let mut cast = Cast::new(h.clerks(), CLIENTS + 1);
         cast.start(h.clerks().all(), |client| client.put(NEW, "x"));
         h.servers().restart(1);
-        Walk::new(ctx).over(h.servers(), Crashes::Never).sweep(100, |scene| {
+        let walk = Walk::new(ctx).over(h.servers(), Crashes::Never);
+        let read = reader_of(h.clerks(), &[BUSY, NEW]);
+        walk.sweep_with_readers(100, read, |scene| {
             for _ in 0..CLIENTS {
                 let calls = h.servers().rpc_count(0);
                 cast.start(h.clerks().all(), keep_busy);

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::Duration;
+use tester::clients::cast::BUSY;
 use tester::clients::{Mix, Store, check_client_outages};
 use tester::faults::{Class, Crashes, Faults, Kind, Parties, Walk};
 use tester::versioned::{KvError, check_certain_results, check_unusual_arguments};
@@ -192,5 +193,20 @@ fn slow_holder_X() {
         ensure!(!waiters[0].is_finished(), Violation, "two clients acquired the lock");
         lock.release();
         waiters.into_iter().for_each(Helper::join);
+    });
+}
+
+#[test]
+fn sweep_late_requests_X() {
+    tester::test("Test: systematic faults, late requests", |ctx| {
+        ctx.checks_rules("kvsrv1:7,3,11");
+        Faults::new(ctx);
+        harness(ctx, reference(), Net::Reliable).sweep_late_requests(|client| {
+            for _ in 0..2 {
+                let version = client.get(BUSY).map_or(0, |(_, version)| version);
+                // The history has the result.
+                _ = client.put(BUSY, &tester::randstring(4), version);
+            }
+        });
     });
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use labrt::time::Duration;
 use shardkv1::shardcfg::{GID_1, key2shard};
+use tester::clients::cast::reader_of;
 use tester::clients::{RandomCalls, Store};
 use tester::faults::sweep::Scene;
 use tester::faults::{Class, Crashes, Faults, Walk, one_of};
@@ -74,7 +75,8 @@ fn sweep_handover_X() {
         let walk =
             Walk::new(ctx).without(Class::Doubles).over(h.clerks().cluster(), Crashes::Never);
         let walk = walk.over(h.group(GID_1), Crashes::Restart).over(h.group(gid), Crashes::Restart);
-        let threads = walk.sweep(50, |scene| {
+        let read = reader_of(h.clerks(), &[KEY]);
+        let threads = walk.sweep_with_readers(50, read, |scene| {
             let away = move_shard(&h, scene, gid, early);
             let [_, change, _] = &away;
             scene.move_on("the shard has moved", change.is_finished());

@@ -241,8 +241,8 @@ impl Faults {
         context.warn(&format!("{text}. Your code may be correct, but this test checks less of it"));
     }
 
-    /// Ends the faults that wait for this step of the scene.
-    pub(super) fn reach(&self, state: &str) {
+    /// Ends the faults that wait for this step of the scene. Returns whether it sent late copies.
+    pub(super) fn reach(&self, state: &str) -> bool {
         let now = time::peek();
         let ended = self.0.scene.with(|scene| {
             let Playing { scope, lasting, .. } = scene.as_mut()?;
@@ -251,7 +251,8 @@ impl Faults {
             let ended = Vec::from_iter(lasting.extract_if(.., |fault| fault.steps == 0));
             Some((scope.context.clone(), ended))
         });
-        let Some((context, ended)) = ended else { return };
+        let Some((context, ended)) = ended else { return false };
+        let has_copies = ended.iter().any(|fault| matches!(fault.holds, Holds::Copies(..)));
         for Lasting { name, holds, .. } in ended.into_iter().filter(|fault| now < fault.until) {
             context.note(Incident::now(IncidentKind::Reached { name, state: state.to_owned() }));
             match holds {
@@ -262,6 +263,7 @@ impl Faults {
             }
         }
         self.0.held.signal(Trigger::Step);
+        has_copies
     }
 
     /// Counts a point, and returns the fault that this run has there. A cut has begun then.

@@ -20,6 +20,9 @@ pub const BUSY: &str = "busy";
 /// The key that a client creates while a server is cut off.
 pub const NEW: &str = "new";
 
+/// The number in the history of the client of [`reader_of`]. No scene has so many of its own.
+const READER: usize = 9;
+
 /// The clients of a scene. Each of them gets one job, so that none must wait for another. The
 /// history of their calls must be linearizable.
 pub struct Cast<C, R: Calls> {
@@ -87,6 +90,25 @@ where
         let are_done = || self.jobs.iter().all(Helper::is_finished).then_some(());
         wait_for("the reply to a client, after the last fault", TIMEOUT, are_done);
         [BUSY, NEW].into_iter().for_each(|key| self.working[0].read(key));
+    }
+}
+
+/// Returns a function for [`sweep_with_readers`](crate::faults::Walk::sweep_with_readers) that lets
+/// a new client read these keys. The history judges the results.
+pub fn reader_of<N: Node, C: Send + Sync + 'static, R: Calls>(
+    harness: &Harness<N, C, R>,
+    keys: &'static [&str],
+) -> impl Fn() -> Vec<Helper<()>>
+where
+    Client<C, R>: RandomCalls,
+{
+    move || {
+        harness.spawn_clients(1, move |_, client| {
+            client.record_as(READER);
+            for key in keys {
+                client.read(key);
+            }
+        })
     }
 }
 

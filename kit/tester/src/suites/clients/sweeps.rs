@@ -1,9 +1,9 @@
-//! The scenes that the services on Raft repeat in a [sweep](crate::faults::sweep).
+//! The scenes that the key/value services repeat in a [sweep](crate::faults::sweep).
 
 use labrt::time::Duration;
 
 use super::bulk::Store;
-use super::cast::{Cast, NEW, PATIENCE, keep_busy};
+use super::cast::{BUSY, Cast, NEW, PATIENCE, keep_busy, reader_of};
 use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
@@ -33,7 +33,8 @@ where
         let cluster = self.cluster();
         let mut cast = Cast::new(self, 4);
         let all @ [old, others @ ..] = self.leader_first();
-        self.allowed_faults().sweep(runs, |scene| {
+        let read = reader_of(self, &[BUSY, NEW]);
+        self.allowed_faults().sweep_with_readers(runs, read, |scene| {
             cast.start(all, keep_busy);
             scene.run(HEARTBEAT);
             cluster.disconnect(old);
@@ -65,7 +66,8 @@ where
         let cluster = self.cluster();
         let mut cast = Cast::new(self, 3);
         let all @ [leader, behind, other] = self.leader_first();
-        self.allowed_faults().sweep(runs, |scene| {
+        let read = reader_of(self, &[BUSY, NEW]);
+        self.allowed_faults().sweep_with_readers(runs, read, |scene| {
             cluster.disconnect(behind);
             let known = cluster.snapshot_of(leader);
             cast.run(scene, all, |client| {
@@ -89,6 +91,24 @@ where
             });
             cast.run(scene, [behind, other], keep_busy);
             cluster.connect_living();
+        });
+        cast.finish(self);
+    }
+
+    /// Sweeps a scene of a single server: three clients run `job` one after the other, and their
+    /// requests arrive again. `job` must write [`BUSY`].
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn sweep_late_requests(&self, job: fn(&Client<C, R>)) {
+        const CLIENTS: usize = 3;
+        let mut cast = Cast::new(self, CLIENTS);
+        let walk = Walk::new(self.cluster().context()).over(self.cluster(), Crashes::Never);
+        let walk = walk.without(Class::Losses).without(Class::Delays).without(Class::Doubles);
+        walk.sweep_with_readers(0, reader_of(self, &[BUSY]), |scene| {
+            for _ in 0..CLIENTS {
+                cast.run(scene, self.all(), job);
+                scene.move_on("a client has finished its writes", cast.is_done());
+            }
         });
         cast.finish(self);
     }

@@ -5,7 +5,7 @@ use labrt::time::Duration;
 
 use super::Service;
 use super::changes::SHARDS;
-use crate::clients::cast::{BUSY, Cast, keep_busy};
+use crate::clients::cast::{BUSY, Cast, keep_busy, reader_of};
 use crate::faults::Walk;
 use crate::kv::{Clerk, Client};
 use crate::sharded::gid;
@@ -42,7 +42,8 @@ impl<N: Node, C: Clerk> Service<N, C> {
         // The test's own thread calls the shard master, which no fault of the walk can delay.
         self.join(1);
         let mut readers = Vec::new();
-        walk.sweep(runs, |scene| {
+        let read = reader_of(&self.clerks, &[BUSY]);
+        walk.sweep_with_readers(runs, read, |scene| {
             for owner in [1, 0] {
                 self.admin().move_shard(shard, gid(owner));
                 // A new clerk knows only the new owner, so its reply proves the handover.
