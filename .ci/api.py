@@ -214,7 +214,10 @@ class Api:
         return result
 
     def wrapped(self, blocks: list[Item]) -> list[Item]:
-        """Returns the types whose fields and methods a harness's type has through `Deref`."""
+        """Returns the types whose fields a harness's type has through `Deref`.
+
+        Their methods do not count, because `Deref` does not apply to a path such as `Job::check`.
+        """
         for block in blocks:
             is_deref = block.inner["trait"] and block.inner["trait"]["path"] == "Deref"
             if not is_deref or " tests of " not in block.definition(block.crate["root"]):
@@ -239,7 +242,6 @@ class Api:
         blocks = item.items(inner["impls"] if item.kind in ("struct", "enum") else [])
         for wrapped in self.wrapped(blocks):
             parts += wrapped.members()[0]
-            blocks += [it for it in wrapped.items(wrapped.inner["impls"]) if not it.inner["trait"]]
         for part in self.visible(item.items(inner["items"]) if item.kind == "trait" else parts):
             yield from self.offers(f"{path}::{part.data['name']}", part, known)
         for block in blocks + self.implemented.get(item.definition(), []):

@@ -3,7 +3,7 @@
 //! | module | what |
 //! |---|---|
 //! | `bad_input`, `bad_records`, `broken_outputs`, `command_lines` | mistakes of users and of applications |
-//! | `releases` | command lines of earlier releases |
+//! | `releases` | command lines and hidden tests of earlier releases |
 //! | `reports` | programs that print, and what a failed test shows and keeps |
 //! | `folders` | only one job can use a folder at a time |
 //! | `lost_workers` | how soon lost workers and a lost coordinator are noticed |
