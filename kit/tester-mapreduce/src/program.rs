@@ -191,7 +191,9 @@ impl thread::Program for Program {
         for line in text.lines().filter(|line| !line.trim().is_empty()) {
             // A replay would show all lines again.
             if is_shown && !labrt::replaying() && !self.has_ended() {
-                printing::error_line!("{:7.3} {}: {line}", crate::journal::now(), self.who);
+                let now = crate::journal::now();
+                // This may be a child process, whose captured output is discarded.
+                printing::to_stderr(format!("{now:7.3} {}: {line}\n", self.who));
             }
             self.note(What::Prints(line.to_owned()));
         }

@@ -138,7 +138,7 @@ fn a_graded_test_ignores_what_the_course_ignores() {
     });
 }
 
-/// An application whose Map leaves a file that looks like an output.
+/// An application whose Map prints a line, and leaves a file that looks like an output.
 struct Litters;
 
 impl App for Litters {
@@ -146,8 +146,10 @@ impl App for Litters {
         "litters"
     }
 
+    #[expect(clippy::print_stdout, reason = "stands for a student's debug line")]
     fn map(&self, _: &dyn Env, _: &str, _: &str, _: &mut dyn Sink) {
         if Program::current().is_some() {
+            labstd::println!("in Map");
             let file = tempfile::Builder::new().prefix("litter").rand_bytes(0).tempfile_in(".");
             file.expect("a file").persist("mr-out-old").expect("the file exists");
         }
@@ -158,17 +160,29 @@ impl App for Litters {
     }
 }
 
+fn litter(ctx: &Context) {
+    let folder = labrt::outside(tempfile::tempdir).expect("a folder");
+    let plan = Plan::new(Arc::new(Litters), write_inputs(folder.path(), "in"), 1, 1);
+    Job::start(&Site::new(ctx), folder.path(), plan).check();
+}
+
+#[test]
+fn show_output_shows_what_a_worker_prints_in_the_simulator() {
+    for (child, is_live) in
+        [(ChildTest::new(), false), (ChildTest::new().arg("--show-output"), true)]
+    {
+        let run = || tester::programs::test("Test: a planted failure", litter);
+        let Some(output) = child.run(run) else { return };
+        // The report always has the last printed lines.
+        let (before, _) = output.stderr.split_once("--- FAIL").expect(&output.stderr);
+        assert_eq!(before.contains("worker 1: in Map\n"), is_live, "{}", output.stderr);
+    }
+}
+
 #[test]
 fn the_rename_of_another_crate_is_a_step() {
-    let Some(output) = ChildTest::new().run(|| {
-        tester::programs::test("Test: a planted failure", |ctx| {
-            let folder = labrt::outside(tempfile::tempdir).expect("a folder");
-            let plan = Plan::new(Arc::new(Litters), write_inputs(folder.path(), "in"), 1, 1);
-            Job::start(&Site::new(ctx), folder.path(), plan).check();
-        });
-    }) else {
-        return;
-    };
+    let run = || tester::programs::test("Test: a planted failure", litter);
+    let Some(output) = ChildTest::new().run(run) else { return };
     let step = if ARE_WATCHED { "renamed litter to mr-out-old" } else { "cannot watch files" };
     output.assert_contains(&["mr-out-old is not one of the 1 outputs", step]);
 }
