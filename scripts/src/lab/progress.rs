@@ -15,7 +15,7 @@ use record::name;
 use super::torture::{Skipped, Torture};
 use crate::cargo::{self, Folders};
 use crate::past_runs::{self, Total};
-use crate::runner::names::is_always_real;
+use crate::runner::names::{is_always_real, is_required_torture};
 use crate::runner::workspace::Test;
 use crate::{go_times, root, stdout};
 use handout::contents::Handout;
@@ -158,8 +158,9 @@ impl Progress {
             Torture { lab, package: package.clone(), tests: Vec::new(), skipped: Vec::new() };
         for path in handout::sources::tests_in(&root.join(package).join("tests")) {
             let test = name::leaf(&path);
-            let is_torture = name::tag(test) == Some(name::TORTURE) && !path.starts_with("mine::");
-            if !is_torture || unfinished.is_some_and(|part| part.is_needed_by(test)) {
+            let is_required =
+                is_required_torture(&Test::new(package, &path)) && !path.starts_with("mine::");
+            if !is_required || unfinished.is_some_and(|part| part.is_needed_by(test)) {
                 continue;
             }
             let is_own = |it: &&Batch| it.package == *package && name::leaf(&it.test) == test;
@@ -295,11 +296,11 @@ impl Part {
         format!("{} {}", self.package, self.word)
     }
 
-    /// Returns the torture tests of this part's lab that the student has run, as another part.
+    /// Returns the required torture tests of this lab that the student has run, as another part.
     fn torture(&self, batches: &[Batch], present: &Present) -> Part {
         let of_lab = batches.iter().filter(|batch| batch.package == self.package);
         let mut by_test: BTreeMap<&str, Vec<&Batch>> = BTreeMap::new();
-        for batch in of_lab.filter(|batch| name::tag(&batch.test) == Some(name::TORTURE)) {
+        for batch in of_lab.filter(|it| is_required_torture(&Test::new(&it.package, &it.test))) {
             by_test.entry(name::leaf(&batch.test)).or_default().push(batch);
         }
         // A replaced test cannot run again, so its failure would stay forever.
@@ -421,6 +422,17 @@ mod tests {
     }
 
     #[test]
+    fn the_status_ignores_the_failure_of_a_challenge() {
+        let mut challenge = latest("shardkv", "", Some("too large"));
+        challenge.test = "challenges::deletion_with_crashes_X".to_owned();
+        let batches = [challenge, latest("shardkv", "random_walk_X", None)];
+        let progress = progress(&Handout::of_all_labs(), &handout::kit().unwrap(), &batches);
+        let table = table_of_states(&progress);
+        let row = table.lines().find(|row| row.starts_with("shardkv _X")).unwrap();
+        assert!(row.contains("1 of 1") && !row.contains("of 2"), "{row}");
+    }
+
+    #[test]
     fn a_torture_test_waits_for_the_parts_that_it_needs() {
         for (year, lab, finished, allowed, waiting) in [
             (2026, "raft", "3A", "late_vote_X", "late_append_X"),
@@ -431,7 +443,7 @@ mod tests {
             (2020, "raft", "2A 2B 2C 3A 3B", "late_snapshot_X", ""),
             (2024, "kvraft", "4A", "walk_X", "short_logs_X"),
             (2024, "shardkv", "5A", "", "random_walk_X"),
-            (2024, "shardkv", "5A 5B", "random_walk_X", ""),
+            (2024, "shardkv", "5A 5B", "random_walk_X", "deletion_with_crashes_X"),
         ] {
             let edition = Edition::of(year).unwrap();
             let handout = Handout { edition, labs: edition.labs().collect(), solved: Vec::new() };

@@ -223,6 +223,11 @@ pub(crate) fn is_torture(test: &Test) -> bool {
     test.last_word() == TORTURE
 }
 
+/// Returns whether a test is a torture test that needs none of its lab's optional challenges.
+pub(crate) fn is_required_torture(test: &Test) -> bool {
+    is_torture(test) && !test.path.starts_with("challenges::")
+}
+
 /// Splits `raft:X` into a package and a name in this package. `a::b` is a path in Rust.
 fn split_package(name: &str) -> (Option<&str>, &str) {
     match name.split_once(':') {

@@ -1,5 +1,7 @@
 //! The two challenges: groups delete the shards that they have handed over, and
 //! a change blocks only the shards that it moves.
+//!
+//! `lab` knows from the name of this module that its torture test is optional.
 
 use labrt::thread::sleep;
 use tester::kv::Client;
