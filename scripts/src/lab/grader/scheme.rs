@@ -132,8 +132,10 @@ impl<'a> Scheme<'a> {
             // The torture tests need all parts, also those that the year has put into a later lab.
             let is_whole =
                 course().all(is_named) && self.edition.helpers.iter().all(|part| part.lab != lab);
-            let adds_torture = self.rules.fair && is_whole;
-            let is_added = |test: &Test| adds_torture && names::is_required_torture(test);
+            let is_added = |test: &Test| {
+                let counts = names::is_required_torture(test) || of(test) > 0.0;
+                self.rules.fair && is_whole && names::is_torture(test) && counts
+            };
             let count = own().filter(|test| is_added(test)).count().max(1) as f64;
             let each = (course().map(of).sum::<f64>() / 2.0 / count).round().max(1.0);
             let mut chosen: Vec<_> =
@@ -147,7 +149,7 @@ impl<'a> Scheme<'a> {
                     let is_first =
                         std::mem::replace(&mut last_part, test.last_word()) != test.last_word();
                     let real = self.rules.real.unwrap_or(is_first.into());
-                    let real = if adds_torture && names::is_torture(test) { 0 } else { real };
+                    let real = if is_added(test) { 0 } else { real };
                     plan.push(Planned { test: test.clone(), of, seeds: self.seeds, real });
                 }
             }
@@ -268,14 +270,25 @@ mod tests {
     }
 
     #[test]
-    fn fair_grading_does_not_require_a_challenge() {
+    fn fair_grading_counts_a_challenge_only_if_it_has_points() {
         let names = ["a::join_leave_4B", "t::walk_X", "challenges::deletion_with_crashes_X"];
         let tests = names.map(|name| Test::new("shardkv", name));
-        with_scheme(Rules { fair: true, ..Rules::default() }, |scheme| {
-            let plan = scheme.plan(&tests).unwrap();
-            let planned = Vec::from_iter(plan.iter().map(|planned| planned.test.name()));
-            assert_eq!(planned, ["join_leave_4B", "walk_X"]);
-        });
+        let file = tempfile::NamedTempFile::new().unwrap();
+        for (rows, expected) in [
+            (None, &tests[..2]),
+            (Some("X = 1"), &tests[..]),
+            (Some("X = 1\ndeletion_with_crashes_X = 0"), &tests[..2]),
+        ] {
+            let mut rules = Rules { fair: true, tests: vec!["shardkv".into()], ..Rules::default() };
+            if let Some(rows) = rows {
+                fs::write(&file, format!("[shardkv]\n4B = 5\n{rows}")).unwrap();
+                rules.points = Some(file.path().into());
+            }
+            with_scheme(rules, |scheme| {
+                let plan = scheme.plan(&tests).unwrap();
+                assert_eq!(Vec::from_iter(plan.into_iter().map(|it| it.test)), expected);
+            });
+        }
     }
 
     #[test]
