@@ -355,7 +355,8 @@ def check_story(browser, dslogs, folder):
     assert set(range(107, 117)) <= set(bright) and 100 not in bright, bright
     assert browser.run("return messages.filter((one) => !isDimmed(one)).map((one) => one.call)") == list(range(100, 120))
     assert browser.run("return marks.filter((one) => !isDimmed(one)).map((one) => one.text)") == ["start(seq=100)"]
-    assert texts("#cause h2") == ["21 of 800 steps, 779 left out"]
+    assert texts("#cause h2") == ["A selection: 21 of 800 steps"]
+    assert browser.run("return new Set([...document.querySelectorAll('#cause b')].map((b) => getComputedStyle(b).color)).size") == 1
     assert texts("#cause .witness.now") == [f"10116 call 116\n{HOSTILE}"]
     assert texts("#topics button") == ["Accept", "Prepare", "actions"]
     assert texts("#legend span") == ["request", "reply", "operation", "step of the report"]

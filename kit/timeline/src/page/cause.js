@@ -30,7 +30,7 @@ function rowOfPassage(passage) {
 
 function showCause() {
   const panel = byId("cause");
-  const title = leftOut === undefined ? "Steps" : `${passages.length} of ${passages.length + leftOut} steps, ${leftOut} left out`;
+  const title = leftOut === undefined ? "Steps" : `A selection: ${passages.length} of ${passages.length + leftOut} steps`;
   if (passages.length) panel.append(make("h2", title), ...passages.map(rowOfPassage));
   if (data.stretch.length) panel.append(make("h2", "The period without progress"), make("pre", data.stretch.join("\n"), { id: "stretch" }));
   const report = data.report.join("\n") || (bundle.message === byId("failure").textContent ? "" : bundle.message);
@@ -65,7 +65,8 @@ function drawPassages() {
   for (const { t, text, number, rank = 0, lane, message } of passages) {
     const at = message?.delivered ?? message?.t ?? t;
     if (!lane?.height || lane === tests || lane.hidden || at < view.from || at > view.to) continue;
-    const colour = rank === 0 ? ink.alarm : ink.chosen;
+    // Red would say that a check has failed here, but the rank is only a heuristic.
+    const colour = ink.chosen;
     pen.beginPath();
     pen.arc(x(at), lane.middle, 2.5, 0, 2 * Math.PI);
     pen.fillStyle = colour;
