@@ -13,7 +13,7 @@ pub struct Run<R> {
     /// The lines of the code under test from which the function that panicked was
     /// called, innermost first.
     pub callers: Vec<String>,
-    /// Explanations of a failure, such as a lock that a thread held for long. A run
+    /// Possible causes of a failure, such as a lock that a thread held for long. A run
     /// that passed can have a warning here. Each note has one line or a few lines.
     pub notes: Vec<String>,
     /// Counters and times of the run.

@@ -137,6 +137,10 @@ pub struct Finding {
     /// The names of the causes that the test has proved, such as `persistence`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub causes: Vec<String>,
+    /// Inferred causes and advice, the most specific first. Unlike the other fields, they may be
+    /// wrong. A report prints at most two, after the facts.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub hints: Vec<String>,
     /// The rules that the test checks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<Rule>,
@@ -178,6 +182,9 @@ pub struct Breach {
     /// Whether two replicas have different states at one index.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub diverged: bool,
+    /// Whether the evidence is what the servers' views show.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub from_view: bool,
 }
 
 /// A numbered rule of a lab.
@@ -254,6 +261,12 @@ impl Finding {
     /// Says whether the check assumes timely servers.
     pub fn timed(self, timed: &bool) -> Self {
         Finding { timed: *timed, ..self }
+    }
+
+    /// Adds a possible cause, or a piece of advice.
+    pub fn hint(mut self, hint: impl Display) -> Self {
+        self.hints.push(hint.to_string());
+        self
     }
 
     /// Adds something that waits, or that the test waits for.

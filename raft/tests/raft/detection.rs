@@ -133,7 +133,7 @@ caught!(
     " interceptor' #",
     " receives, which it last did at ",
     " for the lock that 'S",
-    ": release the lock before the send"
+    "hint: release the lock before the send"
 );
 caught!(
     spins,

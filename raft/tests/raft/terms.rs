@@ -86,8 +86,8 @@ fn check_reply(ctx: &Context, play: &Play, call: &str, case: Case) {
     let reply = hold_reply(play, case);
     let before @ (present, led) = play.state(SENDER);
     let situation = format!(
-        "S{SENDER} has sent {call} in term {request}. The reply has term {reply}, and arrives when \
-         S{SENDER} is {}",
+        "S{SENDER} has sent {call} in term {request}. S{RECEIVER} replies while in term {reply}, \
+         and the reply arrives when S{SENDER} is {}",
         describe(before)
     );
     if order(request, reply, present) != order(0, case.0, case.1) {
@@ -176,7 +176,7 @@ fn check_restart(play: &Play, entered: u64) {
     play.restart(SENDER);
     let restored = term(play, SENDER);
     if restored < entered {
-        let what = format!("S{SENDER} has sent a message in a term that it has not saved");
+        let what = format!("S{SENDER} restarts in an earlier term than it had reached");
         let found = format!("term {restored} after a restart");
         play.stage().mismatch(&what, &format!("term {entered}"), &found);
     }

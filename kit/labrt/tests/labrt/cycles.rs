@@ -7,7 +7,7 @@ use labrt::sync::Mutex;
 use labrt::time::Duration;
 use labrt::{Config, Failure, run, select, thread};
 
-use crate::reports::{assert_message_contains, report};
+use crate::reports::{assert_message_contains, assert_notes_contain, report};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -125,7 +125,7 @@ fn assert_names_both_threads(failure: &Failure) {
     assert!(first[1].ends_with(" until 'service' #2 receives, which it last did at "), "{failure}");
     assert_eq!(second[0], "  'service' #2 waits at ", "{failure}");
     assert!(second[1].ends_with(" for the lock that 'applier' #1 took at "), "{failure}");
-    assert!(second[2].contains(": release the lock before the send"), "{failure}");
+    assert!(!failure.message.contains("release the lock"), "{failure}");
 }
 
 #[test]
@@ -190,10 +190,12 @@ fn asks_with_lock() {
 #[test]
 fn a_lock_that_is_often_held_for_a_while_is_reported() {
     let config = Config { limit: 20 * SECOND, ..Config::default() };
-    assert_message_contains(
-        &report(&config, asks_with_lock),
+    let message = report(&config, asks_with_lock).message;
+    assert!(message.starts_with("the virtual time limit"), "{message}");
+    assert_notes_contain(
+        &config,
+        asks_with_lock,
         &[
-            "stuck: for ",
             " % of the time, threads wait for the lock taken at kit/labrt/tests/labrt/cycles.rs:",
             ", while its holder waits in Receiver::recv at kit/labrt/tests/labrt/cycles.rs:",
         ],
@@ -207,8 +209,21 @@ fn a_lock_of_clients_gets_no_blame_if_the_run_has_servers() {
         thread::on_behalf_of(Some(0), || thread::spawn(|| thread::sleep(60 * SECOND)));
         asks_with_lock();
     };
-    let message = run(&config, body).result.unwrap_err().message;
-    assert!(message.starts_with("the virtual time limit"), "{message}");
+    assert_eq!(run(&config, body).notes, [""; 0]);
+}
+
+#[test]
+fn the_lock_of_an_idle_pool_gets_no_blame() {
+    let body = || {
+        let (_tx, rx) = bounded::<()>(0);
+        for jobs in std::iter::repeat_n(Arc::new(Mutex::new(rx)), 3) {
+            thread::spawn(move || jobs.lock().recv());
+        }
+        loop {
+            thread::sleep(SECOND / 10);
+        }
+    };
+    assert_eq!(run(&Config { limit: 20 * SECOND, ..Config::default() }, body).notes, [""; 0]);
 }
 
 /// Runs a thread that holds a lock while it sends, for ten seconds. The thread that received
@@ -306,17 +321,19 @@ fn a_cycle_through_a_call_is_reported_unless_the_call_ends() {
         &[
             "deadlock: 'main' #0 waits for the reply to Raft.RequestVote",
             "'handler' #1 waits at kit/labrt/tests/labrt/cycles.rs:",
-            "release the lock before a call",
         ],
     );
+    let advice = ["release the lock before a call"];
+    assert_notes_contain(&Config::default(), || calls_with_lock(100), &advice);
 }
 
 #[test]
 fn slow_locks_of_several_servers_count_once() {
-    let failure = report(&Config { limit: 20 * SECOND, ..Config::default() }, || {
+    let run = run(&Config { limit: 20 * SECOND, ..Config::default() }, || {
         (0..4).for_each(|_| named("server", asks_with_lock));
         asks_with_lock();
     });
-    let share = failure.message.split(' ').find_map(|word| word.parse::<u32>().ok());
-    assert!(share.is_some_and(|percent| (20..=100).contains(&percent)), "{failure}");
+    let notes = run.notes.concat();
+    let share = notes.split(' ').find_map(|word| word.parse::<u32>().ok());
+    assert!(share.is_some_and(|percent| (20..=100).contains(&percent)), "{notes}");
 }

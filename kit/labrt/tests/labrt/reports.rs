@@ -21,6 +21,14 @@ pub(crate) fn report(config: &Config, body: fn()) -> Failure {
     coro
 }
 
+/// Checks the possible causes that a run names beside its failure.
+pub(crate) fn assert_notes_contain(config: &Config, body: fn(), parts: &[&str]) {
+    let notes = run(config, body).notes.concat();
+    for part in parts {
+        assert!(notes.contains(part), "{part:?} is missing in:\n{notes}");
+    }
+}
+
 pub(crate) fn assert_message_contains(failure: &Failure, parts: &[&str]) {
     for part in parts {
         assert!(failure.message.contains(part), "{part:?} is missing in:\n{failure}");
@@ -91,10 +99,7 @@ fn a_deadlock_names_every_thread() {
     assert_message_contains(
         &failure,
         &[
-            "deadlock: 'left' #1 holds a lock (taken at kit/labrt/tests/labrt/reports.rs:",
-            ") while it waits in Receiver::recv at kit/labrt/tests/labrt/reports.rs:",
-            "\n  2 threads wait for this lock, the first for 0.0 s\n",
-            "every simulated thread waits for another, and no timer is set",
+            "deadlock: every simulated thread waits for another, and no timer is set",
             "seed 0x5, virtual time 1.00",
             "'main' #0 spawned at ",
             "waits in JoinHandle::join at kit/labrt/tests/labrt/reports.rs:",
@@ -123,6 +128,12 @@ fn a_mutex_locked_twice_is_a_deadlock() {
 /// lock and the source line where the holder took it.
 #[test]
 fn a_report_names_the_holder_of_a_lock() {
+    let lock = [
+        "'left' #1 holds a lock (taken at kit/labrt/tests/labrt/reports.rs:",
+        ") while it waits in Receiver::recv at kit/labrt/tests/labrt/reports.rs:",
+        "\n2 threads wait for this lock, the first for 0.0 s",
+    ];
+    assert_notes_contain(&Config::default(), all_threads_wait, &lock);
     let failure = report(&Config::default(), all_threads_wait);
     assert_message_contains(
         &failure,

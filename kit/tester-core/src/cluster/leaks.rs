@@ -27,8 +27,8 @@ const SHUTDOWN_POLL: Duration = Duration::from_millis(5);
 const RULE: &str =
     "the course allows this, but our rule is that no thread outlives a killed server";
 
-/// What the report says if it cannot name a thread.
-const NO_THREAD: &str = "a caller that has not returned or a cycle of `Arc`s may hold it";
+/// The hint of a report that cannot name a thread.
+const NO_THREAD: &str = "a caller that has not returned or a cycle of `Arc`s may hold the server";
 
 /// An object of a server that must be freed after the server is killed.
 pub(super) struct WatchedObject {
@@ -78,19 +78,22 @@ pub(super) fn wait_until_freed(
     let threads = holders(threads_of(server), &earlier);
     let mut finding = with_waiters(FailureKind::OutlivesKill, &threads).check(file!(), line!());
     if threads.is_empty() {
-        finding = finding.servers([server]).waiting(NO_THREAD);
+        finding = finding.servers([server]).waiting("the server to be freed").hint(NO_THREAD);
     }
     let what = match incarnation {
         Some(incarnation) => format!("server {server} (incarnation {incarnation})"),
         None => format!("a thread of server {server}"),
     };
-    let message = format!(
-        "{what} is still there {SHUTDOWN_TIMEOUT:?} after its kill:\n  {}\n{RULE}",
-        finding.waiting.join("\n  ")
-    );
+    let holders = match threads.is_empty() {
+        true => "the test finds no thread of this server".to_owned(),
+        false => finding.waiting.join("\n  "),
+    };
+    let mut message =
+        format!("{what} is still there {SHUTDOWN_TIMEOUT:?} after its kill:\n  {holders}\n{RULE}");
     if on_leak != OnLeak::Warn {
         crate::raise(finding, message);
     }
+    message.extend(finding.hints.iter().map(|hint| format!("\nhint: {hint}")));
     context.warn_about(Warning::OF_LEAK.to_owned(), &message);
     context.ignore_leaks();
 }

@@ -36,8 +36,7 @@ const PROCESS_ROUNDS: u64 = 12;
 const REAL_ROUND: Duration = Duration::from_secs(4);
 
 /// What a test with a walk [asks for](Context::asks_more).
-pub(crate) const RULE: &str =
-    "a thread can stall at any lock or send, and a link can fail in one direction, for any time";
+pub(crate) const RULE: &str = "a thread can stall at any lock or send, for any time";
 
 /// Which crashes the servers of a cluster must survive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use labrt::{Clock, Failure};
 use record::{FailureKind, name};
 
-use crate::report::failure_report;
 use crate::report::layout::{Layout, Style};
 use crate::report::outcome::Outcome;
+use crate::report::{failure_report, hints};
+use crate::rules::VIEW_CAVEAT;
 use crate::run::early_exit;
 use crate::run::name::TestName;
 use crate::run::shared::Shared;
@@ -220,6 +221,10 @@ impl Group {
         if !places.is_empty() {
             headline += &format!(" ({})", places.join(", "));
         }
+        let is_from_view = outcome.finding.breach.as_ref().is_some_and(|it| it.from_view);
+        if is_from_view && matches!(cause, Cause::Breach { .. }) {
+            headline += &format!("\n{VIEW_CAVEAT}");
+        }
         let is_safety = class(outcome.finding.kind).0 == 0;
         let is_searchable = is_safety && outcome.has_search && outcome.test.is_of_lab();
         Group {
@@ -277,11 +282,10 @@ impl Group {
     }
 }
 
-/// Returns the end of the output. `slips` can cause any failure, so they come first.
+/// Returns the end of the output. `slips` can cause any failure.
 fn list(groups: &[Group], slips: &[String]) -> String {
     let mut text = Layout::for_stderr();
     text.line(Style::Failure, "causes of the failures, safety first:");
-    text.indented(Style::Strong, &slips.join("\n"));
     for (number, group) in (1..).zip(groups) {
         let (_, class) = class(group.kind);
         let test = group.tests[0].leaf();
@@ -291,6 +295,9 @@ fn list(groups: &[Group], slips: &[String]) -> String {
         if group.kind == FailureKind::Todo {
             text.command(&group.command);
         }
+    }
+    if !slips.is_empty() {
+        text.line(Style::Strong, &hints::labelled(&slips.join("\n")));
     }
     if groups.len() > 1 {
         text.line(

@@ -30,22 +30,28 @@ pub(crate) fn rule(name: &str) -> Option<Rule> {
 
 /// Returns the sentence that a rule such as `paxos:3` is broken, with the words of the rule.
 pub fn broken(name: &str) -> String {
-    quote(name, None)
+    quote(name, None, "is")
 }
 
 /// Like [`broken`], but quotes only the sentence with this index.
 pub fn broken_sentence(name: &str, sentence: usize) -> String {
-    quote(name, Some(sentence))
+    quote(name, Some(sentence), "is")
 }
 
-fn quote(name: &str, sentence: Option<usize>) -> String {
-    let Some(rule) = rule(name) else { return format!("the rule that {name} is broken") };
+/// Like [`broken_sentence`], but for a hint: says only that the rule may be broken.
+#[doc(hidden)]
+pub fn suspected_sentence(name: &str, sentence: usize) -> String {
+    quote(name, Some(sentence), "may be")
+}
+
+fn quote(name: &str, sentence: Option<usize>, verb: &str) -> String {
+    let Some(rule) = rule(name) else { return format!("the rule that {name} {verb} broken") };
     match text(&rule) {
         Some(text) => {
             let part = sentence.and_then(|index| text.split_inclusive(". ").nth(index));
-            format!("rule {} is broken: {}", rule.number, part.unwrap_or(&text).trim_end())
+            format!("rule {} {verb} broken: {}", rule.number, part.unwrap_or(&text).trim_end())
         }
-        None => format!("rule {} of {} is broken", rule.number, page(&rule)),
+        None => format!("rule {} of {} {verb} broken", rule.number, page(&rule)),
     }
 }
 

@@ -20,6 +20,10 @@ use crate::run::shared::Shared;
 /// The number of characters that a report keeps at each end of a view or a message.
 const KEPT: usize = 150;
 
+/// Follows each verdict that rests on views, because the tester cannot check them.
+pub(crate) const VIEW_CAVEAT: &str =
+    "this verdict assumes that each state view is correct and up to date; LAB_VIEWS=0 ignores them";
+
 /// The checks of all clusters of a run.
 #[derive(Default)]
 pub(crate) struct Checks(Shared<State>);
@@ -183,7 +187,12 @@ fn judge(context: &Context, rule: &'static str, broken: &Broken) {
     breach.noticed = labrt::time::peek().as_nanos() as u64;
     breach.place = origin.lock.map(place);
     breach.diverged = broken.diverged;
-    let lines = lines(rule, broken);
+    breach.from_view = true;
+    let mut lines = lines(rule, broken);
+    lines.push(VIEW_CAVEAT.to_owned());
+    if let Some(doubt) = &broken.doubt {
+        context.hint(alternative(doubt));
+    }
     // Only a recorded run has the thread and the contents of the message.
     context.explain_in_replay();
     let subject = Warning::subject_of(&breach);
@@ -193,7 +202,7 @@ fn judge(context: &Context, rule: &'static str, broken: &Broken) {
     });
     if is_lenient {
         let place = origin.lock.map(|lock| format!(" (at {})", place(lock))).unwrap_or_default();
-        return context.warn_about(subject, &format!("{}{place}", lines[0]));
+        return context.warn_about(subject, &format!("{}{place}\n{VIEW_CAVEAT}", lines[0]));
     }
     let mut finding = Finding::new(FailureKind::BrokenRule).servers([origin.id]);
     finding.check = origin.lock.map(place);
@@ -202,7 +211,7 @@ fn judge(context: &Context, rule: &'static str, broken: &Broken) {
 
 /// Describes a broken rule. The first line does not depend on whether the run is recorded.
 fn lines(rule: &str, broken: &Broken) -> Vec<String> {
-    let Broken { text, origin, before, after, loaded, doubt, .. } = broken;
+    let Broken { text, origin, before, after, loaded, .. } = broken;
     let numbered = chapter::rule(rule);
     let name = numbered.as_ref().map_or_else(
         || format!("the rule that {rule}"),
@@ -230,16 +239,15 @@ fn lines(rule: &str, broken: &Broken) -> Vec<String> {
     let first = format!("S{} breaks {name}: {text}", origin.id);
     let mut all = vec![first];
     all.extend(details.into_iter().filter_map(line));
-    match doubt.as_deref() {
-        Some(Doubt::View(hint)) => all.push(format!("or the view itself is wrong: {hint}")),
-        Some(Doubt::Step(rule, other)) => {
-            let mut more = lines(rule, other);
-            more[0].insert_str(0, "or ");
-            all.extend(more);
-        }
-        None => {}
-    }
     all
+}
+
+/// Describes another explanation for the same views.
+fn alternative(doubt: &Doubt) -> String {
+    match doubt {
+        Doubt::View(advice) => format!("the view itself may be wrong: {advice}"),
+        Doubt::Step(rule, other) => format!("perhaps {}", lines(rule, other).join("\n")),
+    }
 }
 
 /// Writes the JSON in the description of a message as a story does.

@@ -2,6 +2,8 @@
 //!
 //! A check states both with the macros here. All other failures get their finding from
 //! [`labrt::Cause`]. Nothing reads a message, so a check may word it freely.
+//!
+//! A message states only what the check has observed. A possible cause goes into the witness `hint`.
 
 use std::sync::Arc;
 

@@ -13,6 +13,7 @@ use super::player::{Audience, Player};
 use crate::driver::attempt::{Replay, StuckReporter, Test, run_once};
 use crate::driver::recording;
 use crate::report::bundle::Draft;
+use crate::report::hints;
 use crate::report::outcome::Outcome;
 use crate::report::{failure_report, logging};
 use crate::run::name::TestName;
@@ -120,6 +121,7 @@ fn end(audience: &Audience, outcome: &Outcome) -> String {
         ) {
             report.extend(failure_report::place(outcome, failure));
         }
+        report.extend(hints::of_finding(&outcome.finding));
     } else {
         // A line that was allowed to be refused has not ended.
         audience.flush();

@@ -175,7 +175,7 @@ fn an_extra_lab_is_not_compared_with_the_course() {
         std::panic::resume_unwind(Box::new(()));
     });
     let Some(output) = output else { return };
-    output.assert_contains(&["safety in g_X (1 test)\n", "note: in this test, patience"]);
+    output.assert_contains(&["safety in g_X (1 test)\n", "hint: in this test, patience"]);
 }
 
 #[test]

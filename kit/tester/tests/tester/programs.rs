@@ -91,7 +91,7 @@ fn student_and_grader_get_a_failure_that_names_the_static() {
         let Some(output) = child.run(|| programs::test("Test: static", job)) else { return };
         assert!(!output.passed(), "{}", output.stderr);
         output.assert_contains(&[
-            " s\n    the simulated processes share the static DONE (src/lib.rs:2)",
+            "the table\n    hint: the simulated processes share the static DONE (src/lib.rs:2)",
         ]);
         assert!(fs::read_to_string(&report).unwrap().contains(r#""shared_static":"DONE"#));
     }

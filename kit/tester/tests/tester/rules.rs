@@ -131,7 +131,8 @@ fn a_view_that_becomes_impossible_breaks_a_rule_X() {
     output.assert_contains(&[
         "state stays possible: negative",
         "rules.rs:20\n",
-        "or the view itself",
+        "up to date; LAB_VIEWS=0",
+        "hint: the view itself",
     ]);
 }
 
@@ -147,7 +148,7 @@ fn the_rules_go_on_after_a_panic_of_the_view_2A() {
     let view = |node: &Single| node.0.view().inspect(|&value| assert!(value != 4, "oops"));
     let Some(output) = run(ChildTest::new(), view, &[4, 5, 3], false) else { return };
     assert!(output.passed());
-    output.assert_contains(&["warning: the view of S1 panics", "oops", BREACH]);
+    output.assert_contains(&["warning: the view of S1 panics", "oops", BREACH, "LAB_VIEWS=0"]);
 }
 
 #[test]
@@ -253,7 +254,7 @@ fn diverge(fails: bool) -> Option<ChildOutput> {
 #[test]
 fn replicas_must_agree_at_an_index_X() {
     let Some(output) = diverge(false) else { return };
-    output.assert_contains(&[DIFFERENCE, "or the view itself is wrong: `show_replica`"]);
+    output.assert_contains(&[DIFFERENCE, "hint: the view itself may be wrong: `show_replica`"]);
 }
 
 #[test]

@@ -335,6 +335,19 @@ fn a_long_wait_for_a_lock_gets_advice_below_the_message() {
 }
 
 #[test]
+fn at_most_two_hints_follow_the_facts() {
+    fn body(ctx: &Context) {
+        ctx.hint("an early guess");
+        ctx.hint("a late guess");
+        ctx.describe(|| "a fact".to_owned());
+        tester::fail!(NoProgress { hint: "advice" }, "no leader");
+    }
+    let report = report!(body);
+    assert_tells(&report, &["no leader", "a fact", "hint: advice", "hint: a late guess"]);
+    assert!(!report.contains("an early guess"), "{report}");
+}
+
+#[test]
 fn a_search_has_the_numbers_of_the_report_and_the_lines_of_the_bundle() {
     let folder = tempfile::tempdir().unwrap();
     let run = |name: &str, value: &str| {

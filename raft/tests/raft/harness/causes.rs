@@ -1,7 +1,7 @@
 //! What a failure report says about the cause.
 //!
 //! The harness sees a Raft only from outside, where different mistakes often look the same.
-//! So a report first says what the harness saw. It then names one cause only if the harness
+//! So a report first says what the harness saw. A hint then names one cause only if the harness
 //! has the evidence, and otherwise lists the possible causes.
 
 /// Returns the lines that list possible causes.

@@ -62,12 +62,12 @@ pub(crate) fn lossy_backtracking(ctx: &Context, make: MakeRaft) {
             ctx.print("  backtracking was checked only until the next election");
             break;
         }
+        let hint = "after a lost reply, the leader must go on backtracking where it was";
         ensure!(
             calls < MOST_CALLS,
-            NoProgress { waiting: "S0 to apply all commands" },
+            NoProgress { waiting: "S0 to apply all commands", hint },
             "S0 is still behind after {calls} calls, although only {TERMS} terms conflict\n\
-             half of its replies got lost; after a loss, the leader must go on backtracking \
-             where it was"
+             half of its replies got lost"
         );
         stage.run(ms(100));
         if h.cluster().rpc_count(0) > calls {

@@ -46,7 +46,7 @@ pub(crate) fn check_calls<N: Node, S: Store>(
     change: impl FnOnce(),
 ) {
     let context = group.context();
-    context.explain("in this test, calls must outlast a long outage: look for a limit on retries");
+    context.hint("in this test, calls must outlast a long outage: look for a limit on retries");
     // A clerk's constructor may call the servers, so it runs before the outage.
     let mut calls: Vec<Box<dyn FnOnce() + Send>> = Vec::new();
     for &key in keys {

@@ -45,7 +45,7 @@ impl Restore {
     /// Plays a scene with each kind of restore.
     pub fn each(context: &Context, scene: impl FnMut(Restore)) {
         Amount::Servers.need(3);
-        context.explain(
+        context.hint(
             "in this test, servers know each change only from a snapshot: after a restart, or \
              after InstallSnapshot",
         );

@@ -44,12 +44,12 @@ pub fn crowd<N: Node, C: Clerk>(harness: &Harness<N, C>) {
         // The send fails if the test has failed, because then the receiver is gone.
         let _ = replied.send(());
     });
+    let hint = "perhaps the retries arrive faster than the servers execute them";
     for waiting in (1..=CROWD).rev() {
         ensure!(
             replies.recv_timeout(PATIENCE).is_ok(),
-            NoProgress { key: "crowd", waiting: "the reply to a put" },
-            "{waiting} of {CROWD} clients wait, and none has got a reply for {PATIENCE:?}: \
-             perhaps their retries arrive faster than the servers execute them"
+            NoProgress { key: "crowd", waiting: "the reply to a put", hint },
+            "{waiting} of {CROWD} clients wait, and none has got a reply for {PATIENCE:?}"
         );
     }
     crowd.into_iter().for_each(Helper::join);

@@ -60,7 +60,7 @@ pub fn check_retry_at_stale_server<N: Node, S: Store>(
     sleep(STEP);
 
     let stale = Parties::from(groups[0].server_id(groups[0].leader().unwrap_or(0)));
-    context.explain(format!(
+    context.hint(format!(
         "in this test, {stale} is cut off while a shard leaves its group and returns; then it \
          gets the retry of an append that was sent to the other group"
     ));
