@@ -156,7 +156,7 @@ impl Job<'_> {
                 && !matches!(ending, Ending::Crashed(_))
                 && outputs.lines.as_deref() != Ok(lines)
             {
-                let message = "a worker ended before the job was done".to_owned();
+                let message = "the outputs were not final when a worker ended".to_owned();
                 self.fail(Check::EarlyEnd(worker.who), finding!(Violation), message);
             }
         }

@@ -22,6 +22,8 @@ pub(crate) struct Fact {
     pub(crate) text: String,
     /// The rule of the chapter, if one forbids it.
     pub(crate) rule: Option<Rule>,
+    /// A possible cause, if the fact does not prove that the rule is broken.
+    pub(crate) hint: Option<String>,
     /// The task that a reader must look at.
     pub(crate) task: Option<Task>,
     /// The step whose line breaks the rule, if that is certain.
@@ -30,11 +32,16 @@ pub(crate) struct Fact {
 
 impl Fact {
     fn new(step: usize, text: String) -> Self {
-        Fact { step, text, rule: None, task: None, culprit: None }
+        Fact { step, text, rule: None, hint: None, task: None, culprit: None }
     }
 
     fn rule(self, rule: Rule) -> Self {
         Fact { rule: Some(rule), ..self }
+    }
+
+    /// Cites the rule only in a hint, because other mistakes can look the same.
+    fn unproven(self) -> Self {
+        Fact { hint: self.rule.map(Rule::hint), ..self }
     }
 
     fn task(self, task: Task) -> Self {
@@ -98,7 +105,9 @@ impl Tasks<'_> {
         let caller = self.journal.last(end, is_open).map(|call| self.steps[call].who);
         if who == Who::Coordinator && caller == Some(Who::EarlierJob) {
             let did = format!("{ending} while it handled a call of the earlier job");
-            return self.old_call_counts(end).or(Some(self.by(end, &did).rule(rule::EARLIER_JOB)));
+            return self
+                .old_call_counts(end)
+                .or(Some(self.by(end, &did).rule(rule::EARLIER_JOB).unproven()));
         }
         let mut stretch = self.stretch(who, end);
         // An earlier miss may have been on purpose.
@@ -126,7 +135,8 @@ impl Tasks<'_> {
         let change = (0..step).filter(is_old).find(|&call| self.journal.effect(call).is_some())?;
         Some(
             self.at(change, "a call of the earlier job changed the coordinator's state")
-                .rule(rule::EARLIER_JOB),
+                .rule(rule::EARLIER_JOB)
+                .unproven(),
         )
     }
 }

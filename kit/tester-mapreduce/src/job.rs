@@ -142,11 +142,12 @@ impl<'a> Job<'a> {
     pub(crate) fn prepare_report(&self) {
         let machine = Arc::clone(&self.machine);
         let failed = Arc::clone(&self.failed);
+        let test = self.site.test.clone();
         self.site.test.tell_by(move || {
             let (check, threads) = failed.get();
             machine
                 .journal
-                .with(|journal| report::account(journal, check.as_ref(), &threads, &machine))
+                .with(|journal| report::account(&test, journal, check.as_ref(), &threads, &machine))
         });
     }
 

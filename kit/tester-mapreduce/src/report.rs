@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use printing::without_middle;
 use story::{message, plain, state_changes};
+use tester::Context;
 use tester::programs::{Account, shorten};
 
 use crate::checks::Check;
@@ -29,6 +30,7 @@ const OF_STATE: usize = 220;
 
 /// Returns the account of a job. `threads` says where the programs wait.
 pub(crate) fn account(
+    context: &Context,
     journal: &Journal,
     check: Option<&Check>,
     threads: &[String],
@@ -60,7 +62,9 @@ pub(crate) fn account(
         Account { lines: lines.iter().map(|line| short(line)).collect(), ..Account::default() };
     account.needs_linux = machine.mode == Mode::FileFaults && are_watched();
     if let Some(fact) = fact {
-        if let Some(rule) = fact.rule {
+        if let Some(hint) = fact.hint {
+            context.hint(hint);
+        } else if let Some(rule) = fact.rule {
             account.rule = Some(rule.name());
             account.sentence = rule.1;
         }

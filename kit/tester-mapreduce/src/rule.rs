@@ -25,6 +25,12 @@ pub const JOB_ENDS: Rule = Rule(12, 0);
 pub const WORKER_ENDS: Rule = Rule(12, 2);
 
 impl Rule {
+    /// Returns a hint that this rule may be broken.
+    #[doc(hidden)]
+    pub fn hint(self) -> String {
+        tester::programs::suspected_sentence(&self.name(), self.1)
+    }
+
     pub(crate) fn name(self) -> String {
         format!("mapreduce:{}", self.0)
     }

@@ -136,11 +136,8 @@ fn early_exit_MR() {
         }
         let job = place.judge(ended, Vec::new(), |_| {});
         let initial = initial.unwrap_or_else(|error| {
-            let rule = tester_mapreduce::rule::NO_EARLY_EXIT;
-            fail!(
-                WrongResult { found: error },
-                "{rule}\n  a process ended before the job was done: {error}"
-            )
+            let hint = tester_mapreduce::rule::NO_EARLY_EXIT.hint();
+            fail!(WrongResult { found: error, hint }, "when the first process ended, {error}")
         });
         assert_unchanged(&initial, &job.output, "the first process");
         demand(has_eight_lines(&job.output));

@@ -90,8 +90,8 @@ impl<E: Debug> Outcome for Result<(), E> {
     fn expect_done(self, change: &str) {
         if let Err(error) = self {
             fail!(
-                WrongResult { found: error },
-                "{change} was refused, or executed twice: {error:?}"
+                WrongResult { found: error, hint: "the request may have been executed twice" },
+                "{change} was refused: {error:?}"
             );
         }
     }

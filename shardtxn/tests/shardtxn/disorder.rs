@@ -200,7 +200,7 @@ fn cut_off_group_X() {
             ensure!(
                 begin.elapsed() < ms(2000),
                 NoProgress { waiting: "the other groups" },
-                "a cut off group blocks the others: they took {:.1?}, expected less than 2s",
+                "while a group is cut off, calls to the others took {:.1?}, expected less than 2s",
                 begin.elapsed()
             );
             sleep(ms(labrt::rng().below(2000)));

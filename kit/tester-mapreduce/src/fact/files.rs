@@ -91,7 +91,7 @@ impl Tasks<'_> {
             if *who != self.steps[first.step].who {
                 let fact =
                     read(&format!(", which has two writers:\n{}", self.file_step(first.step)));
-                return Some(self.blame(fact, opening.step, rule::ONE_ATTEMPT));
+                return Some(self.blame(fact, opening.step, rule::ONE_ATTEMPT).unproven());
             }
         }
         None
@@ -142,17 +142,20 @@ impl Tasks<'_> {
                 // A coordinator that misses a file has handled two reports of one task.
                 let is_worker = self.steps[index].who != Who::Coordinator;
                 let rule = if is_worker { rule::KEEP_FILES } else { rule::ONE_ATTEMPT };
-                return Some(self.blame(missed, removal, rule));
+                let fact = self.blame(missed, removal, rule);
+                // A rename may have taken a temporary name that two attempts share.
+                let is_removed = matches!(self.steps[removal].file(), Some((Verb::Removes, _)));
+                return Some(if is_worker && is_removed { fact } else { fact.unproven() });
             }
             if !is_mapping
                 && self.steps[index].who != Who::Coordinator
                 && self.input(&file.name).is_none()
             {
                 if let Some(map) = self.unfinished(self.maps(), index) {
-                    return Some(self.too_early(missed, map, rule::MAPS_FIRST));
+                    return Some(self.too_early(missed, map, rule::MAPS_FIRST).unproven());
                 }
                 if let Some(later) = self.journal.next(index, |it| it.made() == Some(&file.name)) {
-                    return Some(self.blame(missed, later, rule::MAPS_FIRST));
+                    return Some(self.blame(missed, later, rule::MAPS_FIRST).unproven());
                 }
             }
             let similar = most_similar(self.steps.iter().filter_map(Step::made), &file.name);
@@ -213,7 +216,7 @@ impl Tasks<'_> {
             {
                 let did =
                     format!("reported {} before its files were ready", self.name(attempt.task));
-                return Some(self.blame(self.by(report, &did), next, rule::MAPS_FIRST));
+                return Some(self.blame(self.by(report, &did), next, rule::MAPS_FIRST).unproven());
             }
         }
         None

@@ -38,7 +38,8 @@ impl Tasks<'_> {
                 let similar = quoted(most_similar(self.emitted.keys().copied(), key)?);
                 return Some(
                     called(format!(",\nwhich Map has not emitted; it has emitted {similar}"))
-                        .rule(rule::ANY_STRINGS),
+                        .rule(rule::ANY_STRINGS)
+                        .unproven(),
                 );
             };
             if let Some(value) = values.iter().find(|value| !emitted.contains(&value.as_str())) {
@@ -47,7 +48,7 @@ impl Tasks<'_> {
                     " with the value {},\nwhich Map has not emitted for it; it has emitted {similar}",
                     quoted(value)
                 );
-                return Some(called(rest).rule(rule::ANY_STRINGS));
+                return Some(called(rest).rule(rule::ANY_STRINGS).unproven());
             }
             if values.len() != emitted.len() {
                 let rest =
@@ -71,7 +72,8 @@ impl Tasks<'_> {
                     "it also reduced {}, but `ihash` gives these keys the tasks {tasks}",
                     quoted(other)
                 ))
-                .rule(rule::PARTITION);
+                .rule(rule::PARTITION)
+                .unproven();
             }
             calls += usize::from(other == key);
         }

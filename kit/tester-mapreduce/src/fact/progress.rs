@@ -8,6 +8,9 @@ use crate::tasks::{Task, Tasks};
 /// A task with this many finished attempts is handed out again and again.
 const OFTEN: usize = 4;
 
+/// The harness cannot see an attempt that calls no Reduce.
+const NO_PAIRS: &str = "an attempt may have found no pairs in its files";
+
 impl Tasks<'_> {
     /// Says how far an unfinished task had come at a step.
     fn progress(&self, task: Task, step: usize) -> String {
@@ -26,10 +29,15 @@ impl Tasks<'_> {
     pub(super) fn too_early(&self, fact: Fact, task: Task, rule: Rule) -> Fact {
         let name = self.name(task);
         let progress = self.progress(task, fact.step);
-        let text = format!("{}, but {name} was not finished:\n{progress}", fact.text);
+        // Unless a worker still has the task, an attempt without pairs may have finished it.
+        let is_alive = |worker| self.journal.end_of(worker).is_none_or(|(end, _)| end >= fact.step);
+        let is_proven = matches!(task, Task::Map(_)) || self.of(task).any(|it| is_alive(it.worker));
+        let state = if is_proven { "was not finished" } else { "had no reported call of Reduce" };
+        let text = format!("{}, but {name} {state}:\n{progress}", fact.text);
+        let hint = (!is_proven).then(|| format!("{NO_PAIRS}, or {}", rule.hint()));
         match self.old_call_counts(fact.step) {
             Some(first) => Fact { text: format!("{};\n{text}", first.text), ..first },
-            None => Fact { text, ..fact.rule(rule).task(task) },
+            None => Fact { text, hint, ..fact.rule(rule).task(task) },
         }
     }
 
@@ -62,10 +70,11 @@ impl Tasks<'_> {
         }
         let text = format!(
             "{ended} and mr-out-{number} existed, but no attempt had called Reduce and reported:\n\
-             {};\neither an attempt found no pairs in its files, or the job ended too early",
+             {}",
             self.progress(task, step)
         );
-        Some(self.at(step, &text).task(task))
+        let hint = Some(format!("{NO_PAIRS}, or the job may have ended too early"));
+        Some(Fact { hint, ..self.at(step, &text).task(task) })
     }
 
     /// Finds an attempt that has begun although the one before was finished, or had time left.
@@ -112,7 +121,8 @@ impl Tasks<'_> {
             }
             None => self
                 .by(end, &format!("{ending}, but the outputs were not complete"))
-                .rule(rule::NO_EARLY_EXIT),
+                .rule(rule::NO_EARLY_EXIT)
+                .unproven(),
         })
     }
 

@@ -27,6 +27,7 @@ fn only_atomic_ways_to_publish_pass() {
         ("rename under File::lock", &[], false),
         ("write", &["rule 6 is broken", "in place"], false),
         ("copy", &["rule 6 is broken", "in place"], false),
+        ("lose", &["hint: an attempt may have found no pairs", "rule 11 may be"], false),
         ("append", &["trailing characters"], false),
         ("create_new", &["rule 6 is broken", "created mr-0-0"], true),
         ("remove, then write", &["rule 5 is broken: An attempt removes", "removed mr-"], true),

@@ -41,6 +41,7 @@ fn publish(way: &str, name: &str, text: &str) -> io::Result<()> {
             lock.lock()?;
             publish("rename", name, text)
         }
+        "lose" => Ok(()),
         "write" => fs::write(name, text),
         "copy" => fs::copy(prepared(temporary)?, name).map(drop),
         "append" => {
@@ -146,6 +147,9 @@ fn map(app: &dyn App, env: &SimulatedEnv, task: usize, count: usize) {
 }
 
 fn reduce(app: &dyn App, env: &SimulatedEnv, task: usize, count: usize) {
+    if std::env::var(WAY).unwrap() == "lose" {
+        return;
+    }
     let read = |map| -> (String, String) {
         serde_json::from_slice(&fs::read(format!("mr-{map}-{task}")).unwrap()).unwrap()
     };

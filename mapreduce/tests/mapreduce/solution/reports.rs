@@ -120,7 +120,7 @@ fn a_job_without_workers_fails_long_before_its_limit() {
     }) else {
         return;
     };
-    output.assert_contains(&["rule 3 is broken: A worker", "all workers have exited"]);
+    output.assert_contains(&["hint: rule 3 may be broken: A worker", "all workers have exited"]);
 }
 
 #[test]

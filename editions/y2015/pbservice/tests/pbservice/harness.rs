@@ -19,11 +19,12 @@
 
 use std::sync::Arc;
 
-use labrpc::ClientEnd;
+use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
 use labrt::channel::{Receiver, bounded};
 use labrt::thread::sleep;
-use labrt::time::Duration;
+use labrt::time::{self, Duration, Instant};
 use pbservice::PbServer;
+use tester::for_suites::Shared;
 use tester::kv::{self, Client};
 pub(crate) use tester::ms;
 use tester::{
@@ -75,6 +76,24 @@ impl PbClerk {
     }
 }
 
+/// The times of a server's calls to the view service.
+type PingTimes = Arc<Shared<Vec<Duration>>>;
+
+/// A connection that records these times, without an effect on the run.
+struct TimedLink(Arc<dyn Transport>, PingTimes);
+
+impl Transport for TimedLink {
+    fn call(
+        &self,
+        method: MethodName<'_>,
+        argument: Payload,
+        deadline: Option<Instant>,
+    ) -> Result<Option<Payload>, CallError> {
+        self.1.with(|times| times.push(time::peek()));
+        self.0.call(method, argument, deadline)
+    }
+}
+
 /// A view server, key/value servers and clerks.
 pub(crate) struct Harness {
     clerks: kv::Harness<ViewNode, PbClerk>,
@@ -84,6 +103,7 @@ pub(crate) struct Harness {
     /// The tests' own connection to the view server.
     view_server: ClientEnd,
     late: LateRequests,
+    pings: Vec<PingTimes>,
 }
 
 impl Harness {
@@ -94,9 +114,12 @@ impl Harness {
         let views = Cluster::on(&network, "view", 1, |_| ViewNode(ViewServer::make()));
         let links: Arc<Vec<_>> = Arc::new((0..servers).map(|_| Links::new(&network)).collect());
         let links_of = Arc::clone(&links);
+        let pings = Vec::from_iter((0..servers).map(|_| PingTimes::default()));
+        let pings_of = pings.clone();
         let servers = Cluster::stopped(&network, "pb", servers, move |setup| {
             let links: &Links = &links_of[setup.me];
-            let parts = (name(setup.me), links.to(VIEW_SERVER), links.make_end());
+            let link = TimedLink(links.to(VIEW_SERVER).transport(), pings_of[setup.me].clone());
+            let parts = (name(setup.me), ClientEnd::new(link), links.make_end());
             make.make(setup, parts)
         });
         let view_server = Links::new(&network).to(VIEW_SERVER);
@@ -106,7 +129,7 @@ impl Harness {
             let view_service = ends.pop().expect("the clerk has an end to the view server");
             PbClerk(pbservice::Clerk::new(view_service, clients.make_end()))
         });
-        Harness { clerks, servers, links, view_server, late }
+        Harness { clerks, servers, links, view_server, late, pings }
     }
 
     /// Starts the view server and server 0, and waits until server 0 is the primary. The
@@ -180,6 +203,14 @@ impl Harness {
         self.links[server].open(VIEW_SERVER, open);
     }
 
+    /// Describes the longest time in which a server has not called the view service.
+    pub(crate) fn longest_ping_gap(&self, server: usize) -> Option<String> {
+        let mut times = self.pings[server].get();
+        times.push(time::peek());
+        let gap = times.windows(2).max_by_key(|pair| pair[1] - pair[0])?;
+        Some(format!("{} sent no ping between {:.3?} and {:.3?}", name(server), gap[0], gap[1]))
+    }
+
     /// Returns the current view.
     #[track_caller]
     pub(crate) fn view(&self) -> View {
@@ -231,7 +262,12 @@ impl Harness {
     /// Returns the server that is the primary now, and its backup.
     #[track_caller]
     pub(crate) fn roles(&self) -> (usize, usize) {
-        let view = self.view();
+        self.roles_in(&self.view())
+    }
+
+    /// Returns the primary and the backup of a view.
+    #[track_caller]
+    pub(crate) fn roles_in(&self, view: &View) -> (usize, usize) {
         let find = |name: &str| {
             let position = self.servers.names().iter().position(|server| server.as_str() == name);
             position.unwrap_or_else(|| {

@@ -6,12 +6,12 @@
 //! 2. In 2025 all clients use one lock. Here they also use a second lock, as in 2026.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::versioned::{Client, KvError};
-use tester::{Context, Helper, Net, ensure, fail, randstring, trace_call};
+use tester::{Context, Helper, Net, fail, randstring, trace_call};
 
 use crate::harness::{Clerk, MakeServer, harness, reference};
 
@@ -107,6 +107,7 @@ fn lock_clients(ctx: &Context, make: MakeServer, clients: usize, net: Net) {
     let names = [(); 2].map(|()| randstring(NAME_LENGTH));
     let stop = Arc::new(AtomicBool::new(false));
     let stopped = Arc::clone(&stop);
+    let holders = Arc::new(Holders::default());
     let threads = h.spawn_clients(clients, move |number, client| {
         client.record_as(number);
         let clerk = Recorded(client);
@@ -119,7 +120,23 @@ fn lock_clients(ctx: &Context, make: MakeServer, clients: usize, net: Net) {
         let _ = client.put("l0", "", 0);
         while !stopped.load(Ordering::Relaxed) {
             lock.acquire();
-            use_alone(client, number, &names[0]);
+            if holders.count.fetch_add(1, Ordering::SeqCst) > 0 {
+                holders.have_overlapped.store(true, Ordering::SeqCst);
+            }
+            if let Err(found) = use_alone(client, number) {
+                if holders.have_overlapped.load(Ordering::SeqCst) {
+                    fail!(
+                        Violation { key: names[0], client: number, found },
+                        "two clients acquired the lock: {found}"
+                    );
+                }
+                let hint = "check the clerk and the server (rules 3 to 5) before the lock";
+                fail!(
+                    WrongResult { key: "l0", client: number, found, hint },
+                    "client {number} alone holds the lock that guards \"l0\", but {found}"
+                );
+            }
+            holders.count.fetch_sub(1, Ordering::SeqCst);
             lock.release();
         }
     });
@@ -128,31 +145,26 @@ fn lock_clients(ctx: &Context, make: MakeServer, clients: usize, net: Net) {
     threads.into_iter().for_each(Helper::join);
 }
 
-/// Marks the key "l0" for some time. Fails if another client has marked it.
-#[track_caller]
-fn use_alone(client: &Client<Clerk>, number: usize, lock: &str) {
-    let unclear_or_done = |result| matches!(result, Ok(()) | Err(KvError::Maybe));
-    let found = client.get("l0");
-    let version = match found {
-        Ok((ref holder, version)) if holder.is_empty() => version,
-        _ => fail!(
-            Violation { key: lock, client: number, found },
-            "two clients acquired the lock: client {number} finds {found:?}"
-        ),
+/// The clients between `acquire` and `release`. This tells a faulty lock from a faulty clerk.
+#[derive(Default)]
+struct Holders {
+    count: AtomicUsize,
+    have_overlapped: AtomicBool,
+}
+
+/// Marks the key "l0" for some time. The error describes a result that its only user cannot get.
+fn use_alone(client: &Client<Clerk>, number: usize) -> Result<(), String> {
+    let version = match client.get("l0") {
+        Ok((holder, version)) if holder.is_empty() => version,
+        found => return Err(format!("get returns {found:?}")),
     };
-    let marked = client.put("l0", &number.to_string(), version);
-    ensure!(
-        unclear_or_done(marked),
-        Violation { key: lock, client: number, found: marked },
-        "two clients acquired the lock: put returns {marked:?}"
-    );
+    let put = |value: &str, version| match client.put("l0", value, version) {
+        Ok(()) | Err(KvError::Maybe) => Ok(()),
+        result => Err(format!("put returns {result:?}")),
+    };
+    put(&number.to_string(), version)?;
     sleep(HOLDING_TIME);
-    let freed = client.put("l0", "", version + 1);
-    ensure!(
-        unclear_or_done(freed),
-        Violation { key: lock, client: number, found: freed },
-        "two clients acquired the lock: put returns {freed:?}"
-    );
+    put("", version + 1)
 }
 
 /// Defines a test with this number of clients.

@@ -100,12 +100,12 @@ fn delete_basic_5A() {
         (0..ROUNDS).for_each(|_| table.check(&client));
         let is_small = || size(GID_1) + size(gid) <= before + MAX_RAFT_STATE;
         (ROUNDS..MAX_ROUNDS).take_while(|_| !is_small()).for_each(|_| table.check(&client));
+        let hint = "the old group may keep the shards that have moved, or may have taken no \
+                    snapshot since it deleted them";
         ensure!(
             is_small(),
-            TooCostly { found: [GID_1, gid].map(size) },
-            "snapshots of {:?} bytes, {before} before the join\npossible causes:\n\
-         - the old group keeps the shards that have moved\n\
-         - the old group has taken no snapshot since it deleted them",
+            TooCostly { found: [GID_1, gid].map(size), hint },
+            "snapshots of {:?} bytes, {before} before the join",
             [GID_1, gid].map(size)
         );
     });

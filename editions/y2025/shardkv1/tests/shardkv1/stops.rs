@@ -135,7 +135,7 @@ fn departed_group_X() {
         }
         ensure!(h.controller().leave_groups([gid]), NoEffect, "group {gid} has not left");
         let last = h.controller().query();
-        ctx.explain(format!(
+        ctx.hint(format!(
             "group {gid} has left and is switched off; a controller that gets no reply must check \
              whether another one has completed its change"
         ));
