@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The steps that have led to a failure. The crate `story` chooses and prints them.
+/// A selection of the steps before a failure. The crate `story` chooses and prints them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

@@ -121,6 +121,20 @@ fn calls_count_from_the_last_fault_and_the_server_that_is_behind_comes_first() {
 }
 
 #[test]
+fn the_last_call_may_be_one_to_a_crashed_server() {
+    let mut run = Run::new();
+    run.call([0, 1], "R.Transfer", "1", Some("true"));
+    run.fault(Fault::Crash { peer: 3 });
+    run.now = 9000 * MS;
+    run.at(0, 7, What::Route { end: 5, to: 3 });
+    run.at(0, 7, What::Call { message: 1, method: "R.Transfer", arguments: "2" });
+    run.at(0, 7, What::Send { call: 1, end: Some(5), to: None });
+    run.at(0, 7, What::Request { call: 1, message: Some(1), method: "R.Transfer", arguments: "2" });
+    let text = run.text();
+    assert!(text.contains("last Transfer at 9.00 s (S0 → S3, no reply)"), "{text}");
+}
+
+#[test]
 fn a_value_that_moves_back_does_not_look_constant() {
     let mut run = Run::new();
     run.now = 9900 * MS;
