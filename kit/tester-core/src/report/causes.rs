@@ -297,7 +297,7 @@ fn list(groups: &[Group], slips: &[String]) -> String {
         }
     }
     if !slips.is_empty() {
-        text.line(Style::Strong, &hints::labelled(&slips.join("\n")));
+        text.indented(Style::Strong, &hints::labelled(&slips.join("\n")));
     }
     if groups.len() > 1 {
         text.line(

@@ -119,7 +119,8 @@ fn a_wrong_value_leads_to_its_write_and_to_the_message_that_should_have_carried_
     assert_tells(&report, &steps);
     assert!(!report.contains("raft_state") && !report.contains("describe"), "{report}");
     let lines = report.lines().skip_while(|line| !line.contains("the history of"));
-    assert!(lines.take_while(|line| !line.starts_with("seed ")).count() <= 15, "{report}");
+    let steps = lines.take_while(|line| !line.starts_with("seed ") && !line.contains("hint: "));
+    assert!(steps.count() <= 15, "{report}");
 }
 
 fn reads_from_the_former_primary(ctx: &Context) {
@@ -145,7 +146,7 @@ fn a_story_fits_a_terminal_and_has_the_line_of_each_change() {
     let site = format!("\"firstsecond\" (stories.rs:{})", line.unwrap() + 1);
     assert_tells(&report, &[&site]);
     let lines = report.lines().skip_while(|line| !line.contains("the history of"));
-    for line in lines.take_while(|line| line.starts_with(' ')) {
+    for line in lines.take_while(|line| line.starts_with(' ') && !line.contains("hint: ")) {
         assert!(line.chars().count() <= 100, "{report}");
     }
 }
@@ -342,7 +343,8 @@ fn at_most_two_hints_follow_the_facts() {
         ctx.describe(|| "a fact".to_owned());
         tester::fail!(NoProgress { hint: "advice" }, "no leader");
     }
-    let report = report!(body);
+    // The sources of this package would get a hint of their own in virtual time.
+    let report = report!(body, "LAB_CLOCK" => "real");
     assert_tells(&report, &["no leader", "a fact", "hint: advice", "hint: a late guess"]);
     assert!(!report.contains("an early guess"), "{report}");
 }
