@@ -6,6 +6,7 @@
 //! | `class`, `downloads` | find the submissions and their year |
 //! | `uploads`, `owners` | keep the result of each upload, and decide which ones count |
 //! | `roster`, `gradebook`, `table` | the instructor's list of students, and its copy with the grades |
+//! | `column`, `matches` | the scale of the grade column, and the upload that counts for each row |
 //! | `audit` | checks that nobody is left out |
 //! | `bench` | the workspace with the pristine tests, in which submissions are built |
 //! | `scheme`, `points` | the tests that count, their seeds and their points |
@@ -19,11 +20,13 @@
 mod audit;
 mod bench;
 mod class;
+mod column;
 mod downloads;
 mod grade;
 mod gradebook;
 mod gradescope;
 mod machine;
+mod matches;
 mod owners;
 mod points;
 #[cfg(test)]

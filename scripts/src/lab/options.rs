@@ -232,7 +232,8 @@ pub(super) struct Files {
     pub(super) reports: Option<PathBuf>,
 
     /// The students: the gradebook export of Blackboard, Canvas or Gradescope, Moodle's grading
-    /// worksheet, or a CSV file with a column ID, Email or File. It decides who owns each upload.
+    /// worksheet, GitHub Classroom's roster, or a CSV file with a column ID, Email or File. It
+    /// decides who owns each upload.
     #[arg(long, value_name = "FILE")]
     pub(super) roster: Option<PathBuf>,
 
@@ -246,8 +247,13 @@ pub(super) struct Files {
     #[arg(long, value_name = "FILE", requires = "roster")]
     pub(super) gradebook: Option<PathBuf>,
 
+    /// Keep the grades that the roster already has, and print those that differ from the new ones.
+    #[arg(long, requires = "roster")]
+    pub(super) keep_grades: bool,
+
     /// These two submissions belong to one student. The second one counts, unless their platform
-    /// records which is later. The JSON file remembers this.
+    /// records which is later, which Canvas does only for equal file names. The JSON file remembers
+    /// this.
     #[arg(long, num_args = 2, value_names = ["EARLIER", "LATER"])]
     pub(super) same: Vec<String>,
 

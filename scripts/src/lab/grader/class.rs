@@ -1,7 +1,7 @@
 //! Finds the submissions of a class, and their year.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,8 +13,8 @@ use super::audit::Inventory;
 use super::downloads::{self, Export, Student, Team};
 use super::scheme;
 use crate::files::cannot;
-use crate::lab::handin::archive;
 use crate::lab::handin::submission::{self, Submission};
+use crate::lab::handin::{archive, submit};
 use handout::edition::Edition;
 
 /// The files that systems put into every folder. Names with a dot in front are such files too.
@@ -161,11 +161,24 @@ fn with_code(mut files: Vec<Entry>, inventory: &mut Inventory) -> Vec<Entry> {
     let has_code = |entry: &Entry| entry.code.as_ref().is_ok_and(|code| !code.labs.is_empty());
     let is_archive = |it: &Entry| downloads::archive_stem(&it.name).is_some();
     files.sort_by_key(|it| (!has_code(it), !is_archive(it), it.name.ends_with(".txt")));
+    let title = |it: &Entry| Some(downloads::attachment(&it.name)?.base_title());
+    let titles = BTreeSet::from_iter(files.iter().filter(|it| has_code(it)).filter_map(title));
+    // In names such as `cs_6824_1001_ann`, each title is a different student.
+    let is_one_student = titles.len() == 1 || titles.iter().any(|it| submit::is_usual_name(it));
     let mut chosen = vec![files.remove(0)];
     let is_canvas = chosen[0].students[0].id.is_some();
     for other in files {
-        if is_canvas && (has_code(&other) || is_archive(&other) || !other.name.contains('.')) {
+        let is_extra = is_one_student
+            && other.code.is_ok()
+            && title(&other).is_some_and(|it| !titles.contains(&it));
+        let may_be_attempt = is_archive(&other) && !is_extra || !other.name.contains('.');
+        if is_canvas && (has_code(&other) || may_be_attempt) {
             chosen.push(other);
+        } else if is_archive(&other)
+            && let Err(error) = &other.code
+        {
+            chosen[0].code = Err(anyhow!("came with {}, which {error:#}", other.name));
+            inventory.remove(&other.name);
         } else if has_code(&other) {
             let best = &mut chosen[0];
             best.code = Err(anyhow!("has both {} and {}: keep one of them", best.name, other.name));
@@ -263,12 +276,15 @@ mod tests {
                 ("Lab_2_c_poging_2026-03-02-10-00-00_c.rar", b"Rar!"),
                 ("Lab_2_d_attempt_2026-03-02-10-00-00_1.zip", &handin("one")),
                 ("Lab_2_d_attempt_2026-03-02-10-00-00_2.zip", &handin("other")),
+                ("Lab_2_e_attempt_2026-03-02-10-00-00_1.zip", &handin("one")),
+                ("Lab_2_e_attempt_2026-03-02-10-00-00_2.zip", b"PK"),
             ],
             &[
                 ("Lab_2_a_b_attempt_2026-03-01-23-00-00_z", "first"),
                 ("Lab_2_a_b_attempt_2026-03-02-10-00-00_b", "second"),
                 ("Lab_2_c_poging_2026-03-02-10-00-00_c.rar", "cannot be read"),
                 ("Lab_2_d_attempt_2026-03-02-10-00-00_1", "has both"),
+                ("Lab_2_e_attempt_2026-03-02-10-00-00_1", "came with"),
             ],
         );
     }
@@ -292,6 +308,8 @@ mod tests {
                 ("ann_LATE_1234_9876_lab2-1.zip", &handin("ann")),
                 ("ann_LATE_1234_9877_design_1_2.pdf", b"%PDF"),
                 ("ann_55_9878_lab2.zip", &handin("namesake")),
+                ("ann_55_9879_logs.zip", &archive::zip(&items(&[("log.txt", b"")]))),
+                ("ann_55_9880_cut.zip", b"PK"),
                 ("doe_57_9880_lab2.zip", &handin("before")),
                 ("roe_57_9881_lab2.zip", &handin("renamed")),
                 ("team_b_56_1_a.zip", &handin("one")),
@@ -301,6 +319,7 @@ mod tests {
             &[
                 ("LATE_anon_x7Kp2_71_b", "anonymous"),
                 ("ann_55_9878_lab2", "namesake"),
+                ("ann_55_9880_cut", "cannot be read"),
                 ("ann_LATE_1234_9876_lab2-1", "ann"),
                 ("doe_57_9880_lab2", "before"),
                 ("roe_57_9881_lab2", "renamed"),

@@ -95,8 +95,13 @@ pub(super) fn source(name: &str, students: &[Student]) -> Option<(Platform, Stri
     })
 }
 
-fn submission_number(name: &str) -> Option<u64> {
+pub(super) fn submission_number(name: &str) -> Option<u64> {
     name.strip_suffix(')')?.rsplit_once("(submission_")?.1.parse().ok()
+}
+
+/// Parses a name that has Canvas's form, and that of no other platform.
+pub(super) fn attachment(name: &str) -> Option<Canvas> {
+    Canvas::of(name).filter(|file| owner(name, &[]).as_ref() == Some(&file.student))
 }
 
 /// Returns a number that grows with each upload of a student. Moodle has none.
@@ -107,9 +112,9 @@ pub(super) fn position(name: &str) -> Option<u64> {
     if let Some(number) = submission_number(name) {
         return Some(number);
     }
-    match (owner(name, &[]), Canvas::of(name)) {
-        (Some(student), Some(file)) if student == file.student => Some(file.number),
-        _ => times(name).next()?.1.replace(['_', '-'], "").parse().ok(),
+    match attachment(name) {
+        Some(file) => Some(file.number),
+        None => times(name).next()?.1.replace(['_', '-'], "").parse().ok(),
     }
 }
 
@@ -139,6 +144,18 @@ pub(super) struct Canvas {
 }
 
 impl Canvas {
+    /// Returns the title without the `-1` that Canvas adds to a copy. `lab-1` is not a copy.
+    pub(super) fn base_title(&self) -> String {
+        let mut title = &*self.title;
+        while let Some((base, copy)) = title.rsplit_once('-')
+            && copy.parse::<u8>().is_ok()
+            && !base.to_lowercase().ends_with("lab")
+        {
+            title = base;
+        }
+        title.to_owned()
+    }
+
     pub(super) fn of(name: &str) -> Option<Self> {
         let stem = archive_stem(name).unwrap_or(name);
         let words = Vec::from_iter(stem.split('_').filter(|word| *word != "LATE"));

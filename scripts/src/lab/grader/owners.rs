@@ -24,6 +24,10 @@ enum Key {
     Id(String, Option<String>),
     /// A row of the roster. The uploads of different platforms have no order.
     Row(usize, Platform),
+    /// The first row of a team whose uploads a platform orders.
+    Team(usize),
+    /// A row of the roster and a title. Canvas's attachments with different titles have no order.
+    Attachment(usize, String),
     Email(String),
     /// The name, the id, and the title with which the file was uploaded.
     Canvas(Student, String),
@@ -44,6 +48,7 @@ struct Claim {
     order: Order,
     /// The last Gradescope export that has the upload.
     export: Option<usize>,
+    is_late: bool,
 }
 
 /// The export and the platform's number of an upload.
@@ -61,6 +66,8 @@ pub(super) fn successors(uploads: &[Upload], facts: &Results) -> Vec<Vec<Option<
         (order, order.0.map(|_| &uploads[at].name), at)
     };
     let mut latest = BTreeMap::new();
+    // A late attachment also replaces the punctual ones with other titles.
+    let mut late = BTreeMap::new();
     for (at, claim) in claims.iter().enumerate() {
         for key in claim.students.iter().flatten() {
             let replaces = match uploads[at].result {
@@ -71,6 +78,12 @@ pub(super) fn successors(uploads: &[Upload], facts: &Results) -> Vec<Vec<Option<
             if replaces {
                 let best = latest.entry(key).or_insert(rank(at));
                 *best = rank(at).max(*best);
+                if claim.is_late
+                    && let Key::Attachment(row, _) = key
+                {
+                    let best = late.entry(*row).or_insert(rank(at));
+                    *best = rank(at).max(*best);
+                }
             }
         }
     }
@@ -86,11 +99,37 @@ pub(super) fn successors(uploads: &[Upload], facts: &Results) -> Vec<Vec<Option<
                     best = best.max(*other);
                 }
             }
+            for key in keys {
+                if !claim.is_late
+                    && let Key::Attachment(row, _) = key
+                {
+                    best = best.max(*late.get(row).unwrap_or(&best));
+                }
+            }
             (best.2 != at).then_some(best.2)
         };
         successors.push(claim.students.iter().map(of_student).collect());
     }
     successors
+}
+
+/// Returns whether newer Gradescope exports have the submission or a teammate, but not this member.
+pub(super) fn is_removed(upload: &Upload, member: usize, facts: &Results) -> bool {
+    let Some(export) = facts.export_of(&upload.name) else { return false };
+    let Some(own) = upload.students.get(member).map(keys) else { return false };
+    let team = Vec::from_iter(upload.students.iter().flat_map(keys));
+    let number = downloads::submission_number(&upload.name);
+    let mut has_team = false;
+    for (name, students) in facts.exports[export + 1..].iter().flat_map(|it| &it.submissions) {
+        has_team |= number.is_some() && downloads::submission_number(name) == number;
+        for key in students.iter().flat_map(keys) {
+            if own.contains(&key) {
+                return false;
+            }
+            has_team |= team.contains(&key);
+        }
+    }
+    has_team
 }
 
 /// Returns two latest grades of one student that have no order. Ignores the first `skip` uploads.
@@ -113,17 +152,17 @@ pub(super) fn tie<'a>(uploads: &'a [Upload], skip: usize, facts: &Results) -> Op
 /// Returns each number that is in the names of several students, with an upload of each one.
 pub(super) fn doubles(uploads: &[Upload], facts: &Results) -> Vec<(String, Vec<String>)> {
     let mut numbers: BTreeMap<String, BTreeMap<Key, String>> = BTreeMap::new();
-    for (upload, mut claim) in uploads.iter().zip(claims(uploads, facts)) {
-        if let Some(student) = downloads::owner(&upload.name, &[])
+    let successors = successors(uploads, facts);
+    for (at, (upload, mut claim)) in uploads.iter().zip(claims(uploads, facts)).enumerate() {
+        if successors[at].contains(&None)
+            && let Some(student) = downloads::owner(&upload.name, &[])
             && let Some(number) = student.id.or(student.participant)
             && let Some(owner) = claim.students[0].pop()
         {
             numbers.entry(number).or_default().insert(owner, upload.name.clone());
         }
     }
-    for (Upload { name, students, .. }, successors) in
-        uploads.iter().zip(successors(uploads, facts))
-    {
+    for (Upload { name, students, .. }, successors) in uploads.iter().zip(successors) {
         if let Some((Platform::Gradescope, _)) = downloads::source(name, students) {
             for (student, _) in students.iter().zip(successors).filter(|it| it.1.is_none()) {
                 if let Some(Key::Id(id, _)) = keys(student).into_iter().next() {
@@ -171,12 +210,10 @@ fn active(exports: &[Export]) -> BTreeMap<Key, &str> {
 /// Returns the keys of each student of each upload.
 fn students(uploads: &[Upload], facts: &Results) -> Vec<Vec<Vec<Key>>> {
     if let Some(gradebook) = &facts.gradebook {
-        let of_owner = |owner: &Owner| match *owner {
-            Owner::Student(row, Some(platform)) => vec![Key::Row(row, platform)],
-            _ => Vec::new(),
-        };
-        let owners = gradebook.roster.owners(uploads);
-        return owners.iter().map(|team| team.iter().map(of_owner).collect()).collect();
+        let owners = gradebook.roster.owners(uploads).into_iter().zip(uploads);
+        return owners
+            .map(|(team, upload)| team.iter().map(|it| roster_keys(it, &upload.name)).collect())
+            .collect();
     }
     let of_canvas = canvas_keys(uploads);
     let guess = |Upload { name, students, .. }: &Upload| match downloads::owner(name, &[]) {
@@ -188,6 +225,17 @@ fn students(uploads: &[Upload], facts: &Results) -> Vec<Vec<Vec<Key>>> {
     uploads.iter().map(guess).collect()
 }
 
+fn roster_keys(owner: &Owner, name: &str) -> Vec<Key> {
+    match (owner, Canvas::of(name)) {
+        (Owner::Student(row, Some(Platform::Canvas)), Some(file)) => {
+            vec![Key::Attachment(*row, file.base_title())]
+        }
+        (Owner::Student(row, Some(platform)), _) => vec![Key::Row(*row, *platform)],
+        (Owner::Team(rows, Some(_)), _) => Vec::from_iter(rows.first().copied().map(Key::Team)),
+        _ => Vec::new(),
+    }
+}
+
 fn claims(uploads: &[Upload], facts: &Results) -> Vec<Claim> {
     let position = |name: &str| Some((facts.export_of(name), downloads::position(name)?));
     let orders = orders(&facts.same, position);
@@ -197,12 +245,17 @@ fn claims(uploads: &[Upload], facts: &Results) -> Vec<Claim> {
             keys.insert(0, Key::Upload(name.clone()));
         }
         let order = orders.get(&**name).copied().unwrap_or((position(name), 0));
-        claims.push(Claim { students, order, export: facts.export_of(name) });
+        let is_late = Canvas::of(name).is_some_and(|file| file.is_late);
+        claims.push(Claim { students, order, export: facts.export_of(name), is_late });
     }
     for (index, pair) in facts.same.iter().enumerate() {
         let found = pair.each_ref().map(|name| uploads.iter().rposition(|it| it.name == *name));
         let [Some(earlier), Some(later)] = found else { continue };
-        let joined = [earlier, later].map(|at| claims[at].students.concat()).concat();
+        let mut joined = [earlier, later].map(|at| claims[at].students.concat()).concat();
+        if have_different_titles(pair) {
+            // The pair says nothing about the attachments of a later attempt.
+            joined.retain(|key| matches!(key, Key::Upload(_)));
+        }
         for keys in claims.iter_mut().flat_map(|claim| &mut claim.students) {
             if keys.iter().any(|key| joined.contains(key)) {
                 keys.push(Key::Same(index));
@@ -212,12 +265,20 @@ fn claims(uploads: &[Upload], facts: &Results) -> Vec<Claim> {
     claims
 }
 
-/// Puts the second upload of each pair after the first, unless the platform has a position for both.
+/// Returns whether both uploads are Canvas attachments, with different titles.
+fn have_different_titles(pair: &[String; 2]) -> bool {
+    let files = pair.each_ref().map(|name| downloads::attachment(name));
+    matches!(files, [Some(one), Some(other)] if one.base_title() != other.base_title())
+}
+
+/// Puts the second upload of each pair after the first, unless the platform orders them.
 fn orders(same: &[[String; 2]], position: impl Fn(&str) -> Position) -> BTreeMap<&str, Order> {
     let names = same.iter().flatten();
     let mut orders = BTreeMap::from_iter(names.map(|it| (&**it, (position(it), 0))));
     let mut pairs = Vec::from_iter(same);
-    pairs.retain(|pair| pair.iter().any(|name| orders[&**name].0.is_none()));
+    pairs.retain(|pair| {
+        have_different_titles(pair) || pair.iter().any(|name| orders[&**name].0.is_none())
+    });
     // The pairs of a chain come in any order, so a round may get only one step further.
     for _ in 0..pairs.len() {
         for [earlier, later] in &pairs {

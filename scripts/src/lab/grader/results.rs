@@ -171,7 +171,12 @@ impl Results {
         }
         let mut is_complete = missing.is_empty();
         if let Some(gradebook) = &self.gradebook {
-            is_complete &= gradebook.write(to, &uploads, &owners::successors(&uploads, self))?;
+            let filled = gradebook.fill(&uploads, self);
+            to.write(&gradebook.path, filled.table.to_bytes(), |_, _| None)?;
+            for message in filled.messages {
+                printing::error_line!("{message}");
+            }
+            is_complete &= filled.is_complete;
         }
         self.count(uploads);
         Ok(is_complete)

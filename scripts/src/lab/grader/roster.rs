@@ -5,9 +5,12 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 
-use super::downloads::{self, Platform, Student};
+use super::downloads::{self, Canvas, Platform, Student};
 use super::table::{Table, folded};
 use super::uploads::Upload;
+
+/// What instructors write in the column `Team` for a student who has none, in lower case.
+const NO_TEAM: [&str; 9] = ["-", "--", "?", "n/a", "#n/a", "none", "no team", "solo", "individual"];
 
 /// What a column says about a student.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,11 +20,18 @@ pub(super) enum Field {
     /// Canvas's own number, which may equal the university's id of a different student.
     CanvasId,
     Email,
+    GitHubLogin,
+    /// Its members share only an upload with its name, because it may be a whole tutorial.
     Group,
+    /// Its members also share the upload of any member.
+    Team,
     File,
 }
 
 impl Field {
+    /// The fields that identify one student.
+    const IDS: [Field; 4] = [Field::CanvasId, Field::Id, Field::Email, Field::GitHubLogin];
+
     pub(super) fn of(heading: &str) -> Option<Self> {
         let heading = folded(heading);
         Some(match heading.strip_prefix("student").unwrap_or(&heading) {
@@ -32,7 +42,10 @@ impl Field {
             }
             "user" | "username" | "login" | "loginid" | "sisloginid" | "netid" => Field::Id,
             "email" | "emailaddress" | "mail" | "address" => Field::Email,
-            "group" | "team" => Field::Group,
+            "canvasid" | "canvasuserid" => Field::CanvasId,
+            "githubusername" => Field::GitHubLogin,
+            "group" | "groupname" => Field::Group,
+            "team" => Field::Team,
             "file" | "filename" | "folder" | "submission" | "upload" => Field::File,
             _ => return None,
         })
@@ -56,10 +69,11 @@ pub(super) struct Roster {
 /// The rows that match one submitter of an upload.
 pub(super) enum Owner {
     Missing,
-    Ambiguous(BTreeSet<usize>),
+    /// Several rows match, or one matches only in part.
+    Uncertain(BTreeSet<usize>),
     /// A student, with the platform if it orders the student's uploads.
     Student(usize, Option<Platform>),
-    Team(BTreeSet<usize>),
+    Team(BTreeSet<usize>, Option<Platform>),
 }
 
 impl Owner {
@@ -67,7 +81,7 @@ impl Owner {
         match rows.first() {
             None => Owner::Missing,
             Some(&row) if rows.len() == 1 => Owner::Student(row, platform),
-            Some(_) => Owner::Ambiguous(rows),
+            Some(_) => Owner::Uncertain(rows),
         }
     }
 }
@@ -84,7 +98,8 @@ impl Roster {
         let points_possible = body
             .clone()
             .find(|row| table.rows[*row].iter().any(|it| folded(it) == "pointspossible"));
-        let has_sis_id = table.headings().iter().any(|it| folded(it) == "sisuserid");
+        let has_sis_id =
+            table.headings().iter().any(|it| matches!(&*folded(it), "sisuserid" | "sisloginid"));
         if (points_possible.is_some() || has_sis_id)
             && let Some(column) = table.headings().iter().position(|it| folded(it) == "id")
         {
@@ -107,10 +122,25 @@ impl Roster {
 
     /// Returns the name and the first id of a student, for messages.
     pub(super) fn label(&self, row: usize) -> String {
-        let ids = [Field::CanvasId, Field::Id, Field::Email, Field::File, Field::Group];
+        let ids = Field::IDS.into_iter().chain([Field::File, Field::Group, Field::Team]);
         let mut words = self.cells(row, Field::Name);
-        words.extend(ids.into_iter().flat_map(|field| self.cells(row, field)).next());
+        words.extend(ids.flat_map(|field| self.cells(row, field)).next());
         words.join(", ")
+    }
+
+    /// Returns the rows with the same `Team`, including this one.
+    pub(super) fn teammates(&self, row: usize) -> BTreeSet<usize> {
+        match self.cells(row, Field::Team)[..] {
+            [team] if !NO_TEAM.contains(&&*team.to_lowercase()) => {
+                let mut rows = self.find(&[Field::Team], team);
+                // The index ignores some punctuation, but `1/12` and `11/2` are different teams.
+                rows.retain(|it| {
+                    self.cells(*it, Field::Team).concat().to_lowercase() == team.to_lowercase()
+                });
+                rows
+            }
+            _ => BTreeSet::new(),
+        }
     }
 
     /// Returns the owner of each upload, or of each of its submitters on Gradescope.
@@ -120,19 +150,29 @@ impl Roster {
         let attempts = sources.iter().flatten().filter(|it| it.0 == Platform::Blackboard);
         let title = longest_title(&Vec::from_iter(attempts.map(|it| &*it.1)));
         let shared_ids = shared_ids(uploads);
+        let assignment = self.github_assignment(uploads);
         let mut owners = Vec::new();
-        for (upload, source) in uploads.iter().zip(&sources) {
-            owners.push(match (self.by_file(&upload.name), source) {
-                (_, Some((Platform::Gradescope, _))) => {
-                    upload.students.iter().map(|it| self.on_gradescope(it, &shared_ids)).collect()
+        for (Upload { name, students, .. }, source) in uploads.iter().zip(&sources) {
+            let on_platform = match source {
+                Some((Platform::Gradescope, _)) => {
+                    owners.push(
+                        students.iter().map(|it| self.on_gradescope(it, &shared_ids)).collect(),
+                    );
+                    continue;
                 }
-                (Owner::Missing, Some((Platform::Moodle, prefix))) => vec![self.on_moodle(prefix)],
-                (Owner::Missing, Some((Platform::Canvas, id))) => vec![self.on_canvas(id)],
-                (Owner::Missing, Some((Platform::Blackboard, prefix))) => {
-                    vec![self.on_blackboard(prefix, title)]
+                Some((Platform::Moodle, prefix)) => self.on_moodle(prefix),
+                Some((Platform::Canvas, id)) => self.on_canvas(id, name),
+                Some((Platform::Blackboard, prefix)) => self.on_blackboard(prefix, title),
+                None => assignment.map_or(Owner::Missing, |it| self.on_github(it, name)),
+            };
+            owners.push(vec![match (self.by_file(name), &on_platform) {
+                (Owner::Missing, _) => on_platform,
+                // The team shares its member's upload anyway, and the platform orders resubmissions.
+                (Owner::Team(rows, _), Owner::Student(row, _)) if rows == self.teammates(*row) => {
+                    on_platform
                 }
-                (owner, _) => vec![owner],
-            });
+                (owner, _) => owner,
+            }]);
         }
         owners
     }
@@ -142,18 +182,83 @@ impl Roster {
         let mut rows = self.find(&[Field::Name], stem);
         // A first or a last name alone identifies nobody.
         rows.retain(|row| self.cells(*row, Field::Name).len() == 1);
-        rows.extend(self.find(&[Field::Id, Field::CanvasId, Field::Email], stem));
-        match self.team(Field::File, name) {
-            Owner::Missing if rows.is_empty() => self.team(Field::Group, stem),
-            Owner::Missing => Owner::one_of(&rows | &self.find(&[Field::Group], stem), None),
-            team => team,
+        rows.extend(self.find(&Field::IDS, stem));
+        match (self.team(Field::File, name), rows.first()) {
+            (Owner::Missing, None) => self.team_or_group(stem),
+            (Owner::Missing, Some(&row)) => {
+                // A team may be named after one of its members.
+                let others = &self.find(&[Field::Group, Field::Team], stem) - &self.teammates(row);
+                Owner::one_of(&rows | &others, None)
+            }
+            (team, _) => team,
         }
     }
 
-    fn on_canvas(&self, id: &str) -> Owner {
-        let field =
-            if self.fields.contains(&Some(Field::CanvasId)) { Field::CanvasId } else { Field::Id };
-        Owner::one_of(self.find(&[field], id), Some(Platform::Canvas))
+    /// A file name may have Canvas's form by chance, so in a plain roster the name must agree too.
+    fn on_canvas(&self, id: &str, file: &str) -> Owner {
+        if self.fields.contains(&Some(Field::CanvasId)) {
+            return Owner::one_of(self.find(&[Field::CanvasId], id), Some(Platform::Canvas));
+        }
+        let name = folded(&Canvas::of(file).and_then(|it| it.student.name).unwrap_or_default());
+        let rows = self.find(&[Field::Id], id);
+        let mut confirmed = rows.clone();
+        confirmed.retain(|&row| {
+            let mut common = words(&self.name(row));
+            common.retain(|word| word.len() > 1 && name.contains(word));
+            let others = [Field::Id, Field::Team].map(|field| self.cells(row, field)).concat();
+            common.len() >= 2
+                || folded(&self.name(row)) == name
+                || others.iter().any(|cell| folded(cell) == name)
+        });
+        if confirmed.is_empty() || name.is_empty() {
+            return Owner::Uncertain(rows);
+        }
+        Owner::one_of(confirmed, Some(Platform::Canvas))
+    }
+
+    /// Returns the `ASSIGNMENT-` of GitHub Classroom's repositories. Logins contain hyphens too, so
+    /// this is the shortest prefix that most uploads share, and after which one has an owner.
+    fn github_assignment<'a>(&self, uploads: &'a [Upload]) -> Option<&'a str> {
+        if !self.fields.contains(&Some(Field::GitHubLogin)) {
+            return None;
+        }
+        let mut names = BTreeSet::from_iter(uploads.iter().map(|upload| &*upload.name));
+        names.retain(|name| name.contains('-'));
+        // In sorted order, any prefix of a majority is a prefix of the median.
+        let median = *names.iter().nth(names.len() / 2)?;
+        median.match_indices('-').map(|(at, _)| &median[..=at]).find(|prefix| {
+            2 * names.iter().filter(|name| name.starts_with(prefix)).count() > names.len()
+                && names.iter().any(|name| !matches!(self.on_github(prefix, name), Owner::Missing))
+        })
+    }
+
+    /// A repository is named `ASSIGNMENT-LOGIN` or `ASSIGNMENT-GROUP`, plus `-1` if that was taken.
+    fn on_github(&self, assignment: &str, repository: &str) -> Owner {
+        let Some(name) = repository.strip_prefix(assignment) else { return Owner::Missing };
+        let rows = self.find(&[Field::GitHubLogin], name);
+        let mut members = BTreeSet::new();
+        let mut groups = BTreeSet::new();
+        for &row in &self.students {
+            for group in [Field::Group, Field::Team].map(|field| self.cells(row, field)).concat() {
+                if slug(group) == slug(name) {
+                    members.insert(row);
+                    groups.insert(group);
+                }
+            }
+        }
+        if groups.len() == 1 && rows.is_subset(&members) {
+            return Owner::Team(members, None);
+        }
+        match (Owner::one_of(&rows | &members, None), repository.rsplit_once('-')) {
+            (Owner::Missing, Some((original, copy))) if copy.parse::<u8>().is_ok() => {
+                match self.on_github(assignment, original) {
+                    Owner::Student(row, _) => Owner::Uncertain([row].into()),
+                    Owner::Team(rows, _) => Owner::Uncertain(rows),
+                    owner => owner,
+                }
+            }
+            (owner, _) => owner,
+        }
     }
 
     /// Both parts of `TITLE_USER` may contain underscores.
@@ -162,9 +267,18 @@ impl Roster {
         let known = titles.filter(|it| prefix.starts_with(&format!("{it}_"))).map(str::len).max();
         let ends =
             prefix.match_indices('_').filter(|(at, _)| *at <= known.unwrap_or(longest_title));
-        let rows =
-            ends.flat_map(|(at, _)| self.find(&[Field::Id, Field::Email], &prefix[at + 1..]));
-        Owner::one_of(rows.collect(), Some(Platform::Blackboard))
+        let users = ends.map(|(at, _)| &prefix[at + 1..]);
+        let rows = BTreeSet::from_iter(
+            users.clone().flat_map(|it| self.find(&[Field::Id, Field::Email], it)),
+        );
+        let mut teams = Vec::from_iter(users.map(|name| self.team(Field::Team, name)));
+        teams.retain(|team| !matches!(team, Owner::Missing));
+        match &teams[..] {
+            [Owner::Team(team, _)] if rows.is_empty() => {
+                Owner::Team(team.clone(), Some(Platform::Blackboard))
+            }
+            _ => Owner::one_of(rows, Some(Platform::Blackboard)),
+        }
     }
 
     /// Students type their own ids, so an id counts only if the rest of its row agrees.
@@ -197,12 +311,13 @@ impl Roster {
     fn on_moodle(&self, prefix: &str) -> Owner {
         let (name, number) = prefix.rsplit_once('_').unwrap_or((prefix, ""));
         let mut rows = self.find(&[Field::Id], &format!("Participant {number}"));
-        if self.fields.contains(&Some(Field::Group)) {
+        if self.fields.iter().any(|it| matches!(it, Some(Field::Group | Field::Team))) {
             // Older versions give each member a copy, named `GROUP-STUDENT`.
             rows.retain(|row| {
                 let own = self.name(*row);
-                let with_group = self.cells(*row, Field::Group).concat() + &own;
-                [folded(&own), folded(&with_group)].contains(&folded(&name.replace("amp;", "")))
+                let groups = [Field::Group, Field::Team].map(|it| self.cells(*row, it).concat());
+                let name = folded(&name.replace("amp;", ""));
+                folded(&own) == name || groups.into_iter().any(|it| folded(&(it + &own)) == name)
             });
         } else {
             // Names change, so one common word is enough.
@@ -211,16 +326,21 @@ impl Roster {
                 name == "Participant" || own.is_empty() || !own.is_disjoint(&words(name))
             });
         }
-        match self.team(Field::Group, name) {
+        match self.team_or_group(name) {
             Owner::Missing => Owner::one_of(rows, None),
             team => team,
         }
     }
 
+    fn team_or_group(&self, name: &str) -> Owner {
+        let is_team = !self.find(&[Field::Team], name).is_empty();
+        self.team(if is_team { Field::Team } else { Field::Group }, name)
+    }
+
     fn team(&self, field: Field, name: &str) -> Owner {
         let rows = self.find(&[field], name);
         let spellings = BTreeSet::from_iter(rows.iter().map(|row| self.cells(*row, field)));
-        if spellings.len() == 1 { Owner::Team(rows) } else { Owner::one_of(rows, None) }
+        if spellings.len() == 1 { Owner::Team(rows, None) } else { Owner::one_of(rows, None) }
     }
 
     fn name(&self, row: usize) -> String {
@@ -246,6 +366,11 @@ fn words(name: &str) -> BTreeSet<String> {
     name.split([' ', ',', '_']).map(folded).filter(|word| !word.is_empty()).collect()
 }
 
+/// Returns the words that GitHub joins with hyphens in the name of a team.
+fn slug(name: &str) -> Vec<String> {
+    name.split(|it: char| !it.is_alphanumeric()).filter(|it| !it.is_empty()).map(folded).collect()
+}
+
 /// Returns the ids that submitters with different names and addresses have typed.
 fn shared_ids(uploads: &[Upload]) -> BTreeSet<Key> {
     let mut first_users = BTreeMap::new();
@@ -266,7 +391,8 @@ fn key(field: Field, text: &str) -> Key {
     let text = match field {
         Field::File => downloads::archive_stem(&text).unwrap_or(&text).to_owned(),
         // Moodle escapes a group's name as HTML, and then makes it a file name.
-        Field::Group => {
+        Field::Group | Field::Team => {
+            let text = downloads::archive_stem(&text).unwrap_or(&text);
             text.replace("amp;", "").replace(|it| "&<>\"`|':\\/".contains(it), "").replace('_', " ")
         }
         _ => text.trim_end_matches(".0").parse::<u64>().map_or(text, |number| number.to_string()),

@@ -20,9 +20,13 @@ pub(super) struct Table {
 impl Table {
     /// Reads a file. Returns `None` if no row has a heading that the caller knows.
     pub(super) fn read(path: &Path, is_heading: fn(&str) -> bool) -> Result<Option<Self>> {
-        let text = String::from_utf8(reading::read(path)?);
         // A pipe can be read only once.
         let raw = if path.is_file() { fs::read(path)? } else { Vec::new() };
+        // The signatures of .xlsx and .ods, and of .xls. Blackboard's .xls files are text.
+        if raw.starts_with(b"PK\x03\x04") || raw.starts_with(b"\xd0\xcf\x11\xe0") {
+            bail!("it is a workbook or an archive: open the roster, and save it as CSV");
+        }
+        let text = String::from_utf8(reading::read(path)?);
         let encode: fn(&str) -> Vec<u8> = match raw[..] {
             // Latin-1 preserves the bytes of any legacy code page.
             _ if text.is_err() => {

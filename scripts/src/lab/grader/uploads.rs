@@ -141,15 +141,19 @@ impl Results {
     pub(super) fn count(&mut self, uploads: Vec<Upload>) {
         let successors = owners::successors(&uploads, self);
         let names = Vec::from_iter(uploads.iter().map(|upload| upload.name.clone()));
-        for (mut upload, mut successors) in uploads.into_iter().zip(successors) {
-            if !successors.contains(&None) || self.of_other_shards.contains(&upload.name) {
-                upload.replaced_by = successors.pop().flatten().map(|at| names[at].clone());
+        for (mut upload, successors) in uploads.into_iter().zip(successors) {
+            // A member of a team may have left it, or have handed in again with others.
+            let mut members = Vec::from_iter(0..successors.len());
+            members
+                .retain(|&at| successors[at].is_none() && !owners::is_removed(&upload, at, self));
+            if members.is_empty() || self.of_other_shards.contains(&upload.name) {
+                upload.replaced_by =
+                    successors.iter().flatten().next_back().map(|at| names[*at].clone());
                 self.superseded.push(upload);
                 continue;
             }
-            // A member of a team may have handed in again with others.
-            let members = upload.students.into_iter().zip(successors);
-            let team = Vec::from_iter(members.filter(|it| it.1.is_none()).map(|it| it.0));
+            let team =
+                Vec::from_iter(members.iter().filter_map(|at| upload.students.get(*at).cloned()));
             if !team.is_empty() {
                 self.students.insert(upload.name.clone(), team);
             }
@@ -180,6 +184,13 @@ impl Results {
         }
         for (upload, successors) in uploads.iter().zip(owners::successors(uploads, self)) {
             for (member, successor) in successors.into_iter().enumerate() {
+                if successor.is_none() && owners::is_removed(upload, member, self) {
+                    warnings.push(format!(
+                        "{} does not count for {}, whom the newest export lacks",
+                        upload.label(),
+                        upload.students[member].label()
+                    ));
+                }
                 let Some(later) = successor.map(|at| &uploads[at]) else { continue };
                 if later.name != upload.name
                     && (is_of_call(&upload.name) || is_of_call(&later.name))

@@ -7,6 +7,7 @@ use anyhow::Result;
 use clap::Parser;
 use tempfile::TempDir;
 
+use super::{Filled, Gradebook};
 use crate::lab::grader::audit::{self, Inventory};
 use crate::lab::grader::results::{self, Results};
 use crate::lab::grader::{class, uploads};
@@ -66,6 +67,92 @@ impl Class {
         assert_eq!(String::from_utf8(file).unwrap(), sheet.replace(['<', '>'], ""));
         assert_eq!(actual, status);
     }
+}
+
+/// Grades each download, and fills in the column `Lab` of a roster.
+pub(in crate::lab::grader) fn fill(
+    downloads: &[&[(&str, &str)]],
+    roster: &str,
+    options: &[&str],
+) -> Filled {
+    let mut class = Class::new(downloads[0]);
+    for download in &downloads[1..] {
+        class.grade(download);
+    }
+    let path = class.path("roster.csv").display().to_string();
+    fs::write(&path, roster).unwrap();
+    let words = [&["lab", "merge", "-", "--roster", &path, "--column", "Lab"], options].concat();
+    let Subcommands::Merge { files, .. } = Cli::parse_from(words).command else { unreachable!() };
+    let mut results = Results { gradebook: Gradebook::open(&files).unwrap(), ..class.results };
+    let uploads = results.take_uploads();
+    results.gradebook.as_ref().unwrap().fill(&uploads, &results)
+}
+
+#[test]
+fn only_numbers_and_placeholders_are_replaced() {
+    for (old, options, new, is_complete) in [
+        ("Needs Grading", &["--keep-grades"][..], "15", true),
+        ("Needs Grading(8.00)", &["--keep-grades"], "Needs Grading(8.00)", true),
+        ("Needs Grading(8.00)", &[], "15", true),
+        ("N/A", &[], "N/A", false),
+    ] {
+        let filled = fill(&[&[("7.zip", "15")]], &format!("ID,Lab\n7,{old}"), options);
+        assert_eq!((filled.table.get(1, 1), filled.is_complete), (new, is_complete));
+        assert!(filled.messages.contains(&"30 points = 30 in \"Lab\"".to_owned()));
+    }
+}
+
+#[test]
+fn the_scale_comes_from_the_grade_column_or_is_unclear() {
+    let class = Class::new(&[("7.zip", "15")]);
+    for sheet in [
+        "ID,Lab [Total Pts: 20 Percentage] |1\n7,\n",
+        "ID,Lab [Total Pts: 100 Percentage] |1\n7,<50>\n",
+        "ID,Lab [Total Pts: 0 Text] |1\n7,\n",
+        "ID,SIS Login ID,Lab (71)\n7,ann,\n",
+        "Student,ID,Lab (71)\nAnn,7,\n",
+        "ID,Lab,Max Points\n8,,100\n7,,\n",
+        "ID,Quiz,Max Points,Lab\n7,,10,\n",
+        "ID,Quiz,Max Points,Lab,Max Points\n7,,10,<2>,4\n",
+        "ID,Lab+,Lab+ - Max Points,Lab,Lab - Max Points\n7,,10,<2>,4\n",
+    ] {
+        class.assert_fills(&["--column", "Lab"], u8::from(!sheet.contains('<')), sheet);
+    }
+    let brightspace = b"ID,Lab Points Grade <Numeric MaxPoints:10 Weight:5>\n7,\n";
+    assert!(class.merge(brightspace, &["--column", "Lab"]).unwrap().1.ends_with(b"7,5\n"));
+}
+
+#[test]
+fn same_orders_only_the_two_attachments_that_it_names() {
+    let [right, wrong] = ["abelann_501_90_lab-2.zip", "abelann_501_91_lab-1.zip"];
+    let mut class = Class::new(&[(right, "30"), (wrong, "0")]);
+    class.assert_fills(&["--same", wrong, right], 0, "Name,ID,Grade\nAnn Abel,501,<30>\n");
+    class.grade(&[("abelann_501_92_lab-2-1.zip", "20")]);
+    class.assert_fills(&["--same", wrong, right], 0, "Canvas ID,Grade\n501,<20>\n");
+    class.grade(&[("abelann_501_93_lab-1-1.zip", "0")]);
+    class.assert_fills(&["--same", wrong, right], 1, "Canvas ID,Grade\n501,\n");
+}
+
+#[test]
+fn a_team_may_have_the_name_of_its_upload() {
+    let class = Class::new(&[
+        ("Lab_Blue Team_attempt_2026-03-01-23-00-00_z.zip", "1"),
+        ("Lab_Blue Team_attempt_2026-03-02-23-00-00_a.zip", "2"),
+        ("pair.zip", "3"),
+        ("di.zip", "4"),
+    ]);
+    let sheet = "ID,Team,Grade\nann,Blue Team,<2>\nbo,Blue Team,<2>\ncy,pair.zip,<3>\ndi,di,<4>\ned,di,<4>\n";
+    class.assert_fills(&[], 0, sheet);
+}
+
+#[test]
+fn github_classroom_matches_the_whole_login_or_group() {
+    let mut class = Class::new(&[("lab-2-Ann-Lee/a.zip", "1"), ("lab-2-red-team/a.zip", "2")]);
+    let sheet = "identifier,github_username,github_id,name,group_name<,Grade>\n\
+        a,ann-lee,1,,<,1>\nb,lee,2,,<,>\nc,cy,3,,Red Team!<,2>\nd,di,4,,Red Team!<,2>\ne,,,,<,>\n";
+    class.assert_fills(&[], 0, sheet);
+    class.grade(&[("lab-2-jo-lee/a.zip", "3"), ("lab-2-Ann-Lee-1/a.zip", "4")]);
+    class.assert_fills(&[], 1, &sheet.replace("<,1>", "<,>"));
 }
 
 #[test]
@@ -137,7 +224,7 @@ submission_21: {submitters: [{name: Ned, sid: '3', email: ned@home}, {name: Sam,
     ),
 ];
 
-/// Eve has activated an earlier submission, and Sam has changed teams.
+/// Eve has activated an earlier submission, Sam has changed teams, and Ned has no team left.
 const FINAL_EXPORT: [(&str, &str); 3] = [
     ("submission_5/a.zip", "25"),
     ("submission_6/a.zip", "20"),
@@ -153,11 +240,13 @@ submission_6: {submitters: [{name: Kim, sid: '001', email: kim@x}, {name: Sam, e
 fn the_newest_gradescope_export_decides() {
     let mut class = Class::new(&FIRST_EXPORT);
     let sheet = "Name,SID,Email,Total Score,Max Points\nEve,001,2026@x,<50>,60.0\n\
-        Kim,001,KIM@x,<40>,60.0\nNed,3,ned@x,<60>,60.0\nSam,,sam@x,<40>,60.0\n";
+        Kim,001,KIM@x,<40>,60.0\nNed,3,ned@x,,60.0\nSam,,sam@x,<40>,60.0\n";
     for export in [&FINAL_EXPORT[..], &FIRST_EXPORT] {
         class.grade(export);
-        class.assert_fills(&[], 0, sheet);
+        class.assert_fills(&[], 1, sheet);
+        class.assert_fills(&[], 0, &sheet.replace("Ned,3,ned@x,,60.0\n", ""));
     }
+    assert!(class.results.superseded.iter().any(|it| it.name == "Ned, Sam (submission_21)"));
     let of_course = "Email,A,A - Max Points,B,B - Max Points\nsam@x,1,9,<2>,3\n";
     class.assert_fills(&["--column", "B"], 1, of_course);
     let uploads = class.results.take_uploads();
@@ -197,6 +286,8 @@ fn a_resemblance_gives_nobody_a_grade() {
     for (upload, sheet) in [
         ("lee.zip", "First Name,Last Name,Grade\nAnn,Lee,\n"),
         ("2.zip", "ID,Team,Grade\n2,1,\n3,2,\n"),
+        ("lab_02_20260071_ann.zip", "Number,Name,Grade\n2,Bo Berg,\n"),
+        ("lab_02_20260071_ann.zip", "ID,Grade\n2,\n"),
         ("a_501_90_a.zip", "ID,SIS User ID,Grade\n502,501,\n"),
         (
             "Grade_a_lee_attempt_2026-03-01-23-00-00_z.zip",
@@ -241,6 +332,7 @@ fn a_wrong_roster_is_an_error_that_names_the_cause() {
     let class = Class::new(&[("7.zip", "1")]);
     for (roster, options, cause) in [
         ("7\n8", &[][..], "a heading such as"),
+        ("PK\x03\x04", &[], "save it as CSV"),
         ("ID\n", &[], "no students"),
         ("ID\n\"7\n8\n", &[], "row 2 lacks a closing"),
         ("Name,ID\nDoe, J,7", &[], "row 2 has more cells"),

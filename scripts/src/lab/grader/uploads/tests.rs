@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::*;
 use crate::lab::grader::class::Download;
-use crate::lab::grader::{audit, class, downloads, sheet};
+use crate::lab::grader::{audit, class, downloads, gradebook, sheet};
 use crate::lab::handin::submission::Submission;
 use crate::lab::handin::submission::tests::items;
 
@@ -112,6 +112,58 @@ fn grade_and_audit(results: &mut Results, download: Download, limit: usize, seed
     assert_eq!(audit::missing(&download.inventory, results), [""; 0], "seed {seed}");
 }
 
+/// Checks each cell of a random Canvas roster with old grades, teams and second attachments.
+fn check_random_roster(below: &mut impl FnMut(usize) -> usize, seed: u64) {
+    let heading = ["Team", "Team", "Group"][below(3)];
+    let keeps = below(3) == 0;
+    let mut roster = format!("Student,ID,{heading},Lab (7)\nPoints Possible,,,60\n");
+    let mut files = Vec::new();
+    let mut students = Vec::new();
+    for (at, name) in ["ann", "bob", "cy", "dan", "eve"].into_iter().enumerate() {
+        let team = ["", "red", "blue"][below(3)];
+        let old = ["", "", "-", "0", "59.50", "EX"][below(6)];
+        roster += &format!("{name},5{at},{team},{old}\n");
+        // The uploads, and how many of them a later one replaces.
+        let (uploads, replaced): (&[_], _) = match below(if at == 0 { 6 } else { 12 }) {
+            0 => (&[("", "lab2"), ("", "lab1")], 0),
+            1 => (&[("", "lab2"), ("", "lab2-1")], 1),
+            2 => (&[("", "lab2"), ("", "lab1"), ("LATE_", "final")], 2),
+            3..6 => (&[("", "lab2")], 0),
+            _ => (&[], 0),
+        };
+        let mut grades = Vec::new();
+        for (late, title) in uploads {
+            let points = files.len() + 1;
+            files.push((format!("{name}_{late}5{at}_{points}_{title}.zip"), points.to_string()));
+            grades.push((2 * points).to_string());
+        }
+        students.push((name, team, old, grades.split_off(replaced)));
+    }
+    let files = Vec::from_iter(files.iter().map(|(name, code)| (&**name, &**code)));
+    let downloads = Vec::from_iter(files.rchunks(1 + below(files.len())));
+    let filled =
+        gradebook::tests::fill(&downloads, &roster, keeps.then_some("--keep-grades").as_slice());
+    let context = format!("seed {seed}: {files:?}\n{roster}{:#?}", filled.messages);
+    let mut is_complete = true;
+    for (row, (name, team, old, own)) in (2..).zip(&students) {
+        let mut grades = Vec::from_iter(own);
+        if own.is_empty() && heading == "Team" && !team.is_empty() {
+            grades.extend(students.iter().filter(|it| it.1 == *team).flat_map(|it| &it.3));
+        }
+        is_complete &= grades.len() < 2;
+        let (cell, message) = match (&grades[..], *old) {
+            ([new], "" | "-") => (new.as_str(), own.is_empty().then(|| format!("shares {new} "))),
+            ([new], _) if keeps || *old == "EX" => (*old, Some(format!("{old} instead of {new}"))),
+            ([new], _) => (new.as_str(), Some(format!("from {old} to {new}"))),
+            _ => (*old, Some("keeps the old value".to_owned())),
+        };
+        assert_eq!(filled.table.get(row, 3), cell, "{name}, {context}");
+        let mut lines = filled.messages.iter().filter(|line| line.contains(&format!("{name}, ")));
+        assert!(message.is_none_or(|it| lines.any(|line| line.contains(&it))), "{name}, {context}");
+    }
+    assert_eq!(filled.is_complete, is_complete, "{context}");
+}
+
 #[test]
 fn no_upload_is_lost_and_every_order_gives_the_same_sheet() {
     let scratch = tempfile::tempdir().unwrap();
@@ -166,8 +218,11 @@ fn no_upload_is_lost_and_every_order_gives_the_same_sheet() {
                 rows.retain(|(_, team)| team.iter().any(|it| it.email.as_ref() == Some(&email)));
                 let own = rows.iter().map(|(name, _)| results.grade(name).unwrap().points);
                 assert_eq!(Vec::from_iter(own), [points], "seed {seed}: {email}");
+                let teams = results.submissions.iter().filter(|grade| grade.points == points);
+                assert_eq!(teams.count(), 1, "seed {seed}: a former teammate of {email} counts");
             }
         }
+        check_random_roster(&mut below, seed);
     }
 }
 

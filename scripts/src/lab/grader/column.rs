@@ -1,0 +1,226 @@
+//! The grade column of a roster: its position, its scale, and the meaning of its cells.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Result, bail, ensure};
+use printing::error_line;
+
+use super::results::Grade;
+use super::roster::{Field, Roster};
+use super::table::{Table, folded};
+
+/// What these platforms write between the name of a column and its maximum, in lower case.
+const BLACKBOARD: &str = " [total pts:";
+const BRIGHTSPACE: &str = " points grade <numeric maxpoints:";
+
+/// The folded headings of the grade column if `--column` is absent.
+const DEFAULT_NAMES: [&str; 4] = ["grade", "points", "score", "totalscore"];
+
+/// Folded headings that identify a platform's file even if it has no maximum.
+const PLATFORM_HEADINGS: [&str; 7] = [
+    "sisuserid",
+    "sisloginid",
+    "submissionid",
+    "lastaccess",
+    "lastmodifiedgrade",
+    "lastdownloadedfromthiscourse",
+    "endoflineindicator",
+];
+
+/// What platforms write into a cell that has no grade, in lower case.
+const PLACEHOLDERS: [&str; 8] =
+    ["", "-", "--", "needs grading", "needs marking", "in progress", "not graded", "ungraded"];
+
+#[derive(Debug)]
+pub(super) struct Column {
+    pub(super) index: usize,
+    pub(super) title: String,
+    /// The scale of each student's row, or why it is unclear.
+    pub(super) scales: BTreeMap<usize, Result<Scale, &'static str>>,
+}
+
+impl Column {
+    /// Finds the column, or adds it to a plain roster.
+    pub(super) fn new(roster: &mut Roster, name: Option<&str>) -> Result<Self> {
+        let headings = roster.table.headings();
+        let width = headings.len();
+        let has_maximums = roster.points_possible.is_some()
+            || headings.iter().any(|it| split_heading(it).is_some() || maximum_of(it).is_some());
+        let is_canvas = headings[0] == "Student" && headings.iter().any(|it| title(it) != it);
+        let is_export = has_maximums
+            || is_canvas
+            || headings.iter().any(|it| PLATFORM_HEADINGS.contains(&&*folded(it)));
+        // A platform would turn a mistyped name into a new assignment.
+        let index = find_or_add(&mut roster.table, name, !has_maximums)?;
+        let mut scales = BTreeMap::new();
+        for &row in &roster.students {
+            let (text, display) = maximum(roster, row, index);
+            let scale = Scale::new(text, &roster.table)?;
+            let checked = match (scale.maximum, &*display.to_lowercase()) {
+                (None, _) if is_export && index < width => Err("the roster gives no maximum"),
+                // Blackboard's manual does not say whether it imports points or percentages.
+                (_, "" | "score") | (Some(100.0), "percentage") => Ok(scale),
+                _ => Err("set its primary display to Score, and download it again"),
+            };
+            scales.insert(row, checked);
+        }
+        Ok(Column { index, title: title(roster.table.headings()[index].trim()).to_owned(), scales })
+    }
+}
+
+fn find_or_add(table: &mut Table, name: Option<&str>, may_add: bool) -> Result<usize> {
+    let headings = Vec::from_iter(table.headings().iter().map(|it| it.trim().to_lowercase()));
+    let mut found = Vec::from_iter(0..headings.len());
+    found.retain(|at| match name {
+        Some(name) => {
+            [&*headings[*at], title(&headings[*at])].contains(&&*name.trim().to_lowercase())
+        }
+        None => DEFAULT_NAMES.contains(&&*folded(&headings[*at])),
+    });
+    let has_scale = ["identifier", "scale"].iter().all(|word| headings.iter().any(|it| it == word));
+    ensure!(!has_scale, "the assignment has a scale: set its grade type to points");
+    match found[..] {
+        [column] if Field::of(&headings[column]).is_none() => Ok(column),
+        [] if may_add => {
+            for row in table.header..table.rows.len() {
+                table.get_mut(row, headings.len()).clear();
+            }
+            let name = name.unwrap_or("Grade");
+            error_line!("the roster has no column {name:?}, so its copy gets one");
+            table.get_mut(table.header, headings.len()).push_str(name);
+            Ok(headings.len())
+        }
+        _ => {
+            let others =
+                Vec::from_iter(table.headings().iter().filter(|it| Field::of(it).is_none()));
+            bail!("--column must name exactly one of {others:?}")
+        }
+    }
+}
+
+/// Splits a heading that contains a maximum into title, maximum and Blackboard's display format.
+fn split_heading(heading: &str) -> Option<[&str; 3]> {
+    let lower = heading.to_ascii_lowercase();
+    let (at, marker) =
+        [BLACKBOARD, BRIGHTSPACE].iter().find_map(|it| Some((lower.find(it)?, it)))?;
+    let rest = heading[at + marker.len()..].split([']', '>']).next()?.trim();
+    let (maximum, display) = rest.split_once(' ').unwrap_or((rest, ""));
+    Some([&heading[..at], maximum, if *marker == BLACKBOARD { display } else { "" }])
+}
+
+/// Returns a heading without what a platform appends to the name of an assignment.
+fn title(heading: &str) -> &str {
+    match (split_heading(heading), heading.rsplit_once(" (")) {
+        (Some([title, ..]), _) => title,
+        (_, Some((title, id))) if folded(id).parse::<u64>().is_ok() => title,
+        _ => heading,
+    }
+}
+
+/// If a column has maximums, returns their assignment, which is empty in a file with only one.
+fn maximum_of(heading: &str) -> Option<String> {
+    let heading = folded(heading);
+    heading.strip_suffix("maxpoints").or(heading.strip_suffix("maximumgrade")).map(str::to_owned)
+}
+
+/// Returns the maximum of a cell and its display format. Both may be empty.
+fn maximum(
+    Roster { table, points_possible, .. }: &Roster,
+    row: usize,
+    column: usize,
+) -> (&str, &str) {
+    match (points_possible, split_heading(&table.headings()[column])) {
+        (Some(row), _) => (table.get(*row, column), ""),
+        (_, Some([_, maximum, display])) => (maximum, display),
+        _ => (maximum_column(table.headings(), column).map_or("", |at| table.get(row, at)), ""),
+    }
+}
+
+/// Finds the maximums of a grade column, unless they could belong to a different one.
+fn maximum_column(headings: &[String], column: usize) -> Option<usize> {
+    let name = folded(&headings[column]);
+    let is_named = headings.iter().any(|it| maximum_of(it).as_ref() == Some(&name));
+    let assignment = if is_named { &name } else { "" };
+    let mut found = Vec::from_iter(0..headings.len());
+    found.retain(|at| maximum_of(&headings[*at]).as_deref() == Some(assignment));
+    if found.contains(&(column + 1)) {
+        return Some(column + 1);
+    }
+    let [only] = found[..] else { return None };
+    let is_own = match headings[..only].last() {
+        Some(before) if is_named => folded(before) != name,
+        Some(before) => Field::of(before).is_some() || DEFAULT_NAMES.contains(&&*name),
+        None => true,
+    };
+    is_own.then_some(only)
+}
+
+/// How points become the text of a cell.
+#[derive(Debug)]
+pub(super) struct Scale {
+    pub(super) maximum: Option<f64>,
+    decimal_mark: &'static str,
+}
+
+impl Scale {
+    fn new(text: &str, table: &Table) -> Result<Self> {
+        let text = without_thousands(text);
+        let number = number(&text).filter(|it| (0.0..1e9).contains(it));
+        let may_be_thousands = text.split_once(',').is_some_and(|(_, digits)| digits.len() == 3);
+        if !text.is_empty() && number.is_none() || may_be_thousands {
+            bail!("the maximum of the grade column is {text:?}, not a number such as 100 or 12.5");
+        }
+        let has_comma = text.contains(',') || table.delimiter == b';' && !text.contains('.');
+        let decimal_mark = if has_comma { "," } else { "." };
+        Ok(Scale { maximum: number.filter(|it| *it > 0.0), decimal_mark })
+    }
+
+    pub(super) fn format(&self, Grade { points, of, .. }: &Grade) -> String {
+        let points = match self.maximum {
+            Some(maximum) if *of > 0.0 => {
+                ((points * maximum * 100.0 / of).round() / 100.0).min(maximum)
+            }
+            _ => *points,
+        };
+        points.to_string().replace('.', self.decimal_mark)
+    }
+}
+
+/// What a cell of the grade column holds.
+#[derive(PartialEq)]
+pub(super) enum Cell {
+    Empty,
+    Grade(f64),
+    Excused,
+    Text,
+}
+
+impl Cell {
+    pub(super) fn parse(text: &str) -> Self {
+        let text = text.to_lowercase();
+        // After a new attempt, Blackboard writes an existing grade as `Needs Grading(80.00)`.
+        let value = match text.split_once('(') {
+            Some((status, rest)) if PLACEHOLDERS.contains(&status.trim()) => {
+                rest.trim_end_matches(')')
+            }
+            _ => &text,
+        };
+        match value {
+            "ex" | "excused" | "exempt" => Cell::Excused,
+            _ if PLACEHOLDERS.contains(&value) => Cell::Empty,
+            _ => number(value).map_or(Cell::Text, Cell::Grade),
+        }
+    }
+}
+
+fn number(text: &str) -> Option<f64> {
+    without_thousands(text).replace(',', ".").parse().ok()
+}
+
+/// If a number has both a comma and a dot, removes the first, which separates the thousands.
+fn without_thousands(text: &str) -> String {
+    match (text.find(','), text.find('.')) {
+        (Some(comma), Some(dot)) => text.replace(if comma < dot { ',' } else { '.' }, ""),
+        _ => text.to_owned(),
+    }
+}

@@ -1,0 +1,120 @@
+//! Selects the upload whose grade each row of a roster gets.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::owners;
+use super::results::{Grade, Results};
+use super::roster::{Owner, Roster};
+use super::uploads::Upload;
+
+/// The outcome for one row.
+pub(super) enum Match<'a> {
+    NoUpload,
+    Own(&'a Grade),
+    /// The grade comes from the student's `Team`.
+    Shared(&'a Grade),
+    /// The instructor must decide, for this reason.
+    Doubt(String),
+}
+
+/// The indexes of the uploads that may count for a row.
+#[derive(Clone, Default)]
+struct Candidates {
+    own: BTreeSet<usize>,
+    /// The uploads that are named after the student's `Team`.
+    team: BTreeSet<usize>,
+    /// The uploads that may belong to someone else.
+    uncertain: BTreeSet<usize>,
+    /// The upload of a Gradescope team that no longer includes the student.
+    removed_from: Option<usize>,
+}
+
+pub(super) struct Matches<'a> {
+    roster: &'a Roster,
+    uploads: &'a [Upload],
+    rows: Vec<Candidates>,
+    /// A warning for each upload and submitter without a row.
+    pub(super) unmatched: Vec<String>,
+}
+
+impl<'a> Matches<'a> {
+    pub(super) fn new(roster: &'a Roster, uploads: &'a [Upload], results: &Results) -> Self {
+        let successors = owners::successors(uploads, results);
+        let mut rows = vec![Candidates::default(); roster.table.rows.len()];
+        let mut unowned = BTreeMap::new();
+        for (at, owners) in roster.owners(uploads).into_iter().enumerate() {
+            for (member, owner) in owners.into_iter().enumerate() {
+                let mut latest = successors[at][member].unwrap_or(at);
+                while let [Some(later)] = successors[latest][..] {
+                    latest = later;
+                }
+                let is_removed = latest == at && owners::is_removed(&uploads[at], member, results);
+                match owner {
+                    Owner::Student(row, _) if is_removed => rows[row].removed_from = Some(at),
+                    Owner::Student(row, _) => _ = rows[row].own.insert(latest),
+                    Owner::Team(members, _) => {
+                        for &row in &members {
+                            let Candidates { own, team, .. } = &mut rows[row];
+                            let set = if roster.teammates(row) == members { team } else { own };
+                            set.insert(latest);
+                        }
+                    }
+                    _ if latest != at || is_removed => {}
+                    Owner::Missing => _ = unowned.insert((at, member), BTreeSet::new()),
+                    Owner::Uncertain(possible) => _ = unowned.insert((at, member), possible),
+                }
+            }
+        }
+        for row in &mut rows {
+            row.own.retain(|at| Some(*at) != row.removed_from);
+        }
+        // With `--same`, an upload takes the owner of the one that it replaces.
+        let owned = BTreeSet::from_iter(rows.iter().flat_map(|row| &row.own | &row.team));
+        unowned.retain(|(at, _), _| uploads[*at].students.len() > 1 || !owned.contains(at));
+        let mut unmatched = Vec::new();
+        for ((at, member), possible) in unowned {
+            let labels = Vec::from_iter(possible.iter().map(|row| roster.label(*row)));
+            let whom = if labels.len() > 1 { &labels.join(" and also ") } else { "nobody" };
+            let who = uploads[at].member(member).unwrap_or("its owner");
+            let upload = uploads[at].label();
+            unmatched.push(format!("warning: {upload}: {who} matches {whom} in the roster"));
+            for row in possible {
+                rows[row].uncertain.insert(at);
+            }
+        }
+        Matches { roster, uploads, rows, unmatched }
+    }
+
+    pub(super) fn get(&self, row: usize) -> Match<'a> {
+        let Candidates { own, uncertain, removed_from, .. } = &self.rows[row];
+        if !uncertain.is_empty() {
+            let names = self.labels(uncertain);
+            return Match::Doubt(format!(
+                "{names} may be someone else's: name each upload in a column File"
+            ));
+        }
+        let mut all = own.clone();
+        if own.is_empty() {
+            if let Some(at) = *removed_from {
+                return Match::Doubt(format!("no longer in the team of {}", self.uploads[at].name));
+            }
+            for teammate in self.roster.teammates(row) {
+                all.extend(&self.rows[teammate].own | &self.rows[teammate].team);
+            }
+        }
+        let names = self.labels(&all);
+        let results = Vec::from_iter(all.iter().map(|at| &self.uploads[*at].result));
+        match results[..] {
+            [] => Match::NoUpload,
+            [Ok(grade)] if own.is_empty() => Match::Shared(grade),
+            [Ok(grade)] => Match::Own(grade),
+            _ if own.is_empty() => Match::Doubt(format!("the team has {names}")),
+            _ if results.iter().any(|it| it.is_err()) => Match::Doubt(names),
+            _ => Match::Doubt(format!("the order of {names} is unknown: add --same EARLIER LATER")),
+        }
+    }
+
+    fn labels(&self, uploads: &BTreeSet<usize>) -> String {
+        Vec::from_iter(uploads.iter().map(|at| self.uploads[*at].label())).join(" and ")
+    }
+}
