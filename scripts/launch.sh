@@ -13,9 +13,11 @@ launch() {
     fi
     shift
     manifest=$root/Cargo.toml
-    # If all is built, Cargo prints only its last line.
+    # If all is built, Cargo prints only its last line. grep would buffer redirected output.
     failed=$({ { cargo build --manifest-path "$manifest" $options 2>&1 || echo yes >&3; } |
-        grep -v 'Finished.* profile ' >&2; } 3>&1)
+        while IFS= read -r line; do
+            case $line in (*Finished*' profile '*) ;; (*) printf '%s\n' "$line" ;; esac
+        done >&2; } 3>&1)
     [ -z "$failed" ] || exit 2
     export SCRIPTS_WORKSPACE="$root"
     # Only Cargo knows where its configuration puts the program.

@@ -116,6 +116,23 @@ fn launchers_and_aliases_work_wherever_cargo_builds() {
 }
 
 #[test]
+#[cfg(unix)]
+fn a_redirected_launcher_prints_during_the_build() {
+    let top = tempfile::tempdir().unwrap();
+    with_launcher(top.path(), "");
+    let waits_for_output = r#"fn main() {
+        assert!((0..3000).any(|_| {
+            std::thread::sleep(std::time::Duration::from_millis(20));
+            std::fs::read_to_string("log").unwrap().contains("Compiling")
+        }));
+    }"#;
+    fs::write(top.path().join("build.rs"), waits_for_output).unwrap();
+    let mut shell = Command::new("sh");
+    shell.args(["-c", "sh scripts/dstest 2>log"]).env("CARGO_TARGET_DIR", "target");
+    run(shell.current_dir(&top)).assert(1, &["[]"]);
+}
+
+#[test]
 fn a_launcher_keeps_its_own_workspace() {
     let sandbox = Sandbox::new();
     let launch = |from: &Path| {
