@@ -148,7 +148,7 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode> {
     let (results, broken) = batch.run(&starts(options, &tests));
     if options.clock() == Clock::Virtual {
         let (root, target) = (&metadata.workspace_root, &metadata.target_directory);
-        latest::save(root, target, began, &tests, &results, None);
+        latest::save(root, target, began, &tests, &results, None, false);
     }
     show(&results, options.timing, options.coverage, paint);
     let status = finish(&results, &files, stop.interrupted());

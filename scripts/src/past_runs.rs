@@ -8,6 +8,7 @@ use std::time::SystemTime;
 
 use record::FailureKind;
 use record::batch::{Batch, Failure, OF_DSTEST, OF_TESTER};
+use record::code::Code;
 
 use crate::cargo::Folders;
 use crate::runner::names::is_always_real;
@@ -34,8 +35,18 @@ pub(crate) struct Total {
     pub(crate) last_run: Option<SystemTime>,
     /// Whether the student has changed the code since these runs.
     pub(crate) is_outdated: bool,
-    /// A failure that no later batch has ruled out, and the number of seeds that this takes.
-    pub(crate) suspicion: Option<(Failure, u64)>,
+    pub(crate) suspicion: Option<Suspicion>,
+}
+
+/// The failures of a test that no later batch has ruled out.
+#[derive(Debug)]
+pub(crate) struct Suspicion {
+    /// The rarest one.
+    pub(crate) failure: Failure,
+    /// The number of seeds that rules it out, unless the test shares them with others.
+    pub(crate) seeds: u64,
+    /// The latest code that failed, if the test is simulated and no failure was intermittent.
+    pub(crate) always_failed_with: Option<Code>,
 }
 
 /// Returns the batches of the workspace at `root`, the oldest first. Leaves out what is damaged,
@@ -134,25 +145,29 @@ impl Total {
     }
 }
 
-/// Returns the rarest failure after which no batch has passed enough seeds, and their number.
-fn suspicion(batches: &[&Batch]) -> Option<(Failure, u64)> {
+/// Returns the failures after which no batch has passed enough seeds.
+fn suspicion(batches: &[&Batch]) -> Option<Suspicion> {
+    let mut may_share = true;
     let mut open = Vec::new();
     for (at, batch) in batches.iter().enumerate() {
         let mut seeds = batch.seeds_for_fix();
         if seeds > 0 && is_always_real(&Test::new(&batch.package, &batch.test)) {
             seeds = REAL_RUNS;
+            may_share = false;
         }
         if seeds > 0 && !batches[at..].iter().any(|later| later.outruns(batch, seeds)) {
-            open.push((batch.failures[0].clone(), seeds));
+            open.push((batch, seeds));
+            may_share &= batches.iter().all(|it| it.code != batch.code || it.failed == it.runs);
         }
     }
-    open.into_iter().max_by_key(|(_, seeds)| *seeds)
+    let (batch, seeds) = open.into_iter().max_by_key(|(_, seeds)| *seeds)?;
+    let always_failed_with = if may_share { batch.code.clone() } else { None };
+    Some(Suspicion { failure: batch.failures[0].clone(), seeds, always_failed_with })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use record::code::Code;
 
     pub(super) fn code(version: u8) -> Code {
         serde_json::from_value(serde_json::json!({"raft": version.to_string()})).unwrap()
@@ -166,7 +181,8 @@ mod tests {
             let mut new =
                 example("raft", "x_2A", SystemTime::now(), runs, fails.then_some(failure));
             new.code = Some(code(version));
-            stored.retain(|old| !new.replaces(old));
+            let before = stored.clone();
+            stored.retain(|old| !new.replaces_among(old, &before));
             stored.push(new);
         }
         Total::of(String::new(), &stored, |batch| batch.code == Some(code(present)))
@@ -198,7 +214,19 @@ mod tests {
             (&[(1, 1, true), (2, 100, false), (3, 1, false)], None),
         ] {
             let suspicion = total(batches, 2).suspicion;
-            assert_eq!(suspicion.map(|(_, seeds)| seeds), seeds, "{batches:?}");
+            assert_eq!(suspicion.map(|it| it.seeds), seeds, "{batches:?}");
+        }
+    }
+
+    #[test]
+    fn an_intermittent_failure_shares_no_seeds() {
+        for (batches, shares) in [
+            (&[(1, 1, false), (2, 1, true), (3, 1, false)][..], true),
+            (&[(2, 1, false), (2, 1, true), (3, 1, false)], false),
+            (&[(1, 5, true), (2, 1, true), (3, 1, false)], false),
+        ] {
+            let suspicion = total(batches, 3).suspicion.unwrap();
+            assert_eq!(suspicion.always_failed_with, shares.then(|| code(2)), "{batches:?}");
         }
     }
 
@@ -210,7 +238,7 @@ mod tests {
             let failure = Failure::new(1, "", None, String::new(), Default::default());
             let mut batch = example("mapreduce", test, SystemTime::now(), 1, Some(failure));
             batch.code = Some(code(1));
-            assert_eq!(suspicion(&[&batch]).map(|(_, seeds)| seeds), Some(seeds), "{test}");
+            assert_eq!(suspicion(&[&batch]).map(|it| it.seeds), Some(seeds), "{test}");
         }
     }
 

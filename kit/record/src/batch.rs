@@ -55,6 +55,10 @@ pub struct Batch {
     pub rpcs: Mean,
     /// The first failed run, if there is one.
     pub failures: Vec<Failure>,
+    /// Whether the test has passed its share of the [`MANY_SEEDS`] of tests that failed together.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_passed_share: bool,
 }
 
 /// A figure of a run, on average.
@@ -95,6 +99,7 @@ impl Batch {
             virtual_s: Mean::default(),
             rpcs: Mean::default(),
             failures: Vec::new(),
+            has_passed_share: false,
         }
     }
 
@@ -115,7 +120,7 @@ impl Batch {
     /// Returns whether this batch has passed at least so many seeds with other code than an earlier one.
     #[doc(hidden)]
     pub fn outruns(&self, earlier: &Batch, seeds: u64) -> bool {
-        self.failed == 0 && self.runs >= seeds && self.has_other_code(earlier)
+        self.failed == 0 && self.credited_runs() >= seeds && self.has_other_code(earlier)
     }
 
     /// Returns whether a store no longer needs an earlier batch of the same test. A failure stays
@@ -124,11 +129,29 @@ impl Batch {
     #[doc(hidden)]
     pub fn replaces(&self, earlier: &Batch) -> bool {
         if earlier.failed == 0 {
-            return self.outruns(earlier, earlier.runs);
+            return self.outruns(earlier, earlier.credited_runs());
         }
         let seeds = earlier.seeds_for_fix();
         self.outruns(earlier, seeds)
             || self.has_other_code(earlier) && self.seeds_for_fix() >= seeds
+    }
+
+    /// Like [`replaces`](Self::replaces), but keeps the evidence that a test failed only sometimes
+    /// until it is fixed. `stored` are all earlier batches of the test.
+    #[doc(hidden)]
+    pub fn replaces_among(&self, earlier: &Batch, stored: &[Batch]) -> bool {
+        let mut has_passed = false;
+        let mut is_open = false;
+        for batch in stored.iter().filter(|it| !it.has_other_code(earlier)) {
+            has_passed |= batch.failed < batch.runs;
+            is_open |= batch.failed > 0 && !self.outruns(batch, batch.seeds_for_fix());
+        }
+        let is_intermittent = (1..self.runs).contains(&self.failed);
+        self.replaces(earlier) && (is_intermittent || !has_passed || !is_open)
+    }
+
+    fn credited_runs(&self) -> u64 {
+        if self.has_passed_share { self.runs.max(MANY_SEEDS) } else { self.runs }
     }
 
     fn has_other_code(&self, earlier: &Batch) -> bool {

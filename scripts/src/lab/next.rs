@@ -14,7 +14,7 @@ use record::FailureKind;
 use record::code::sources;
 
 use super::Ending;
-use super::progress::Progress;
+use super::progress::{Progress, Suspect};
 use crate::cargo::{self, Folders};
 use crate::past_runs::{Total, latest};
 use crate::runner::results::Results;
@@ -104,11 +104,24 @@ fn watch(root: &Path, folders: &Folders, packages: &[String], signals: &Stop) ->
     Ok(())
 }
 
+/// The runs of one test, which are saved as one batch.
+struct Trial<'a> {
+    total: &'a Total,
+    test: Test,
+    is_missing: bool,
+    began: SystemTime,
+    next_seed: u64,
+    /// Whether the last process has shown that it can run several seeds.
+    is_regular: bool,
+    results: Results,
+}
+
 /// The runs with one version of the code.
 struct Round<'a> {
     root: &'a Path,
     folders: &'a Folders,
     watches: bool,
+    stop: Stop,
     runner: Runner,
     /// The tests of each package that is built.
     built: BTreeMap<String, Vec<Test>>,
@@ -118,10 +131,10 @@ struct Round<'a> {
 
 impl<'a> Round<'a> {
     fn new(root: &'a Path, folders: &'a Folders, stop: Stop, watches: bool) -> Result<Self> {
-        let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop)
+        let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop.clone())
             .context("cannot create a temporary folder")?;
         runner.has_stories = watches;
-        Ok(Round { root, folders, watches, runner, built: [].into(), tried: [].into() })
+        Ok(Round { root, folders, watches, stop, runner, built: [].into(), tried: [].into() })
     }
 
     /// Runs tests until some fail, and returns the next step. The packages `first` come before
@@ -151,21 +164,21 @@ impl<'a> Round<'a> {
             // Those that have passed come last: the new part or a fix may have broken them.
             tests.sort_by_key(|test| test.has_passed());
             let is_due = tests.first().is_some_and(|test| !test.has_passed());
-            return Ok(is_due && self.run_tests(package, &tests, "torture test", 1)?);
+            return Ok(is_due && self.run_tests(package, &tests, "torture test")?);
         }
-        if let Some((package, test)) = progress.suspect()
-            && let Some((_, seeds)) = test.suspicion
-            && !self.tried.contains(&(package.to_owned(), test.name.clone(), seeds))
-        {
-            error_line!("{package}: {} has failed before; trying {seeds} seeds", test.name);
-            return self.run_tests(package, &[test], "seed", seeds);
+        let mut suspects = progress.suspects();
+        suspects.retain(|it| {
+            self.tried.insert((it.package.to_owned(), it.test.name.clone(), it.seeds))
+        });
+        if !suspects.is_empty() {
+            return self.check_fixes(&suspects);
         }
         if self.watches {
             for package in first.iter().copied().chain(progress.next_package()) {
                 let mut tests = self.untried(package, progress.tests_so_far(package).into_iter());
                 tests.sort_by_key(|test| test.failed == 0);
                 if !tests.is_empty() {
-                    return self.run_tests(package, &tests, "test", 1);
+                    return self.run_tests(package, &tests, "test");
                 }
             }
         }
@@ -176,14 +189,53 @@ impl<'a> Round<'a> {
         tests.filter(|it| !self.tried.contains(&(package.to_owned(), it.name.clone(), 1))).collect()
     }
 
-    /// Runs each test with `count` seeds, and keeps the results. Returns whether all have passed.
-    fn run_tests(
-        &mut self,
-        package: &str,
-        tests: &[&Total],
-        kind: &str,
-        count: u64,
-    ) -> Result<bool> {
+    /// Runs each test with one seed, and keeps the results. Returns whether all have passed.
+    fn run_tests(&mut self, package: &str, tests: &[&Total], kind: &str) -> Result<bool> {
+        let mut have_passed = true;
+        for total in tests {
+            if !have_passed && (total.has_passed() || self.watches || self.stop.requested()) {
+                break;
+            }
+            self.tried.insert((package.to_owned(), total.name.clone(), 1));
+            let mut trial = self.prepare(package, total)?;
+            have_passed &= self.run_seeds(&mut trial, 1)?;
+            self.save(&trial, false);
+        }
+        if have_passed {
+            error_line!("{package}: {} passed", counted(tests.len() as u64, kind));
+        }
+        Ok(have_passed)
+    }
+
+    /// Runs all seeds that failed, and then the new ones. Returns whether all have passed.
+    fn check_fixes(&mut self, suspects: &[Suspect<'_>]) -> Result<bool> {
+        let mut done = suspects.len() as u64;
+        let all: u64 = suspects.iter().map(|it| it.seeds).sum();
+        error_line!("{} failed before; trying {all} seeds", counted(done, "test"));
+        let mut trials = Vec::new();
+        for suspect in suspects {
+            let mut trial = self.prepare(suspect.package, suspect.test)?;
+            if !self.run_seeds(&mut trial, 1)? {
+                self.save(&trial, false);
+                return Ok(false);
+            }
+            trials.push(trial);
+        }
+        for (Suspect { package, test, suspicion, seeds }, mut trial) in suspects.iter().zip(trials)
+        {
+            let has_passed = self.run_seeds(&mut trial, seeds - 1)?;
+            self.save(&trial, has_passed && *seeds < suspicion.seeds);
+            if !has_passed {
+                return Ok(false);
+            }
+            done += seeds - 1;
+            error_line!("{package}: {} passed; {done} of {all} seeds done", test.name);
+        }
+        Ok(true)
+    }
+
+    /// Finds a test, and builds its package if necessary.
+    fn prepare<'t>(&mut self, package: &str, total: &'t Total) -> Result<Trial<'t>> {
         let workspace = Workspace::at(self.root);
         if !self.built.contains_key(package) {
             let mut labs = workspace.labs()?;
@@ -193,71 +245,72 @@ impl<'a> Round<'a> {
         }
         let built = &self.built[package];
         let any = built.first().with_context(|| format!("{package} has no tests"))?;
+        let found =
+            built.iter().find(|it| it.name() == total.name && !it.path.starts_with("mine::"));
+        // A test that the build has left out fails, because it does not run.
+        let test = found.cloned().unwrap_or(Test { path: total.name.clone(), ..any.clone() });
+        let results = Results::new(Clock::Virtual, std::slice::from_ref(&test));
+        let began = SystemTime::now();
+        Ok(Trial {
+            total,
+            test,
+            is_missing: found.is_none(),
+            began,
+            next_seed: seed(total),
+            is_regular: false,
+            results,
+        })
+    }
+
+    /// Runs the next seeds of a test. Returns false after a failure or an interruption.
+    fn run_seeds(&mut self, trial: &mut Trial<'_>, count: u64) -> Result<bool> {
+        let Trial { test, is_missing, next_seed, is_regular, results, .. } = trial;
+        let workspace = Workspace::at(self.root);
         let variable = |name: &str| std::env::var(name).ok();
         let replay = replay::Command::new(Clock::Virtual, &workspace, None, variable);
         let spinner = ProgressBar::new_spinner();
         spinner.enable_steady_tick(POLL);
-        let mut have_passed = true;
-        for total in tests {
-            if !have_passed && total.has_passed() {
-                break;
+        spinner.set_message(format!("{}: {}", test.package, test.name()));
+        let mut seeds = Seeds { start: *next_seed, count };
+        *next_seed = seeds.at(count);
+        let mut failed = None;
+        while seeds.count > 0 && failed.is_none() {
+            let at_once = if *is_regular { count } else { 1 };
+            let outcome = self.runner.run(test, seeds.split(at_once).0, Purpose::Batch)?;
+            if outcome.runs.is_empty() {
+                return Ok(false);
             }
-            self.tried.insert((package.to_owned(), total.name.clone(), count));
-            let is_it =
-                |test: &&Test| test.name() == total.name && !test.path.starts_with("mine::");
-            // A test that the build has left out fails, because it does not run.
-            let missing = Test { path: total.name.clone(), ..any.clone() };
-            let found = built.iter().find(is_it);
-            let test = found.unwrap_or(&missing);
-            spinner.set_message(format!("{package}: {}", total.name));
-            let began = SystemTime::now();
-            let only = std::slice::from_ref(test);
-            let mut results = Results::new(Clock::Virtual, only);
-            let mut seeds = Seeds { start: seed(total), count };
-            let mut at_once = 1;
-            let mut failed = None;
-            while seeds.count > 0 && failed.is_none() {
-                let outcome = self.runner.run(test, seeds.split(at_once).0, Purpose::Batch)?;
-                if outcome.runs.is_empty() {
-                    return Ok(false);
+            seeds = seeds.split(outcome.runs.len() as u64).1;
+            *is_regular = outcome.is_regular;
+            for mut run in outcome.runs {
+                results.tests[0].run(&run);
+                let Some(failure) = &mut run.failure else { continue };
+                if *is_missing {
+                    failure.message = "it is not in the test binary".to_owned();
                 }
-                seeds = seeds.split(outcome.runs.len() as u64).1;
-                at_once = if outcome.is_regular { count } else { 1 };
-                for mut run in outcome.runs {
-                    results.tests[0].run(&run);
-                    let Some(failure) = &mut run.failure else { continue };
-                    if found.is_none() {
-                        failure.message = "it is not in the test binary".to_owned();
-                    }
-                    failed = Some((failure.finding.kind, outcome.output.clone()));
-                    results.tests[0].failure(replay.failed(test, run));
-                }
-            }
-            let target = &self.folders.target_directory;
-            let timeout =
-                total.failure.as_ref().filter(|_| total.fails_with(FailureKind::TimedOut));
-            latest::save(self.root, target, began, only, &results, timeout);
-            let Some((failure, output)) = failed else { continue };
-            have_passed = false;
-            if self.watches {
-                spinner.finish_and_clear();
-                if failure != FailureKind::Todo {
-                    show(&std::fs::read(output)?);
-                }
-                break;
+                failed = Some((failure.finding.kind, outcome.output.clone()));
+                results.tests[0].failure(replay.failed(test, run));
             }
         }
         spinner.finish_and_clear();
-        if have_passed {
-            error_line!("{package}: {} passed", counted(tests.len() as u64 * count, kind));
+        let Some((kind, output)) = failed else { return Ok(true) };
+        if self.watches && kind != FailureKind::Todo {
+            show(&std::fs::read(output)?);
         }
-        Ok(have_passed)
+        Ok(false)
+    }
+
+    fn save(&self, Trial { total, test, began, results, .. }: &Trial<'_>, has_passed_share: bool) {
+        let target = &self.folders.target_directory;
+        let timeout = total.failure.as_ref().filter(|_| total.fails_with(FailureKind::TimedOut));
+        let only = std::slice::from_ref(test);
+        latest::save(self.root, target, *began, only, results, timeout, has_passed_share);
     }
 }
 
 /// Returns the seed with which a test has failed, because a new one could hide the bug.
 fn seed(test: &Total) -> u64 {
-    let failure = test.failure.as_ref().or(test.suspicion.as_ref().map(|(failure, _)| failure));
+    let failure = test.failure.as_ref().or(test.suspicion.as_ref().map(|it| &it.failure));
     let digits = failure.and_then(|failure| failure.seed.strip_prefix("0x"));
     let failed = digits.and_then(|digits| u64::from_str_radix(digits, 16).ok());
     failed.unwrap_or_else(|| RandomState::new().hash_one(()))

@@ -8,13 +8,13 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Error, Result};
-use record::batch::Batch;
+use record::batch::{Batch, MANY_SEEDS};
 use record::code::Present;
 use record::name;
 
 use super::torture::{Skipped, Torture};
 use crate::cargo::{self, Folders};
-use crate::past_runs::{self, Total};
+use crate::past_runs::{self, Suspicion, Total};
 use crate::runner::names::{is_always_real, is_required_torture};
 use crate::runner::workspace::Test;
 use crate::{go_times, root, stdout};
@@ -31,6 +31,15 @@ pub(super) struct Progress {
     batches: Vec<Batch>,
     present: Present,
     skipped: Skipped,
+}
+
+/// A test that passes now, but may still have an earlier failure.
+pub(super) struct Suspect<'a> {
+    pub(super) package: &'a str,
+    pub(super) test: &'a Total,
+    pub(super) suspicion: &'a Suspicion,
+    /// The number of seeds that it must pass, including the one that failed.
+    pub(super) seeds: u64,
 }
 
 /// A part of a lab.
@@ -182,16 +191,27 @@ impl Progress {
         self.tortures.iter().find(|torture| torture.open().next().is_some())
     }
 
-    /// Returns the first test of the finished parts, or of their torture tests, that passes now
-    /// but may still have an earlier failure.
-    pub(super) fn suspect(&self) -> Option<(&str, &Total)> {
+    /// Returns the suspects among the tests of the finished parts and their torture tests. Those
+    /// that failed in every run of the same code probably had one bug, so they share new seeds.
+    pub(super) fn suspects(&self) -> Vec<Suspect<'_>> {
         let done = self.parts.iter().filter(|part| part.is_done() && !part.is_solved);
         let tortures = self.tortures.iter().map(|torture| (&torture.package, &torture.tests));
-        let mut all = done.map(|part| (&part.package, &part.tests)).chain(tortures);
-        all.find_map(|(package, tests)| {
-            let test = tests.iter().find(|test| test.has_passed() && test.suspicion.is_some())?;
-            Some((&**package, test))
-        })
+        let mut suspects = Vec::new();
+        for (package, tests) in done.map(|part| (&part.package, &part.tests)).chain(tortures) {
+            for test in tests.iter().filter(|test| test.has_passed()) {
+                if let Some(suspicion) = &test.suspicion {
+                    suspects.push(Suspect { package, test, suspicion, seeds: suspicion.seeds });
+                }
+            }
+        }
+        let codes = Vec::from_iter(suspects.iter().map(|it| &it.suspicion.always_failed_with));
+        for (suspect, code) in suspects.iter_mut().zip(&codes) {
+            let sharing = codes.iter().filter(|other| *other == code).count() as u64;
+            if code.is_some() && sharing > 1 {
+                suspect.seeds = 1 + MANY_SEEDS.div_ceil(sharing);
+            }
+        }
+        suspects
     }
 
     /// Skips the tests of the open lab that fail with the present code.

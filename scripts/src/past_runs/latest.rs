@@ -40,6 +40,7 @@ pub(crate) fn save(
     tests: &[Test],
     batch: &Results,
     repeated: Option<&Failure>,
+    has_passed_share: bool,
 ) {
     let file = target.join(OF_DSTEST);
     // Batches that end together must not drop each other's results.
@@ -57,12 +58,14 @@ pub(crate) fn save(
         let mut new = batch_of(tally, began);
         new.workspace = Some(root.to_owned());
         new.code = Some(test.code.clone());
+        new.has_passed_share = has_passed_share;
+        let stored = Vec::from_iter(entries.iter().filter(|old| old.test == new.test).cloned());
         entries.retain(|old| {
             let is_own = old.package == new.package
                 && old.workspace.as_ref().is_some_and(|it| super::is_workspace(it, root, target));
             let is_repeated =
                 old.failed == 1 && old.failures.first() == repeated && repeated.is_some();
-            !(is_own && old.test == new.test && (is_repeated || new.replaces(old)))
+            !(is_own && old.test == new.test && (is_repeated || new.replaces_among(old, &stored)))
         });
         entries.push(new);
     }
@@ -84,7 +87,7 @@ mod tests {
         let tests = std::slice::from_ref(test);
         let mut results = Results::new(Clock::Virtual, tests);
         results.tests[0].runs = runs;
-        save(root.as_ref(), target, SystemTime::now(), tests, &results, None);
+        save(root.as_ref(), target, SystemTime::now(), tests, &results, None, false);
     }
 
     fn runs(root: &str, target: &Path, test: &Test) -> u64 {

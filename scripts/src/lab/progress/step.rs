@@ -7,7 +7,7 @@ use printing::escaped;
 use record::batch::{Failure, MANY_SEEDS};
 use record::{FailureKind, name};
 
-use super::{Part, Progress, Torture, next_part};
+use super::{Part, Progress, Suspect, Torture, next_part};
 use crate::past_runs::{REAL_RUNS, Total};
 use crate::wording::counted;
 
@@ -24,14 +24,19 @@ impl Progress {
     /// Returns what the student should do next.
     pub(in crate::lab) fn next_step(&self) -> String {
         let doubts: String = self.parts.iter().filter_map(Part::doubt).collect();
+        let suspects = self.suspects();
         if self.open_torture().is_none()
-            && let Some((package, Total { name, suspicion: Some((failure, seeds)), .. })) =
-                self.suspect()
+            && let [Suspect { package, test, suspicion, .. }, others @ ..] = &suspects[..]
         {
+            let mut tests = format!("{} in {package}", test.name);
+            if !others.is_empty() {
+                let _ = write!(tests, ", and of {}", counted(others.len() as u64, "other test"));
+            }
+            let seeds: u64 = suspects.iter().map(|it| it.seeds).sum();
             return format!(
-                "{doubts}next: check your fix of {name} in {package}\n  it failed:  {}\n  \
+                "{doubts}next: check your fix of {tests}\n  it failed:  {}\n  \
                  an edit can hide a bug, so {seeds} seeds must pass\n  test:       {LAB} next\n",
-                escaped(&failure.headline())
+                escaped(&suspicion.failure.headline())
             );
         }
         let (lab, step) = match (self.open_torture(), next_part(&self.parts)) {
