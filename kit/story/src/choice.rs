@@ -29,6 +29,8 @@ pub(crate) fn choose(run: &Run, witnesses: &Witnesses) -> Vec<usize> {
         new.extend(run.distinct.iter().map(|&place| (place, UNRELATED)));
     }
     while chosen.len() < MOST {
+        // Only a leaked thread can make an earlier service matter.
+        new.retain(|&(place, _)| place >= run.service_start || witnesses.are_all);
         for (place, likelihood) in new {
             let known: &mut f64 = leads.entry(place).or_default();
             *known = known.max(likelihood);

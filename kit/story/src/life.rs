@@ -117,8 +117,10 @@ impl Clues<'_> {
             self.faults(deposed.is_empty()),
             self.moves.steps.clone(),
             self.latest_writes(FIRST_WRITES),
+            self.all.history(key),
         ]
         .concat();
+        steps.retain(|&it| it >= self.run.service_start);
         // What a server has done before the write does not explain the answer of a former leader.
         if let Some(&first) = deposed.first() {
             steps.retain(|&it| it >= since.min(first) || self.run[it].call.is_some());
@@ -230,6 +232,7 @@ fn before_panic(run: &Run) -> Option<(Vec<usize>, Witnesses)> {
     }
     let writes = others.iter().filter(|it| all.has_effect(it)).flat_map(|it| all.accepted(it));
     steps.extend(writes.filter(|&call| run[call].t >= since));
+    steps.extend(all.history(key));
     let life = Subject { key, has_keys: true, shard: run[latest].shard, read: latest }.life();
     Some((without_repetitions(steps), Witnesses { life: Some(life), ..Witnesses::default() }))
 }

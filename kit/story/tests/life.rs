@@ -370,3 +370,18 @@ fn repetitions_say_how_many_replies_were_lost() {
     let text = "⇒ 2 (2 times until 0.013, 1 with a lost reply)";
     run.assert_tells(&Finding::new(FailureKind::Assertion), &[text]);
 }
+
+#[test]
+fn a_short_history_is_whole_and_a_long_one_keeps_its_rejected_write() {
+    for (reads, texts) in [(3, &["unwanted", "read 0", "read 1"][..]), (40, &["unwanted"])] {
+        let mut run = Run::new();
+        run.begin("k", "unwanted");
+        run.call(None, 0, r#"Db.Ask {"name":"k","data":"unwanted"}"#, r#"{"Err":"NoKey"}"#);
+        run.add(None, json!({"kind": "rejected"}));
+        run.add(None, json!({"kind": "result", "text": "NoKey"}));
+        for n in 0..reads {
+            run.operation(0, "", &format!("read {n}"));
+        }
+        run.assert_tells(&Finding::new(FailureKind::WrongHistory).key("k"), texts);
+    }
+}

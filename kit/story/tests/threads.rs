@@ -108,3 +108,13 @@ fn a_short_line_keeps_a_lost_vote_before_lost_counters() {
     let brief = &story.steps[0].brief;
     assert!(brief.contains("Some(1) → None") && brief.contains(".."), "{brief}");
 }
+
+#[test]
+fn a_failed_leader_check_shows_the_call_in_which_a_thread_waits() {
+    let call = r#""server":0,"kind":"call","message":1,"text":"R.Beat 4","site":"a.rs:3""#;
+    let events = [SPAWN, (7, call), (7, r#""kind":"fault_hit","to":1"#), (0, r#""kind":"panic""#)];
+    let mut finding = Finding::new(FailureKind::Violation).servers([0]);
+    finding.timed = true;
+    let expected = "S0 → S1 Beat 4 (its thread still waits in this call at a.rs:3; never arrives)";
+    assert_eq!(tell(&events, &finding), [expected]);
+}

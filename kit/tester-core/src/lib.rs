@@ -68,6 +68,8 @@ pub mod for_suites {
     pub use crate::cluster::wiring::Wiring;
     pub use crate::faults::fault_log::{FAULTS, Incident, IncidentKind};
     pub use crate::run::context::nanos;
-    pub use crate::run::notes::{note_access, note_operation, note_rejection, note_without_key};
+    pub use crate::run::notes::{
+        note_access, note_interrupted_write, note_operation, note_rejection, note_without_key,
+    };
     pub use crate::run::shared::Shared;
 }

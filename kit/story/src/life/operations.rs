@@ -41,7 +41,7 @@ impl<'a> Operations<'a> {
             owners: BTreeMap::new(),
             refusals: Refusals::default(),
         };
-        for (place, step) in run.steps.all.iter().enumerate() {
+        for (place, step) in run.steps.all.iter().enumerate().skip(run.service_start) {
             if let Some(key) = &step.key {
                 let value = step.value.as_deref();
                 found.all.insert(place, Operation { place, key, value, calls: vec![], last: None });
@@ -90,6 +90,18 @@ impl<'a> Operations<'a> {
 
     pub(super) fn of_key(&self, key: &str) -> impl Iterator<Item = &Operation<'a>> {
         self.all.values().filter(move |operation| operation.key == key)
+    }
+
+    /// Returns a step for each of the latest rejected writes of a key, and then for all its
+    /// operations if a report can hold them.
+    pub(super) fn history(&self, key: &str) -> Vec<usize> {
+        let all = Vec::from_iter(self.of_key(key));
+        let rejected = all.iter().rev().filter(|it| self.run[it.place].is_rejected);
+        let mut shown = Vec::from_iter(rejected.take(super::FIRST_WRITES));
+        if all.len() <= crate::text::LIFE {
+            shown.extend(all.iter().rev());
+        }
+        shown.iter().map(|it| it.last.or(self.accepted(it).pop()).unwrap_or(it.place)).collect()
     }
 
     /// Returns the keys of all operations.

@@ -36,6 +36,10 @@ impl Faults {
                 self.separated.remove(&peer);
                 format!("S{peer} restarts")
             }
+            Fault::NewService if !self.down.is_empty() => {
+                *self = Faults { others: std::mem::take(&mut self.others), ..Faults::default() };
+                "a new service starts".to_owned()
+            }
             Fault::Disconnect { peer } if self.cut_off.insert(peer) => {
                 self.sides.remove(&peer);
                 self.separated.insert(peer, now);

@@ -2,6 +2,9 @@
 //! The id is unique within the test, and log, trace and reports use it.
 
 labrt::trace_events! {
+    /// The test creates the first cluster of a network, so server ids begin at 0 again.
+    NewService = "new_service" {}
+
     /// The test starts a server; `incarnation` counts its starts from 1.
     Boot = "boot" { peer: usize, incarnation: u64 }
 

@@ -15,6 +15,7 @@ use labrt::time::Duration;
 use super::held::Trigger;
 use super::sweep::{Injection, Point};
 use super::{Faults, Kind};
+use crate::run::notes::note_interrupted_write;
 use crate::run::shared::Shared;
 
 /// A crash at one of the next saves of a server.
@@ -184,6 +185,9 @@ impl SaveObserver for Machine {
             if let Some(disk) = self.disk.upgrade().filter(|_| save == Save::Whole) {
                 let append = |log: &mut Vec<u8>| log.extend_from_slice(appended);
                 disk.save_delta(head, kept, snapshot.cloned(), append);
+            }
+            if save == Save::Interrupted {
+                note_interrupted_write(|| "saves its state".to_owned());
             }
             save == Save::Whole
         });

@@ -33,6 +33,9 @@ labrt::trace_events! {
     /// Something that only a search shows, such as the result of a function.
     Detail = "detail" {}
 
+    /// The thread's server crashes during the write in `text`.
+    Interrupted = "interrupted" {}
+
     /// The thread may have changed the state of its server.
     Change = "change" {}
 
@@ -91,6 +94,11 @@ pub fn trace_call<T: std::fmt::Debug>(text: impl Fn() -> String, call: impl FnOn
 #[doc(hidden)]
 pub fn note_detail(text: impl FnOnce() -> String) {
     trace::note(Detail {}, text);
+}
+
+/// Says that the thread's server crashes during a write. Its restart then names the write.
+pub fn note_interrupted_write(text: impl FnOnce() -> String) {
+    trace::note(Interrupted {}, text);
 }
 
 /// Adds its key to the operation that the thread has just begun, and the value if it writes one.

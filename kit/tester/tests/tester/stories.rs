@@ -397,3 +397,41 @@ fn a_report_begins_with_a_stuck_client_but_not_with_a_busy_one() {
     assert_eq!(stuck.matches("pending since").count(), 1, "{stuck}");
     assert_tells(&report!(body, "WAIT" => "700"), &["time limit", "pending since"]);
 }
+
+fn interrupts_a_save_of_the_second_service(ctx: &Context) {
+    let faults = tester::faults::Faults::new(ctx);
+    let (first, ends) = start(ctx);
+    append(&ends[0], "k", "of the first service");
+    drop(first);
+    let second = Cluster::new(ctx, 2, Net::Reliable, move |setup| {
+        if (setup.me, setup.incarnation) == (1, 1) {
+            let point = tester::faults::CrashPoint { after: 0, saved: false };
+            faults.booting().unwrap().crash_at(Some(point));
+            setup.persister.save_delta(b"state", 0, None, |_| ());
+        }
+        StoreNode(Arc::new(Store { backup: setup.ends[1].clone(), data: Mutex::default() }))
+    });
+    second.restart(1);
+    tester::fail!(Violation { servers: [0, 1] }, "a failure");
+}
+
+#[test]
+fn a_restart_names_its_interrupted_save_and_a_new_server_is_not_a_restart() {
+    let report = report!(interrupts_a_save_of_the_second_service);
+    assert_tells(&report, &["(interrupted: saves its state)"]);
+    assert!(!report.contains("S0 restarts") && !report.contains("first service"), "{report}");
+}
+
+fn waits_for_the_second_service(ctx: &Context) {
+    drop(start(ctx));
+    let _second = start(ctx);
+    sleep(ms(2000));
+    tester::fail!(NoProgress { waiting: "a reply" }, "a failure");
+}
+
+#[test]
+fn a_period_without_progress_begins_with_its_service() {
+    let report = report!(waits_for_the_second_service);
+    assert_tells(&report, &["a new service starts"]);
+    assert!(!report.contains("restart"), "{report}");
+}
