@@ -77,7 +77,8 @@ impl PartitionReport {
     /// Returns the position of the operation that has no place in any order: the
     /// first to return among those that the longest partial linearization lacks.
     /// Returns `None` unless the partition is refuted.
-    pub(crate) fn culprit<I, O>(&self, history: &[Operation<I, O>]) -> Option<usize> {
+    #[doc(hidden)]
+    pub fn culprit<I, O>(&self, history: &[Operation<I, O>]) -> Option<usize> {
         if self.verdict != Verdict::Illegal {
             return None;
         }

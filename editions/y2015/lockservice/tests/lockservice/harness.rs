@@ -14,6 +14,7 @@
 use labrpc::ClientEnd;
 use labrt::time::Duration;
 use lockservice::{Clerk, LockServer};
+use tester::for_suites::{note_access, note_operation};
 use tester::{Cluster, Columns, Context, Factory, Net, Node, TestNetwork, ensure};
 
 /// Makes the servers of a test. The primary gets a connection to the backup.
@@ -85,10 +86,14 @@ pub(crate) struct Client {
 impl Client {
     /// Makes a call, and returns its result.
     pub(crate) fn call(&self, call: Call, lock: &str) -> bool {
+        note_operation(|| format!("{call:?} {lock:?}"));
+        // Both calls are writes without a value.
+        note_access(&self.ctx, lock, Some(""));
         let result = match call {
             Call::Lock => self.clerk.lock(lock),
             Call::Unlock => self.clerk.unlock(lock),
         };
+        tester::note_result(|| result.to_string());
         self.ctx.add_op();
         result
     }

@@ -7,7 +7,7 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use porcupine::{Limits, Model, Operation, Page, Verdict, check_operations_verbose};
 use tester::faults::{Faults, Kind};
-use tester::{CheckResult, Context};
+use tester::{CheckResult, Context, Finding};
 
 use crate::harness::{Call, Client, Harness, MakeServer, reference};
 
@@ -39,6 +39,10 @@ impl Model for Locks {
             Call::Lock => (result != is_held).then_some(true),
             Call::Unlock => (result == is_held).then_some(false),
         }
+    }
+
+    fn describe_operation(&self, (call, lock): &Input, result: &bool) -> String {
+        format!("{call:?} {lock:?} -> {result}")
     }
 
     fn partition(&self, history: &[Operation<Input, bool>]) -> Vec<Vec<usize>> {
@@ -77,10 +81,10 @@ fn random_failure_X() {
         let faults = Faults::new(ctx);
         for _ in (0..SERVICES).take_while(|_| !ctx.ends_early()) {
             let history = fail_once(ctx, &faults, reference());
-            let result = check(ctx, &history);
+            let (result, finding) = check(ctx, &history);
             // The report tells the end of the run, so the run ends with the first wrong history.
             if !matches!(result, CheckResult::Passed) {
-                return ctx.post_run_check_with(move || (result, tester::finding!(WrongHistory)));
+                return ctx.post_run_check_with(move || (result, finding));
             }
         }
     });
@@ -110,9 +114,10 @@ fn fail_once(ctx: &Context, faults: &Faults, make: MakeServer) -> Vec<Operation<
 }
 
 /// Checks the history. If it is wrong, the failure bundle has a page that shows it.
-fn check(ctx: &Context, history: &[Operation<Input, bool>]) -> CheckResult {
+fn check(ctx: &Context, history: &[Operation<Input, bool>]) -> (CheckResult, Finding) {
+    let mut finding = tester::finding!(WrongHistory);
     let report = check_operations_verbose(&Locks, history, Limits::REPLAYABLE);
-    match report.verdict {
+    let result = match report.verdict {
         Verdict::Ok => CheckResult::Passed,
         Verdict::Unknown => CheckResult::Unknown("the check of the history gave up".to_owned()),
         Verdict::Illegal => {
@@ -120,7 +125,16 @@ fn check(ctx: &Context, history: &[Operation<Input, bool>]) -> CheckResult {
             let written = Page::new(&Locks, history, &report).write(&mut page);
             written.expect("a write to memory cannot fail");
             ctx.attach("history.html", || page);
-            CheckResult::Failed("the history is not linearizable".to_owned())
+            let at = report.partitions.iter().find_map(|lock| lock.culprit(history));
+            let wrong = &history[at.expect("a call fits no order")];
+            finding = finding.key(wrong.input.1);
+            finding.operations.push(Default::default());
+            let shown = &mut finding.operations[0];
+            (shown.client, shown.call, shown.ret) = (wrong.client, wrong.call, wrong.ret);
+            shown.text = Locks.describe_operation(&wrong.input, &wrong.output);
+            let reason = porcupine::explain(&Locks, history, &report).unwrap_or_default();
+            CheckResult::Failed(format!("the history is not linearizable\n{reason}"))
         }
-    }
+    };
+    (result, finding)
 }
