@@ -54,6 +54,11 @@ impl<S: Send + Sync + 'static> Node for KvNode<S> {
         true
     }
 
+    fn describe(&self) -> Option<String> {
+        let server: Arc<dyn std::any::Any + Send + Sync> = self.server.clone();
+        tester::optional!(describe, KvServer, &server.downcast::<KvServer>().ok()?)
+    }
+
     fn watch(&self) -> Vec<Watch> {
         vec![watch(&self.server)]
     }

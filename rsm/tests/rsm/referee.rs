@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use labrpc::{ClientEnd, Service, codec};
 use labrt::sync::Mutex;
 use labrt::thread::sleep;
-use raft::raft_service;
+use raft::{Raft, raft_service};
 use rsm::{Rsm, StateMachine};
 use serde::{Deserialize, Serialize};
 use tester::processes::{Argument, Incoming, Outgoing};
@@ -244,6 +244,10 @@ impl Node for WitnessNode {
 
     fn is_leader(&self) -> bool {
         self.rsm.raft().state().1
+    }
+
+    fn describe(&self) -> Option<String> {
+        tester::optional!(describe, Raft, &self.rsm.raft().clone())
     }
 }
 

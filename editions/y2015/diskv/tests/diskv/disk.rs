@@ -7,7 +7,10 @@ use std::sync::Arc;
 use diskv::Disk;
 use labrt::sync::{Mutex, OnceLock};
 use tester::faults::{Machine, Save};
+use tester::for_suites::{Shared, note_interrupted_write};
 use tester::note_detail;
+
+use crate::disk_log::{DiskLog, describe_read};
 
 /// A disk in memory.
 #[derive(Default)]
@@ -58,12 +61,15 @@ pub(crate) struct Mounted {
     copy: OnceLock<Memory>,
     /// Held during each change, so that nothing follows a torn one.
     changing: Mutex<()>,
+    pub(crate) log: Arc<Shared<DiskLog>>,
 }
 
 impl Mounted {
     /// Puts the disk of an earlier machine into a machine.
     pub(crate) fn new(machine: Arc<Machine>, disk: Arc<dyn Disk>) -> Arc<Self> {
-        Arc::new(Mounted { machine, disk, copy: OnceLock::new(), changing: Mutex::default() })
+        let started = labrt::time::peek().as_secs_f64();
+        let log = Arc::new(Shared::new(DiskLog { started, ..DiskLog::default() }));
+        Arc::new(Mounted { machine, disk, copy: OnceLock::new(), changing: Mutex::default(), log })
     }
 
     /// Waits for a change that is in progress. The next incarnation must not see one.
@@ -94,6 +100,7 @@ impl Mounted {
     /// change, `torn` makes a random part of it.
     fn change(
         &self,
+        file: &str,
         what: std::fmt::Arguments<'_>,
         change: impl Fn(&dyn Disk) -> io::Result<()>,
         torn: impl FnOnce(&dyn Disk) -> io::Result<()>,
@@ -105,11 +112,13 @@ impl Mounted {
                 change(&*self.disk)
             }
             Save::Interrupted => {
-                note_detail(|| format!("crashes while it {what}"));
+                note_interrupted_write(|| what.to_string());
+                self.log.with(|log| log.interrupted = Some((file.to_owned(), what.to_string())));
                 let result = change(self.detach());
                 torn(&*self.disk).and(result)
             }
         });
+        self.log.with(|log| log.has_written |= result.is_some());
         result.unwrap_or_else(|| change(self.detach()))
     }
 }
@@ -127,15 +136,15 @@ fn perhaps(change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
 impl Disk for Mounted {
     fn read(&self, file: &str) -> io::Result<Option<Vec<u8>>> {
         let contents = self.view(|disk| disk.read(file))?;
-        note_detail(|| match &contents {
-            Some(bytes) => format!("reads {} bytes from {file}", bytes.len()),
-            None => format!("does not find {file}"),
-        });
+        let size = contents.as_ref().map(Vec::len);
+        note_detail(|| describe_read(file, size));
+        self.log.with(|log| _ = log.reads.entry(file.to_owned()).or_insert(size));
         Ok(contents)
     }
 
     fn write(&self, file: &str, bytes: &[u8]) -> io::Result<()> {
         self.change(
+            file,
             format_args!("writes {} bytes to {file}", bytes.len()),
             |disk| disk.write(file, bytes),
             |disk| disk.write(file, part(bytes)),
@@ -144,6 +153,7 @@ impl Disk for Mounted {
 
     fn append(&self, file: &str, bytes: &[u8]) -> io::Result<()> {
         self.change(
+            file,
             format_args!("appends {} bytes to {file}", bytes.len()),
             |disk| disk.append(file, bytes),
             |disk| disk.append(file, part(bytes)),
@@ -152,6 +162,7 @@ impl Disk for Mounted {
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         self.change(
+            to,
             format_args!("renames {from} to {to}"),
             |disk| disk.rename(from, to),
             |disk| perhaps(|| disk.rename(from, to)),
@@ -160,6 +171,7 @@ impl Disk for Mounted {
 
     fn remove(&self, file: &str) -> io::Result<()> {
         self.change(
+            file,
             format_args!("removes {file}"),
             |disk| disk.remove(file),
             |disk| perhaps(|| disk.remove(file)),

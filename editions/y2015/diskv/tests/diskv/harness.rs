@@ -13,6 +13,7 @@
 //! server.services() -> Vec<Service>     the services that clerks, peers and other
 //!                                       groups call
 //! server.kill()
+//! server.describe() -> String           optional, for failure reports
 //! server.show_replica(show: impl FnOnce(u64, &dyn Debug))
 //!                                       optional, to compare the replicas
 //!
@@ -32,12 +33,14 @@ use labrt::collections::HashMap;
 use labrt::sync::Mutex;
 use tempfile::TempDir;
 use tester::faults::{CrashPoint, Faults, Machine};
+use tester::for_suites::Shared;
 use tester::kv::Client;
 use tester::sharded::y2015::{Member, Service};
 use tester::sharded::{Gid, gid};
 use tester::{Cluster, Context, Factory, Node, Setup, Watch};
 
 use crate::disk::{Memory, Mounted};
+use crate::disk_log::{DiskLogs, describe_restarts};
 use crate::starting;
 
 /// Makes the servers of the groups.
@@ -91,6 +94,10 @@ impl Node for MachineNode {
 
     fn watch(&self) -> Vec<Watch> {
         self.server.watch()
+    }
+
+    fn describe(&self) -> Option<String> {
+        self.server.describe()
     }
 
     fn replica_rule(&self) -> Option<&'static str> {
@@ -157,10 +164,15 @@ impl Harness {
         let disks = Arc::new(Disks::new(storage));
         let (all, faults) = (Arc::clone(&disks), Faults::new(ctx));
         let test = ctx.clone();
+        let logs = Arc::new(Shared::new(DiskLogs::new()));
+        let reported = Arc::clone(&logs);
+        ctx.describe(move || describe_restarts(&reported.get()));
         let make_server = move |setup: Setup, member: Member| {
             let machine = faults.booting().expect("the server has a machine");
             machine.crash_at(all.crash_point.lock().take());
             let disk = Mounted::new(machine, all.of(member.gid, setup.me));
+            let id = labrt::thread::server().expect("a server is starting");
+            logs.with(|logs| logs.entry(id).or_default().push(Arc::clone(&disk.log)));
             let extra = (member, Arc::clone(&disk) as _);
             let server = if setup.incarnation == 1 {
                 make.make(setup, extra)

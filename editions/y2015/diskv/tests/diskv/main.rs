@@ -17,6 +17,7 @@
 mod crashes;
 mod directories;
 mod disk;
+mod disk_log;
 mod harness;
 mod load;
 mod lost_disks;

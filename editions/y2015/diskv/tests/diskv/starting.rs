@@ -74,6 +74,10 @@ impl Node for Starting {
         self.server.get().is_some_and(Node::is_leader)
     }
 
+    fn describe(&self) -> Option<String> {
+        self.server.get()?.describe()
+    }
+
     fn show_replica(&self, show: tester::rules::Show<'_>) {
         if let Some(server) = self.server.get() {
             server.show_replica(show);
