@@ -320,6 +320,20 @@ fn a_server_that_has_applied_everything_has_only_idle_threads() {
 }
 
 #[test]
+fn the_idle_workers_of_a_pool_are_not_named() {
+    for (spawned_at, is_named) in [(1, false), (2, true)] {
+        let mut run = Run::new();
+        run.fault(Fault::Boot { peer: 1 });
+        run.add(0, Some(1), spawned_at, What::Spawn { child: 20 });
+        run.now = 10_000 * MS;
+        let alive = |operation, holder| What::Alive { operation, since: Some(0), holder };
+        run.at(1, 30, alive("Receiver::recv", None));
+        run.add(20, Some(1), 30, alive("Mutex::lock", Some(11)));
+        assert_eq!(run.text().contains("Mutex::lock"), is_named);
+    }
+}
+
+#[test]
 fn a_thread_that_hangs_has_the_writes_around_its_own() {
     let mut run = Run::new();
     run.state(0, 1, "applied=0");

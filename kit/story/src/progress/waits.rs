@@ -85,6 +85,11 @@ impl Waits<'_> {
         let mut groups: BTreeMap<(bool, bool, String), (Vec<&Party>, u64)> = BTreeMap::new();
         for (&thread, living) in &self.threads.living {
             let Some((since, mut wait)) = self.wait_of(thread) else { continue };
+            let is_behind_call =
+                living.awaited.is_some_and(|it| self.links.call_of(it.0).is_some());
+            if self.threads.is_idle_worker(thread) && !is_behind_call {
+                continue;
+            }
             let server = living.party.server();
             let is_stuck = living.awaited.is_some() || self.threads.is_awaited(thread);
             // The chain stands for the clients.
