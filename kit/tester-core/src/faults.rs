@@ -78,7 +78,6 @@ pub use self::link::Request;
 pub use self::machine::{CrashPoint, Machine, Save};
 pub use self::save_alarm::SaveAlarm;
 pub use self::twins::twins;
-pub(crate) use self::walk::RULE as STALL_RULE;
 pub use self::walk::{Crashes, Walk};
 use crate::faults::coverage::Coverage;
 use crate::run::context::Context;

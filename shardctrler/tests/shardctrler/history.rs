@@ -125,7 +125,7 @@ fn verdict(list: Vec<Config>, history: &History) -> (CheckResult, Finding) {
             misfit.text = format!("{:?}", first.input);
             CheckResult::Failed(
                 stale_query(history, first)
-                    .unwrap_or_else(|| explanation(&model.0.0, history, explained)),
+                    .unwrap_or_else(|| explanation(&model.0.0, history, explained, &mut finding)),
             )
         }
     };
@@ -151,7 +151,12 @@ fn stale_query(history: &History, query: &Operation<Call, Option<Config>>) -> Op
 
 /// Describes where the check stops: the calls that could come next, and the
 /// configurations near that point.
-fn explanation(list: &[Config], history: &History, explained: &[usize]) -> String {
+fn explanation(
+    list: &[Config],
+    history: &History,
+    explained: &[usize],
+    finding: &mut Finding,
+) -> String {
     let open = (0..history.len()).filter(|call| !explained.contains(call));
     let earliest = open.clone().map(|call| history[call].ret).min();
     // `open` has the calls that the check has not explained yet. A call can come next only if no
@@ -171,10 +176,12 @@ fn explanation(list: &[Config], history: &History, explained: &[usize]) -> Strin
         .collect();
     let requested = history.iter().filter(|call| call.output.is_none()).count();
     let made = list.len() - 1;
-    let surplus = if made > requested { ", so one was executed twice" } else { "" };
+    if made > requested {
+        finding.hints.push("a change may have been executed twice (rule 8)".to_owned());
+    }
     format!(
         "the history is not linearizable: after {} of {} calls, none of these can be next:{calls}\n\
-         {requested} changes have made {made} configurations{surplus}; \
+         {requested} changes have made {made} configurations; \
          those near that point:{configs}",
         explained.len(),
         history.len(),

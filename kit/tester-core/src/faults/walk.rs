@@ -35,9 +35,6 @@ const PROCESS_ROUNDS: u64 = 12;
 /// The longest round in real time.
 const REAL_ROUND: Duration = Duration::from_secs(4);
 
-/// What a test with a walk [asks for](Context::asks_more).
-pub(crate) const RULE: &str = "a thread can stall at any lock or send, for any time";
-
 /// Which crashes the servers of a cluster must survive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Crashes {
@@ -251,7 +248,6 @@ impl<'a> Walk<'a> {
 
     /// Returns what a [`sweep`](Self::sweep) may do.
     pub(super) fn scope_of_sweep(&self) -> sweep::Scope {
-        self.context.asks_more(RULE);
         let groups = Vec::from_iter(self.groups.iter().map(|g| (g.ids.clone(), g.crashes)));
         let servers: Parties = groups.iter().flat_map(|(ids, _)| ids.clone()).collect();
         let parties = if groups.is_empty() { Parties::ALL } else { servers | Parties::CLIENTS };
@@ -337,7 +333,6 @@ impl<'a> Walk<'a> {
     /// Returns the kinds of this run. The first call chooses them.
     fn swarm(&self) -> &Swarm {
         self.swarm.get_or_init(|| {
-            self.context.asks_more(RULE);
             let possible = Vec::from_iter(self.allowed.iter().copied().filter(|&k| self.can(k)));
             possible.iter().for_each(|&kind| self.faults.0.coverage.fault(kind, false));
             let (mut rng, mut kinds) = (labrt::rng(), Vec::new());

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use labrpc::{ClientEnd, Service};
 use labrt::sync::Mutex;
 use labrt::thread::sleep;
+use tester::faults::{Crashes, Faults, Walk};
 use tester::{ChildTest, Cluster, Context, Net, ensure_eq, ms};
 
 /// S0 is the primary. Its mistakes: it ignores a failed forward, and it cannot cut a short value.
@@ -296,6 +297,18 @@ fn only_a_note_that_can_matter_is_printed() {
     let report = report!(body);
     assert_eq!(report.matches("asks for more").count(), 1, "{report}");
     assert_tells(&report, &["than the course: patience"]);
+}
+
+#[test]
+fn a_report_without_a_stall_has_no_hint_about_stalls() {
+    fn body(ctx: &Context) {
+        let _faults = Faults::new(ctx);
+        let (cluster, _) = start(ctx);
+        Walk::new(ctx).over(&cluster, Crashes::Never).round(ms(1));
+        tester::fail!(NoProgress, "no leader");
+    }
+    let report = report!(body);
+    assert!(report.contains("no leader") && !report.contains("can stall"), "{report}");
 }
 
 #[test]

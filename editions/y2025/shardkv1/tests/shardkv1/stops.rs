@@ -104,8 +104,8 @@ fn come_back_X() {
             ensure_eq!(
                 controller.query(),
                 before,
-                WrongResult { index: before.num },
-                "a controller has repeated an old change"
+                WrongResult { index: before.num, hint: "it may have repeated its old change" },
+                "query() after an old controller resumed"
             );
         });
     });

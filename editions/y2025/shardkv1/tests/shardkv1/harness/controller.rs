@@ -101,7 +101,7 @@ impl Controller {
                 if !config.groups.contains_key(&newest_group(other))
                     && !other.groups.contains_key(&group)
                 {
-                    self.world.context.hint(format!(
+                    self.world.context.explain(format!(
                         "two different configurations have the number {}, but only one may win \
                          (rule 6):\n  - {rival}\n  - {evidence}",
                         config.num
