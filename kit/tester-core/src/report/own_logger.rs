@@ -5,7 +5,6 @@
 //! over this, the program starts again without it.
 
 use std::panic::PanicHookInfo;
-use std::process::Command;
 
 use crate::platform;
 
@@ -44,7 +43,7 @@ fn start_again() {
     printing::to_stderr(
         "note: a test sets up a logger, so the tests start again and leave RUST_LOG to it\n",
     );
-    let mut command = Command::new(std::env::current_exe().unwrap_or_default());
+    let mut command = platform::own_program();
     let error = platform::continue_as(command.args(std::env::args_os().skip(1)).env(MARKER, "1"));
     printing::error_line!("error: they cannot start ({error}): unset RUST_LOG");
 }

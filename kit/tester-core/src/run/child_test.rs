@@ -116,8 +116,7 @@ impl ChildTest {
 
     /// Returns the command that runs the test of this path in a child process.
     fn command(self, path: &str) -> Command {
-        let binary = std::env::current_exe().expect("the system knows the path of this program");
-        let mut command = Command::new(binary);
+        let mut command = crate::platform::own_program();
         command.args([path, "--exact"]).args(super::name::ignored_flag()).args(self.arguments);
         for (name, _) in std::env::vars_os() {
             let text = name.to_string_lossy();

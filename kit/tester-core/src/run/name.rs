@@ -62,7 +62,7 @@ impl TestName {
 
     /// Returns what repeats a run of this test with these options.
     pub(crate) fn replay(&self, options: &RunOptions) -> Replay {
-        let program = std::env::current_exe().unwrap_or_default();
+        let program = crate::platform::own_path();
         let mut replay = self.replay_of(&program, std::env::var_os("CARGO_PKG_NAME").is_some());
         replay.seed = options.config.seed;
         for (name, value) in options.replay_vars().split(' ').flat_map(|it| it.split_once('=')) {

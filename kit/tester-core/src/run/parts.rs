@@ -1,7 +1,5 @@
 //! Checks that a filter such as `2A` selects exactly the tests of that part.
 
-use std::process::Command;
-
 /// Checks that each tag, such as `2A`, selects the given number of tests of the
 /// calling test binary. Also checks that the names of these tests end with the
 /// tag, and that no test of the binary is ignored.
@@ -24,8 +22,7 @@ pub fn assert_parts(parts: &[(&str, usize)]) {
 
 /// Returns the tests of this binary that an argument selects.
 fn selected(argument: &str) -> Vec<String> {
-    let binary = std::env::current_exe().expect("the system knows the path of this program");
-    let output = Command::new(binary).args([argument, "--list"]).output();
+    let output = crate::platform::own_program().args([argument, "--list"]).output();
     let output = output.expect("the system can start a process");
     let lines = String::from_utf8(output.stdout).expect("test names are UTF-8");
     lines.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect()

@@ -74,6 +74,43 @@ fn todo_is_reported_in_one_line() {
 }
 
 #[test]
+fn a_panic_has_a_backtrace_but_a_failed_check_has_none() {
+    for clock in ["virtual", "real"] {
+        for ending in ["check", "panic"] {
+            let child = ChildTest::new().env("LAB_CLOCK", clock).env("RUST_BACKTRACE", "1");
+            let Some(output) = child.env("ENDING", ending).run(|| {
+                test("Test: a backtrace", |_| {
+                    assert_eq!(std::env::var("ENDING").unwrap(), "check", "the reason");
+                    tester::fail!(WrongResult, "the reason");
+                });
+            }) else {
+                return;
+            };
+            output.assert_contains(&["--- FAIL", "the reason"]);
+            let all = output.stderr + &output.stdout;
+            assert_eq!(all.contains("stack backtrace"), ending == "panic", "{all}");
+        }
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_batch_survives_a_rebuild_of_its_binary() {
+    if let Some(binary) = std::env::var_os("BINARY_TO_REMOVE") {
+        return tester::programs::test("Test: a rebuild", move |_| {
+            _ = std::fs::remove_file(&binary)
+        });
+    }
+    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let binary = folder.path().join("tests");
+    std::fs::hard_link(std::env::current_exe().unwrap(), &binary).unwrap();
+    let mut command = std::process::Command::new(&binary);
+    command.arg("a_batch_survives_a_rebuild").env("LAB_RUNS", "3");
+    let output = command.env("BINARY_TO_REMOVE", &binary).output().unwrap();
+    assert!(output.status.success() && !binary.exists(), "{output:?}");
+}
+
+#[test]
 fn process_that_ends_during_a_test_fails() {
     for clock in ["virtual", "real"] {
         let child_test = ChildTest::new().env("LAB_CLOCK", clock);

@@ -186,7 +186,7 @@ impl Child {
     /// killed before its start.
     fn spawn(&self, test: &str, socket: File) -> io::Result<Option<PipeReader>> {
         let (output, writer) = io::pipe()?;
-        let mut command = platform::own_program()?;
+        let mut command = platform::own_program();
         command.args([test, "--exact", "--include-ignored", "--nocapture", "--quiet"]);
         command.arg("--test-threads=1").env(MARKER, "1").env_remove("LAB_SERVERS");
         command.stdin(socket).stdout(writer.try_clone()?).stderr(writer);
@@ -194,7 +194,7 @@ impl Child {
         if self.is_killed() {
             return Ok(None);
         }
-        *os = Some(command.spawn()?);
+        *os = Some(platform::tie_to_parent(&mut command).spawn()?);
         Ok(Some(output))
     }
 
