@@ -39,15 +39,16 @@ const FAILED: u8 = 2;
 #[derive(Clone, Copy, Debug)]
 enum Ending {
     Done = 0,
-    /// Some submissions have no grade, a scenario has failed, or the user has interrupted tests.
+    /// Some submissions have no grade, a scenario has failed, no step matches, or the user has
+    /// interrupted tests.
     Incomplete = 1,
 }
 
 /// Runs the program. Its exit status is 0 if it has done its task, 1 if it could not grade some
-/// submissions or a scenario has failed, and 2 after an error.
+/// submissions, a scenario has failed or no step matches, and 2 after an error.
 pub fn main() -> ExitCode {
     crate::runner::environment::print_if_runner();
-    let cli: Cli = arguments::parse(std::env::args_os(), FAILED.into());
+    let cli: Cli = arguments::parse(grep::command_line(), FAILED.into());
     run(cli.command).map_or_else(
         |error| {
             printing::error_line!("error: {error:#}");
@@ -64,7 +65,7 @@ fn run(command: Subcommands) -> Result<Ending> {
         Subcommands::Next { watch, skip } => return next::run(watch, skip),
         Subcommands::Points => progress::points(),
         Subcommands::Submit { part } => handin::submit(&part),
-        Subcommands::Grep(options) => grep::run(&options),
+        Subcommands::Grep(options) => return grep::run(&options),
         Subcommands::Explain(options) => crate::explain::run(&options),
         Subcommands::Play(options) => {
             return Ok(if crate::play::run(&options)? { Ending::Done } else { Ending::Incomplete });

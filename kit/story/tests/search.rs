@@ -26,6 +26,24 @@ fn words_match_as_typed_or_as_copied_from_a_report() {
 }
 
 #[test]
+fn the_rust_name_of_an_rpc_finds_its_steps() {
+    for (method, words, is_found) in [
+        ("Raft.AppendEntries", "append_entries", true),
+        ("Raft.AppendEntries", r#""append_entries op""#, true),
+        ("Raft.AppendEntries", "entries", false),
+        ("Raft.AppendEntries", "request_vote", false),
+        ("Raft.AppendEntries", "_", false),
+        ("Db.Get", "get", true),
+        ("Db.Get", r#""get op""#, true),
+        ("Db.Get", "put", false),
+    ] {
+        let mut search = search(words);
+        add(&mut search, 0, None, What::Call { message: 1, method, arguments: r#"{"op":"Put"}"# });
+        assert_eq!(search.finish().len() == 2, is_found, "{words}");
+    }
+}
+
+#[test]
 fn an_unclosed_quote_belongs_to_its_word() {
     for words in [r#"value="x Put"#, r#"value="x key="k"#, r#"y" "client 1""#] {
         let mut search = search(words);

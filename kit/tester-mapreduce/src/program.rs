@@ -189,8 +189,9 @@ impl thread::Program for Program {
     fn prints(&self, text: &str) {
         let is_shown = tester::programs::wants_output();
         for line in text.lines().filter(|line| !line.trim().is_empty()) {
-            // A replay would show all lines again.
-            if is_shown && !labrt::replaying() && !self.has_ended() {
+            // A replay would show all lines again, and a search shows only its matches.
+            if is_shown && !labrt::replaying() && !labrt::beside::is_repeated() && !self.has_ended()
+            {
                 let now = crate::journal::now();
                 // This may be a child process, whose captured output is discarded.
                 printing::to_stderr(format!("{now:7.3} {}: {line}\n", self.who));

@@ -22,5 +22,6 @@ mod processes;
 mod programs;
 mod releases;
 mod rules;
+mod search;
 mod stories;
 mod sweeps;
