@@ -113,13 +113,13 @@ impl Tasks<'_> {
         for step in steps {
             match self.steps[*step].file() {
                 Some((Verb::Reads(_), file)) => files.push(file.name.clone()),
-                Some((Verb::Misses, file)) => files.push(format!("{} (not found)", file.name)),
+                Some((Verb::Misses, file)) => files.push(format!("did not find {}", file.name)),
                 _ => {}
             }
         }
         let list = printing::without_middle(&story::plain(&files.join(", ")), 80);
         format!(
-            "finished map tasks: {}; files that it opened: {} ({list})",
+            "finished map tasks: {}; files that it read: {} ({list})",
             self.maps().count(),
             files.len()
         )

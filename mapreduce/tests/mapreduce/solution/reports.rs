@@ -168,9 +168,11 @@ fn litter(ctx: &Context) {
 
 #[test]
 fn show_output_shows_what_a_worker_prints_in_the_simulator() {
-    for (child, is_live) in
-        [(ChildTest::new(), false), (ChildTest::new().arg("--show-output"), true)]
-    {
+    for (child, is_live) in [
+        (ChildTest::new(), false),
+        (ChildTest::new().arg("--show-output"), true),
+        (ChildTest::new().arg("--nocapture").env("LAB_GREP", "Map"), false),
+    ] {
         let run = || tester::programs::test("Test: a planted failure", litter);
         let Some(output) = child.run(run) else { return };
         // The report always has the last printed lines.
