@@ -7,16 +7,23 @@ use labrt::thread::{on_behalf_of, sleep, spawn};
 use tester::{ChildTest, Context, ms};
 
 /// S2 counts the seconds in a state so large that the budget covers only a third of the run.
-/// At 100 s, a lock hides a change of S3.
+/// At 100 s, a lock hides a change of S3, and S4 briefly has no state, as during a restart.
 fn counts(ctx: &Context) {
-    let locks = Arc::new([0, 0, 0].map(Mutex::new));
-    let [large, small, held] = [(); 3].map(|()| Arc::clone(&locks));
+    let locks = Arc::new([0; 4].map(Mutex::new));
+    let [large, small, held, absent] = [(); 4].map(|()| Arc::clone(&locks));
     let ballast = "-".repeat(1 << 20);
     ctx.describe_server(2, move || Some(format!("count={} rest={ballast}", large[0].lock())));
     ctx.describe_server(3, move || Some(format!("a={} b={}", small[1].lock(), small[2].lock())));
+    ctx.describe_server(4, move || {
+        let phase = *absent[3].lock();
+        (phase != 1).then(|| format!("phase={phase}"))
+    });
     for second in 0..100 {
         on_behalf_of(Some(2), || *locks[0].lock() = second);
         sleep(ms(1000));
+    }
+    for phase in 0..3 {
+        on_behalf_of(Some(4), || *locks[3].lock() = phase);
     }
     on_behalf_of(Some(3), || {
         *locks[1].lock() += 1;
