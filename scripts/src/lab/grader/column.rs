@@ -16,6 +16,9 @@ const BRIGHTSPACE: &str = " points grade <numeric maxpoints:";
 /// The folded headings of the grade column if `--column` is absent.
 const DEFAULT_NAMES: [&str; 4] = ["grade", "points", "score", "totalscore"];
 
+/// The folded headings of columns that cannot have a maximum.
+const TEXT_HEADINGS: [&str; 6] = ["section", "status", "comment", "comments", "notes", "feedback"];
+
 /// Folded headings that identify a platform's file even if it has no maximum.
 const PLATFORM_HEADINGS: [&str; 7] = [
     "sisuserid",
@@ -47,7 +50,9 @@ impl Column {
         let has_maximums = roster.points_possible.is_some()
             || headings.iter().any(|it| split_heading(it).is_some() || maximum_of(it).is_some());
         let is_canvas = headings[0] == "Student" && headings.iter().any(|it| title(it) != it);
+        // Blackboard translates its headings, but always appends the column's number.
         let is_export = has_maximums
+            || headings.iter().any(|it| it.contains("] |") || it.ends_with(" (Percentage)"))
             || is_canvas
             || headings.iter().any(|it| PLATFORM_HEADINGS.contains(&&*folded(it)));
         // A platform would turn a mistyped name into a new assignment.
@@ -132,8 +137,17 @@ fn maximum(
     match (points_possible, split_heading(&table.headings()[column])) {
         (Some(row), _) => (table.get(*row, column), ""),
         (_, Some([_, maximum, display])) => (maximum, display),
-        _ => (maximum_column(table.headings(), column).map_or("", |at| table.get(row, at)), ""),
+        _ => match maximum_column(table.headings(), column) {
+            Some(at) => (table.get(row, at), ""),
+            None => (bracketed_maximum(&table.headings()[column]).unwrap_or(""), ""),
+        },
     }
+}
+
+/// Returns the number in a heading such as Sakai's `Lab 2 [100]`.
+fn bracketed_maximum(heading: &str) -> Option<&str> {
+    let (_, text) = heading.trim().strip_suffix(']')?.rsplit_once('[')?;
+    number(text).map(|_| text)
 }
 
 /// Finds the maximums of a grade column, unless they could belong to a different one.
@@ -149,7 +163,11 @@ fn maximum_column(headings: &[String], column: usize) -> Option<usize> {
     let [only] = found[..] else { return None };
     let is_own = match headings[..only].last() {
         Some(before) if is_named => folded(before) != name,
-        Some(before) => Field::of(before).is_some() || DEFAULT_NAMES.contains(&&*name),
+        Some(before) => {
+            Field::of(before).is_some()
+                || TEXT_HEADINGS.contains(&&*folded(before))
+                || DEFAULT_NAMES.contains(&&*name)
+        }
         None => true,
     };
     is_own.then_some(only)
@@ -214,7 +232,7 @@ impl Cell {
 }
 
 fn number(text: &str) -> Option<f64> {
-    without_thousands(text).replace(',', ".").parse().ok()
+    without_thousands(text).replace(',', ".").parse().ok().filter(|it: &f64| it.is_finite())
 }
 
 /// If a number has both a comma and a dot, removes the first, which separates the thousands.

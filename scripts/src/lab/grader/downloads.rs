@@ -144,12 +144,12 @@ pub(super) struct Canvas {
 }
 
 impl Canvas {
-    /// Returns the title without the `-1` that Canvas adds to a copy. `lab-1` is not a copy.
+    /// Returns the title without the `-1` that Canvas adds to a copy. `lab-2` may be a lab instead.
     pub(super) fn base_title(&self) -> String {
         let mut title = &*self.title;
         while let Some((base, copy)) = title.rsplit_once('-')
             && copy.parse::<u8>().is_ok()
-            && !base.to_lowercase().ends_with("lab")
+            && (copy == "1" || base.to_lowercase().rsplit(['-', '_', ' ']).next() != Some("lab"))
         {
             title = base;
         }

@@ -86,21 +86,23 @@ impl<'a> Matches<'a> {
     }
 
     pub(super) fn get(&self, row: usize) -> Match<'a> {
-        let Candidates { own, uncertain, removed_from, .. } = &self.rows[row];
-        if !uncertain.is_empty() {
-            let names = self.labels(uncertain);
-            return Match::Doubt(format!(
-                "{names} may be someone else's: name each upload in a column File"
-            ));
-        }
+        let Candidates { own, mut uncertain, removed_from, .. } = self.rows[row].clone();
         let mut all = own.clone();
         if own.is_empty() {
-            if let Some(at) = *removed_from {
+            if let Some(at) = removed_from {
                 return Match::Doubt(format!("no longer in the team of {}", self.uploads[at].name));
             }
             for teammate in self.roster.teammates(row) {
-                all.extend(&self.rows[teammate].own | &self.rows[teammate].team);
+                let teammate = &self.rows[teammate];
+                all.extend(&teammate.own | &teammate.team);
+                uncertain.extend(&teammate.uncertain);
             }
+        }
+        if !uncertain.is_empty() {
+            let names = self.labels(&uncertain);
+            return Match::Doubt(format!(
+                "{names} may be someone else's: name each upload in a column File"
+            ));
         }
         let names = self.labels(&all);
         let results = Vec::from_iter(all.iter().map(|at| &self.uploads[*at].result));

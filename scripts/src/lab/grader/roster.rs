@@ -10,7 +10,22 @@ use super::table::{Table, folded};
 use super::uploads::Upload;
 
 /// What instructors write in the column `Team` for a student who has none, in lower case.
-const NO_TEAM: [&str; 9] = ["-", "--", "?", "n/a", "#n/a", "none", "no team", "solo", "individual"];
+const NO_TEAM: &[&str] = &[
+    "-",
+    "--",
+    "–",
+    "—",
+    "?",
+    "na",
+    "n/a",
+    "#n/a",
+    "tbd",
+    "none",
+    "no team",
+    "unassigned",
+    "solo",
+    "individual",
+];
 
 /// What a column says about a student.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,6 +97,14 @@ impl Owner {
             None => Owner::Missing,
             Some(&row) if rows.len() == 1 => Owner::Student(row, platform),
             Some(_) => Owner::Uncertain(rows),
+        }
+    }
+
+    fn into_uncertain(self) -> Self {
+        match self {
+            Owner::Student(row, _) => Owner::Uncertain([row].into()),
+            Owner::Team(rows, _) => Owner::Uncertain(rows),
+            owner => owner,
         }
     }
 }
@@ -163,7 +186,11 @@ impl Roster {
                 Some((Platform::Moodle, prefix)) => self.on_moodle(prefix),
                 Some((Platform::Canvas, id)) => self.on_canvas(id, name),
                 Some((Platform::Blackboard, prefix)) => self.on_blackboard(prefix, title),
-                None => assignment.map_or(Owner::Missing, |it| self.on_github(it, name)),
+                None => match assignment {
+                    Some((prefix, true)) => self.on_github(prefix, name),
+                    Some((prefix, false)) => self.on_github(prefix, name).into_uncertain(),
+                    None => Owner::Missing,
+                },
             };
             owners.push(vec![match (self.by_file(name), &on_platform) {
                 (Owner::Missing, _) => on_platform,
@@ -203,12 +230,11 @@ impl Roster {
         let rows = self.find(&[Field::Id], id);
         let mut confirmed = rows.clone();
         confirmed.retain(|&row| {
-            let mut common = words(&self.name(row));
-            common.retain(|word| word.len() > 1 && name.contains(word));
-            let others = [Field::Id, Field::Team].map(|field| self.cells(row, field)).concat();
-            common.len() >= 2
-                || folded(&self.name(row)) == name
-                || others.iter().any(|cell| folded(cell) == name)
+            let others = [Field::Id, Field::Email].map(|field| self.cells(row, field)).concat();
+            let mut users = others.iter().filter_map(|cell| cell.split('@').next());
+            is_canvas_name(&name, &self.name(row))
+                || users.any(|user| is_canvas_name(&name, &user.replace('.', " ")))
+                || folded(&self.cells(row, Field::Team).concat()) == name
         });
         if confirmed.is_empty() || name.is_empty() {
             return Owner::Uncertain(rows);
@@ -216,9 +242,9 @@ impl Roster {
         Owner::one_of(confirmed, Some(Platform::Canvas))
     }
 
-    /// Returns the `ASSIGNMENT-` of GitHub Classroom's repositories. Logins contain hyphens too, so
-    /// this is the shortest prefix that most uploads share, and after which one has an owner.
-    fn github_assignment<'a>(&self, uploads: &'a [Upload]) -> Option<&'a str> {
+    /// Returns the `ASSIGNMENT-` of GitHub Classroom's repositories, and whether it is certain.
+    /// Logins contain hyphens too, so this is the common prefix that gives the most uploads an owner.
+    fn github_assignment<'a>(&self, uploads: &'a [Upload]) -> Option<(&'a str, bool)> {
         if !self.fields.contains(&Some(Field::GitHubLogin)) {
             return None;
         }
@@ -226,10 +252,21 @@ impl Roster {
         names.retain(|name| name.contains('-'));
         // In sorted order, any prefix of a majority is a prefix of the median.
         let median = *names.iter().nth(names.len() / 2)?;
-        median.match_indices('-').map(|(at, _)| &median[..=at]).find(|prefix| {
-            2 * names.iter().filter(|name| name.starts_with(prefix)).count() > names.len()
-                && names.iter().any(|name| !matches!(self.on_github(prefix, name), Owner::Missing))
-        })
+        let mut best = None;
+        let mut most_owned = 0;
+        for (at, _) in median.match_indices('-') {
+            let prefix = &median[..=at];
+            let sharing = names.iter().filter(|name| name.starts_with(prefix)).count();
+            let owners = names.iter().map(|name| self.on_github(prefix, name));
+            let owned = owners.filter(|owner| !matches!(owner, Owner::Missing)).count();
+            if 2 * sharing > names.len() && owned > most_owned {
+                // On its own, `lab-ann-lee` may belong to `ann-lee`, but `lab-2-lee` is clear.
+                let is_clear = !prefix.split_once('-')?.1.contains(char::is_alphabetic);
+                best = Some((prefix, owned > 1 || is_clear));
+                most_owned = owned;
+            }
+        }
+        best
     }
 
     /// A repository is named `ASSIGNMENT-LOGIN` or `ASSIGNMENT-GROUP`, plus `-1` if that was taken.
@@ -251,11 +288,7 @@ impl Roster {
         }
         match (Owner::one_of(&rows | &members, None), repository.rsplit_once('-')) {
             (Owner::Missing, Some((original, copy))) if copy.parse::<u8>().is_ok() => {
-                match self.on_github(assignment, original) {
-                    Owner::Student(row, _) => Owner::Uncertain([row].into()),
-                    Owner::Team(rows, _) => Owner::Uncertain(rows),
-                    owner => owner,
-                }
+                self.on_github(assignment, original).into_uncertain()
             }
             (owner, _) => owner,
         }
@@ -333,8 +366,14 @@ impl Roster {
     }
 
     fn team_or_group(&self, name: &str) -> Owner {
-        let is_team = !self.find(&[Field::Team], name).is_empty();
-        self.team(if is_team { Field::Team } else { Field::Group }, name)
+        let [team, group] = [Field::Team, Field::Group].map(|field| self.find(&[field], name));
+        if team.is_empty() {
+            self.team(Field::Group, name)
+        } else if group.is_empty() || group == team {
+            self.team(Field::Team, name)
+        } else {
+            Owner::Uncertain(&team | &group)
+        }
     }
 
     fn team(&self, field: Field, name: &str) -> Owner {
@@ -364,6 +403,14 @@ impl Roster {
 
 fn words(name: &str) -> BTreeSet<String> {
     name.split([' ', ',', '_']).map(folded).filter(|word| !word.is_empty()).collect()
+}
+
+/// Returns whether a name from Canvas, which joins and reorders the words, fits a person.
+fn is_canvas_name(joined: &str, person: &str) -> bool {
+    let mut common = words(person);
+    common.retain(|word| word.len() > 1 && joined.contains(word));
+    let person = folded(person);
+    common.len() >= 2 || person.len() == joined.len() && person.repeat(2).contains(joined)
 }
 
 /// Returns the words that GitHub joins with hyphens in the name of a team.

@@ -94,6 +94,7 @@ fn only_numbers_and_placeholders_are_replaced() {
         ("Needs Grading", &["--keep-grades"][..], "15", true),
         ("Needs Grading(8.00)", &["--keep-grades"], "Needs Grading(8.00)", true),
         ("Needs Grading(8.00)", &[], "15", true),
+        ("INF", &[], "INF", false),
         ("N/A", &[], "N/A", false),
     ] {
         let filled = fill(&[&[("7.zip", "15")]], &format!("ID,Lab\n7,{old}"), options);
@@ -112,11 +113,16 @@ fn the_scale_comes_from_the_grade_column_or_is_unclear() {
         "ID,SIS Login ID,Lab (71)\n7,ann,\n",
         "Student,ID,Lab (71)\nAnn,7,\n",
         "ID,Lab,Max Points\n8,,100\n7,,\n",
+        "ID,Section,Max Points,Lab\n7,A,10,<5>\n",
         "ID,Quiz,Max Points,Lab\n7,,10,\n",
         "ID,Quiz,Max Points,Lab,Max Points\n7,,10,<2>,4\n",
         "ID,Lab+,Lab+ - Max Points,Lab,Lab - Max Points\n7,,10,<2>,4\n",
     ] {
         class.assert_fills(&["--column", "Lab"], u8::from(!sheet.contains('<')), sheet);
+    }
+    class.assert_fills(&["--column", "Lab [100]"], 0, "ID,Lab [100]\n7,<50>\n");
+    for heading in ["Lab [Gesamtpunkte: 100] |1", "Assignment: Lab (Percentage)"] {
+        class.assert_fills(&["--column", heading], 1, &format!("ID,{heading}\n7,\n"));
     }
     let brightspace = b"ID,Lab Points Grade <Numeric MaxPoints:10 Weight:5>\n7,\n";
     assert!(class.merge(brightspace, &["--column", "Lab"]).unwrap().1.ends_with(b"7,5\n"));
@@ -153,6 +159,28 @@ fn github_classroom_matches_the_whole_login_or_group() {
     class.assert_fills(&[], 0, sheet);
     class.grade(&[("lab-2-jo-lee/a.zip", "3"), ("lab-2-Ann-Lee-1/a.zip", "4")]);
     class.assert_fills(&[], 1, &sheet.replace("<,1>", "<,>"));
+}
+
+#[test]
+fn a_cell_is_filled_only_if_its_upload_is_certain() {
+    for (uploads, status, sheet) in [
+        ("lab-ann-lee", 1, "github_username,Grade\nlee,\n"),
+        ("lab-ann-lee", 0, "github_username,Grade\nlee,\nann-lee,<1>\n"),
+        ("lab-2-lee", 0, "github_username,Grade\nlee,<1>\n"),
+        ("lab-kv-al lab-kv-bo", 0, "github_username,Grade\nal,<1>\nbo,<2>\nkv-al,\n"),
+        ("1", 1, "ID,Group,Team,Grade\na,1,2,\nb,2,1,\n"),
+        ("a", 0, "ID,Team,Grade\na,TBD,<1>\nb,TBD,\n"),
+        ("a x_22_90_lab", 1, "ID,Team,Grade\na,red,<1>\n22,red,\nc,red,\n"),
+        ("abelann_51_90_a", 0, "ID,Email,Grade\n51,ann.abel@x,<1>\n"),
+        ("lio_51_90_a", 0, "ID,Name,Grade\n51,O Li,<1>\n"),
+        ("a_51_90_lab a_51_91_lab-1", 0, "Canvas ID,Grade\n51,<2>\n"),
+        ("a_51_90_kvlab a_51_91_kvlab-2", 0, "Canvas ID,Grade\n51,<2>\n"),
+        ("a_51_90_lab-2 a_51_91_lab-1", 1, "Canvas ID,Grade\n51,\n"),
+    ] {
+        let names = Vec::from_iter(uploads.split(' ').map(|name| format!("{name}.zip")));
+        let files = Vec::from_iter(names.iter().map(String::as_str).zip(["1", "2"]));
+        Class::new(&files).assert_fills(&[], status, sheet);
+    }
 }
 
 #[test]
