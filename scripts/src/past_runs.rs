@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use record::FailureKind;
-use record::batch::{Batch, Failure, OF_DSTEST, OF_TESTER};
+use record::batch::{Batch, Failure, MANY_SEEDS, OF_DSTEST, OF_TESTER};
 use record::code::Code;
 
 use crate::cargo::Folders;
@@ -45,8 +45,20 @@ pub(crate) struct Suspicion {
     pub(crate) failure: Failure,
     /// The number of seeds that rules it out, unless the test shares them with others.
     pub(crate) seeds: u64,
-    /// The latest code that failed, if the test is simulated and no failure was intermittent.
-    pub(crate) always_failed_with: Option<Code>,
+    /// Each version of the code that failed. Empty if a failure was intermittent or in real time.
+    always_failed_with: Vec<Code>,
+}
+
+impl Suspicion {
+    /// Returns the number of seeds to pass, including the failed one. Tests that failed in every
+    /// run of the same code probably had one bug, so they share new seeds. `all` includes `self`.
+    pub(crate) fn seeds_among(&self, all: &[&Suspicion]) -> u64 {
+        let sharing = |code| all.iter().filter(|it| it.always_failed_with.contains(code)).count();
+        match self.always_failed_with.iter().map(sharing).min() {
+            Some(tests @ 2..) => 1 + MANY_SEEDS.div_ceil(tests as u64),
+            _ => self.seeds,
+        }
+    }
 }
 
 /// Returns the batches of the workspace at `root`, the oldest first. Leaves out what is damaged,
@@ -160,8 +172,9 @@ fn suspicion(batches: &[&Batch]) -> Option<Suspicion> {
             may_share &= batches.iter().all(|it| it.code != batch.code || it.failed == it.runs);
         }
     }
+    let codes: Option<Vec<Code>> = open.iter().map(|(batch, _)| batch.code.clone()).collect();
+    let always_failed_with = codes.filter(|_| may_share).unwrap_or_default();
     let (batch, seeds) = open.into_iter().max_by_key(|(_, seeds)| *seeds)?;
-    let always_failed_with = if may_share { batch.code.clone() } else { None };
     Some(Suspicion { failure: batch.failures[0].clone(), seeds, always_failed_with })
 }
 
@@ -219,14 +232,19 @@ mod tests {
     }
 
     #[test]
-    fn an_intermittent_failure_shares_no_seeds() {
-        for (batches, shares) in [
-            (&[(1, 1, false), (2, 1, true), (3, 1, false)][..], true),
-            (&[(2, 1, false), (2, 1, true), (3, 1, false)], false),
-            (&[(1, 5, true), (2, 1, true), (3, 1, false)], false),
+    fn a_test_that_failed_sometimes_or_alone_shares_no_seeds() {
+        let other = total(&[(2, 1, true), (4, 1, true)], 9).suspicion.unwrap();
+        for (batches, seeds) in [
+            (&[(1, 1, false), (2, 1, true), (9, 1, false)][..], 51),
+            (&[(2, 1, true), (4, 1, true), (9, 1, false)], 51),
+            (&[(2, 1, false), (2, 1, true), (9, 1, false)], 100),
+            (&[(1, 5, true), (2, 1, true), (9, 1, false)], 100),
+            (&[(1, 1, true), (2, 1, true), (9, 1, false)], 100),
+            (&[(2, 1, true), (3, 1, true), (4, 1, true)], 100),
+            (&[(1, 1, true), (3, 100, false), (4, 1, true)], 51),
         ] {
-            let suspicion = total(batches, 3).suspicion.unwrap();
-            assert_eq!(suspicion.always_failed_with, shares.then(|| code(2)), "{batches:?}");
+            let own = total(batches, 9).suspicion.unwrap();
+            assert_eq!(own.seeds_among(&[&own, &other]), seeds, "{batches:?}");
         }
     }
 

@@ -25,6 +25,9 @@ pub const OF_SEEDS: &str = "lab-seeds";
 #[doc(hidden)]
 pub const MANY_SEEDS: u64 = 100;
 
+/// A store keeps a test's failures with this many versions of the code, so that it stays small.
+const KEPT_VERSIONS: usize = 32;
+
 /// The runs that one command has made of one test.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -137,17 +140,21 @@ impl Batch {
     }
 
     /// Like [`replaces`](Self::replaces), but keeps the evidence that a test failed only sometimes
-    /// until it is fixed. `stored` are all earlier batches of the test.
+    /// or alone until it is fixed. `stored` are all earlier batches of the test, the oldest first.
     #[doc(hidden)]
     pub fn replaces_among(&self, earlier: &Batch, stored: &[Batch]) -> bool {
         let mut has_passed = false;
         let mut is_open = false;
         for batch in stored.iter().filter(|it| !it.has_other_code(earlier)) {
             has_passed |= batch.failed < batch.runs;
-            is_open |= batch.failed > 0 && !self.outruns(batch, batch.seeds_for_fix());
+            is_open |= batch.seeds_for_fix() > 0 && !self.outruns(batch, batch.seeds_for_fix());
         }
         let is_intermittent = (1..self.runs).contains(&self.failed);
-        self.replaces(earlier) && (is_intermittent || !has_passed || !is_open)
+        let mut versions = Vec::from_iter(stored.iter().rev().map(|it| &it.code));
+        versions.dedup();
+        versions.truncate(KEPT_VERSIONS);
+        let is_evidence = versions.contains(&&earlier.code) || has_passed && !is_intermittent;
+        self.replaces(earlier) && !(is_open && is_evidence)
     }
 
     fn credited_runs(&self) -> u64 {

@@ -8,7 +8,7 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Error, Result};
-use record::batch::{Batch, MANY_SEEDS};
+use record::batch::Batch;
 use record::code::Present;
 use record::name;
 
@@ -191,8 +191,7 @@ impl Progress {
         self.tortures.iter().find(|torture| torture.open().next().is_some())
     }
 
-    /// Returns the suspects among the tests of the finished parts and their torture tests. Those
-    /// that failed in every run of the same code probably had one bug, so they share new seeds.
+    /// Returns the suspects among the tests of the finished parts and their torture tests.
     pub(super) fn suspects(&self) -> Vec<Suspect<'_>> {
         let done = self.parts.iter().filter(|part| part.is_done() && !part.is_solved);
         let tortures = self.tortures.iter().map(|torture| (&torture.package, &torture.tests));
@@ -204,12 +203,9 @@ impl Progress {
                 }
             }
         }
-        let codes = Vec::from_iter(suspects.iter().map(|it| &it.suspicion.always_failed_with));
-        for (suspect, code) in suspects.iter_mut().zip(&codes) {
-            let sharing = codes.iter().filter(|other| *other == code).count() as u64;
-            if code.is_some() && sharing > 1 {
-                suspect.seeds = 1 + MANY_SEEDS.div_ceil(sharing);
-            }
+        let all = Vec::from_iter(suspects.iter().map(|it| it.suspicion));
+        for suspect in &mut suspects {
+            suspect.seeds = suspect.suspicion.seeds_among(&all);
         }
         suspects
     }

@@ -59,13 +59,16 @@ pub(crate) fn save(
         new.workspace = Some(root.to_owned());
         new.code = Some(test.code.clone());
         new.has_passed_share = has_passed_share;
-        let stored = Vec::from_iter(entries.iter().filter(|old| old.test == new.test).cloned());
+        let is_own = |old: &Batch| {
+            old.package == new.package
+                && old.test == new.test
+                && old.workspace.as_ref().is_some_and(|it| super::is_workspace(it, root, target))
+        };
+        let stored = Vec::from_iter(entries.iter().filter(|old| is_own(old)).cloned());
         entries.retain(|old| {
-            let is_own = old.package == new.package
-                && old.workspace.as_ref().is_some_and(|it| super::is_workspace(it, root, target));
             let is_repeated =
                 old.failed == 1 && old.failures.first() == repeated && repeated.is_some();
-            !(is_own && old.test == new.test && (is_repeated || new.replaces_among(old, &stored)))
+            !(is_own(old) && (is_repeated || new.replaces_among(old, &stored)))
         });
         entries.push(new);
     }
