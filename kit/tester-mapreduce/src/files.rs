@@ -17,6 +17,7 @@ use tester::programs::Shared;
 
 use crate::env::LONGEST;
 use crate::journal::{File, Step, Verb, What, Who};
+use crate::overlap::{Point, Schedule};
 use crate::plan::Mode;
 use crate::program::{Machine, Program};
 
@@ -29,7 +30,7 @@ pub fn are_watched() -> bool {
     ARE_WATCHED && std::env::var_os("MR_INTERCEPT").is_none_or(|value| value != "0")
 }
 
-/// The file locks of a job, and the crash point that a test has selected.
+/// The file locks of a job, and the crash point or stalls that a test has selected.
 #[allow(dead_code, reason = "not all platforms can watch files")]
 pub(crate) struct Files {
     are_watched: bool,
@@ -37,6 +38,7 @@ pub(crate) struct Files {
     countdown: Shared<Option<(Who, usize)>>,
     /// The descriptors that may hold a lock, and their owners.
     locked: Shared<BTreeMap<i32, Who>>,
+    pub(crate) schedule: Shared<Schedule>,
 }
 
 impl Files {
@@ -45,6 +47,7 @@ impl Files {
             are_watched: are_watched(),
             countdown: Shared::default(),
             locked: Shared::default(),
+            schedule: Shared::default(),
         }
     }
 
@@ -153,6 +156,7 @@ impl Program {
     }
 
     fn before_creating(&self, name: &str) {
+        self.stall_if_scheduled(Point::BeforeOpen, name);
         let has_step = |fits: &dyn Fn(&Step) -> bool| {
             self.machine.journal.with(|journal| journal.steps.iter().any(fits))
         };
@@ -184,20 +188,31 @@ impl Program {
         let written = self.machine.written.with(|all| {
             let written = all.get_mut(&descriptor)?;
             written.writes += 1;
-            written.writes.is_power_of_two().then(|| written.file.clone())
+            written.writes.is_power_of_two().then(|| written.clone())
         });
-        if let Some(file) = written {
+        if let Some(Written { file, writes }) = written {
             self.machine.journal.with(|journal| journal.writing.insert(self.who, file.inode));
+            if writes == 1 {
+                self.stall_if_scheduled(Point::BeforeFirstWrite, &file.name);
+            }
             self.pause(|| format!("while it wrote {}", file.name));
             self.machine.journal.with(|journal| journal.writing.remove(&self.who));
             self.note_file(Verb::Writes, file);
+        }
+    }
+
+    fn after_writing(&self, descriptor: i32) {
+        let written = &self.machine.written;
+        let first = written.with(|all| all.get(&descriptor).filter(|it| it.writes == 1).cloned());
+        if let Some(Written { file, .. }) = first {
+            self.stall_if_scheduled(Point::AfterFirstWrite, &file.name);
         }
     }
 }
 
 /// Sleeps inside a function of the C library, through which nothing may unwind. Does not return if
 /// the program has ended by then.
-fn sleep(time: Duration) {
+pub(crate) fn sleep(time: Duration) {
     if catch_unwind(|| thread::sleep(time)).is_err() {
         // The run is over. This stops the thread forever, and leaks its stack and its descriptors.
         thread::shut_down();

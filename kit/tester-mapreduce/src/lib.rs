@@ -10,7 +10,7 @@
 //! | `job`, `program` | starts and ends the simulated processes |
 //! | `connection`, `files`, `watched`, `env` | their calls, file operations and application, with faults |
 //! | `checks`, `outputs`, `reference` | the verdict |
-//! | `races`, `publishing`, `short_job` | systematic fault injection: stalls of the coordinator, and crashes of a writer |
+//! | `races`, `publishing`, `overlap`, `short_job` | systematic fault injection: stalls of the coordinator, and crashes and stalls of a writer |
 //! | `journal` | the events of a job; each is also a step of the run's trace |
 //! | `tasks`, `fact`, `rule`, `report` | after a failure: the attempts, the first broken rule, and the text |
 
@@ -27,6 +27,8 @@ mod job;
 pub mod journal;
 #[doc(hidden)]
 pub mod outputs;
+#[doc(hidden)]
+pub mod overlap;
 mod plan;
 mod program;
 #[doc(hidden)]

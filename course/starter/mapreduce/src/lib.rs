@@ -26,8 +26,9 @@
 //! * A worker can crash or hang. If a worker has not finished its task after ten seconds,
 //!   the coordinator gives the task to another worker. It must not do so earlier.
 //! * No process may read an incomplete file. Write each file under a temporary name,
-//!   and rename it when it is complete. The temporary name must not begin with
-//!   `mr-out`. For the `_X` tests, let the coordinator rename the outputs: see the handbook.
+//!   and rename it when it is complete. Two workers may run the same task, so the
+//!   temporary name must be unique. It must not begin with `mr-out`. For the `_X` tests, let
+//!   the coordinator rename the outputs: see the handbook.
 //! * Workers exit when the job is done, and not before. A call that returns `None` means
 //!   that the coordinator has exited, so the job is done.
 //!

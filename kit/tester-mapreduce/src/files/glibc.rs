@@ -95,15 +95,19 @@ unsafe extern "C" fn open64(path: *const c_char, flags: c_int, mode: c_int) -> c
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn write(descriptor: c_int, bytes: *const c_void, length: usize) -> isize {
-    if descriptor > libc::STDERR_FILENO
-        && let Some(program) = watched_program()
-    {
+    let program = if descriptor > libc::STDERR_FILENO { watched_program() } else { None };
+    if let Some(program) = &program {
         program.before_writing(descriptor);
     }
     // SAFETY: with one buffer, this function has the same contract.
-    unsafe {
+    let result = unsafe {
         libc::writev(descriptor, &libc::iovec { iov_base: bytes.cast_mut(), iov_len: length }, 1)
+    };
+    // After a failure, a stall could change `errno`.
+    if let Some(program) = program.filter(|_| result >= 0) {
+        program.after_writing(descriptor);
     }
+    result
 }
 
 #[unsafe(no_mangle)]

@@ -1,0 +1,106 @@
+//! Interleaves the file operations of two attempts of one task.
+//!
+//! One attempt writes a file and stalls. The other opens its own file, and stalls before it writes.
+//! Then the first attempt finishes. If both files are the same, it publishes a truncated one.
+
+use labrt::time::{self, Duration};
+use tester::Context;
+
+use crate::files::sleep;
+use crate::publishing::note_interception;
+use crate::short_job::short_job;
+use crate::{Job, Program, Site, Solution, Who};
+
+/// The most files of a worker that are tried. A worker that reopens a log has many.
+const MAX_FILES: usize = 8;
+
+/// The longest stall. It outlasts a task's ten seconds, but the other attempt may need a lock that
+/// the stalled one holds.
+const MAX_STALL: Duration = Duration::from_secs(20);
+
+/// A point at which a worker can stall. Each file that it writes has one of each kind.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Point {
+    BeforeOpen,
+    BeforeFirstWrite,
+    AfterFirstWrite,
+}
+
+/// The stalls of a job. Each ends the one before it.
+#[derive(Default)]
+pub(crate) struct Schedule {
+    /// The point of each remaining stall, and how often workers pass this point first.
+    remaining: Vec<(Point, usize)>,
+    stalled: Option<Who>,
+}
+
+impl Schedule {
+    fn begins_stall(&mut self, who: Who, point: Point) -> bool {
+        let Some((next, skips)) = self.remaining.first_mut() else { return false };
+        if *next != point || who == Who::Coordinator || self.stalled == Some(who) {
+            return false;
+        }
+        if *skips > 0 {
+            *skips -= 1;
+            return false;
+        }
+        self.remaining.remove(0);
+        self.stalled = Some(who);
+        true
+    }
+}
+
+impl Program {
+    /// Stalls the calling thread if the job's schedule says so.
+    pub(crate) fn stall_if_scheduled(&self, point: Point, file: &str) {
+        let schedule = &self.machine.files.schedule;
+        if labrt::thread::panicking() || !schedule.with(|it| it.begins_stall(self.who, point)) {
+            return;
+        }
+        let when = match point {
+            Point::BeforeOpen => "before it opened",
+            Point::BeforeFirstWrite => "between opening and writing",
+            Point::AfterFirstWrite => "after it wrote to",
+        };
+        self.note_fault(format!("stalled {when} {file}"));
+        let deadline = time::peek() + MAX_STALL;
+        while schedule.with(|it| it.stalled == Some(self.who))
+            && !self.machine.is_job_over()
+            && time::peek() < deadline
+        {
+            sleep(Duration::from_millis(100));
+        }
+    }
+}
+
+/// Runs and checks jobs for each pair of files that two workers write.
+pub fn overlap_attempts(test: &Context, solution: Solution) {
+    use Point::{AfterFirstWrite, BeforeFirstWrite, BeforeOpen};
+
+    note_interception(test);
+    let site = Site::new(test);
+    for first in 0..MAX_FILES {
+        for second in 0..MAX_FILES {
+            match run(&site, solution, &[(AfterFirstWrite, first), (BeforeFirstWrite, second)]) {
+                // The first worker has no more files.
+                0 => return,
+                // The second worker has no more files.
+                1 => break,
+                _ => {}
+            }
+            // A coordinator may accept only the latest attempt, so the attempts swap roles.
+            let swapped = [(BeforeOpen, first), (AfterFirstWrite, second), (BeforeFirstWrite, 0)];
+            run(&site, solution, &swapped);
+        }
+    }
+    test.print(&format!("  tried only the first {MAX_FILES} files"));
+}
+
+/// Runs and checks a job with one task in each phase. Returns how many of the stalls happened.
+fn run(site: &Site, solution: Solution, stalls: &[(Point, usize)]) -> usize {
+    let (folder, plan) = short_job(1, 2, Box::new(|_, _, _| {}));
+    let mut job = Job::start_with_file_faults(solution, site, folder.path(), plan);
+    job.machine.files.schedule.with(|schedule| schedule.remaining = stalls.to_vec());
+    job.check();
+    stalls.len() - job.machine.files.schedule.with(|schedule| schedule.remaining.len())
+}
