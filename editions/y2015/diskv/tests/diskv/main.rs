@@ -100,4 +100,4 @@ test5!(
 );
 test5!(test5_rejoin_mix_3_5, "Test: Rejoin while replicas are behind", lost_disks::rejoin_mix_3);
 
-tester::parts![("5", 15), ("X", 20)];
+tester::parts![("5", 15), ("X", 21)];

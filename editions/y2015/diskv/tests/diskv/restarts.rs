@@ -1,10 +1,11 @@
 //! Servers restart with their disks.
 
 use labrt::thread::sleep;
+use tester::sharded::gid;
 use tester::sharded::y2015::{SERVERS, ms};
 use tester::{Context, ensure, randstring};
 
-use crate::harness::{Harness, Loss, MakeServer, Storage};
+use crate::harness::{Harness, Loss, MakeServer, Storage, reference};
 use crate::values::{Background, Pair};
 
 /// The limit for the files of a cluster with little data, in bytes.
@@ -113,4 +114,39 @@ pub(crate) fn small_disk_use(ctx: &Context, make: MakeServer, storage: Storage) 
 /// One value grows by 1,000 characters in each round.
 pub(crate) fn append_use(ctx: &Context, make: MakeServer, storage: Storage) {
     disk_use(ctx, make, storage, 1000);
+}
+
+/// A group restarts during a handover that cannot complete, because the other group is down: first
+/// the old owner, then the new one. Its disks must still have the shard, or say that it is missing.
+#[test]
+fn restart_during_handover_X() {
+    tester::test("Test: a group restarts while its handover is pending", |ctx| {
+        ctx.checks_rules("diskv:2,12 paxos-shardkv:3");
+        let h = Harness::new(ctx, reference(), [2, SERVERS], Storage::Memory);
+        let client = h.client();
+        (0..2).for_each(|g| h.service.join(g));
+        // The keys "2", "3" and "4" are in the shards 0, 1 and 2.
+        for (shard, key, g) in [(0, "2", 0), (1, "3", 0), (2, "4", 1)] {
+            h.service.admin().move_shard(shard, gid(g));
+            client.put(key, "x");
+        }
+        for new_owner in [1, 0] {
+            sleep(ms(3000));
+            h.group(1).kill_all(&ALL, Loss::Kept);
+            h.service.admin().move_shard(0, gid(new_owner));
+            sleep(ms(2000));
+            // More writes let the group forget the instance with the configuration. They need a
+            // thread, because a group may serve nothing during a handover.
+            let writer = h.client();
+            let writes =
+                ctx.spawn("writer", move || (0..10).for_each(|_| _ = writer.put("3", "y")));
+            sleep(ms(3000));
+            h.group(0).kill_all(&ALL, Loss::Kept);
+            (0..2).for_each(|g| h.group(g).restart_all(&ALL));
+            ctx.set_limit(ctx.elapsed() + ms(120_000));
+            writes.join();
+            // A new clerk asks the new owner.
+            h.client().check("2", "x");
+        }
+    });
 }

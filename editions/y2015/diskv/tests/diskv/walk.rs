@@ -27,7 +27,7 @@ fn lose_disk(servers: &Servers<'_>) {
 #[test]
 fn random_walk_X() {
     tester::test("Test: random moves and crashes", |ctx| {
-        ctx.checks_rules("diskv:1,2,11,12");
+        ctx.checks_rules("diskv:1,2,5,11,12");
         let h = Harness::new(ctx, reference(), [GROUPS, SERVERS], Storage::Memory);
         h.service.late().set(labrt::rng().below(300));
         let clients = Mix::start(h.service.clerks());
