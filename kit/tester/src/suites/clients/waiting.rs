@@ -34,7 +34,7 @@ const PATIENCE: Duration = ms(2000);
 /// How long servers without faults may take to elect a leader.
 const ELECTION: Duration = Duration::from_secs(10);
 
-/// Makes a write that a group executes, and whose request contains a text.
+/// Makes a call that a group executes, and whose request contains a text.
 type Rival = Arc<dyn Fn(usize, &str) + Send + Sync>;
 
 /// Decides which requests get lost.
@@ -80,6 +80,8 @@ impl Trap {
 pub struct WaitingCalls<'a, N: Node> {
     groups: Vec<&'a Cluster<N>>,
     rival: Rival,
+    /// If set, the rival reads missing keys with this function before it writes.
+    rival_read: Option<Rival>,
     faults: Faults,
     trap: Arc<Shared<Trap>>,
     /// How often a job has run so far.
@@ -108,7 +110,8 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
         let trap = Arc::new(Shared::new(Trap { groups: servers, ..Trap::default() }));
         let shared = Arc::clone(&trap);
         faults.lose_requests(move |request| shared.with(|trap| trap.loses(request)));
-        WaitingCalls { groups, rival: Arc::new(rival), faults, trap, runs: 0, turns: Vec::new() }
+        let rival = Arc::new(rival);
+        WaitingCalls { groups, rival, rival_read: None, faults, trap, runs: 0, turns: Vec::new() }
     }
 
     /// Tries the methods of a read, and of each write. A write gets a new key and its value.
@@ -130,6 +133,21 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
                 }
             });
         }
+    }
+
+    /// Tries a read and a write while commands that fail get their indexes. A handler must not
+    /// return another command's error. `read(g, text)` reads a missing key of group `g` that
+    /// contains the text. The client's `create` must be able to overwrite a key.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn check_errors<S: Store>(
+        &mut self,
+        client: S,
+        read: impl Fn(usize, &str) + Send + Sync + 'static,
+    ) {
+        self.rival_read = Some(Arc::new(read));
+        self.check_writes(client, &[S::create]);
+        self.rival_read = None;
     }
 
     /// Repeats a job until each method that it causes has had its turns. `prepare` gets a new
@@ -191,9 +209,13 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
         wait_for("a leader of the majority", ELECTION, || group.leader());
         let write = Arc::clone(&self.rival);
         let run = self.runs;
+        let read = self.rival_read.clone();
         let rival = context.spawn("rival", move || {
-            for number in 0..WRITES {
-                write(g, &format!("{RIVAL} {run}.{number}"));
+            // Writes always follow, because some designs keep reads out of the log.
+            for call in read.into_iter().chain([write]) {
+                for number in 0..WRITES {
+                    call(g, &format!("{RIVAL} {run}.{number}"));
+                }
             }
         });
         let has_written = poll(PATIENCE, || rival.is_finished());

@@ -43,6 +43,8 @@ impl Groups {
                 check_value(&reader, "2", "a");
             }
         });
+        let rival = client();
+        scene.check_errors(client(), move |g, text| _ = rival.fetch(&format!("{} {text}", 3 + g)));
         scene
     }
 }
