@@ -206,7 +206,6 @@ impl Harness {
     }
 
     /// Changes the limit for servers that start from now on.
-    #[allow(dead_code, reason = "only the tests of the feature `fixtures` use it")]
     pub(crate) fn set_max_raft_state(&self, limit: usize) {
         *self.max_raft_state.lock() = Some(limit);
     }
