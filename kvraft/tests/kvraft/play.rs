@@ -36,6 +36,8 @@ impl Lab for Play {
 
     const CLIENTS: usize = 3;
 
+    const REPLY_RULE: Option<&str> = Some("raft-2a:16");
+
     const COMMANDS: &[Command<Self>] = &[
         Command {
             form: "elect SERVER by SERVERS",

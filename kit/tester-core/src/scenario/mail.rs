@@ -30,11 +30,13 @@ pub(super) struct Letter {
     pub(super) number: Option<u64>,
     pub(super) is_held: bool,
     pub(super) is_copy: bool,
+    /// Whether this is a request that a callee has sent to its caller while it handled the call.
+    pub(super) is_callback: bool,
 }
 
 impl Letter {
     pub(super) fn new(message: Message) -> Self {
-        Letter { message, number: None, is_held: false, is_copy: false }
+        Letter { message, number: None, is_held: false, is_copy: false, is_callback: false }
     }
 
     /// Returns the caller and the callee.
@@ -60,14 +62,19 @@ impl Letter {
 
     /// Describes the message without its content.
     pub(super) fn heading(&self) -> String {
-        let (from, to) = self.link();
         let number = self.number.map(|number| number.to_string()).unwrap_or_default();
+        format!("{number:>3} {}", self.label())
+    }
+
+    /// Names the sender, the receiver and the method.
+    pub(super) fn label(&self) -> String {
+        let (from, to) = self.link();
         let request = self.message.content().filter(|_| !self.message.is_reply());
         let (method, _) =
             record::variant::named(self.message.method(), request.unwrap_or_default());
         let method = method.rsplit('.').next().unwrap_or_default();
         let reply = if self.message.is_reply() { " reply" } else { "" };
-        format!("{number:>3} {} → {} {method}{reply}", name(from), name(to))
+        format!("{} → {} {method}{reply}", name(from), name(to))
     }
 }
 

@@ -10,6 +10,7 @@ use record::Finding;
 use super::mail::{Letter, Mail, Messages};
 use super::party::{Cast, MOST_SERVERS, name};
 use super::transcript::{Refusal, Transcript};
+use crate::rules::chapter;
 use crate::run::context::{Context, OnLeak};
 use crate::run::edits::EarlyEnd;
 use crate::run::shared::Shared;
@@ -43,6 +44,10 @@ pub struct Stage {
     pub(super) allows_refusals: Shared<bool>,
     /// The most messages of the whole scenario.
     pub(super) most_messages: u64,
+    /// The lab's [`REPLY_RULE`](super::Lab::REPLY_RULE).
+    pub(super) reply_rule: Option<&'static str>,
+    /// The first callback that was dropped. Often only a later command fails for lack of it.
+    dropped_callback: Shared<Option<String>>,
     transcript: Arc<Shared<Transcript>>,
 }
 
@@ -78,6 +83,8 @@ impl Stage {
             is_down,
             allows_refusals: Shared::new(false),
             most_messages: u64::MAX,
+            reply_rule: None,
+            dropped_callback: Shared::new(None),
             transcript,
         }
     }
@@ -197,7 +204,8 @@ impl Stage {
         self.note(&|transcript| transcript.remark(text.to_owned()));
     }
 
-    /// Fails the test because a command cannot reach its goal. The report has the latest replies.
+    /// Fails the test because a command cannot reach its goal. The report has the latest replies
+    /// and the dropped calls.
     /// After `allow refusals`, the test ends here instead, and passes.
     #[track_caller]
     pub fn refuse(&self, why: &str) -> ! {
@@ -215,8 +223,8 @@ impl Stage {
     fn give_up(&self, refusal: Refusal, why: &str) -> ! {
         self.transcript.with(|transcript| transcript.refusal = Some(refusal));
         self.context.explain_in_replay();
-        for reply in self.transcript.with(|transcript| transcript.replies()) {
-            self.context.explain(reply);
+        for line in self.transcript.with(|transcript| transcript.evidence()) {
+            self.context.explain(line);
         }
         self.fail(finding!(NoProgress), why)
     }
@@ -238,6 +246,18 @@ impl Stage {
 
     #[track_caller]
     fn fail(&self, finding: Finding, message: &str) -> ! {
+        let waiting =
+            self.mail.with(|mail| mail.letters.iter().find(|it| it.is_callback).map(Letter::label));
+        if let Some(call) = self.dropped_callback.get().or(waiting)
+            && let Some(rule) = self.reply_rule.and_then(chapter::rule)
+        {
+            self.context.hint(format!(
+                "the scenario did not deliver {call}. If it is an answer, make it a return \
+                 value: see rule {} of {}",
+                rule.number,
+                chapter::page(&rule)
+            ));
+        }
         match self.transcript.with(|transcript| transcript.place.take()) {
             Some(place) => crate::raise(finding, format!("{place}: {message}")),
             None => crate::raise(finding, message.to_owned()),
@@ -308,15 +328,27 @@ impl Stage {
             self.note(&|transcript| transcript.add_reply(&letter));
             obstacle = "no call waits for it";
         }
+        let (caller, callee) = letter.call();
+        let is_request = !letter.message.is_reply();
+        let earlier = self.mail.with(|mail| mail.letters.len());
         match letter.message.deliver() {
             true => self.note(&|transcript| transcript.add("arrives", &text)),
             false => self.note(&|it| it.add("lost", &format!("{text} ({obstacle})"))),
         }
         self.settle();
+        self.mail.with(|mail| {
+            for new in &mut mail.letters[earlier..] {
+                new.is_callback =
+                    is_request && !new.message.is_reply() && new.call() == (callee, caller);
+            }
+        });
     }
 
     pub(super) fn lose(&self, letter: Letter) {
-        self.note(&|transcript| transcript.add("lost", &letter.heading()));
+        self.note(&|transcript| transcript.add_dropped(&letter));
+        if letter.is_callback {
+            self.dropped_callback.with(|first| _ = first.get_or_insert_with(|| letter.label()));
+        }
         letter.message.lose();
     }
 

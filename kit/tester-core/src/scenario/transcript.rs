@@ -25,6 +25,8 @@ pub(super) struct Transcript {
     left_out: usize,
     /// The latest reply that has arrived from each party.
     replies: Vec<(usize, String)>,
+    /// The distinct calls whose requests were dropped.
+    dropped: Vec<String>,
     remarks: Vec<String>,
 }
 
@@ -47,6 +49,14 @@ impl Transcript {
         self.replies.push((from, format!("last reply: {}", reply.to_string().trim_start())));
     }
 
+    pub(super) fn add_dropped(&mut self, letter: &Letter) {
+        self.add("lost", &letter.heading());
+        let call = letter.label();
+        if !letter.message.is_reply() && !self.dropped.contains(&call) {
+            self.dropped.push(call);
+        }
+    }
+
     pub(super) fn add_waiting(&mut self, letters: &[Letter]) {
         for letter in letters {
             self.remark(format!("{:7} {letter}", if letter.is_held { "held" } else { "waits" }));
@@ -57,8 +67,13 @@ impl Transcript {
         self.remarks.push(text);
     }
 
-    pub(super) fn replies(&self) -> Vec<String> {
-        self.replies.iter().map(|(_, text)| text.clone()).collect()
+    /// Returns the report lines of a failed command: the latest replies and the dropped calls.
+    pub(super) fn evidence(&self) -> Vec<String> {
+        let mut lines = Vec::from_iter(self.replies.iter().map(|(_, text)| text.clone()));
+        if !self.dropped.is_empty() {
+            lines.push(format!("the scenario dropped these calls: {}", self.dropped.join(", ")));
+        }
+        lines
     }
 
     /// Returns the text, and begins anew.
