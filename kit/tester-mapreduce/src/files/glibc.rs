@@ -48,7 +48,7 @@ impl Named<'_> {
     }
 
     fn open_to_read(&self, open: impl Fn() -> c_int) -> c_int {
-        self.program.pause(|| format!("before it opened {}", self.name));
+        self.program.pause(|| format!("before it read {}", self.name));
         match self.path.metadata() {
             Ok(facts) if facts.is_dir() => {}
             Ok(facts) => self.program.note_file(Verb::Reads(facts.len()), self.file()),
