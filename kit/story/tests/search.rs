@@ -33,6 +33,7 @@ fn the_rust_name_of_an_rpc_finds_its_steps() {
         ("Raft.AppendEntries", "entries", false),
         ("Raft.AppendEntries", "request_vote", false),
         ("Raft.AppendEntries", "_", false),
+        ("Raft.RequestVote", "vote_", false),
         ("Db.Get", "get", true),
         ("Db.Get", r#""get op""#, true),
         ("Db.Get", "put", false),

@@ -119,7 +119,7 @@ impl Tasks<'_> {
         }
         let list = printing::without_middle(&story::plain(&files.join(", ")), 80);
         format!(
-            "finished map tasks: {}; files that it read: {} ({list})",
+            "finished map tasks: {}; files that it tried to read: {} ({list})",
             self.maps().count(),
             files.len()
         )

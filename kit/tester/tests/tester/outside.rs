@@ -98,7 +98,7 @@ fn a_panic_has_a_backtrace_but_a_failed_check_has_none() {
 fn a_batch_survives_a_rebuild_of_its_binary() {
     if let Some(binary) = std::env::var_os("BINARY_TO_REMOVE") {
         return tester::programs::test("Test: a rebuild", move |_| {
-            _ = std::fs::remove_file(&binary)
+            _ = std::fs::remove_file(&binary);
         });
     }
     let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
