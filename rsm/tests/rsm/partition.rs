@@ -110,12 +110,12 @@ fn outage_X() {
         let mut caller = Callers::spawn(ctx, 1, move || old.submit(Op::Dec));
         let count = h.inc();
         tester::wait_out_outage(ctx);
+        let hint = "the operation may yet be committed, so its caller must wait without a timeout";
         // Some Rafts step down without a majority, which is a reason to reject the caller.
         ensure!(
             caller.within(SECOND).is_empty() || !h.server(leader).is_leader(),
-            Violation { servers: [leader] },
-            "`submit` has returned, although S{leader} is cut off and still leads; the operation \
-             may yet be committed, so its caller must wait without a timeout"
+            Violation { servers: [leader], hint },
+            "`submit` has returned, although S{leader} is cut off and still leads"
         );
         h.cluster().connect(leader);
         caller.all(TIMEOUT);

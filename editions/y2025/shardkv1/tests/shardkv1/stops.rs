@@ -104,7 +104,7 @@ fn come_back_X() {
             ensure_eq!(
                 controller.query(),
                 before,
-                WrongResult { index: before.num, hint: "it may have repeated its old change" },
+                WrongResult { index: before.num, hint: "a controller may repeat an old change" },
                 "query() after an old controller resumed"
             );
         });
