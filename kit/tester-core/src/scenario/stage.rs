@@ -287,8 +287,8 @@ impl Stage {
             if glance == GLANCES {
                 self.context.explain(busy.text);
                 let party = busy.server.map_or("a client".to_owned(), name);
-                let advice = "wait with a sleep, a condition variable or a channel";
-                self.fail(finding!(TooCostly), &format!("{party} never rests: {advice}"));
+                let hint = "wait with a sleep, a condition variable or a channel";
+                self.fail(finding!(TooCostly { hint }), &format!("{party} never rests"));
             }
         }
         if labrt::time::peek() > TIME_LIMIT {

@@ -104,7 +104,7 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
         Amount::Servers.need(3);
         let groups = Vec::from_iter(groups);
         let context = groups[0].context();
-        context.explain("in this test, other commands get the indexes of a deposed leader's calls");
+        context.hint("in this test, other commands get the indexes of a deposed leader's calls");
         let faults = context.faults().expect("the test has called Faults::new");
         let servers = groups.iter().map(|group| parties(group)).collect();
         let trap = Arc::new(Shared::new(Trap { groups: servers, ..Trap::default() }));
