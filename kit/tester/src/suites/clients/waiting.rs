@@ -118,10 +118,12 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
     #[track_caller]
     pub fn check_writes<S: Store>(&mut self, client: S, writes: &[fn(&S, &str, &str)]) {
         let client = Arc::new(client);
-        client.create("old", "a");
+        // `create` needs a new key, and `check_errors` comes here a second time.
+        let old = if self.rival_read.is_some() { "older" } else { "old" };
+        client.create(old, "a");
         self.check("a read", |_| {
             let client = Arc::clone(&client);
-            move || check_value(&*client, "old", "a")
+            move || check_value(&*client, old, "a")
         });
         for &write in writes {
             self.check("a write and a read", |number| {
@@ -137,7 +139,7 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
 
     /// Tries a read and a write while commands that fail get their indexes. A handler must not
     /// return another command's error. `read(g, text)` reads a missing key of group `g` that
-    /// contains the text. The client's `create` must be able to overwrite a key.
+    /// contains the text.
     #[doc(hidden)]
     #[track_caller]
     pub fn check_errors<S: Store>(
