@@ -102,6 +102,24 @@ fn a_scenario_fails_on_its_bug_with_every_seed() {
 }
 
 #[test]
+fn offer_delivers_nothing_to_the_others_if_the_leader_keeps_no_covered_entries() {
+    let lines = [
+        "servers 3",
+        "elect S0 by S1 S2",
+        "start S0 a",
+        "replicate S0 to S2",
+        "elect S2 by S0",
+        "start S2 b",
+        "replicate S2 to S0 until b",
+        "snapshot S2 through a",
+        "offer S2 to S1 with S0",
+        "expect S0 not applied b",
+    ];
+    let (status, text) = run("play raft", "", &lines.join("\n"));
+    assert!(status == 0 && text.contains("InstallSnapshot") && !text.contains("FAIL"), "{text}");
+}
+
+#[test]
 fn figure_7_has_the_logs_of_the_paper_and_a_timeline() {
     let (status, text) = run("play raft raft/scenarios/figure-7.scenario -o page.html", "", "");
     assert_eq!(status, 0, "{text}");
