@@ -10,7 +10,7 @@ use crate::shown;
 
 /// Each bundle, and the number of its events that are not about timers, living threads or the
 /// wiring of the network.
-pub(crate) const BUNDLES: [(&str, usize); 15] = [
+pub(crate) const BUNDLES: [(&str, usize); 16] = [
     ("74d687e/raft", 96),
     ("ec1a568/raft", 118),
     ("ec1a568/history", 10),
@@ -26,6 +26,7 @@ pub(crate) const BUNDLES: [(&str, usize); 15] = [
     ("a4c7f734/raft", 180),
     ("a4c7f734/story", 123),
     ("0a1c48d3/twin", 27),
+    ("1fee1aa3/static", 8),
 ];
 
 pub(crate) fn folder(bundle: &str) -> PathBuf {
@@ -86,7 +87,7 @@ fn the_timeline_has_all_files() {
 fn a_finding_is_read_whole() {
     let releases = ["edfd5597", "1367befd", "a4c7f734"].into_iter();
     let bundles = releases.flat_map(|it| [format!("{it}/raft"), format!("{it}/story")]);
-    for bundle in bundles.chain(["0a1c48d3/twin".to_owned()]) {
+    for bundle in bundles.chain(["0a1c48d3/twin", "1fee1aa3/static"].map(String::from)) {
         let stored = read(&bundle, "finding.json");
         let finding: record::Finding = serde_json::from_str(&stored).unwrap();
         assert_eq!(json!(finding), parse(&stored), "{bundle}");
@@ -101,6 +102,7 @@ fn a_story_and_a_stretch_are_read_whole() {
         ("a4c7f734/raft", true),
         ("a4c7f734/story", false),
         ("0a1c48d3/twin", false),
+        ("1fee1aa3/static", false),
     ] {
         let stored = read(bundle, "story.json");
         let story: record::story::Story = serde_json::from_str(&stored).unwrap();
@@ -141,6 +143,7 @@ fn the_traces_are_exported() {
         ("a4c7f734/raft", "apply index=1 term=1"),
         ("a4c7f734/story", "KVServer.Append"),
         ("0a1c48d3/twin", "Coordinator.Next"),
+        ("1fee1aa3/static", "the coordinator called"),
     ] {
         for format in ["shiviz", "otlp-json"] {
             let export = open(bundle, &["--export", format]);

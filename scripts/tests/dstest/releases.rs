@@ -32,6 +32,7 @@ fn the_lines_of_reports_are_read() {
         include_str!("../releases/1367befd/report.jsonl"),
         include_str!("../releases/a4c7f734/report.jsonl"),
         include_str!("../releases/0a1c48d3/report.jsonl"),
+        include_str!("../releases/1fee1aa3/report.jsonl"),
     ];
     for line in reports.into_iter().flat_map(|report| report.split_inclusive('\n')) {
         let stored: Value = serde_json::from_str(line).unwrap();

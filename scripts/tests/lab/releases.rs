@@ -29,6 +29,7 @@ fn the_grades_of_a_release_are_merged_without_loss() {
         ("1367befd", 1, &read(sample("1367befd/grades.csv"))),
         ("a4c7f734", 1, &read(sample("a4c7f734/grades.csv"))),
         ("0a1c48d3", 0, &read(sample("0a1c48d3/grades.csv"))),
+        ("1fee1aa3", 0, &read(sample("1fee1aa3/grades.csv"))),
     ] {
         let scratch = tempfile::tempdir().unwrap();
         let new = |name| scratch.path().join(name);
@@ -67,8 +68,13 @@ fn status_shows_the_results_that_a_release_has_kept() {
 
 #[test]
 fn a_result_with_a_hash_is_current_until_its_sources_change() {
+    check_source_hashes("0a1c48d3");
+    check_source_hashes("1fee1aa3");
+}
+
+fn check_source_hashes(release: &str) {
     let sources: BTreeMap<String, String> =
-        serde_json::from_str(&read(sample("0a1c48d3/sources.json"))).unwrap();
+        serde_json::from_str(&read(sample(release).join("sources.json"))).unwrap();
     for (edited, is_outdated) in [
         (None, false),
         (Some("kvraft/tests/kvraft/mine.rs"), false),
@@ -76,9 +82,10 @@ fn a_result_with_a_hash_is_current_until_its_sources_change() {
         (Some("kvraft/Cargo.toml"), true),
         (Some("kvraft/src/lib.rs"), true),
         (Some("kvraft/src/name.txt"), true),
+        (Some("kvraft/scenarios/three.scenario"), release != "0a1c48d3"),
         (Some("raft/src/lib.rs"), true),
     ] {
-        let folder = workspace_with_results("0a1c48d3", 2024);
+        let folder = workspace_with_results(release, 2024);
         for (name, text) in &sources {
             let path = folder.path().join(name);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
