@@ -37,6 +37,7 @@ impl RequestLimit {
     }
 
     /// Counts a request that has arrived.
+    #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
     pub(crate) fn count_request(&self) {
         // The number can already be zero: a request that was on its way when
         // the limit was reached is still accepted.

@@ -30,7 +30,7 @@
 //! | `unusable` | the code of the kit that a workspace does not get |
 //! | `checkout` | line ends and permissions |
 //! | `links` | the links in the Markdown files |
-//! | `manifest`, `packages` | read and make the `Cargo.toml` files |
+//! | `manifest`, `packages`, `lints` | read and make the `Cargo.toml` files |
 //! | `settings` | the profile, the aliases and the other settings of the daily work |
 //! | `facades` | labstd and the facades of other crates |
 //! | `stores` | the binaries behind `lab cluster` |
@@ -54,6 +54,7 @@ pub mod facades;
 pub mod git;
 mod item;
 pub mod links;
+mod lints;
 mod lists;
 pub mod manifest;
 mod names;

@@ -14,7 +14,8 @@ impl Handout {
     pub(crate) fn published(&self, kit: &Path) -> Result<(Vec<Item>, String), String> {
         let (mut files, untracked) = (git::files(kit)?, git::untracked(kit)?);
         files.retain(|file| !untracked.contains(file));
-        let items = self.items_of(kit, &files)?;
+        let mut items = self.items_of(kit, &files)?;
+        crate::lints::configure(&mut items)?;
         let mut left_out = Vec::new();
         for source in &untracked {
             let Some(path) = self.place_of(kit, source)? else { continue };

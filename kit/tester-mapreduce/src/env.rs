@@ -30,6 +30,7 @@ impl Faults {
 
     /// Decides whether a fault happens now. On average, one of `odds` calls returns
     /// true. When no faults are left, all calls return false.
+    #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
     pub fn strike(&self, odds: u64) -> bool {
         let take = || self.0.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1));
         labrt::rng().chance(1, odds) && take().is_ok()

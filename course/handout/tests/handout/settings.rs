@@ -151,3 +151,17 @@ fn cargo_tests_only_the_labs() {
     tested.sort_unstable();
     assert_eq!(tested, ["kvraft", "kvsrv", "mapreduce", "raft", "shardctrler", "shardkv"]);
 }
+
+#[test]
+fn rustc_warns_only_about_the_labs() {
+    let workspace = Workspace::new("--year 2024 --with-solution kvsrv");
+    let labs = ["mapreduce", "kvsrv", "raft", "kvraft", "shardctrler", "shardkv"];
+    let root = parsed(&workspace, "Cargo.toml");
+    assert!(root["workspace"]["lints"]["rust"].get("warnings").is_none());
+    for member in root["workspace"]["members"].as_array().unwrap() {
+        let member = member.as_str().unwrap();
+        let is_silent =
+            workspace.read(&format!("{member}/Cargo.toml")).contains("warnings = \"allow\"");
+        assert_eq!(is_silent, !labs.contains(&member), "{member}");
+    }
+}

@@ -71,6 +71,7 @@ impl SaveObserver for Alarm {
 }
 
 impl Alarm {
+    #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
     fn count(&self) {
         let count = |left: u64| left.checked_sub(1);
         if self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count) == Ok(1) {

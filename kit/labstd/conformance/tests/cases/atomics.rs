@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicI8, AtomicPtr, Ordering::SeqCst};
 use crate::check;
 
 #[test]
+#[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
 fn each_change_returns_the_previous_value() {
     check(|| {
         let number = AtomicI8::from(127);

@@ -1,0 +1,54 @@
+//! Configures the lints of a workspace, so that students see warnings only about their own labs.
+
+use std::path::Path;
+use std::process::Command;
+use std::{env, fs, io, process};
+
+use toml_edit::Table;
+
+use crate::item::Item;
+use crate::manifest;
+
+/// The lints of Cargo that would advise removing a dependency that a student may need later.
+const UNUSED_DEPENDENCY_LINTS: [&str; 2] = ["unused_dependencies", "unused_workspace_dependencies"];
+
+/// Silences rustc in the kit's packages, where a newer compiler would warn about code that students
+/// must not edit. Also allows unused dependencies, if the installed Cargo has those lints.
+pub(crate) fn configure(items: &mut [Item]) -> Result<(), String> {
+    // The workspace works without the table, so a missing Cargo is not an error here.
+    let has_cargo_lints = cargo_accepts_lints().unwrap_or(false);
+    for item in items.iter_mut().filter(|it| !it.is_students && it.path.ends_with("Cargo.toml")) {
+        let mut manifest = manifest::parse(&item.path, &String::from_utf8_lossy(&item.contents))?;
+        let lints = if item.path == Path::new("Cargo.toml") {
+            &mut manifest["workspace"]["lints"]
+        } else {
+            manifest["lints"] = Table::from_iter([("rust", allowed(&["warnings"]))]).into();
+            &mut manifest["lints"]
+        };
+        if has_cargo_lints {
+            lints["cargo"] = allowed(&UNUSED_DEPENDENCY_LINTS).into();
+        }
+        item.contents = manifest.to_string().into_bytes();
+    }
+    Ok(())
+}
+
+fn allowed(lints: &[&str]) -> Table {
+    lints.iter().map(|&lint| (lint, "allow")).collect()
+}
+
+/// Returns whether Cargo accepts the table `lints.cargo`. Older versions warn about it in every
+/// command. The version number does not decide this, because a nightly Cargo can opt in.
+fn cargo_accepts_lints() -> io::Result<bool> {
+    let folder = env::temp_dir().join(format!("handout-{}", process::id()));
+    fs::create_dir(&folder)?;
+    let manifest = folder.join("Cargo.toml");
+    fs::write(&manifest, "[workspace.lints.cargo]\n")?;
+    let output = Command::new("cargo")
+        .args(["fetch", "--offline", "--manifest-path"])
+        .arg(manifest)
+        .output();
+    fs::remove_dir_all(folder)?;
+    let output = output?;
+    Ok(output.status.success() && output.stderr.is_empty())
+}
