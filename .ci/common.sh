@@ -14,10 +14,28 @@ PATH=$tools/bin:$PATH
 built=(cargo test --workspace --all-features --exclude starter-tests)
 # shellcheck disable=SC2034
 docs=(env RUSTDOCFLAGS="-D warnings" cargo doc --all-features --no-deps --document-private-items)
+# With its own target folder, which rustdoc shares, no test waits for the lock of a check.
+clippy=(cargo clippy --target-dir target/checks)
+# Users have a newer compiler, for which a planned deprecation is already a warning.
+deny_warnings=(-D warnings -D deprecated_in_future)
+# The plain solutions are correct, so a test fails if it warns about one.
+# shellcheck disable=SC2034
+strict=(env DENY_WARNINGS_OF=plain-tests)
 
 fail() {
     printf 'error: %s\n' "$1" >&2
     exit 1
+}
+
+# fails_with TEXT COMMAND...: the command must fail and print the text. Sets `output`.
+fails_with() {
+    ! output=$("${@:2}" 2>&1) || fail "${*:2} has not failed"
+    grep -F -m1 "$1" <<<"$output" || fail "${*:2} has not printed '$1': $output"
+}
+
+# all_labs: prints the labs of course.toml, one in a line.
+all_labs() {
+    sed -n 's/^\[labs\.\([^.]*\)\]$/\1/p' course/course.toml | grep . || fail "course.toml has no lab"
 }
 
 # labs_with KEY: prints the labs that set a key in course.toml, one in a line.
@@ -82,4 +100,27 @@ crate() {
     else
         cargo install --locked --debug --root "$tools" "$1"
     fi
+}
+
+# The part `lint` of .ci/run, with which .ci/quick begins too.
+check_lint() {
+    local tool
+    for tool in cargo rustfmt cargo-clippy; do
+        command -v "$tool" >/dev/null ||
+            fail "$tool is missing; install Rust with rustup, then: rustup component add rustfmt clippy"
+    done
+    step cargo fmt --all --check
+    step cargo fmt --manifest-path course/raft-rs/Cargo.toml --check
+    step cargo fmt --manifest-path course/omnipaxos/Cargo.toml --check
+    step .ci/lint
+    step "${clippy[@]}" --workspace --all-features --all-targets -- "${deny_warnings[@]}"
+    # These tests run only on request, so --all-targets leaves them out.
+    step "${clippy[@]}" --workspace --all-features --test browser --test workspaces -- "${deny_warnings[@]}"
+    # No other step builds dslogs as its alias does.
+    step "${clippy[@]}" -p scripts --no-default-features --features dslogs --bin dslogs -- "${deny_warnings[@]}"
+}
+
+# Builds the tools in target/debug. Only a command that names a test gets the features of the tests.
+build_tools() {
+    step cargo build --workspace --all-features --bin bughunt --bin handout --bin lab --test stderr
 }

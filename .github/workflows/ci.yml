@@ -18,14 +18,33 @@ env:
   RUSTUP_TOOLCHAIN: "1.95.0"
 
 jobs:
+  list:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v7
+      - id: list
+        shell: bash
+        run: |
+          parts=$(.ci/run --list | jq --raw-input --null-input --compact-output '[inputs]')
+          echo "parts=$parts" >> "$GITHUB_OUTPUT"
+
   gate:
+    needs: list
+    strategy:
+      matrix:
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --no-self-update --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
-      - run: .ci/run
+        with:
+          key: ${{ matrix.part }}
+      - run: .ci/run ${{ matrix.part }}
 
   platform:
     strategy:
