@@ -13,14 +13,17 @@ import sys
 from pathlib import Path
 from typing import Any
 
-# The test binaries for the files that they read at run time, or test from a different package.
-EXTRA_TESTS = {
-    r"kit/|labrpc/|Cargo\.(toml|lock)$": ["raft", "kvraft"],
-    r"kit/(tester-core|slips)/": ["tester"],
-    r"kit/tester-mapreduce": ["mapreduce"],
-    r"kit/labstd/": ["in_simulator", "in_real_time", "under_tester", "with_real_crates"],
-    r"course/starter/": ["habits"],
-    r"course/starter/|book/|docs/|\.cargo/|[^/]*\.toml$": ["handout"],
+# Targets that read these files at run time, or test them from a different package.
+EXTRA_TARGETS = {
+    r"kit/|labrpc/|Cargo\.(toml|lock)$": ["test raft", "test kvraft"],
+    r"kit/(tester|tester-core|slips)/": ["test tester", "test imports"],
+    r"kit/tester-mapreduce": ["test mapreduce"],
+    r"kit/labstd/": ["test in_simulator", "test in_real_time", "test under_tester"],
+    r"course/starter/": ["test habits", "test handout"],
+    r"course/bugs/": ["lib scripts"],
+    r"book/|docs/|\.cargo/|\.devcontainer/|[^/]*\.toml$": ["test handout"],
+    r".*\.md$": ["lib scripts", "test arguments"],
+    r"book/src/labs/|(?!kit/|scripts/|course/).*/tests/": ["lib tester-core"],
 }
 
 
@@ -58,9 +61,9 @@ def main(messages: str, *files: str) -> None:
     for file in files:
         if chapter := re.fullmatch(r"book/src/labs/(.*?)(-\d[a-z])?\.md", file):
             changed.add(chapter[1])
-        for pattern, tests in EXTRA_TESTS.items():
+        for pattern, targets in EXTRA_TARGETS.items():
             if re.match(pattern, file):
-                selected |= {f"test {test}" for test in tests}
+                selected.update(targets)
 
     for message in map(json.loads, Path(messages).read_text().splitlines()):
         if message["reason"] != "compiler-artifact":

@@ -1,10 +1,9 @@
 //! Configures the lints of a workspace, so that students see warnings only about their own labs.
 
-use std::path::Path;
 use std::process::Command;
 use std::{env, fs, io, process};
 
-use toml_edit::Table;
+use toml_edit::{DocumentMut, Table};
 
 use crate::item::Item;
 use crate::manifest;
@@ -13,21 +12,35 @@ use crate::manifest;
 const UNUSED_DEPENDENCY_LINTS: [&str; 2] = ["unused_dependencies", "unused_workspace_dependencies"];
 
 /// Silences rustc in the kit's packages, where a newer compiler would warn about code that students
-/// must not edit. Also allows unused dependencies, if the installed Cargo has those lints.
-pub(crate) fn configure(items: &mut [Item]) -> Result<(), String> {
+/// must not edit.
+pub(crate) fn silence_kit(items: &mut [Item]) -> Result<(), String> {
+    edit_kit_manifests(items, |manifest| {
+        if manifest.contains_key("package") {
+            manifest["lints"] = Table::from_iter([("rust", allowed(&["warnings"]))]).into();
+        }
+    })
+}
+
+/// Allows unused dependencies, if the installed Cargo has those lints.
+pub(crate) fn allow_unused_dependencies(items: &mut [Item]) -> Result<(), String> {
     // The workspace works without the table, so a missing Cargo is not an error here.
-    let has_cargo_lints = cargo_accepts_lints().unwrap_or(false);
+    if !cargo_accepts_lints().unwrap_or(false) {
+        return Ok(());
+    }
+    edit_kit_manifests(items, |manifest| {
+        let lints = allowed(&UNUSED_DEPENDENCY_LINTS).into();
+        if manifest.contains_key("package") {
+            manifest["lints"]["cargo"] = lints;
+        } else {
+            manifest["workspace"]["lints"]["cargo"] = lints;
+        }
+    })
+}
+
+fn edit_kit_manifests(items: &mut [Item], edit: impl Fn(&mut DocumentMut)) -> Result<(), String> {
     for item in items.iter_mut().filter(|it| !it.is_students && it.path.ends_with("Cargo.toml")) {
         let mut manifest = manifest::parse(&item.path, &String::from_utf8_lossy(&item.contents))?;
-        let lints = if item.path == Path::new("Cargo.toml") {
-            &mut manifest["workspace"]["lints"]
-        } else {
-            manifest["lints"] = Table::from_iter([("rust", allowed(&["warnings"]))]).into();
-            &mut manifest["lints"]
-        };
-        if has_cargo_lints {
-            lints["cargo"] = allowed(&UNUSED_DEPENDENCY_LINTS).into();
-        }
+        edit(&mut manifest);
         item.contents = manifest.to_string().into_bytes();
     }
     Ok(())
@@ -45,10 +58,10 @@ fn cargo_accepts_lints() -> io::Result<bool> {
     let manifest = folder.join("Cargo.toml");
     fs::write(&manifest, "[workspace.lints.cargo]\n")?;
     let output = Command::new("cargo")
-        .args(["fetch", "--offline", "--manifest-path"])
+        .args(["fetch", "--offline", "--config=term.quiet=false", "--manifest-path"])
         .arg(manifest)
         .output();
     fs::remove_dir_all(folder)?;
     let output = output?;
-    Ok(output.status.success() && output.stderr.is_empty())
+    Ok(output.status.success() && !String::from_utf8_lossy(&output.stderr).contains("lints.cargo"))
 }

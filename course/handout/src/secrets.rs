@@ -15,7 +15,7 @@ impl Handout {
         let (mut files, untracked) = (git::files(kit)?, git::untracked(kit)?);
         files.retain(|file| !untracked.contains(file));
         let mut items = self.items_of(kit, &files)?;
-        crate::lints::configure(&mut items)?;
+        crate::lints::allow_unused_dependencies(&mut items)?;
         let mut left_out = Vec::new();
         for source in &untracked {
             let Some(path) = self.place_of(kit, source)? else { continue };
