@@ -69,7 +69,7 @@ impl Client {
         let (taken, start, i) = self.slowest_failure.with(|slowest| *slowest)?;
         Some(format!(
             "`submit` on S{i} at {start:.3?} returned NotLeader after {taken:.3?}, so the test \
-             submitted again; if that operation was executed too, its reply was lost"
+             submitted again"
         ))
     }
 

@@ -240,6 +240,7 @@ impl Harness {
                 && let Some(retry) = self.client.describe_retry()
             {
                 self.context.explain(retry);
+                self.context.hint("the operation that got NotLeader may have been executed too");
             }
             fail!(
                 WrongResult { expected: count, found: new },

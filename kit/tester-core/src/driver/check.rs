@@ -21,6 +21,10 @@ pub(crate) fn same(one: &Outcome, other: &Outcome) -> bool {
     one.run.stats.hash == other.run.stats.hash && one.run.result == other.run.result
 }
 
+/// The hint for a seed whose runs differ.
+pub(crate) const HINT: &str = "look for a static, or a real lock, clock, generator or hash map\n\
+    initialize a lazy static, even one of a different crate, before the run";
+
 /// Returns the failure of a seed whose first two runs differ. Only the later runs have events.
 pub(crate) fn failure(
     first: &Outcome,
@@ -30,8 +34,7 @@ pub(crate) fn failure(
     if !same(third, fourth) {
         difference(third, fourth, &first_difference(&third.run.events, &fourth.run.events))
     } else if same(second, third) {
-        let reason = "  only the first run differs: two more were equal to the second\n  \
-            usual reason: it has filled a static, perhaps in another crate; do that before the run";
+        let reason = "  only the first run differs: two more were equal to the second";
         difference(first, second, reason)
     } else {
         difference(first, second, "  two more runs were equal: the difference is intermittent")
@@ -51,7 +54,7 @@ fn difference(one: &Outcome, other: &Outcome, explanation: &str) -> Failure {
             stats.hash, stats.events
         );
     }
-    message.push_str(explanation);
+    message.push_str(explanation.trim_end());
     Failure {
         message,
         location: None,
@@ -77,7 +80,6 @@ fn first_difference(one: &[Event], other: &[Event]) -> String {
             None => writeln!(text, "  {name:6} ends here"),
         };
     }
-    text.push_str("  usual reason: a static, or a real lock, clock, generator or hash map");
     text
 }
 

@@ -68,7 +68,8 @@ impl Mounted {
     /// Puts the disk of an earlier machine into a machine.
     pub(crate) fn new(machine: Arc<Machine>, disk: Arc<dyn Disk>) -> Arc<Self> {
         let started = labrt::time::peek().as_secs_f64();
-        let log = Arc::new(Shared::new(DiskLog { started, ..DiskLog::default() }));
+        let was_empty = disk.list().is_ok_and(|files| files.is_empty());
+        let log = Arc::new(Shared::new(DiskLog { started, was_empty, ..DiskLog::default() }));
         Arc::new(Mounted { machine, disk, copy: OnceLock::new(), changing: Mutex::default(), log })
     }
 

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use tester::for_suites::Shared;
 
 /// A report lists at most this many interrupted writes, and this many reads after each.
-const SHOWN: usize = 3;
+const MAX_LISTED: usize = 3;
 
 /// What one incarnation of a server has done with its disk. Times are in seconds.
 #[derive(Clone, Default)]
 pub(crate) struct DiskLog {
     pub(crate) started: f64,
+    pub(crate) was_empty: bool,
     pub(crate) has_written: bool,
     /// The file and the description of the write that the crash has interrupted.
     pub(crate) interrupted: Option<(String, String)>,
@@ -39,17 +40,22 @@ pub(crate) fn describe_restarts(logs: &DiskLogs) -> String {
             unwritten.push(format!("S{id} at {:.3} s", second.started));
         }
         let last = logs.windows(2).rev().find_map(|it| Some((it[0].interrupted.as_ref()?, &it[1])));
-        let Some(((file, write), DiskLog { started, reads, .. })) = last else { continue };
+        let Some(((file, write), DiskLog { started, was_empty, reads, .. })) = last else {
+            continue;
+        };
         let mut line = format!("S{id} crashes while it {write}, restarts at {started:.3} s");
+        if *was_empty {
+            line += " with an empty disk";
+        }
         let others = reads.iter().filter(|(name, _)| *name != file);
-        for (name, &size) in reads.get_key_value(file).into_iter().chain(others).take(SHOWN) {
+        for (name, &size) in reads.get_key_value(file).into_iter().chain(others).take(MAX_LISTED) {
             line += &format!(", {}", describe_read(name, size));
         }
         interrupted.push((reads.contains_key(file), *started, line));
     }
     // Files that were read again come first, and then the latest restarts.
     interrupted.sort_by(|a, b| b.0.cmp(&a.0).then(b.1.total_cmp(&a.1)));
-    let mut lines = Vec::from_iter(interrupted.into_iter().take(SHOWN).map(|(.., line)| line));
+    let mut lines = Vec::from_iter(interrupted.into_iter().take(MAX_LISTED).map(|(.., line)| line));
     if !unwritten.is_empty() {
         lines
             .push(format!("restarts with a disk that was never written: {}", unwritten.join(", ")));
