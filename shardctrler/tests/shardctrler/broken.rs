@@ -126,19 +126,23 @@ caught!(
     |ctx, make| basic(ctx, make, 2023),
     broken(Mistake::ReadsItsOwn),
     SEEDS,
-    "groups"
+    "historical config differs"
 );
 // The controller rejects a repeated join or leave. A repeated move only adds a configuration.
-caught!(repeats, random_walk, broken(Mistake::Repeats), SEEDS, "executed twice");
+caught!(
+    repeats,
+    random_walk,
+    broken(Mistake::Repeats),
+    SEEDS,
+    "is not linearizable",
+    "executed twice"
+);
 caught!(reshuffles, minimal_again, broken(Mistake::Reshuffles), SEEDS, "moved between old groups");
 caught!(walk_catches_reshuffles, random_walk, broken(Mistake::Reshuffles), SEEDS, "breaks rule 4");
-
-/// This mistake needs several seeds, and an outage in one of them outlasts the limit of `caught!`.
-#[test]
-fn walk_catches_reads_its_own() {
-    let run =
-        || tester::test("Test: stale reads", |ctx| random_walk(ctx, broken(Mistake::ReadsItsOwn)));
-    if let Some(report) = tester::ChildTest::broken(SEEDS).env("LAB_LIMIT", "120").run(run) {
-        report.assert_caught(&[&["history"]]);
-    }
-}
+caught!(
+    walk_catches_reads_its_own,
+    random_walk,
+    broken(Mistake::ReadsItsOwn),
+    SEEDS,
+    "a query returns an old configuration"
+);

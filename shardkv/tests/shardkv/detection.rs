@@ -22,7 +22,8 @@ caught!(
     join_leave,
     broken(Mistake::ServesWhatItGaveAway),
     SEEDS,
-    "get(\""
+    "get(\"",
+    "received nothing"
 );
 caught!(
     serves_what_it_awaits,
@@ -31,10 +32,17 @@ caught!(
     SEEDS,
     "not linearizable"
 );
-caught!(forgets_sessions, one_client, broken(Mistake::ForgetsSessions), SEEDS, "get(\"2\")");
-caught!(skips_a_config, concurrent_2, broken(Mistake::SkipsAConfig), SEEDS, "virtual time limit");
+caught!(forgets_sessions, one_client, broken(Mistake::ForgetsSessions), SEEDS, "get(\"2\"): byte ");
+// A stuck handover must exceed the test's own time limit, which correct groups meet.
+caught!(
+    skips_a_config,
+    concurrent_2,
+    broken(Mistake::SkipsAConfig),
+    SEEDS,
+    "the test took longer than"
+);
 caught!(never_deletes, challenge_1_delete, broken(Mistake::NeverDeletes), SEEDS, "keep too much");
-caught!(deletes_too_early, crash_points, accepts_too_early(), SEEDS, "--- FAIL: ");
+caught!(deletes_too_early, crash_points, accepts_too_early(), SEEDS, "the test took longer than");
 
 /// A full failure report shows the state of the groups and of the controller.
 #[test]
@@ -75,27 +83,35 @@ caught!(
     random_walk,
     broken(Mistake::ServesWhatItGaveAway),
     SEEDS,
-    "--- FAIL: "
+    "history is not linearizable"
 );
 caught!(
     walk_catches_serves_what_it_awaits,
     random_walk,
     broken(Mistake::ServesWhatItAwaits),
     SEEDS,
-    "--- FAIL: "
+    "history is not linearizable"
 );
 caught!(
     walk_catches_forgets_sessions,
     random_walk,
     broken(Mistake::ForgetsSessions),
     SEEDS,
-    "--- FAIL: "
+    "history is not linearizable",
+    "'s append of ",
+    " times"
 );
 caught!(
     walk_catches_skips_a_config,
     random_walk,
     broken(Mistake::SkipsAConfig),
     SEEDS,
-    "--- FAIL: "
+    "the test took longer than"
 );
-caught!(walk_catches_accepts_too_early, random_walk, accepts_too_early(), SEEDS, "--- FAIL: ");
+caught!(
+    walk_catches_accepts_too_early,
+    random_walk,
+    accepts_too_early(),
+    SEEDS,
+    "the test took longer than"
+);

@@ -62,11 +62,11 @@ impl ChildTest {
 
     /// Creates a child test for broken servers, which must fail within this
     /// many seeds. The time limits are low, because the servers may wait or
-    /// spin forever.
+    /// spin forever. Correct servers still pass, even with the longest outages.
     pub fn broken(seeds: u64) -> Self {
         Self::new()
             .env("LAB_RUNS", seeds.to_string())
-            .env("LAB_LIMIT", "60")
+            .env("LAB_LIMIT", "300")
             .env("LAB_WATCHDOG", "1")
             .env("LAB_STORY", "0")
     }
