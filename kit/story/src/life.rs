@@ -104,6 +104,8 @@ impl Clues<'_> {
         let takers = self.writers.iter().chain(&first_moves);
         let their_restores = Vec::from_iter(takers.flat_map(|&it| restores(self.run, it, since)));
         let mut steps = [
+            vec![read],
+            self.restores_between_copies(),
             deciding,
             Vec::from_iter(self.all.of_other_key(read, key)),
             self.with_what_happened_beside(&deposed),
@@ -135,6 +137,13 @@ impl Clues<'_> {
             steps.extend(self.all.whole(operation));
         }
         steps
+    }
+
+    /// A server may forget a write between two copies of its request.
+    fn restores_between_copies(&self) -> Vec<usize> {
+        let calls = self.suspects.first().map(|it| self.all.accepted(it)).unwrap_or_default();
+        let ends = calls.iter().min().zip(calls.iter().max());
+        ends.map(|(&first, &last)| restores(self.run, last, first)).unwrap_or_default()
     }
 
     /// The deciding calls that a replaced leader has answered.

@@ -226,7 +226,7 @@ fn the_wrong_read_of_another_thread_shows_the_lost_question_of_its_server() {
     run.operation(0, "", "old");
     run.add(None, json!({"kind": "failure", "of": 0}));
     let finding = Finding::new(FailureKind::WrongResult).found("old");
-    run.assert_tells(&finding, &["Ping 1 (never arrives)", r#"data="old""#]);
+    run.assert_tells(&finding, &["→ ? Ping 1 (has not arrived)", r#"data="old""#]);
 }
 
 #[test]

@@ -142,6 +142,13 @@ fn a_value_that_moves_back_does_not_look_constant() {
         run.call([0, 2], "R.Go", request, None);
     }
     assert_eq!(run.lines()[2].trim(), "at=5 … 1 … 6, up=true … false … true ⇒ 3× no reply");
+    let mut run = Run::new();
+    run.now = 9900 * MS;
+    let entry = |n| format!(r#"{{"term":{n},"index":{n},"text":"some long text"}}"#);
+    for entries in [entry(1), String::new(), entry(2), entry(3)] {
+        run.call([0, 2], "R.Go", &format!(r#"{{"log":[{entries}]}}"#), None);
+    }
+    assert_eq!(run.lines()[2].trim(), "log=[1 item] … [] … [1 item] ⇒ 4× no reply");
 }
 
 #[test]

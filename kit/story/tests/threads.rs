@@ -115,6 +115,7 @@ fn a_failed_leader_check_shows_the_call_in_which_a_thread_waits() {
     let events = [SPAWN, (7, call), (7, r#""kind":"fault_hit","to":1"#), (0, r#""kind":"panic""#)];
     let mut finding = Finding::new(FailureKind::Violation).servers([0]);
     finding.timed = true;
-    let expected = "S0 → S1 Beat 4 (its thread still waits in this call at a.rs:3; never arrives)";
+    let expected =
+        "S0 → S1 Beat 4 (its thread still waits in this call at a.rs:3; has not arrived)";
     assert_eq!(tell(&events, &finding), [expected]);
 }

@@ -15,6 +15,7 @@ use crate::journal::{Call, Ending, Journal, LATE, Step, What, Who};
 use crate::outputs::ranges;
 use crate::plan::Mode;
 use crate::program::Machine;
+use crate::rule;
 use crate::tasks::{Attempt, Task, Tasks};
 
 /// The largest numbers of attempts of the fact's task, of steps, and of printed lines.
@@ -62,6 +63,11 @@ pub(crate) fn account(
         Account { lines: lines.iter().map(|line| short(line)).collect(), ..Account::default() };
     account.needs_linux = machine.mode == Mode::FileFaults && are_watched();
     if let Some(fact) = fact {
+        // A reduce task that starts before there are any pairs leaves nothing but its output.
+        let is_early = fact.rule == Some(rule::COMPLETE_AT_DONE) && !journal.outputs.is_empty();
+        if is_early && matches!(fact.task, Some(Task::Map(_))) {
+            context.hint(rule::MAPS_FIRST.hint());
+        }
         if let Some(hint) = fact.hint {
             context.hint(hint);
         } else if let Some(rule) = fact.rule {

@@ -185,7 +185,8 @@ fn summary(value: &str) -> String {
     }
     match keys.join(",") {
         _ if items.len() == 1 && value.len() <= 3 * WHOLE => value.to_owned(),
-        keys if keys.len() <= WHOLE / 2 => format!("{{keys {keys}}}"),
+        // A key that is a struct has been cut at its first field.
+        keys if keys.len() <= WHOLE / 2 && !keys.contains('{') => format!("{{keys {keys}}}"),
         _ => format!("{{{count}}}"),
     }
 }

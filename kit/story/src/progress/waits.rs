@@ -110,17 +110,18 @@ impl Waits<'_> {
                 wait += &format!("; {role} waits {further}");
             }
             let key = (!is_stuck, !is_suspect, wait);
-            let (parties, longest) = groups.entry(key).or_default();
+            let (parties, latest) = groups.entry(key).or_default();
             parties.push(&living.party);
-            *longest = (self.end - since).max(*longest);
+            *latest = since.max(*latest);
         }
         let mut lines = Vec::new();
-        for ((.., wait), (parties, longest)) in groups {
+        for ((.., wait), (parties, latest)) in groups {
+            let span = time(self.end - latest);
             let how = match parties.len() {
-                1 => "a thread has waited".to_owned(),
-                count => format!("{count} threads have waited up to"),
+                1 => format!("a thread has waited {span}"),
+                count => format!("at least {count} threads have waited {span} or more"),
             };
-            lines.push(format!("{}: {how} {} {wait}", who(&parties), time(longest)));
+            lines.push(format!("{}: {how} {wait}", who(&parties)));
         }
         for (site, ids) in self.threads.ended() {
             lines.push(format!("{}: a thread that was started at {site} has ended", servers(ids)));

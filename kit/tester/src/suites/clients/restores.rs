@@ -185,10 +185,12 @@ pub(crate) fn faults<N: Node>(group: &Cluster<N>) -> Faults {
 /// Fails unless a key has this value.
 #[track_caller]
 pub(crate) fn check_value(client: &impl Store, key: &str, expected: &str) {
-    let found = client.fetch(key).unwrap_or_default();
+    let found = client.fetch(key);
+    let text = found.as_ref().map_or("no value".to_owned(), |value| format!("{value:?}"));
+    let found = found.unwrap_or_default();
     ensure!(
         found == expected,
         WrongResult { key, expected, found },
-        "get({key:?}): expected {expected:?}, received {found:?}"
+        "get({key:?}): expected {expected:?}, received {text}"
     );
 }
