@@ -38,7 +38,8 @@ def tests(workspace: Path) -> Iterator[str]:
     for file in workspace.glob("*/tests/*/**/*.rs"):
         lab, _, _, *modules = file.relative_to(workspace).with_suffix("").parts
         prefix = "" if modules == ["main"] else "::".join(modules) + "::"
-        code = re.sub(r"//.*", "", file.read_text())
+        # Neither a comment nor the pattern of a `let` declares a test.
+        code = re.sub(r"//.*|\blet \([\w, ]*\)", "", file.read_text())
         for name in TEST.findall(code):
             # The body of `persist_1_2C` is `persist_1`.
             if not re.search(rf"fn {name}\([^)]", code):
