@@ -35,7 +35,7 @@ const GIVEN_FILES: [&str; 7] = [
 
 /// Functions and types that a skeleton gives, and that its solution has kept.
 const GIVEN_ITEMS: [(&str, &str); 21] = [
-    ("diskv/src/server.rs", "DiskKv make"),
+    ("diskv/src/server.rs", "DiskKv make describe"),
     ("kvpaxos/src/server.rs", "make services kill killed describe"),
     ("kvraft/src/server.rs", "services is_leader kill killed describe"),
     ("kvraft1/src/server.rs", "Op services"),

@@ -60,8 +60,8 @@ fn a_lock_is_reported_where_the_program_took_it() {
         thread::scope(|scope| _ = scope.spawn(|| mutex.lock().is_ok()));
     });
     let expected = format!("reports.rs:{}) while it waits in thread::scope", line!() - 3);
-    let message = run.result.unwrap_err().message;
-    assert!(message.contains(&expected), "{message}");
+    assert!(run.result.unwrap_err().message.starts_with("deadlock: "));
+    assert!(run.notes.concat().contains(&expected), "{:?}", run.notes);
 }
 
 #[test]
