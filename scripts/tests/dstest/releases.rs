@@ -49,8 +49,8 @@ fn the_lines_of_reports_are_read() {
         if let Some(finding) = stored.get("finding") {
             assert_kept(finding, &test["failures"][0]["finding"], "finding");
         }
-        for fault in stored["coverage"]["faults"].as_object().iter().flat_map(|all| all.keys()) {
-            assert_eq!(test["coverage"]["faults"][fault], 1, "{fault}");
+        for (fault, occurred) in stored["coverage"]["faults"].as_object().into_iter().flatten() {
+            assert_eq!(test["coverage"]["faults"][fault], u64::from(occurred == true), "{fault}");
         }
     }
 }
