@@ -138,8 +138,7 @@ fn restart_during_handover_X() {
             // More writes let the group forget the instance with the configuration. They need a
             // thread, because a group may serve nothing during a handover.
             let writer = h.client();
-            let writes =
-                ctx.spawn("writer", move || (0..10).for_each(|_| _ = writer.put("3", "y")));
+            let writes = ctx.spawn("writer", move || (0..10).for_each(|_| writer.put("3", "y")));
             sleep(ms(3000));
             h.group(0).kill_all(&ALL, Loss::Kept);
             (0..2).for_each(|g| h.group(g).restart_all(&ALL));
