@@ -1,11 +1,10 @@
-//! Mistakes in the program that a call reports.
+//! Programming errors that an RPC detects, such as an unknown method or a wrong type.
 
 use std::fmt;
 
 use crate::codec::DecodeError;
 
-/// A mistake in the program, found by a call. A call that gets no reply is not
-/// an error.
+/// A programming error detected by a call. A missing reply is not an error.
 ///
 /// Neither the network nor the handler's thread panics. Instead the network
 /// returns the error to the caller, and the caller panics with the text of the

@@ -72,14 +72,13 @@ labrt::trace_events! {
     /// delays many replies.
     LongReordering = "fault_long_reordering" { on: bool }
 
-    /// The network starts or stops to behave as the Unix sockets of the labs of
-    /// 2013 to 2015.
+    /// The network switches to or from the Unix socket profile of the labs of 2013 to 2015.
     SetSockets = "fault_sockets" { on: bool }
 
     /// One server becomes reliable or unreliable.
     ServerReliable = "fault_server_reliable" { peer: ServerId, on: bool }
 
-    /// A server becomes deaf, or hears again. No request reaches a deaf server.
+    /// The network starts or stops dropping all requests to a server.
     Deaf = "fault_deaf" { peer: ServerId, on: bool }
 
     /// From now on, requests wait in a queue in front of the server, each for

@@ -1,9 +1,8 @@
 //! The random delays and losses of a call.
 //!
-//! The network draws them when it accepts the call. Each call has its own
-//! random generator, so that one call never changes the faults of another. The
-//! ranges and probabilities are those of the course, see [`Profile`]. On channels, a
-//! request is also delayed if the run does too much [work](labrt::work).
+//! The network samples them when it accepts the call. Each call has its own random generator, so
+//! that one call never changes the faults of another. The ranges and probabilities are MIT's; see
+//! [`Profile`]. On channels, a request is also delayed while the run is [throttled](labrt::work).
 
 use labrt::Generator;
 use labrt::time::Duration;
@@ -12,33 +11,29 @@ use crate::latency::Latency;
 use crate::profile::Profile;
 
 /// An unreliable network delays requests by less than this many ms.
-const SHORT_DELAY: u64 = 27;
+const SHORT_DELAY_MS: u64 = 27;
 /// Calls that reach no server fail within this many ms.
-const FAIL_DELAY: u64 = 100;
+const FAIL_DELAY_MS: u64 = 100;
 /// With long delays, calls that reach no server fail within this many ms.
-const LONG_DELAY: u64 = 7000;
-/// By default, an unreliable network loses this many of 1000 requests, and this
-/// many of 1000 replies.
+const LONG_DELAY_MS: u64 = 7000;
+/// The default loss rate of an unreliable network, for both requests and replies.
 pub(crate) const LOST_PER_MILLE: u64 = 100;
 /// On unreliable sockets, the share of replies that get lost is higher.
 const SOCKET_REPLIES_LOST_PER_MILLE: u64 = 200;
-/// On sockets, a call that fails takes from 0.1 to 0.3 ms, in microseconds.
-const SOCKET_FAILURE: [u64; 2] = [100, 300];
-/// Long reordering delays `HELD_BACK` of every `HELD_BACK_OF` replies.
-const HELD_BACK: u64 = 600;
-/// See [`HELD_BACK`].
-const HELD_BACK_OF: u64 = 900;
+/// The minimum and maximum duration of a failed call on sockets.
+const SOCKET_FAIL_MICROS: [u64; 2] = [100, 300];
+/// The probability that long reordering delays a reply, as a fraction.
+const REORDER_NUMERATOR: u64 = 600;
+const REORDER_DENOMINATOR: u64 = 900;
 /// Long reordering delays a reply by at least this many ms.
-const HELD_BACK_MIN: u64 = 200;
-/// Long reordering delays a reply by less than [`HELD_BACK_MIN`] plus this many
-/// ms.
-const HELD_BACK_SPREAD: u64 = 2000;
+const REORDER_MIN_MS: u64 = 200;
+/// Long reordering adds less than this to [`REORDER_MIN_MS`].
+const REORDER_SPREAD_MS: u64 = 2000;
 
 /// The network's settings when it accepts a call. A later change does not
 /// affect calls in progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Conditions {
-    /// The kind of network.
     pub(crate) profile: Profile,
     /// If false, requests are delayed, and requests and replies can get lost.
     pub(crate) reliable: bool,
@@ -77,34 +72,35 @@ pub(crate) struct FaultPlan {
 }
 
 impl FaultPlan {
-    /// Draws the plan of one call. The random numbers are drawn in the same
-    /// order as in the course's code: request delay, request loss, reply loss,
-    /// reordering. The latency, which the course does not have, comes last.
-    pub(crate) fn draw(conditions: &Conditions, rng: &mut Generator) -> Self {
+    /// Samples the plan of one call, in the same order as MIT's code: request delay, request loss,
+    /// reply loss, reordering. The latency, which MIT's code lacks, comes last.
+    pub(crate) fn sample(conditions: &Conditions, rng: &mut Generator) -> Self {
         match conditions.profile {
-            Profile::Channels => Self::draw_for_channels(conditions, rng),
-            Profile::Sockets => Self::draw_for_sockets(conditions, rng),
+            Profile::Channels => Self::sample_for_channels(conditions, rng),
+            Profile::Sockets => Self::sample_for_sockets(conditions, rng),
         }
     }
 
-    fn draw_for_channels(conditions: &Conditions, rng: &mut Generator) -> Self {
+    fn sample_for_channels(conditions: &Conditions, rng: &mut Generator) -> Self {
         let mut request = Leg { delay: Duration::ZERO, lost: false };
         let mut reply = Leg { delay: Duration::ZERO, lost: false };
         if !conditions.reliable {
-            request.delay = millis(rng.below(SHORT_DELAY));
+            request.delay = millis(rng.below(SHORT_DELAY_MS));
             request.lost = rng.chance(conditions.lost_per_mille, 1000);
             if request.lost {
                 return Self { request, reply, hang_up: None };
             }
             reply.lost = rng.chance(conditions.lost_per_mille, 1000);
         }
-        if !reply.lost && conditions.long_reordering && rng.chance(HELD_BACK, HELD_BACK_OF) {
-            // Draw the upper bound first, then the delay. So short delays are
-            // more likely than long ones, as in the course.
-            let spread = 1 + rng.below(HELD_BACK_SPREAD);
-            reply.delay = millis(HELD_BACK_MIN + rng.below(spread));
+        if !reply.lost
+            && conditions.long_reordering
+            && rng.chance(REORDER_NUMERATOR, REORDER_DENOMINATOR)
+        {
+            // Sampling the upper bound first favours short delays, as in MIT's code.
+            let spread = 1 + rng.below(REORDER_SPREAD_MS);
+            reply.delay = millis(REORDER_MIN_MS + rng.below(spread));
         }
-        let round_trip = conditions.latency.draw(rng);
+        let round_trip = conditions.latency.sample(rng);
         // Not the sum, so that no request is slower than an unreliable network can make it.
         request.delay = request.delay.max(labrt::work::delay()) + round_trip / 2;
         if !reply.lost {
@@ -113,16 +109,16 @@ impl FaultPlan {
         Self { request, reply, hang_up: None }
     }
 
-    fn draw_for_sockets(conditions: &Conditions, rng: &mut Generator) -> Self {
-        let round_trip = conditions.latency.draw(rng);
-        let there = round_trip / 2;
-        let mut request = Leg { delay: there, lost: false };
-        let reply = Leg { delay: round_trip - there, lost: false };
+    fn sample_for_sockets(conditions: &Conditions, rng: &mut Generator) -> Self {
+        let round_trip = conditions.latency.sample(rng);
+        let outbound = round_trip / 2;
+        let mut request = Leg { delay: outbound, lost: false };
+        let reply = Leg { delay: round_trip - outbound, lost: false };
         let mut hang_up = None;
         if !conditions.reliable {
             request.lost = rng.chance(LOST_PER_MILLE, 1000);
             if request.lost {
-                request.delay = socket_failure(rng);
+                request.delay = socket_fail_delay(rng);
             } else if rng.chance(SOCKET_REPLIES_LOST_PER_MILLE, 1000) {
                 hang_up = Some(reply.delay);
             }
@@ -131,18 +127,17 @@ impl FaultPlan {
     }
 }
 
-/// Draws how long a call takes to fail if it reaches no server.
+/// Samples how long a call takes to fail if it reaches no server.
 pub(crate) fn fail_delay(conditions: &Conditions, rng: &mut Generator) -> Duration {
     match conditions.profile {
-        Profile::Channels if conditions.long_delays => millis(rng.below(LONG_DELAY)),
-        Profile::Channels => millis(rng.below(FAIL_DELAY)),
-        Profile::Sockets => socket_failure(rng),
+        Profile::Channels if conditions.long_delays => millis(rng.below(LONG_DELAY_MS)),
+        Profile::Channels => millis(rng.below(FAIL_DELAY_MS)),
+        Profile::Sockets => socket_fail_delay(rng),
     }
 }
 
-/// Draws how long a call takes to fail on sockets.
-fn socket_failure(rng: &mut Generator) -> Duration {
-    let [min, max] = SOCKET_FAILURE;
+fn socket_fail_delay(rng: &mut Generator) -> Duration {
+    let [min, max] = SOCKET_FAIL_MICROS;
     Duration::from_micros(rng.between(min, max))
 }
 
@@ -154,7 +149,7 @@ fn millis(count: u64) -> Duration {
 mod tests {
     use super::*;
 
-    const DRAWS: u64 = 100_000;
+    const SAMPLES: u64 = 100_000;
 
     const RELIABLE: Conditions = Conditions {
         profile: Profile::Channels,
@@ -165,17 +160,17 @@ mod tests {
         latency: Latency::NONE,
     };
 
-    /// Draws many plans under the same conditions, from a fixed seed.
+    /// Samples many plans under the same conditions, from a fixed seed.
     fn plans(conditions: Conditions) -> Vec<FaultPlan> {
         let mut rng = Generator::from_seed(1);
-        (0..DRAWS).map(|_| FaultPlan::draw(&conditions, &mut rng)).collect()
+        (0..SAMPLES).map(|_| FaultPlan::sample(&conditions, &mut rng)).collect()
     }
 
     /// Asserts that a share is within four standard deviations of `wanted`.
-    fn assert_share(hits: usize, of: usize, wanted: f64) {
-        let sigma = (wanted * (1.0 - wanted) / of as f64).sqrt();
-        let share = hits as f64 / of as f64;
-        assert!((share - wanted).abs() < 4.0 * sigma, "share={share} wanted={wanted} of={of}");
+    fn assert_share(hits: usize, total: usize, wanted: f64) {
+        let sigma = (wanted * (1.0 - wanted) / total as f64).sqrt();
+        let share = hits as f64 / total as f64;
+        assert!((share - wanted).abs() < 4.0 * sigma, "share={share} wanted={wanted} of={total}");
     }
 
     /// Asserts the exact range of delays, in ms.
@@ -195,7 +190,7 @@ mod tests {
     fn unreliable_network_delays_and_loses() {
         let all = plans(Conditions { reliable: false, ..RELIABLE });
         assert_range(all.iter().map(|f| f.request.delay), 0, 26);
-        let mean = all.iter().map(|f| f.request.delay.as_secs_f64()).sum::<f64>() / DRAWS as f64;
+        let mean = all.iter().map(|f| f.request.delay.as_secs_f64()).sum::<f64>() / SAMPLES as f64;
         assert!((mean - 0.013).abs() < 0.0002, "mean={mean}");
         let arrived: Vec<_> = all.iter().filter(|f| !f.request.lost).collect();
         assert_share(all.len() - arrived.len(), all.len(), 0.1);
@@ -270,7 +265,7 @@ mod tests {
         let mut rng = Generator::from_seed(1);
         let mut delays = |long_delays| -> Vec<Duration> {
             let conditions = Conditions { long_delays, ..RELIABLE };
-            (0..DRAWS).map(|_| fail_delay(&conditions, &mut rng)).collect()
+            (0..SAMPLES).map(|_| fail_delay(&conditions, &mut rng)).collect()
         };
         assert_range(delays(false).iter().copied(), 0, 99);
         assert_range(delays(true).iter().copied(), 0, 6999);

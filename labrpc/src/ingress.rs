@@ -1,4 +1,4 @@
-//! The faults at the entrance of one server.
+//! Faults that affect the incoming requests of one server.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -7,8 +7,7 @@ use labrt::sync::{Mutex, MutexGuard};
 use labrt::thread;
 use labrt::time::Duration;
 
-/// The faults that meet the requests to one server name. They belong to the
-/// name, so they remain when the server restarts.
+/// The faults for requests to one server name. They persist when the server restarts.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Ingress {
     /// No request reaches the server.

@@ -29,8 +29,7 @@ impl Latency {
     /// No extra time, as in Go.
     pub const NONE: Self = Self { min: Duration::ZERO, max: Duration::ZERO };
 
-    /// Returns a latency that draws a round trip uniformly from `min` to `max`
-    /// for each call.
+    /// Returns a latency whose round trips are uniformly distributed from `min` to `max`.
     ///
     /// # Panics
     ///
@@ -40,9 +39,8 @@ impl Latency {
         Self { min, max }
     }
 
-    /// Returns the default of a kind of network, for the clock that the calling
-    /// thread runs under.
-    pub(crate) fn of(profile: Profile) -> Self {
+    /// Returns a profile's default latency under the calling thread's clock.
+    pub(crate) fn for_profile(profile: Profile) -> Self {
         let (min, max) = match (labrt::clock(), profile) {
             (Clock::Real, _) => return Self::NONE,
             (Clock::Virtual, Profile::Channels) => (500, 1500),
@@ -52,19 +50,18 @@ impl Latency {
     }
 
     /// Returns the shortest and the longest round trip in nanoseconds.
-    pub(crate) fn range(self) -> [u64; 2] {
+    pub(crate) fn range_nanos(self) -> [u64; 2] {
         let nanos =
             |d: Duration| u64::try_from(d.as_nanos()).expect("latencies are below 584 years");
         [self.min, self.max].map(nanos)
     }
 
-    /// Draws one round trip. If the minimum equals the maximum, does not use
-    /// the random generator.
-    pub(crate) fn draw(self, rng: &mut Generator) -> Duration {
+    /// Samples a round trip. Does not use the generator if the minimum equals the maximum.
+    pub(crate) fn sample(self, rng: &mut Generator) -> Duration {
         if self.min == self.max {
             return self.min;
         }
-        let [min, max] = self.range();
+        let [min, max] = self.range_nanos();
         Duration::from_nanos(rng.between(min, max))
     }
 }
@@ -72,6 +69,6 @@ impl Latency {
 impl Default for Latency {
     /// Returns the default for the clock that the calling thread runs under.
     fn default() -> Self {
-        Self::of(Profile::default())
+        Self::for_profile(Profile::default())
     }
 }

@@ -1,4 +1,4 @@
-//! Debug lines: their format, the filter `RUST_LOG`, and the logger of a program.
+//! Formats log lines, filters them by `RUST_LOG`, and provides a logger for binaries.
 //!
 //! `RUST_LOG` has the syntax of [env_logger](https://docs.rs/env_logger), as in
 //! `warn,raft=debug,VOTE=off`. The target of a lab's line is usually a topic, such as `VOTE`. If
@@ -15,14 +15,14 @@ use log::{Level, LevelFilter, Log, Metadata, Record};
 pub fn init() {
     let filter = Filter::from_env();
     let level = filter.level();
-    if level != LevelFilter::Off && log::set_boxed_logger(Box::new(Printer(filter))).is_ok() {
+    if level != LevelFilter::Off && log::set_boxed_logger(Box::new(StderrLogger(filter))).is_ok() {
         log::set_max_level(level);
     }
 }
 
-struct Printer(Filter);
+struct StderrLogger(Filter);
 
-impl Log for Printer {
+impl Log for StderrLogger {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
         metadata.level() <= self.0.level()
     }
@@ -128,27 +128,27 @@ mod tests {
 
     #[test]
     fn topics_are_targets_or_levels() {
-        let of = |target, level| {
+        let render = |target, level| {
             topic(&Record::builder().target(target).level(level).build()).to_owned()
         };
-        assert_eq!(of("LOG2", Level::Debug), "LOG2");
-        assert_eq!(of("PRE_VOTE", Level::Debug), "PRE_VOTE");
-        assert_eq!(of("raft::log", Level::Debug), "INFO");
-        assert_eq!(of("raft::log", Level::Trace), "TRCE");
-        assert_eq!(of("raft::log", Level::Warn), "WARN");
+        assert_eq!(render("LOG2", Level::Debug), "LOG2");
+        assert_eq!(render("PRE_VOTE", Level::Debug), "PRE_VOTE");
+        assert_eq!(render("raft::log", Level::Debug), "INFO");
+        assert_eq!(render("raft::log", Level::Trace), "TRCE");
+        assert_eq!(render("raft::log", Level::Warn), "WARN");
     }
 
     #[test]
     fn a_message_begins_with_the_server_of_its_thread() {
-        let of = |target, text: &str| {
+        let render = |target, text: &str| {
             labrt::thread::on_behalf_of(Some(2), || {
                 message(&Record::builder().target(target).args(format_args!("{text}")).build())
             })
         };
-        assert_eq!(of("INFO", "votes"), "S2 votes");
-        assert_eq!(of("raft::log", "Starts"), "S2 Starts");
-        assert_eq!(of("INFO", "S1 votes"), "S1 votes");
-        assert_eq!(of("TEST", "the network is reliable"), "the network is reliable");
+        assert_eq!(render("INFO", "votes"), "S2 votes");
+        assert_eq!(render("raft::log", "Starts"), "S2 Starts");
+        assert_eq!(render("INFO", "S1 votes"), "S1 votes");
+        assert_eq!(render("TEST", "the network is reliable"), "the network is reliable");
     }
 
     #[test]

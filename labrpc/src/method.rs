@@ -1,4 +1,4 @@
-//! Methods: the handlers of a service on one server.
+//! An RPC method: its handler, and the name of the threads that run it.
 
 #![expect(clippy::disallowed_types, reason = "no thread waits while the name is created")]
 
@@ -22,20 +22,16 @@ pub(crate) struct Method {
 }
 
 impl Method {
-    /// Creates a method with this handler.
     pub(crate) fn new(handler: Handler) -> Self {
         Method { handler, thread: OnceLock::new() }
     }
 
-    /// Returns the handler.
     pub(crate) fn handler(&self) -> &Handler {
         &self.handler
     }
 
-    /// Returns the name of the threads that run the handler. The name consists
-    /// of the server's name and the full name of the method, and is created on
-    /// first use.
-    pub(crate) fn thread(&self, server: &Name, method: MethodName<'_>) -> ThreadName {
+    /// Returns the name of the handler's threads, `SERVER/Service.Method`, created on first use.
+    pub(crate) fn thread_name(&self, server: &Name, method: MethodName<'_>) -> ThreadName {
         self.thread.get_or_init(|| format!("{server}/{method}").into()).clone()
     }
 }

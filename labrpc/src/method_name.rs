@@ -1,4 +1,4 @@
-//! Full names of methods.
+//! Parses RPC method names of the form `Service.Method`.
 
 use std::fmt;
 

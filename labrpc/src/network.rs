@@ -12,13 +12,13 @@ use self::core::Core;
 use crate::call::SimulatedEnd;
 use crate::end::ClientEnd;
 use crate::events;
+use crate::intercept::Wire;
 use crate::latency::Latency;
-use crate::manual::Message;
+use crate::manual_delivery::Message;
 use crate::name::Name;
 use crate::profile::Profile;
 use crate::server::Server;
 use crate::topology::ServerId;
-use crate::wire::Wire;
 
 /// A network of client ends and servers inside this process.
 ///
@@ -60,10 +60,9 @@ impl Network {
         self.core.state.lock().conditions.lost_per_mille = per_mille;
     }
 
-    /// Makes every call after the first `most` panic. A search for short runs ends its tries
-    /// in this way.
-    pub fn limit_calls(&self, most: u64) {
-        self.core.most_calls.store(most, std::sync::atomic::Ordering::Relaxed);
+    /// Makes every call after the first `max` panic, to bound each try in a search for short runs.
+    pub fn limit_calls(&self, max: u64) {
+        self.core.max_calls.store(max, std::sync::atomic::Ordering::Relaxed);
     }
 
     /// Switches long delays on or off. With long delays, a call that reaches no
@@ -85,12 +84,12 @@ impl Network {
         trace::event(events::SetSockets { on: profile == Profile::Sockets });
         let conditions = &mut self.core.state.lock().conditions;
         conditions.profile = profile;
-        conditions.latency = Latency::of(profile);
+        conditions.latency = Latency::for_profile(profile);
     }
 
     /// Sets the time on the wire for later calls.
     pub fn set_latency(&self, latency: Latency) {
-        let [min, max] = latency.range();
+        let [min, max] = latency.range_nanos();
         trace::event(events::SetLatency { min, max });
         self.core.state.lock().conditions.latency = latency;
     }

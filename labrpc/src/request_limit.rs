@@ -4,8 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// No limit.
-const OPEN: u64 = u64::MAX;
+const UNLIMITED: u64 = u64::MAX;
 
 /// A limit on the number of requests that a server accepts.
 ///
@@ -17,23 +16,23 @@ const OPEN: u64 = u64::MAX;
 /// own a clone and set the limit.
 #[derive(Clone)]
 pub struct RequestLimit {
-    left: Arc<AtomicU64>,
+    remaining: Arc<AtomicU64>,
 }
 
 impl RequestLimit {
     /// Creates a limit that accepts every request.
     pub fn new() -> Self {
-        Self { left: Arc::new(AtomicU64::new(OPEN)) }
+        Self { remaining: Arc::new(AtomicU64::new(UNLIMITED)) }
     }
 
     /// From now on, the server accepts only the next `requests` requests.
     pub fn close_after(&self, requests: u64) {
-        self.left.store(requests, Relaxed);
+        self.remaining.store(requests, Relaxed);
     }
 
     /// Returns whether the server accepts a request now.
     pub fn is_open(&self) -> bool {
-        self.left.load(Relaxed) > 0
+        self.remaining.load(Relaxed) > 0
     }
 
     /// Counts a request that has arrived.
@@ -41,8 +40,9 @@ impl RequestLimit {
     pub(crate) fn count_request(&self) {
         // The number can already be zero: a request that was on its way when
         // the limit was reached is still accepted.
-        let less = |left| (left != OPEN && left > 0).then(|| left - 1);
-        let _ = self.left.fetch_update(Relaxed, Relaxed, less);
+        let decrement =
+            |remaining| (remaining != UNLIMITED && remaining > 0).then(|| remaining - 1);
+        let _ = self.remaining.fetch_update(Relaxed, Relaxed, decrement);
     }
 }
 

@@ -1,4 +1,4 @@
-//! Servers, which receive requests.
+//! An RPC server, which dispatches requests to its services.
 
 use std::fmt;
 use std::sync::Arc;
@@ -86,8 +86,7 @@ impl Server {
         self.count.load(Relaxed)
     }
 
-    /// Returns the number that the tester uses for this server, if there is
-    /// one.
+    /// Returns the tester's index for this server, if any.
     pub(crate) fn owner(&self) -> Option<usize> {
         self.incarnation.owner
     }

@@ -1,4 +1,4 @@
-//! Services: named handlers.
+//! An RPC service: a named set of method handlers.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The wiring: which end leads to which server.
+//! Tracks which client end is connected to which server.
 //!
 //! The topology is plain data, without locks and without time. Calls find ends
 //! and servers by id. Only the functions that change the wiring look up names.
@@ -43,8 +43,8 @@ impl Traced for ServerId {
 struct End {
     enabled: bool,
     server: Option<ServerId>,
-    /// The server to which a deleted end has led.
-    former: Option<ServerId>,
+    /// The server to which the end was connected before it was deleted.
+    old_server: Option<ServerId>,
 }
 
 /// A server name, and the server that has this name now.
@@ -53,23 +53,21 @@ struct ServerSlot {
     name: Name,
     server: Option<Arc<Server>>,
     ingress: Ingress,
-    /// An end to this name that has no name itself, so that nobody can disable it.
+    /// An anonymous end to this server name, which therefore cannot be disabled.
     bypass: Option<EndId>,
 }
 
-/// The route of a request. The route leads to one server object. The sender's
-/// end was connected to this object when the request was sent.
+/// The route of a request, to the server incarnation that was connected when it was sent.
 #[derive(Clone, Debug)]
 pub(crate) struct Route {
     /// The end that sent the request.
     pub(crate) end: EndId,
     /// The number of the server's name.
     pub(crate) id: ServerId,
-    /// The server's name.
     pub(crate) name: Name,
     /// The server object. After a restart, the name belongs to another object.
     pub(crate) server: Arc<Incarnation>,
-    /// The faults at the server's entrance.
+    /// The faults for the server's incoming requests.
     pub(crate) ingress: Ingress,
 }
 
@@ -102,7 +100,7 @@ impl Topology {
     pub(crate) fn delete_end(&mut self, name: &Name) -> EndId {
         let id = self.end_id(name);
         self.end_ids.remove(name);
-        self.ends[id.0] = End { former: self.ends[id.0].server, ..End::default() };
+        self.ends[id.0] = End { old_server: self.ends[id.0].server, ..End::default() };
         id
     }
 
@@ -132,7 +130,6 @@ impl Topology {
         (id, std::mem::replace(&mut self.slots[id.0].server, server))
     }
 
-    /// Returns the server of that name.
     pub(crate) fn server(&self, name: &Name) -> Option<&Arc<Server>> {
         self.slots[self.server_ids.get(name)?.0].server.as_ref()
     }
@@ -171,7 +168,7 @@ impl Topology {
         let End { enabled, server: Some(id), .. } = self.ends[end.0] else { return (None, None) };
         let slot = &mut self.slots[id.0];
         let bypass = *slot.bypass.get_or_insert_with(|| {
-            self.ends.push(End { enabled: true, server: Some(id), former: None });
+            self.ends.push(End { enabled: true, server: Some(id), old_server: None });
             EndId(self.ends.len() - 1)
         });
         (slot.server.as_ref().and_then(|server| server.owner()), enabled.then_some(bypass))
@@ -179,8 +176,8 @@ impl Topology {
 
     /// Returns the server name to which an end leads, or has led before it was deleted.
     pub(crate) fn target(&self, end: EndId) -> Option<&Name> {
-        let End { server, former, .. } = self.ends[end.0];
-        server.or(former).map(|id| &self.slots[id.0].name)
+        let End { server, old_server, .. } = self.ends[end.0];
+        server.or(old_server).map(|id| &self.slots[id.0].name)
     }
 
     /// Returns whether a route is still valid. Its end must be enabled, and the
@@ -190,8 +187,7 @@ impl Topology {
         self.ends[route.end.0].enabled && self.is_current(route)
     }
 
-    /// Returns whether the server's name still belongs to the same server
-    /// object.
+    /// Returns whether the server's name still belongs to the same incarnation.
     pub(crate) fn is_current(&self, route: &Route) -> bool {
         let now = self.slots[route.id.0].server.as_ref();
         now.is_some_and(|server| Arc::ptr_eq(&server.incarnation, &route.server))

@@ -12,9 +12,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::slice::slice_of_message;
 
-/// The longest string that a [`SharedStr`] stores in itself, in bytes. This many bytes fit
-/// without making the type larger than a [`Bytes`].
-const SHORT: usize = 23;
+/// The longest string that fits inline without making [`SharedStr`] larger than a [`Bytes`].
+const MAX_INLINE_LEN: usize = 23;
 
 /// A string that shares the memory of its message.
 ///
@@ -28,7 +27,7 @@ pub struct SharedStr(Storage);
 
 #[derive(Clone)]
 enum Storage {
-    Short { len: u8, bytes: [u8; SHORT] },
+    Inline { len: u8, bytes: [u8; MAX_INLINE_LEN] },
     Shared(Bytes),
 }
 
@@ -36,12 +35,12 @@ impl SharedStr {
     /// Copies a short text, and calls `share` with a long one.
     #[inline]
     fn new(text: &str, share: impl FnOnce(&[u8]) -> Bytes) -> Self {
-        let mut bytes = [0; SHORT];
+        let mut bytes = [0; MAX_INLINE_LEN];
         let Some(start) = bytes.get_mut(..text.len()) else {
             return SharedStr(Storage::Shared(share(text.as_bytes())));
         };
         start.copy_from_slice(text.as_bytes());
-        SharedStr(Storage::Short { len: text.len() as u8, bytes })
+        SharedStr(Storage::Inline { len: text.len() as u8, bytes })
     }
 }
 
@@ -51,7 +50,7 @@ impl Deref for SharedStr {
     #[inline]
     fn deref(&self) -> &str {
         let bytes = match &self.0 {
-            Storage::Short { len, bytes } => &bytes[..usize::from(*len)],
+            Storage::Inline { len, bytes } => &bytes[..usize::from(*len)],
             Storage::Shared(bytes) => bytes,
         };
         // SAFETY: the bytes are UTF-8, because every constructor takes a string
@@ -125,7 +124,7 @@ impl From<SharedStr> for String {
     /// Otherwise copies the text.
     fn from(text: SharedStr) -> Self {
         match text.0 {
-            Storage::Short { .. } => (*text).to_owned(),
+            Storage::Inline { .. } => (*text).to_owned(),
             // SAFETY: the bytes are UTF-8, as in `deref`.
             Storage::Shared(bytes) => unsafe { String::from_utf8_unchecked(bytes.into()) },
         }
@@ -186,11 +185,11 @@ mod tests {
     #[test]
     fn long_string_is_a_slice_of_its_message() {
         let message = Bytes::from(encode(&(7u64, "a text that has 24 bytes")));
-        let place = message.as_ptr_range();
+        let range = message.as_ptr_range();
         let decoded = decode_message::<(u64, SharedStr)>(message);
         let (_, text) = decoded.expect("a string has the same format");
         assert_eq!(&*text, "a text that has 24 bytes");
-        assert!(place.contains(&text.as_ptr()));
+        assert!(range.contains(&text.as_ptr()));
         assert_roundtrip(&text);
     }
 

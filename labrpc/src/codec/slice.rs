@@ -15,7 +15,7 @@ use serde::de::{Error, Visitor};
 use serde::{Deserializer, Serializer};
 
 thread_local! {
-    /// The message that this thread is decoding; [`lend`] keeps it alive. All
+    /// The message that this thread is decoding; [`with_message`] keeps it alive. All
     /// simulated threads can share this value, because the simulator never
     /// switches to another thread while a thread decodes.
     static MESSAGE: Cell<Option<NonNull<Bytes>>> = const { Cell::new(None) };
@@ -23,17 +23,15 @@ thread_local! {
 
 /// Calls `decode` with a message. During this call, [`slice_of_message`] can
 /// return slices that share the message's memory.
-pub(super) fn lend<R>(message: Bytes, decode: impl FnOnce(&[u8]) -> R) -> R {
-    let _outer = Outer(MESSAGE.replace(Some(NonNull::from(&message))));
+pub(super) fn with_message<R>(message: Bytes, decode: impl FnOnce(&[u8]) -> R) -> R {
+    let _outer = MessageGuard(MESSAGE.replace(Some(NonNull::from(&message))));
     decode(&message)
 }
 
-/// The previous value of [`MESSAGE`]. A field can itself be a message, and
-/// decoding this field replaces `MESSAGE`. Dropping this value then restores
-/// the outer message.
-struct Outer(Option<NonNull<Bytes>>);
+/// Restores the previous [`MESSAGE`] on drop, because a field can itself be an encoded message.
+struct MessageGuard(Option<NonNull<Bytes>>);
 
-impl Drop for Outer {
+impl Drop for MessageGuard {
     fn drop(&mut self) {
         MESSAGE.set(self.0);
     }
@@ -43,7 +41,7 @@ impl Drop for Outer {
 /// `bytes` is not a part of such a message, returns a copy.
 pub(super) fn slice_of_message(bytes: &[u8]) -> Bytes {
     let Some(message) = MESSAGE.get() else { return Bytes::copy_from_slice(bytes) };
-    // SAFETY: the message still exists, because `lend` owns it, and resets
+    // SAFETY: the message still exists, because `with_message` owns it, and resets
     // `MESSAGE` before it drops the message.
     let message = unsafe { message.as_ref() };
     let start = (bytes.as_ptr() as usize).wrapping_sub(message.as_ptr() as usize);
@@ -112,10 +110,10 @@ mod tests {
         let bytes = encode(&letter);
         assert_eq!(bytes, encode(&(7u64, Bytes::from_static(b"text"))), "the format differs");
         let message = Bytes::from(bytes);
-        let (place, copy) = (message.as_ptr_range(), decode::<Letter>(&message));
+        let (range, copy) = (message.as_ptr_range(), decode::<Letter>(&message));
         let slice = decode_message::<Letter>(message.clone());
         assert_eq!((copy.as_ref(), slice.as_ref()), (Ok(&letter), Ok(&letter)));
-        let is_inside = |letter: &Letter| place.contains(&letter.text.as_ptr());
+        let is_inside = |letter: &Letter| range.contains(&letter.text.as_ptr());
         assert!(!is_inside(&copy.expect("the message is valid")));
         assert!(is_inside(&slice.expect("the message is valid")));
     }
@@ -135,13 +133,13 @@ mod tests {
     fn inner_message_does_not_replace_the_outer_one() {
         let letter = || Letter { number: 7, text: Bytes::from_static(b"text") };
         let message = Bytes::from(encode(&(Bytes::from(encode(&letter())), letter())));
-        let place = message.as_ptr_range();
+        let range = message.as_ptr_range();
         let decoded = decode_message::<(Envelope, Letter)>(message);
         let Ok((Envelope(inner), outer)) = decoded else {
             panic!("the message is valid: both fields are letters")
         };
         assert_eq!((&inner, &outer), (&letter(), &letter()));
-        assert!(place.contains(&inner.text.as_ptr()) && place.contains(&outer.text.as_ptr()));
+        assert!(range.contains(&inner.text.as_ptr()) && range.contains(&outer.text.as_ptr()));
     }
 
     #[test]

@@ -8,20 +8,20 @@ use std::sync::{Arc, OnceLock, Weak};
 use labrt::sync::Mutex;
 
 use crate::fault_plan::{Conditions, LOST_PER_MILLE};
+use crate::intercept::Interceptor;
 use crate::latency::Latency;
-use crate::manual::Inbox;
+use crate::manual_delivery::Inbox;
 use crate::name::Name;
 use crate::profile::Profile;
 use crate::server::Server;
 use crate::topology::{EndId, Route, Topology};
-use crate::wire::Interceptor;
 
 /// The state that all handles and ends of a network share.
 pub(crate) struct Core {
     pub(super) state: Mutex<NetworkState>,
     pub(super) interceptor: OnceLock<Interceptor>,
     pub(crate) inbox: OnceLock<Inbox>,
-    pub(super) most_calls: AtomicU64,
+    pub(super) max_calls: AtomicU64,
     calls: AtomicU64,
     bytes: AtomicU64,
 }
@@ -35,20 +35,18 @@ pub(super) struct NetworkState {
     pub(super) conditions: Conditions,
     pub(super) topology: Topology,
     /// This is set if the network is closed. A closed network never opens again.
-    pub(super) closed: Option<Survives>,
+    pub(super) closed: Option<ShouldReturn>,
 }
 
-/// Says whether the thread of a call to this name survives a closed network.
-type Survives = Box<dyn Fn(&Name) -> bool + Send>;
+/// Whether a call to this server on a closed network returns, instead of ending its thread.
+type ShouldReturn = Box<dyn Fn(&Name) -> bool + Send>;
 
-/// The network is closed.
-pub(crate) struct Closed {
+pub(crate) struct NetworkClosed {
     /// Whether the call returns, instead of ending its thread.
     pub(crate) returns: bool,
 }
 
-/// A request that the network has accepted.
-pub(crate) struct Accepted {
+pub(crate) struct AcceptedCall {
     /// The call's number, from 1.
     pub(crate) number: u64,
     /// The network's settings when it accepted the call.
@@ -73,7 +71,7 @@ impl Core {
             state: Mutex::new(state),
             interceptor: OnceLock::new(),
             inbox: OnceLock::new(),
-            most_calls: u64::MAX.into(),
+            max_calls: u64::MAX.into(),
             calls: 0.into(),
             bytes: 0.into(),
         }
@@ -81,21 +79,18 @@ impl Core {
 
     /// Accepts a request: counts it, and reads the network's settings once for
     /// the whole call.
-    pub(crate) fn accept(&self, end: EndId, bytes: u64) -> Result<Accepted, Closed> {
-        assert!(
-            self.call_count() < self.most_calls.load(Relaxed),
-            "the network has too many calls"
-        );
+    pub(crate) fn accept(&self, end: EndId, bytes: u64) -> Result<AcceptedCall, NetworkClosed> {
+        assert!(self.call_count() < self.max_calls.load(Relaxed), "the network has too many calls");
         let mut state = self.state.lock();
-        if let Some(survives) = &state.closed {
-            return Err(Closed { returns: state.topology.target(end).is_some_and(survives) });
+        if let Some(returns) = &state.closed {
+            return Err(NetworkClosed { returns: state.topology.target(end).is_some_and(returns) });
         }
         let number = self.calls.fetch_add(1, Relaxed) + 1;
         self.bytes.fetch_add(bytes, Relaxed);
         let route = state.topology.route(end);
         let mut conditions = state.conditions;
         conditions.reliable &= !route.as_ref().is_some_and(|(route, _)| route.ingress.unreliable);
-        Ok(Accepted { number, conditions, route })
+        Ok(AcceptedCall { number, conditions, route })
     }
 
     /// Returns whether a reply on this route would still reach the caller.

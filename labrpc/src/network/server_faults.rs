@@ -1,4 +1,4 @@
-//! The faults of single servers.
+//! The `Network` methods that inject faults into individual servers.
 
 use std::sync::Arc;
 
@@ -24,8 +24,7 @@ impl Network {
         trace::event(events::ServerReliable { peer, on: reliable });
     }
 
-    /// Makes a server deaf, or ends this. No new request reaches a deaf server,
-    /// not even its own. The server can still call others.
+    /// Starts or stops dropping new requests to a server, even its own. It can still call others.
     pub fn set_deaf(&self, server: impl Into<Name>, deaf: bool) {
         let peer = self.change_ingress(server, |ingress| ingress.deaf = deaf);
         trace::event(events::Deaf { peer, on: deaf });
@@ -57,19 +56,16 @@ impl Network {
         trace::event(events::FailBeforeReply { peer });
     }
 
-    /// Removes a server from its name, as a process does that closes its
-    /// listening socket. Later requests reach no server. With
-    /// [`Profile::Sockets`](crate::Profile::Sockets), the server still answers the
-    /// requests in progress. To make them fail, use
-    /// [`delete_server`](Self::delete_server).
+    /// Unregisters a server, like a process that closes its listening socket. Later requests reach
+    /// no server. With [`Profile::Sockets`](crate::Profile::Sockets), it still answers the requests
+    /// in progress. To make them fail, use [`delete_server`](Self::delete_server).
     pub fn close_server(&self, server: impl Into<Name>) {
         let (peer, previous) = self.set_server(server.into(), None);
         trace::event(events::CloseServer { peer });
         drop(previous);
     }
 
-    /// Gives a server another name. Only callers that know the new name can
-    /// reach the server from now on.
+    /// Renames a server. From now on, only callers that know the new name can reach it.
     ///
     /// # Panics
     ///
@@ -85,7 +81,6 @@ impl Network {
         }
     }
 
-    /// Changes the faults of one server.
     fn change_ingress(
         &self,
         server: impl Into<Name>,

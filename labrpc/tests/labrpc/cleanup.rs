@@ -8,7 +8,7 @@ use labrt::channel::{self, RecvTimeoutError};
 use labrt::thread;
 use labrt::time::Duration;
 
-use crate::junk::JunkNet;
+use crate::junk_server::JunkNet;
 
 /// How long a test waits for a thread to end.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -16,7 +16,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// Runs `body` on a thread, and returns a channel and a flag. The channel
 /// disconnects when the thread returns or unwinds. The flag is true if `body`
 /// has returned.
-fn watched(body: impl FnOnce() + Send + 'static) -> (channel::Receiver<()>, Arc<AtomicBool>) {
+fn spawn_watched(body: impl FnOnce() + Send + 'static) -> (channel::Receiver<()>, Arc<AtomicBool>) {
     let (alive, ended) = channel::bounded::<()>(0);
     let returned = Arc::new(AtomicBool::new(false));
     let flag = Arc::clone(&returned);
@@ -40,7 +40,9 @@ fn call_after_cleanup_ends_its_thread() {
     tester::test("Test: cleanup ends a clerk that was left over", |_| {
         let (net, end) = JunkNet::standard();
         let clerk =
-            watched(move || while end.call::<_, i64>("JunkServer.Handler1", "1").is_some() {});
+            spawn_watched(
+                move || while end.call::<_, i64>("JunkServer.Handler1", "1").is_some() {},
+            );
         thread::sleep(Duration::from_millis(20));
         let before = net.network.total_count();
         assert!(before > 0, "the clerk has not made a call");
@@ -57,7 +59,7 @@ fn cleanup_does_not_fail_a_clerk_that_waits_for_its_threads() {
     tester::test("Test: cleanup ends a clerk with two threads", |_| {
         let (net, end) = JunkNet::standard();
         net.network.cleanup();
-        assert_ended_quietly(watched(move || {
+        assert_ended_quietly(spawn_watched(move || {
             let call = thread::spawn(move || end.call::<_, i64>("JunkServer.Handler1", "1"));
             call.join().expect("a call returns");
         }));
@@ -70,7 +72,7 @@ fn network_without_handles_is_closed() {
         let network = Network::new();
         let end = network.make_end("e");
         drop(network);
-        assert_ended_quietly(watched(move || {
+        assert_ended_quietly(spawn_watched(move || {
             let _: Option<()> = end.call("A.B", &());
         }));
     });
@@ -110,7 +112,7 @@ fn cleanup_that_ends_a_handler_ends_its_caller() {
         let outer = network.make_end("outer");
         network.connect("outer", "s");
         network.enable("outer", true);
-        let caller = watched(move || {
+        let caller = spawn_watched(move || {
             let _: Option<Option<u64>> = outer.call("Outer.Call", &());
         });
         started.recv().expect("the handler starts");

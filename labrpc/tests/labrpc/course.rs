@@ -24,7 +24,7 @@ use labrt::channel::{self, RecvTimeoutError};
 use labrt::thread;
 use labrt::time::{Duration, Instant};
 
-use crate::junk::{JunkArgs, JunkNet, JunkReply, short_latency};
+use crate::junk_server::{JunkArgs, JunkNet, JunkReply, short_latency};
 
 #[test]
 fn basic() {

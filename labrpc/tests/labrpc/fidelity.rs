@@ -27,17 +27,17 @@ use labrpc::{Latency, Network, Server};
 use labrt::time::Duration;
 use labrt::{Clock, thread};
 
-use crate::rig::{
-    BYTES, Rig, answered, assert_seen, assert_share, assert_uniform, call, crowd, mean_slack, ms,
-    slack,
+use crate::fixture::{
+    Fixture, PAYLOAD_BYTES, assert_result, assert_share, assert_uniform, call, count_answered,
+    load_shape, mean_slack, ms, slack,
 };
 
 #[test]
 fn reliable_network_replies_immediately() {
     tester::test("Test: fidelity, reliable", |_| {
-        let rig = Rig::new();
+        let rig = Fixture::new();
         let calls = rig.calls(20, 20);
-        assert_eq!(answered(&calls), 400);
+        assert_eq!(count_answered(&calls), 400);
         assert_uniform(&calls, 0);
         rig.assert_counted(&calls);
         assert_eq!(rig.server_count(), 400);
@@ -47,13 +47,13 @@ fn reliable_network_replies_immediately() {
 #[test]
 fn unreliable_network_loses_and_delays() {
     tester::test("Test: fidelity, unreliable", |_| {
-        let rig = Rig::new();
+        let rig = Fixture::new();
         rig.network.set_reliable(false);
-        let (callers, each) = crowd();
+        let (callers, each) = load_shape();
         let calls = rig.calls(callers, each);
         let total = calls.len() as u64;
         let handled = rig.handlers.ended.load(Relaxed);
-        let answers = answered(&calls) as u64;
+        let answers = count_answered(&calls) as u64;
         assert_share(handled, total, 0.9);
         assert_share(handled - answers, handled, 0.1);
         assert_share(answers, total, 0.81);
@@ -66,15 +66,15 @@ fn unreliable_network_loses_and_delays() {
 #[test]
 fn lost_reply_fails_after_the_handler() {
     tester::test("Test: fidelity, slow handlers on an unreliable network", |_| {
-        let rig = Rig::new();
+        let rig = Fixture::new();
         rig.network.set_reliable(false);
         for _ in 0..60 {
             let before = rig.server_count();
-            let seen = rig.call(30);
+            let result = rig.call(30);
             let handled = rig.server_count() > before;
-            assert!(handled || !seen.answered, "a reply without a handler");
+            assert!(handled || !result.answered, "a reply without a handler");
             let wait = if handled { ms(30) } else { ms(0) };
-            assert!(seen.after >= wait && seen.after <= wait + ms(26) + slack(), "{seen:?}");
+            assert!(result.after >= wait && result.after <= wait + ms(26) + slack(), "{result:?}");
         }
     });
 }
@@ -82,11 +82,11 @@ fn lost_reply_fails_after_the_handler() {
 #[test]
 fn long_reordering_delays_replies() {
     tester::test("Test: fidelity, long reordering", |_| {
-        let rig = Rig::new();
+        let rig = Fixture::new();
         rig.network.set_long_reordering(true);
-        let (callers, each) = crowd();
+        let (callers, each) = load_shape();
         let calls = rig.calls(callers, each);
-        assert_eq!(answered(&calls), calls.len());
+        assert_eq!(count_answered(&calls), calls.len());
         let held: Vec<f64> =
             calls.iter().filter(|c| c.after >= ms(200)).map(|c| c.after.as_secs_f64()).collect();
         assert_share(held.len() as u64, calls.len() as u64, 2.0 / 3.0);
@@ -102,7 +102,7 @@ fn long_reordering_delays_replies() {
 type Fault = fn(&Network);
 
 /// Ways to leave an end without a route to a server.
-const UNREACHABLE: [(&str, Fault); 5] = [
+const ROUTE_FAULTS: [(&str, Fault); 5] = [
     ("disabled", |network| network.enable("end", false)),
     ("unconnected", |network| network.enable("lonely", true)),
     ("removed", |network| network.delete_end("end")),
@@ -113,18 +113,18 @@ const UNREACHABLE: [(&str, Fault); 5] = [
 #[test]
 fn unreachable_server_fails_within_100_ms() {
     tester::test("Test: fidelity, dead ends", |_| {
-        for (name, cut) in UNREACHABLE {
-            let mut rig = Rig::new();
+        for (name, cut) in ROUTE_FAULTS {
+            let mut rig = Fixture::new();
             let lonely = rig.network.make_end("lonely");
             cut(&rig.network);
             if name == "unconnected" {
                 rig.end = lonely;
             }
             let calls = rig.calls(40, 20);
-            assert_eq!(answered(&calls), 0, "{name}");
+            assert_eq!(count_answered(&calls), 0, "{name}");
             assert_uniform(&calls, 99);
             rig.assert_counted(&calls);
-            assert_eq!(rig.handlers.begun.load(Relaxed), 0, "{name}");
+            assert_eq!(rig.handlers.started.load(Relaxed), 0, "{name}");
         }
     });
 }
@@ -132,15 +132,16 @@ fn unreachable_server_fails_within_100_ms() {
 #[test]
 fn unreachable_server_fails_within_7_s_with_long_delays() {
     tester::test("Test: fidelity, dead ends with long delays", |_| {
-        let rig = Rig::new();
+        let rig = Fixture::new();
         rig.network.set_long_delays(true);
         assert!(rig.network.is_long_delays());
         rig.network.enable("end", false);
-        let (callers, each) = if labrt::clock() == Clock::Virtual { crowd() } else { (400, 1) };
+        let (callers, each) =
+            if labrt::clock() == Clock::Virtual { load_shape() } else { (400, 1) };
         let calls = rig.calls(callers, each);
-        assert_eq!(answered(&calls), 0);
+        assert_eq!(count_answered(&calls), 0);
         assert_uniform(&calls, 6999);
-        let longest = calls.iter().map(|seen| seen.after).max().expect("there are calls");
+        let longest = calls.iter().map(|result| result.after).max().expect("there are calls");
         assert!(longest >= ms(6600), "longest={longest:?}");
         rig.assert_counted(&calls);
     });
@@ -151,7 +152,7 @@ fn unreachable_server_fails_within_7_s_with_long_delays() {
 #[test]
 fn call_on_a_disabled_end_fails_even_if_it_is_enabled_later() {
     tester::test("Test: fidelity, an end that comes back too late", |_| {
-        let rig = Rig::new();
+        let rig = Fixture::new();
         rig.network.enable("end", false);
         let end = rig.end.clone();
         let caller = thread::spawn(move || call(&end, 0));
@@ -167,57 +168,57 @@ fn call_on_a_disabled_end_fails_even_if_it_is_enabled_later() {
 #[test]
 fn caller_waits_for_a_slow_handler() {
     tester::test("Test: fidelity, slow handler", |_| {
-        let rig = Rig::new();
-        assert_seen(rig.call(450), true, 450);
-        assert_seen(rig.call(1010), true, 1010);
+        let rig = Fixture::new();
+        assert_result(rig.call(450), true, 450);
+        assert_result(rig.call(1010), true, 1010);
     });
 }
 
 /// Faults that cut off or remove a server while its handler runs.
-const DEATHS: [Fault; 4] = [
+const FATAL_FAULTS: [Fault; 4] = [
     |network| network.enable("end", false),
     |network| network.delete_end("end"),
     |network| network.delete_server("server"),
     |network| network.add_server("server", Server::new()),
 ];
 
-/// For each fault in [`DEATHS`], calls a handler that takes `handler` ms, and
+/// For each fault in [`FATAL_FAULTS`], calls a handler that takes `handler` ms, and
 /// applies the fault after 50 ms. Asserts that each call fails `after` ms after
 /// its start.
 #[track_caller]
-fn assert_noticed(handler: u64, after: u64) {
-    for kill in DEATHS {
-        let rig = Rig::new();
-        let seen = rig.call_disturbed(handler, kill);
-        assert_seen(seen, false, after);
-        rig.assert_counted(&[seen]);
+fn assert_fails_after(handler: u64, after: u64) {
+    for kill in FATAL_FAULTS {
+        let rig = Fixture::new();
+        let result = rig.call_with_fault(handler, kill);
+        assert_result(result, false, after);
+        rig.assert_counted(&[result]);
         rig.assert_handlers_end(1);
     }
 }
 
 #[test]
 fn caller_notices_a_death_at_the_next_check() {
-    tester::test("Test: fidelity, death while a handler runs", |_| assert_noticed(450, 100));
+    tester::test("Test: fidelity, death while a handler runs", |_| assert_fails_after(450, 100));
 }
 
 #[test]
 fn caller_notices_a_death_when_the_handler_returns() {
     tester::test("Test: fidelity, death just before a handler returns", |_| {
-        assert_noticed(80, 80);
+        assert_fails_after(80, 80);
     });
 }
 
 #[test]
 fn caller_does_not_notice_a_short_cut_between_two_checks() {
     tester::test("Test: fidelity, an end off and on again", |_| {
-        let rig = Rig::new();
-        let seen = rig.call_disturbed(450, |network| {
+        let rig = Fixture::new();
+        let result = rig.call_with_fault(450, |network| {
             network.enable("end", false);
             thread::sleep(ms(20));
             network.enable("end", true);
         });
-        assert_seen(seen, true, 450);
-        rig.assert_counted(&[seen]);
+        assert_result(result, true, 450);
+        rig.assert_counted(&[result]);
     });
 }
 
@@ -225,9 +226,9 @@ fn caller_does_not_notice_a_short_cut_between_two_checks() {
 #[test]
 fn new_connection_does_not_affect_calls_in_progress() {
     tester::test("Test: fidelity, an end connected elsewhere", |_| {
-        let rig = Rig::new();
-        let seen = rig.call_disturbed(450, |network| network.connect("end", "elsewhere"));
-        assert_seen(seen, true, 450);
+        let rig = Fixture::new();
+        let result = rig.call_with_fault(450, |network| network.connect("end", "elsewhere"));
+        assert_result(result, true, 450);
         assert!(!rig.call(0).answered);
     });
 }
@@ -239,7 +240,7 @@ fn new_connection_does_not_affect_calls_in_progress() {
 #[test]
 fn delayed_reply_survives_all_faults() {
     tester::test("Test: fidelity, replies on the wire", |_| {
-        let rig = Rig::new();
+        let rig = Fixture::new();
         rig.network.set_long_reordering(true);
         let calls = 300;
         let callers: Vec<_> = (0..calls)
@@ -259,13 +260,13 @@ fn delayed_reply_survives_all_faults() {
         rig.network.delete_server("server");
         rig.network.cleanup();
         let early = rig.network.total_bytes();
-        assert!(early < BYTES * calls * 2, "replies are counted before their delivery");
+        assert!(early < PAYLOAD_BYTES * calls * 2, "replies are counted before their delivery");
 
-        let seen: Vec<_> =
+        let result: Vec<_> =
             callers.into_iter().map(|c| c.join().expect("the caller returns")).collect();
-        assert_eq!(answered(&seen) as u64, calls);
-        rig.assert_counted(&seen);
-        let held = seen.iter().filter(|s| s.after >= ms(200)).count() as u64;
+        assert_eq!(count_answered(&result) as u64, calls);
+        rig.assert_counted(&result);
+        let held = result.iter().filter(|s| s.after >= ms(200)).count() as u64;
         assert_share(held, calls, 2.0 / 3.0);
     });
 }
@@ -274,7 +275,7 @@ fn delayed_reply_survives_all_faults() {
 #[test]
 fn restarted_server_counts_from_zero() {
     tester::test("Test: fidelity, counters", |_| {
-        let rig = Rig::new();
+        let rig = Fixture::new();
         let first = rig.calls(1, 3);
         assert_eq!(rig.network.count("server"), Some(3));
         rig.network.delete_server("server");
@@ -291,33 +292,33 @@ fn restarted_server_counts_from_zero() {
 #[test]
 fn latency_is_half_before_and_half_after_the_handler() {
     tester::test("Test: latency", |_| {
-        let rig = Rig::new();
+        let rig = Fixture::new();
         rig.network.set_latency(Latency::round_trip(ms(200), ms(300)));
-        let seen = rig.call_disturbed(0, |_| ());
-        assert!(seen.answered && seen.after >= ms(200) && seen.after <= ms(300) + slack());
+        let result = rig.call_with_fault(0, |_| ());
+        assert!(result.answered && result.after >= ms(200) && result.after <= ms(300) + slack());
 
         // At 50 ms the request is still on its way. If the end is disabled at this time, the call
         // fails.
-        let seen = rig.call_disturbed(0, |network| network.enable("end", false));
-        assert!(!seen.answered && seen.after >= ms(100) && seen.after <= ms(150) + slack());
+        let result = rig.call_with_fault(0, |network| network.enable("end", false));
+        assert!(!result.answered && result.after >= ms(100) && result.after <= ms(150) + slack());
         assert_eq!(rig.server_count(), 2);
 
         // A call without a route is never on the wire, so it has no latency.
-        let seen = rig.calls(20, 1);
-        assert!(seen.iter().all(|s| !s.answered && s.after <= ms(99) + slack()));
+        let result = rig.calls(20, 1);
+        assert!(result.iter().all(|s| !s.answered && s.after <= ms(99) + slack()));
     });
 }
 
 #[test]
 fn default_latency_depends_on_the_clock() {
     tester::test("Test: default latency", |_| {
-        let rig = Rig::new();
+        let rig = Fixture::new();
         rig.network.set_latency(Latency::default());
         let shortest =
             if labrt::clock() == Clock::Virtual { Duration::from_micros(500) } else { ms(0) };
-        for seen in rig.calls(1, 100) {
-            assert!(seen.answered && seen.after >= shortest);
-            assert!(seen.after <= Duration::from_micros(1500) + slack(), "{seen:?}");
+        for result in rig.calls(1, 100) {
+            assert!(result.answered && result.after >= shortest);
+            assert!(result.after <= Duration::from_micros(1500) + slack(), "{result:?}");
         }
     });
 }

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use labrpc::codec::{assert_roundtrip, decode, encode};
 use serde::{Deserialize, Serialize};
 
-use crate::junk::JunkNet;
+use crate::junk_server::JunkNet;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct T1 {
@@ -93,7 +93,7 @@ fn capital() {
 }
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
-struct Forgetful {
+struct WithSkippedField {
     kept: i64,
     #[serde(skip)]
     lost: i64,
@@ -102,7 +102,7 @@ struct Forgetful {
 #[test]
 #[should_panic(expected = "encoding and decoding changed the value")]
 fn assert_roundtrip_finds_a_skipped_field() {
-    assert_roundtrip(&Forgetful { kept: 1, lost: 2 });
+    assert_roundtrip(&WithSkippedField { kept: 1, lost: 2 });
 }
 
 /// Go does not send zero values. So if the reply variable holds an old value, a

@@ -1,4 +1,4 @@
-//! Manual delivery, with a caller whose clock stands still.
+//! Tests manual message delivery, with a caller whose clock is stopped.
 
 use labrpc::{Message, Network, Server, Service};
 use labrt::channel::{Receiver, unbounded};
@@ -6,7 +6,7 @@ use labrt::clocks;
 use labrt::thread::{JoinHandle, sleep, spawn};
 use labrt::time::Duration;
 
-const LONG: Duration = Duration::from_secs(5);
+const LONG_WAIT: Duration = Duration::from_secs(5);
 
 fn adder(summand: u64) -> Server {
     Server::new().with_service(Service::new("A").method("Add", move |n: u64| n + summand))
@@ -27,7 +27,7 @@ fn with_call(test: fn(&Network, Receiver<Message>, JoinHandle<Option<u64>>)) {
             clocks::adopt(7);
             spawn(move || end.call("A.Add", &1u64)).join().unwrap()
         });
-        sleep(LONG);
+        sleep(LONG_WAIT);
         test(&network, messages, caller);
     });
     assert_eq!(run.result, Ok(()));
@@ -52,7 +52,7 @@ fn a_request_and_its_copy_reach_the_restarted_server() {
 fn a_lost_call_fails_only_when_the_callers_clock_runs() {
     with_call(|_, messages, caller| {
         messages.recv().unwrap().lose();
-        sleep(LONG);
+        sleep(LONG_WAIT);
         assert!(!caller.is_finished());
         clocks::resume(7);
         assert_eq!(caller.join().unwrap(), None);

@@ -1,7 +1,6 @@
-//! If a call is a mistake in the program, only the caller panics.
+//! Tests that a programming error in a call panics only in the caller.
 //!
-//! A panic fails the run in which it happens, so each test starts a run of its
-//! own.
+//! A panic fails its run, so each test starts its own.
 
 use labrpc::{ClientEnd, Network, Server, Service};
 use labrt::Failure;
@@ -19,7 +18,7 @@ impl<'de> Deserialize<'de> for Unreadable {
 }
 
 /// Returns the failure of a run on a network with one end and one server.
-fn failure(body: impl FnOnce(&Network, &ClientEnd) + Send + 'static) -> Failure {
+fn expect_failure(body: impl FnOnce(&Network, &ClientEnd) + Send + 'static) -> Failure {
     let run = labrt::run(&RunOptions::from_env().config, move || {
         let service = Service::new("Junk")
             .method("Length", |text: String| text.len() as u64)
@@ -40,7 +39,7 @@ fn failure(body: impl FnOnce(&Network, &ClientEnd) + Send + 'static) -> Failure 
 
 #[test]
 fn unknown_service_panics() {
-    let failure = failure(|_, end| assert_eq!(end.call("Raft.Length", "x"), None::<u64>));
+    let failure = expect_failure(|_, end| assert_eq!(end.call("Raft.Length", "x"), None::<u64>));
     assert_eq!(
         failure.message,
         r#"call of Raft.Length: unknown service Raft; expecting one of ["Junk", "Other"]"#
@@ -49,7 +48,7 @@ fn unknown_service_panics() {
 
 #[test]
 fn unknown_method_panics() {
-    let failure = failure(|_, end| assert_eq!(end.call("Junk.Lenght", "x"), None::<u64>));
+    let failure = expect_failure(|_, end| assert_eq!(end.call("Junk.Lenght", "x"), None::<u64>));
     assert_eq!(
         failure.message,
         "call of Junk.Lenght: unknown method Lenght; \
@@ -60,7 +59,7 @@ fn unknown_method_panics() {
 /// The call panics even if it would not reach a server.
 #[test]
 fn method_name_without_a_dot_panics() {
-    let failure = failure(|network, end| {
+    let failure = expect_failure(|network, end| {
         network.enable("e", false);
         assert_eq!(end.call("Length", "x"), None::<u64>);
     });
@@ -73,7 +72,7 @@ fn method_name_without_a_dot_panics() {
 /// The call panics although the bytes of a u64 would decode as an i64.
 #[test]
 fn argument_of_another_type_panics() {
-    let failure = failure(|_, end| assert_eq!(end.call("Junk.Negate", &1u64), Some(-1i64)));
+    let failure = expect_failure(|_, end| assert_eq!(end.call("Junk.Negate", &1u64), Some(-1i64)));
     assert_eq!(
         failure.message,
         "call of Junk.Negate: a value of type u64 was sent where i64 is expected"
@@ -82,7 +81,7 @@ fn argument_of_another_type_panics() {
 
 #[test]
 fn reply_of_another_type_panics() {
-    let failure = failure(|_, end| assert_eq!(end.call("Junk.Negate", &1i64), Some(0u64)));
+    let failure = expect_failure(|_, end| assert_eq!(end.call("Junk.Negate", &1i64), Some(0u64)));
     assert_eq!(
         failure.message,
         "call of Junk.Negate: a value of type i64 was sent where u64 is expected"
@@ -91,14 +90,15 @@ fn reply_of_another_type_panics() {
 
 #[test]
 fn undecodable_argument_panics() {
-    let failure = failure(|_, end| assert_eq!(end.call("Junk.Read", &Unreadable(1)), Some(0u64)));
+    let failure =
+        expect_failure(|_, end| assert_eq!(end.call("Junk.Read", &Unreadable(1)), Some(0u64)));
     let unreadable = std::any::type_name::<Unreadable>();
     assert_eq!(failure.message, format!("call of Junk.Read: 1 bytes are too few for {unreadable}"));
 }
 
 #[test]
 fn undecodable_reply_panics() {
-    let failure = failure(|_, end| {
+    let failure = expect_failure(|_, end| {
         assert!(end.call::<_, Unreadable>("Junk.Write", &1u64).is_none());
     });
     let unreadable = std::any::type_name::<Unreadable>();
@@ -112,7 +112,7 @@ fn undecodable_reply_panics() {
 /// hang.
 #[test]
 fn panic_of_a_handler_ends_its_caller() {
-    let failure = failure(|_, end| {
+    let failure = expect_failure(|_, end| {
         let reply: Option<u64> = end.call("Junk.Panic", &1u64);
         panic!("a call whose handler panicked returned {reply:?}");
     });
@@ -136,7 +136,7 @@ fn wiring_an_unknown_end_panics() {
         ),
     ];
     for (change, message) in changes {
-        assert_eq!(failure(move |network, _| change(network)).message, message);
+        assert_eq!(expect_failure(move |network, _| change(network)).message, message);
     }
 }
 

@@ -31,17 +31,17 @@ labrpc::service! {
 /// Implements both services. The type also has an inherent method `get`, which
 /// the macro must not call in place of the service's `get`.
 #[derive(Default)]
-struct Both {
+struct KvAndPing {
     puts: AtomicU64,
 }
 
-impl Both {
+impl KvAndPing {
     fn get(&self) -> u64 {
         self.puts.load(Relaxed)
     }
 }
 
-impl KvServerService for Both {
+impl KvServerService for KvAndPing {
     fn get(&self, key: String) -> Option<String> {
         (key != "missing").then(|| format!("value of {key}"))
     }
@@ -52,13 +52,13 @@ impl KvServerService for Both {
     }
 }
 
-impl PingService for Both {
+impl PingService for KvAndPing {
     fn ping(&self, (): ()) {}
 }
 
 /// Returns a network with one server of both services, and an end to it.
-fn wired() -> (Network, ClientEnd, Arc<Both>) {
-    let both = Arc::new(Both::default());
+fn setup() -> (Network, ClientEnd, Arc<KvAndPing>) {
+    let both = Arc::new(KvAndPing::default());
     let server = Server::new()
         .with_service(kv_server_service(Arc::clone(&both)))
         .with_service(ping_service(Arc::clone(&both)));
@@ -73,7 +73,7 @@ fn wired() -> (Network, ClientEnd, Arc<Both>) {
 #[test]
 fn typed_client_reaches_its_service() {
     tester::test("Test: typed client", |_| {
-        let (_network, end, both) = wired();
+        let (_network, end, both) = setup();
         let client = KvServerClient::new(end);
         let put = PutArgs { key: "k".into(), value: "v".into() };
         assert_eq!(client.put_one(&put), Some(1));
@@ -87,7 +87,7 @@ fn typed_client_reaches_its_service() {
 #[test]
 fn service_can_choose_its_wire_name() {
     tester::test("Test: wire names", |_| {
-        let (_network, end, both) = wired();
+        let (_network, end, both) = setup();
         assert_eq!(kv_server_service(Arc::clone(&both)).name(), "KVServer");
         assert_eq!(ping_service(both).name(), "Ping");
         let put = PutArgs { key: "k".into(), value: "v".into() };
@@ -99,7 +99,7 @@ fn service_can_choose_its_wire_name() {
 #[test]
 fn two_services_share_a_server() {
     tester::test("Test: two services on one server", |_| {
-        let (network, end, _both) = wired();
+        let (network, end, _both) = setup();
         assert_eq!(PingClient::new(end.clone()).ping(&()), Some(()));
         assert_eq!(KvServerClient::new(end).get(&"k".into()), Some(Some("value of k".into())));
         assert_eq!(network.count(0), Some(2));

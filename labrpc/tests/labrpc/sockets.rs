@@ -16,11 +16,12 @@ use labrpc::{Network, Profile};
 use labrt::thread;
 use labrt::time::Instant;
 
-use crate::rig::{Observed, Rig, answered, assert_seen, assert_share, call, ms, slack};
+use crate::fixture::{
+    CallResult, Fixture, assert_result, assert_share, call, count_answered, ms, slack,
+};
 
-/// Returns a network of this kind, with one server.
-fn rig() -> Rig {
-    let rig = Rig::new();
+fn socket_fixture() -> Fixture {
+    let rig = Fixture::new();
     rig.network.set_profile(Profile::Sockets);
     rig
 }
@@ -28,14 +29,14 @@ fn rig() -> Rig {
 #[test]
 fn unreliable_sockets_fail_at_once() {
     tester::test("Test: sockets, unreliable", |_| {
-        let rig = rig();
+        let rig = socket_fixture();
         rig.network.set_server_reliable("server", false);
         let calls = rig.calls(20, 200);
         thread::sleep(ms(10));
         let (total, handled) = (calls.len() as u64, rig.handlers.ended.load(Relaxed));
         assert_share(handled, total, 0.9);
-        assert_share(answered(&calls) as u64, total, 0.72);
-        assert!(calls.iter().all(|seen| seen.after <= ms(1) + slack()));
+        assert_share(count_answered(&calls) as u64, total, 0.72);
+        assert!(calls.iter().all(|result| result.after <= ms(1) + slack()));
         assert_eq!(rig.server_count(), handled);
     });
 }
@@ -44,26 +45,26 @@ fn unreliable_sockets_fail_at_once() {
 #[test]
 fn lost_reply_fails_before_the_handler_returns() {
     tester::test("Test: sockets, slow handlers on an unreliable server", |_| {
-        let rig = rig();
+        let rig = socket_fixture();
         rig.network.set_server_reliable("server", false);
         let calls: Vec<_> = (0..60).map(|_| rig.call(30)).collect();
-        for seen in &calls {
-            assert_seen(*seen, seen.answered, if seen.answered { 30 } else { 0 });
+        for result in &calls {
+            assert_result(*result, result.answered, if result.answered { 30 } else { 0 });
         }
         thread::sleep(ms(100));
         let handled = rig.handlers.ended.load(Relaxed);
-        assert!(handled > answered(&calls) as u64, "some replies are lost");
-        assert_eq!(rig.handlers.begun.load(Relaxed), handled);
+        assert!(handled > count_answered(&calls) as u64, "some replies are lost");
+        assert_eq!(rig.handlers.started.load(Relaxed), handled);
     });
 }
 
 #[test]
 fn calls_in_progress_survive_all_but_a_crash() {
     tester::test("Test: sockets, faults during a call", |_| {
-        let disturbed = |disturb: fn(&Network), answered, after| {
-            let rig = rig();
-            assert_seen(rig.call_disturbed(300, disturb), answered, after);
-            assert_seen(rig.call(0), false, 0);
+        let disturbed = |fault: fn(&Network), answered, after| {
+            let rig = socket_fixture();
+            assert_result(rig.call_with_fault(300, fault), answered, after);
+            assert_result(rig.call(0), false, 0);
             rig.assert_handlers_end(1);
         };
         disturbed(|network| network.enable("end", false), true, 300);
@@ -77,55 +78,55 @@ fn calls_in_progress_survive_all_but_a_crash() {
 #[test]
 fn a_deaf_server_hears_again() {
     tester::test("Test: sockets, a deaf server", |_| {
-        let rig = rig();
+        let rig = socket_fixture();
         rig.network.set_deaf("server", true);
-        assert_seen(rig.call(0), false, 0);
+        assert_result(rig.call(0), false, 0);
         rig.network.set_deaf("server", false);
-        assert_seen(rig.call(0), true, 0);
+        assert_result(rig.call(0), true, 0);
     });
 }
 
 #[test]
 fn a_renamed_server_is_found_by_its_new_name_only() {
     tester::test("Test: sockets, a renamed server", |_| {
-        let rig = rig();
+        let rig = socket_fixture();
         rig.network.rename_server("server", "secret");
-        assert_seen(rig.call(0), false, 0);
+        assert_result(rig.call(0), false, 0);
         rig.network.connect("end", "secret");
-        assert_seen(rig.call(0), true, 0);
+        assert_result(rig.call(0), true, 0);
     });
 }
 
 #[test]
 fn a_queue_admits_one_request_at_a_time() {
     tester::test("Test: sockets, a queue in front of a server", |_| {
-        let rig = rig();
+        let rig = socket_fixture();
         rig.network.set_ingress_delay("server", ms(1000));
         let start = Instant::now();
-        assert_eq!(answered(&rig.calls(3, 1)), 3);
+        assert_eq!(count_answered(&rig.calls(3, 1)), 3);
         let taken = start.elapsed();
         assert!(taken >= ms(3000) && taken <= ms(3000) + slack(), "{taken:?}");
 
         // The server is closed while the request waits.
-        let seen = rig.call_disturbed(0, |network| network.close_server("server"));
-        assert_seen(seen, false, 1000);
-        assert_eq!(rig.handlers.begun.load(Relaxed), 3);
+        let result = rig.call_with_fault(0, |network| network.close_server("server"));
+        assert_result(result, false, 1000);
+        assert_eq!(rig.handlers.started.load(Relaxed), 3);
     });
 }
 
 #[test]
 fn the_last_request_is_executed_without_a_reply() {
     tester::test("Test: sockets, a server's last request", |_| {
-        let rig = rig();
+        let rig = socket_fixture();
         rig.network.fail_before_reply("server", ms(2000));
         let end = rig.end.clone();
-        let last: thread::JoinHandle<Observed> = thread::spawn(move || call(&end, 0));
+        let last: thread::JoinHandle<CallResult> = thread::spawn(move || call(&end, 0));
         thread::sleep(ms(500));
         assert_eq!(rig.handlers.ended.load(Relaxed), 1);
-        assert_seen(rig.call(0), false, 0);
-        assert_seen(last.join().expect("the caller returns"), false, 2000);
+        assert_result(rig.call(0), false, 0);
+        assert_result(last.join().expect("the caller returns"), false, 2000);
 
         rig.network.add_server("server", Arc::clone(&rig.handlers).server());
-        assert_seen(rig.call(0), true, 0);
+        assert_result(rig.call(0), true, 0);
     });
 }

@@ -2,7 +2,7 @@
 
 use labrpc::Latency;
 
-use crate::rig::{Observed, Rig, assert_seen, call, ms, slack};
+use crate::fixture::{CallResult, Fixture, assert_result, call, ms, slack};
 
 labrpc::service! {
     service Clock {
@@ -10,19 +10,18 @@ labrpc::service! {
     }
 }
 
-/// The time limit of a call, in milliseconds.
-const LIMIT: u64 = 300;
+const TIMEOUT_MS: u64 = 300;
 
 #[test]
 fn a_call_ends_at_its_time_limit() {
     tester::test("Test: a time limit ends a call", |_| {
-        let rig = Rig::new();
-        let end = rig.end.with_timeout(ms(LIMIT));
-        assert_seen(call(&end, 1), true, 1);
-        assert_seen(call(&end, 600), false, LIMIT);
+        let rig = Fixture::new();
+        let end = rig.end.with_timeout(ms(TIMEOUT_MS));
+        assert_result(call(&end, 1), true, 1);
+        assert_result(call(&end, 600), false, TIMEOUT_MS);
         // The limit belongs to the new handle only.
-        assert_seen(rig.call(600), true, 600);
-        let client = ClockClient::new(rig.end.clone()).with_timeout(ms(LIMIT));
+        assert_result(rig.call(600), true, 600);
+        let client = ClockClient::new(rig.end.clone()).with_timeout(ms(TIMEOUT_MS));
         assert_eq!((client.sleep(&2), client.sleep(&600)), (Some(2), None));
         rig.assert_handlers_end(5);
     });
@@ -33,11 +32,14 @@ fn a_call_ends_at_its_time_limit() {
 #[test]
 fn a_time_limit_ends_long_delays() {
     tester::test("Test: a time limit ends long delays", |_| {
-        let rig = Rig::new();
-        let end = rig.end.with_timeout(ms(LIMIT));
-        let assert_some_end = |calls: Vec<Observed>| {
-            let longest = calls.iter().map(|seen| seen.after).max().unwrap();
-            assert!(longest >= ms(LIMIT) && longest <= ms(LIMIT) + slack(), "{longest:?}");
+        let rig = Fixture::new();
+        let end = rig.end.with_timeout(ms(TIMEOUT_MS));
+        let assert_some_end = |calls: Vec<CallResult>| {
+            let longest = calls.iter().map(|result| result.after).max().unwrap();
+            assert!(
+                longest >= ms(TIMEOUT_MS) && longest <= ms(TIMEOUT_MS) + slack(),
+                "{longest:?}"
+            );
         };
         rig.network.set_long_reordering(true);
         assert_some_end((0..12).map(|_| call(&end, 0)).collect());
@@ -50,12 +52,12 @@ fn a_time_limit_ends_long_delays() {
 #[test]
 fn a_time_limit_includes_the_latency() {
     tester::test("Test: a time limit includes the latency", |_| {
-        let rig = Rig::new();
+        let rig = Fixture::new();
         for (millis, answered, after) in
-            [(200, true, 200), (400, false, LIMIT), (800, false, LIMIT)]
+            [(200, true, 200), (400, false, TIMEOUT_MS), (800, false, TIMEOUT_MS)]
         {
             rig.network.set_latency(Latency::round_trip(ms(millis), ms(millis)));
-            assert_seen(call(&rig.end.with_timeout(ms(LIMIT)), 0), answered, after);
+            assert_result(call(&rig.end.with_timeout(ms(TIMEOUT_MS)), 0), answered, after);
         }
     });
 }

@@ -9,7 +9,7 @@ use labrt::trace::Event;
 use labrt::{Clock, Config, Run, thread};
 
 /// The network's events, as `events.rs` declares them.
-const KINDS: [&str; 18] = [
+const EVENT_KINDS: [&str; 18] = [
     "send",
     "unreachable",
     "drop_request",
@@ -52,7 +52,7 @@ fn run(seed: u64, body: impl FnOnce(&Network, &ClientEnd) + Send + 'static) -> R
 
 /// Returns the numbers of a network event. Such an event has at most four
 /// numbers.
-fn first_four(event: &Event) -> [u64; 4] {
+fn event_numbers(event: &Event) -> [u64; 4] {
     let [numbers @ .., fifth] = event.numbers;
     assert_eq!(fifth, 0);
     numbers
@@ -61,8 +61,9 @@ fn first_four(event: &Event) -> [u64; 4] {
 /// Returns the network's events of a run, without the first four. These four
 /// come from [`run`], which connects the end and the server.
 fn events(run: &Run<()>) -> Vec<(&'static str, [u64; 4])> {
-    let of_network = run.events.iter().filter(|event| KINDS.contains(&event.kind.name()));
-    let mut all: Vec<_> = of_network.map(|event| (event.kind.name(), first_four(event))).collect();
+    let of_network = run.events.iter().filter(|event| EVENT_KINDS.contains(&event.kind.name()));
+    let mut all: Vec<_> =
+        of_network.map(|event| (event.kind.name(), event_numbers(event))).collect();
     let wiring = [
         ("make_end", [0, 0, 0, 0]),
         ("fault_connect", [0, 0, 0, 0]),
@@ -144,8 +145,7 @@ fn losses_are_in_the_trace() {
     assert!(count("drop_request") > 0 && count("drop_reply") > 0);
 }
 
-/// A call draws from its own random generator, so neither concurrent calls nor
-/// additional draws of one call change the losses of other calls.
+/// Neither concurrent calls nor one call's extra random samples change the losses of other calls.
 #[test]
 fn each_call_has_its_own_random_generator() {
     let losses = |reordering| {

@@ -1,14 +1,14 @@
-//! Calls in a run that does too much work.
+//! Tests that calls are throttled when a run sends too many bytes.
 
 use labrpc::{Server, Service};
 
-use crate::rig::{Rig, assert_seen};
+use crate::fixture::{Fixture, assert_result};
 
-/// A run may be 30 MB ahead with its work. Both the request and the reply count.
+/// The throttle allows a burst of 30 MB. Both the request and the reply count.
 #[test]
 fn large_messages_delay_the_next_request_by_at_most_26_ms() {
     tester::test_in_virtual_time("Test: large messages", |_| {
-        let rig = Rig::new();
+        let rig = Fixture::new();
         let echo = Service::new("Text").method("Echo", |text: String| text);
         rig.network.add_server("echo", Server::new().with_service(echo));
         let end = rig.network.make_end("to echo");
@@ -17,9 +17,9 @@ fn large_messages_delay_the_next_request_by_at_most_26_ms() {
         let echo = |bytes| end.call::<_, String>("Text.Echo", &"x".repeat(bytes)).is_some();
 
         assert!(echo(14_000_000));
-        assert_seen(rig.call(0), true, 0);
+        assert_result(rig.call(0), true, 0);
         assert!(echo(2_000_000));
-        assert_seen(rig.call(0), true, 26);
-        assert_seen(rig.call(0), true, 0);
+        assert_result(rig.call(0), true, 26);
+        assert_result(rig.call(0), true, 0);
     });
 }

@@ -8,13 +8,11 @@ use labrt::thread;
 use labrt::time::Duration;
 use serde::{Deserialize, Serialize};
 
-/// A struct argument.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct JunkArgs {
     pub(crate) x: i64,
 }
 
-/// A struct reply.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct JunkReply {
     pub(crate) x: String,

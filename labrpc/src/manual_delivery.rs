@@ -1,7 +1,6 @@
-//! Manual delivery: each request and each reply waits until a test delivers or loses it.
+//! Manual delivery: holds each request and reply until a test delivers or drops it.
 //!
-//! The two sides of a call may have different [clocks], so no instant passes from
-//! one to the other.
+//! The two sides of a call may have different [clocks], so they never exchange an `Instant`.
 
 use std::fmt;
 use std::sync::Arc;
@@ -10,7 +9,7 @@ use labrt::channel::{Receiver, RecvTimeoutError, Sender, unbounded};
 use labrt::time::{Duration, Instant};
 use labrt::{clocks, thread, trace};
 
-use crate::call::{self, DEAD_CHECK};
+use crate::call::{self, LIVENESS_INTERVAL};
 use crate::error::CallError;
 use crate::method_name::MethodName;
 use crate::name::Name;
@@ -18,21 +17,21 @@ use crate::network::core::{Core, WeakCore};
 use crate::payload::Payload;
 use crate::server::Server;
 use crate::topology::{EndId, Route, ServerId};
-use crate::{events, heard};
+use crate::{events, last_received};
 
-/// How long a failed call takes on the caller's clock. So a loop that retries at once comes to rest.
+/// How long a failed call takes on the caller's clock, so that a retry loop cannot spin.
 const FAIL_DELAY: Duration = Duration::from_millis(20);
 
 /// Gets each new message; see [`Network::deliver_manually`](crate::Network::deliver_manually).
 pub(crate) type Inbox = Box<dyn Fn(Message) + Send + Sync>;
 
-/// A request or a reply that waits. If it is dropped, its call fails.
+/// A request or reply that awaits delivery. If it is dropped, its call fails.
 pub struct Message {
     call: Call,
     is_reply: bool,
     payload: Payload,
-    /// Leads to the caller, unless this is a copy or the call has been failed.
-    news: Option<Sender<News>>,
+    /// The channel to the caller. `None` for a copy, and after `fail_call`.
+    progress: Option<Sender<Progress>>,
 }
 
 /// What a request and its reply share.
@@ -50,8 +49,8 @@ struct Call {
     callee: Option<usize>,
 }
 
-/// What a caller learns about its call.
-enum News {
+/// A progress update for the waiting caller.
+enum Progress {
     /// The handler runs on this server, which may die.
     Arrived(Route),
     Answered,
@@ -80,13 +79,14 @@ pub(crate) fn call(
         callee: route.server.owner,
     };
     let request = payload.content().map(|content| format!("{method} {content}"));
-    let (news, received) = unbounded();
-    Message { call: call.clone(), is_reply: false, payload, news: Some(news) }.post();
+    let (progress, received) = unbounded();
+    Message { call: call.clone(), is_reply: false, payload, progress: Some(progress) }
+        .send_to_inbox();
     let Some(reply) = call.wait(network, &received, deadline).transpose()? else {
-        call::pause(FAIL_DELAY, deadline);
+        call::sleep_capped(FAIL_DELAY, deadline);
         return Ok(None);
     };
-    call::note_reply(network, number, &route, request, &reply);
+    call::record_reply_received(network, number, &route, request, &reply);
     Ok(Some(reply))
 }
 
@@ -94,17 +94,17 @@ impl Call {
     fn wait(
         &self,
         network: &Core,
-        news: &Receiver<News>,
+        progress: &Receiver<Progress>,
         deadline: Option<Instant>,
     ) -> Option<Result<Payload, CallError>> {
         let Call { end, number: call, to, .. } = *self;
         let mut handled_by = None;
         loop {
-            let check = Instant::now() + DEAD_CHECK;
-            match news.recv_deadline(check.min(deadline.unwrap_or(check))) {
-                Ok(News::Arrived(route)) => handled_by = Some(route),
-                Ok(News::Answered) => handled_by = None,
-                Ok(News::Reply(reply)) => return Some(reply),
+            let check = Instant::now() + LIVENESS_INTERVAL;
+            match progress.recv_deadline(check.min(deadline.unwrap_or(check))) {
+                Ok(Progress::Arrived(route)) => handled_by = Some(route),
+                Ok(Progress::Answered) => handled_by = None,
+                Ok(Progress::Reply(reply)) => return Some(reply),
                 Err(RecvTimeoutError::Disconnected) if handled_by.is_none() => return None,
                 Err(RecvTimeoutError::Timeout) if call::has_passed(deadline) => {
                     trace::event(events::GiveUp { end, call, bytes: 0, to: Some(to) });
@@ -142,7 +142,7 @@ impl Message {
         &self.call.method
     }
 
-    /// Returns the content as JSON, which may be cut off, if the run is recorded.
+    /// Returns the content as possibly truncated JSON, if the run is recorded.
     pub fn content(&self) -> Option<&str> {
         self.payload.content()
     }
@@ -156,7 +156,7 @@ impl Message {
     /// restart. Returns false if the message is lost, because no server or caller is there for it.
     pub fn deliver(self) -> bool {
         if self.is_reply {
-            if self.tell(News::Reply(Ok(self.payload.clone()))) {
+            if self.notify(Progress::Reply(Ok(self.payload.clone()))) {
                 return true;
             }
         } else if let Some((route, server)) = self.route() {
@@ -182,7 +182,7 @@ impl Message {
 
     /// Lets the call fail, although the message is still on its way.
     pub fn fail_call(&mut self) {
-        self.news = None;
+        self.progress = None;
     }
 
     /// Returns a copy of a request. Nobody waits for its reply. Returns `None` for a reply, because
@@ -194,10 +194,10 @@ impl Message {
         let Call { end, to, caller_server, .. } = self.call;
         let number = self.call.network.upgrade()?.accept(end, self.payload.size()).ok()?.number;
         thread::on_behalf_of(caller_server, || {
-            call::note_request(end, number, Some(to), self.method(), &self.payload);
+            call::record_request(end, number, Some(to), self.method(), &self.payload);
         });
         let call = Call { number, ..self.call.clone() };
-        Some(Message { call, is_reply: false, payload: self.payload.clone(), news: None })
+        Some(Message { call, is_reply: false, payload: self.payload.clone(), progress: None })
     }
 
     fn route(&self) -> Option<(Route, Arc<Server>)> {
@@ -211,28 +211,28 @@ impl Message {
     /// Runs the handler of a request, and posts the reply if the server still runs.
     fn handle(self, route: &Route, server: &Server) {
         let Call { network, number, method, caller_label, .. } = &self.call;
-        self.tell(News::Arrived(route.clone()));
+        self.notify(Progress::Arrived(route.clone()));
         trace::event(events::Deliver { to: route.id, call: *number, bytes: self.payload.size() });
-        if let Some(request) = self.payload.as_heard(method, || caller_label.clone()) {
-            heard::note(request);
+        if let Some(request) = self.payload.describe_request(method, || caller_label.clone()) {
+            last_received::record(request);
         }
         match server.answer(method, self.payload.clone()) {
             Ok(payload) if network.upgrade().is_some_and(|network| network.is_current(route)) => {
-                call::note_response(*number, &payload);
-                self.tell(News::Answered);
-                Message { is_reply: true, payload, ..self }.post();
+                call::record_reply_sent(*number, &payload);
+                self.notify(Progress::Answered);
+                Message { is_reply: true, payload, ..self }.send_to_inbox();
             }
             Ok(_) => {}
-            Err(mistake) => _ = self.tell(News::Reply(Err(mistake))),
+            Err(error) => _ = self.notify(Progress::Reply(Err(error))),
         }
     }
 
-    /// Returns whether the caller still waits.
-    fn tell(&self, news: News) -> bool {
-        self.news.as_ref().is_some_and(|caller| caller.send(news).is_ok())
+    /// Sends an update to the caller, and returns whether it is still waiting.
+    fn notify(&self, progress: Progress) -> bool {
+        self.progress.as_ref().is_some_and(|caller| caller.send(progress).is_ok())
     }
 
-    fn post(self) {
+    fn send_to_inbox(self) {
         if let Some(network) = self.call.network.upgrade()
             && let Some(inbox) = network.inbox.get()
         {

@@ -1,5 +1,4 @@
-//! The tools of the fidelity tests: a server that sleeps on demand, timed
-//! calls, and tolerances.
+//! The fixture for timing tests: a server that sleeps on demand, timed calls, and tolerances.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -9,35 +8,34 @@ use labrt::time::{Duration, Instant};
 use labrt::{Clock, thread};
 
 /// How far a share or a mean may be off, in standard deviations.
-pub(crate) const SIGMAS: f64 = 5.0;
+pub(crate) const MAX_SIGMAS: f64 = 5.0;
 
-/// The size of an argument, and of a reply, in bytes.
-pub(crate) const BYTES: u64 = 8;
+pub(crate) const PAYLOAD_BYTES: u64 = 8;
 
 /// What the caller observes of a call.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Observed {
+pub(crate) struct CallResult {
     pub(crate) answered: bool,
     pub(crate) after: Duration,
 }
 
 /// A network without latency, and a server that sleeps on demand.
-pub(crate) struct Rig {
+pub(crate) struct Fixture {
     pub(crate) network: Network,
     pub(crate) end: ClientEnd,
-    pub(crate) handlers: Arc<Handlers>,
+    pub(crate) handlers: Arc<HandlerCounts>,
 }
 
 /// The number of handlers that started, and the number of those that returned.
 #[derive(Default)]
-pub(crate) struct Handlers {
-    pub(crate) begun: AtomicU64,
+pub(crate) struct HandlerCounts {
+    pub(crate) started: AtomicU64,
     pub(crate) ended: AtomicU64,
 }
 
-impl Handlers {
+impl HandlerCounts {
     fn sleep(&self, millis: u64) -> u64 {
-        self.begun.fetch_add(1, Relaxed);
+        self.started.fetch_add(1, Relaxed);
         if millis > 0 {
             thread::sleep(ms(millis));
         }
@@ -54,11 +52,11 @@ impl Handlers {
     }
 }
 
-impl Rig {
+impl Fixture {
     pub(crate) fn new() -> Self {
         let network = Network::new();
         network.set_latency(Latency::NONE);
-        let handlers = Arc::new(Handlers::default());
+        let handlers = Arc::new(HandlerCounts::default());
         network.add_server("server", handlers.server());
         let end = network.make_end("end");
         network.connect("end", "server");
@@ -67,13 +65,13 @@ impl Rig {
     }
 
     /// Calls a handler that sleeps for `sleep` ms.
-    pub(crate) fn call(&self, sleep: u64) -> Observed {
+    pub(crate) fn call(&self, sleep: u64) -> CallResult {
         call(&self.end, sleep)
     }
 
     /// Calls a fast handler from `callers` threads at the same time. Each
     /// thread makes `each` calls, one after another.
-    pub(crate) fn calls(&self, callers: usize, each: usize) -> Vec<Observed> {
+    pub(crate) fn calls(&self, callers: usize, each: usize) -> Vec<CallResult> {
         let callers: Vec<_> = (0..callers)
             .map(|_| {
                 let end = self.end.clone();
@@ -83,13 +81,13 @@ impl Rig {
         callers.into_iter().flat_map(|c| c.join().expect("the caller returns")).collect()
     }
 
-    /// Calls a handler that sleeps for `sleep` ms. After 50 ms, runs `disturb`
+    /// Calls a handler that sleeps for `sleep` ms. After 50 ms, runs `fault`
     /// on the network.
-    pub(crate) fn call_disturbed(&self, sleep: u64, disturb: impl FnOnce(&Network)) -> Observed {
+    pub(crate) fn call_with_fault(&self, sleep: u64, fault: impl FnOnce(&Network)) -> CallResult {
         let end = self.end.clone();
         let caller = thread::spawn(move || call(&end, sleep));
         thread::sleep(ms(50));
-        disturb(&self.network);
+        fault(&self.network);
         caller.join().expect("the caller returns")
     }
 
@@ -97,16 +95,16 @@ impl Rig {
     /// even if no caller waits for them.
     pub(crate) fn assert_handlers_end(&self, count: u64) {
         thread::sleep(ms(500));
-        assert_eq!(self.handlers.begun.load(Relaxed), count);
+        assert_eq!(self.handlers.started.load(Relaxed), count);
         assert_eq!(self.handlers.ended.load(Relaxed), count);
     }
 
     /// Asserts that the network has counted exactly these calls and their
     /// bytes.
-    pub(crate) fn assert_counted(&self, calls: &[Observed]) {
-        let (calls, answers) = (calls.len() as u64, answered(calls) as u64);
+    pub(crate) fn assert_counted(&self, calls: &[CallResult]) {
+        let (calls, answers) = (calls.len() as u64, count_answered(calls) as u64);
         assert_eq!(self.network.total_count(), calls);
-        assert_eq!(self.network.total_bytes(), BYTES * (calls + answers));
+        assert_eq!(self.network.total_bytes(), PAYLOAD_BYTES * (calls + answers));
     }
 
     pub(crate) fn server_count(&self) -> u64 {
@@ -114,17 +112,17 @@ impl Rig {
     }
 }
 
-impl Drop for Rig {
+impl Drop for Fixture {
     fn drop(&mut self) {
         self.network.cleanup();
     }
 }
 
-pub(crate) fn call(end: &ClientEnd, sleep: u64) -> Observed {
+pub(crate) fn call(end: &ClientEnd, sleep: u64) -> CallResult {
     let start = Instant::now();
     let reply: Option<u64> = end.call("Clock.Sleep", &sleep);
     assert!(reply.is_none_or(|r| r == sleep), "the reply belongs to another call");
-    Observed { answered: reply.is_some(), after: start.elapsed() }
+    CallResult { answered: reply.is_some(), after: start.elapsed() }
 }
 
 pub(crate) fn ms(count: u64) -> Duration {
@@ -149,40 +147,39 @@ pub(crate) fn mean_slack() -> Duration {
     }
 }
 
-/// Returns the number of callers, and the number of calls that each of them
-/// makes. Both numbers depend on the clock, but there are always 4000 calls in
-/// total.
-pub(crate) fn crowd() -> (usize, usize) {
+/// Returns the number of callers, and the calls per caller: 4000 in total under either clock.
+pub(crate) fn load_shape() -> (usize, usize) {
     match labrt::clock() {
         Clock::Virtual => (500, 8),
         Clock::Real => (200, 20),
     }
 }
 
-pub(crate) fn answered(calls: &[Observed]) -> usize {
-    calls.iter().filter(|seen| seen.answered).count()
+pub(crate) fn count_answered(calls: &[CallResult]) -> usize {
+    calls.iter().filter(|result| result.answered).count()
 }
 
 /// Asserts that a share is within five standard deviations of `wanted`.
 #[track_caller]
-pub(crate) fn assert_share(hits: u64, of: u64, wanted: f64) {
-    let sigma = (wanted * (1.0 - wanted) / of as f64).sqrt();
-    let share = hits as f64 / of as f64;
+pub(crate) fn assert_share(hits: u64, total: u64, wanted: f64) {
+    let sigma = (wanted * (1.0 - wanted) / total as f64).sqrt();
+    let share = hits as f64 / total as f64;
     assert!(
-        (share - wanted).abs() <= SIGMAS * sigma,
-        "share={share:.4} wanted={wanted:.4} of={of}"
+        (share - wanted).abs() <= MAX_SIGMAS * sigma,
+        "share={share:.4} wanted={wanted:.4} of={total}"
     );
 }
 
 /// Asserts that delays are uniform in `0..=high` ms: no delay is longer, and
 /// the mean is within five standard deviations.
 #[track_caller]
-pub(crate) fn assert_uniform(calls: &[Observed], high: u64) {
-    let longest = calls.iter().map(|seen| seen.after).max().expect("there are calls");
+pub(crate) fn assert_uniform(calls: &[CallResult], high: u64) {
+    let longest = calls.iter().map(|result| result.after).max().expect("there are calls");
     assert!(longest <= ms(high) + slack(), "longest={longest:?} high={high}");
-    let mean = calls.iter().map(|seen| seen.after.as_secs_f64()).sum::<f64>() / calls.len() as f64;
+    let mean =
+        calls.iter().map(|result| result.after.as_secs_f64()).sum::<f64>() / calls.len() as f64;
     let (wanted, high) = (high as f64 / 2000.0, high as f64 / 1000.0);
-    let tolerance = SIGMAS * high / (12.0 * calls.len() as f64).sqrt();
+    let tolerance = MAX_SIGMAS * high / (12.0 * calls.len() as f64).sqrt();
     assert!(mean >= wanted - tolerance, "mean={mean:.4} wanted={wanted:.4}±{tolerance:.4}");
     let late = mean_slack().as_secs_f64();
     assert!(mean <= wanted + tolerance + late, "mean={mean:.4} wanted={wanted:.4}±{tolerance:.4}");
@@ -191,7 +188,10 @@ pub(crate) fn assert_uniform(calls: &[Observed], high: u64) {
 /// Asserts that a call returned after `after` ms: not earlier, and not much
 /// later.
 #[track_caller]
-pub(crate) fn assert_seen(seen: Observed, answered: bool, after: u64) {
-    let in_time = seen.after >= ms(after) && seen.after <= ms(after) + slack();
-    assert!(seen.answered == answered && in_time, "{seen:?}, wanted {answered} after {after} ms");
+pub(crate) fn assert_result(result: CallResult, answered: bool, after: u64) {
+    let in_time = result.after >= ms(after) && result.after <= ms(after) + slack();
+    assert!(
+        result.answered == answered && in_time,
+        "{result:?}, wanted {answered} after {after} ms"
+    );
 }

@@ -1,4 +1,4 @@
-//! Shows the content of a message as text, for the trace of a recorded run.
+//! Formats a message as truncated JSON, for the trace of a recorded run.
 
 use std::io::{self, Write};
 
@@ -7,28 +7,28 @@ use serde::Serialize;
 use serde_json::Serializer;
 use serde_json::ser::Formatter;
 
-/// The length of the longest text, in bytes. A snapshot can have megabytes.
-const LONGEST: usize = 8000;
+/// The maximum length of a description. A snapshot can be megabytes long.
+const MAX_BYTES: usize = 8000;
 
-/// The length of a brief text. It has room for the 400 characters that a bundle's trace keeps.
-const BRIEF: usize = 1600;
+/// The same for a brief description. It fits the 400 characters that a bundle's trace keeps.
+const MAX_BRIEF_BYTES: usize = 1600;
 
 /// The number of characters that a long string keeps at each end. Appends change only the end.
-const KEPT: usize = 2000;
+const CHARS_PER_END: usize = 2000;
 
-/// Describes a value in the syntax of JSON. A long text ends with `...`.
+/// Formats a value as JSON. Truncated output ends with `...`.
 pub(crate) fn describe<T: Serialize + ?Sized>(value: &T, is_brief: bool) -> String {
-    let mut out = Start(Vec::new(), if is_brief { BRIEF } else { LONGEST });
-    let whole = value.serialize(&mut Serializer::with_formatter(&mut out, Readable)).is_ok();
+    let mut out = BoundedWriter(Vec::new(), if is_brief { MAX_BRIEF_BYTES } else { MAX_BYTES });
+    let whole =
+        value.serialize(&mut Serializer::with_formatter(&mut out, ReadableFormatter)).is_ok();
     let text = String::from_utf8_lossy(&out.0);
     format!("{text}{}", if whole { "" } else { "..." })
 }
 
-/// Keeps the first bytes of a text. The first write that does not fit fails, and
-/// so ends the serialization.
-struct Start(Vec<u8>, usize);
+/// A buffer and its size limit. Writes fail once it is full, which aborts the serialization.
+struct BoundedWriter(Vec<u8>, usize);
 
-impl Write for Start {
+impl Write for BoundedWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match self.1 - self.0.len() {
             0 => Err(io::ErrorKind::StorageFull.into()),
@@ -41,12 +41,11 @@ impl Write for Start {
     }
 }
 
-/// Writes strings and byte strings so that people can read them.
-struct Readable;
+struct ReadableFormatter;
 
-impl Formatter for Readable {
+impl Formatter for ReadableFormatter {
     fn write_byte_array<W: ?Sized + Write>(&mut self, out: &mut W, bytes: &[u8]) -> io::Result<()> {
-        write!(out, "\"{}\"", without_middle(&printing::readable(bytes), KEPT))
+        write!(out, "\"{}\"", without_middle(&printing::readable(bytes), CHARS_PER_END))
     }
 
     fn write_string_fragment<W: ?Sized + Write>(
@@ -55,10 +54,10 @@ impl Formatter for Readable {
         fragment: &str,
     ) -> io::Result<()> {
         // Most fragments are the names of fields.
-        if fragment.len() <= KEPT {
+        if fragment.len() <= CHARS_PER_END {
             return out.write_all(fragment.as_bytes());
         }
-        out.write_all(without_middle(fragment, KEPT).as_bytes())
+        out.write_all(without_middle(fragment, CHARS_PER_END).as_bytes())
     }
 }
 

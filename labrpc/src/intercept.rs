@@ -1,4 +1,4 @@
-//! Wires, which let a test put its own faults in front of every end of a network.
+//! Lets a test intercept the calls of every client end, to inject its own faults.
 
 use std::fmt;
 use std::sync::Arc;
