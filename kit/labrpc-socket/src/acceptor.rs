@@ -1,12 +1,9 @@
 //! Accepts connections, even if clients are slow or the system lacks resources.
 //!
-//! A connection is *pending* until its client has finished the greeting. A
-//! connection that uses another protocol is pending until the connection ends.
-//! The acceptor limits the number of pending connections. When it reaches the
-//! limit, it closes the oldest pending connection before it accepts another.
-//! When the system has no file descriptor, memory or thread left, the acceptor
-//! closes the oldest pending connection, waits for a moment and continues. The
-//! acceptor stops only when it is closed.
+//! A connection is *pending* until its client completes the handshake or, if it uses a different
+//! protocol, until it closes. At the limit of pending connections, the acceptor closes the oldest
+//! one to accept a new one. It also closes the oldest, and pauses briefly, when the OS runs out of
+//! file descriptors, memory or threads. The acceptor stops only when it is closed.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
@@ -18,16 +15,13 @@ use labrt::thread;
 use labrt::time::Duration;
 use socket2::Socket;
 
-/// Starts a job on a thread. Returns an error if the system cannot start a
-/// thread.
+/// Runs a job on a new thread, or fails if the OS cannot spawn one.
 pub(crate) type Spawn = fn(Box<dyn FnOnce() + Send>) -> io::Result<()>;
 
-/// How long the acceptor waits when the system lacks resources for a
-/// connection.
-const PAUSE: Duration = Duration::from_millis(10);
+/// The pause after the OS runs out of resources for a connection.
+const RETRY_DELAY: Duration = Duration::from_millis(10);
 
-/// How many times the acceptor tries to start the thread of a connection.
-const TRIES: u32 = 20;
+const MAX_SPAWN_ATTEMPTS: u32 = 20;
 
 /// Accepts connections, and keeps a bounded number of them pending.
 #[derive(Debug)]
@@ -48,9 +42,8 @@ struct State {
     pending: BTreeMap<u64, Arc<Socket>>,
 }
 
-/// A connection whose client has not finished the greeting, or a connection of
-/// another protocol. If the connection is still pending, dropping this value
-/// closes it.
+/// A connection that has not completed the handshake, or that uses a different protocol. Dropping
+/// this value closes the connection if it is still pending.
 #[derive(Debug)]
 pub struct Pending {
     acceptor: Arc<Acceptor>,
@@ -58,8 +51,8 @@ pub struct Pending {
     socket: Arc<Socket>,
 }
 
-/// The function that serves a connection.
-type Serve = dyn Fn(&Pending) + Send + Sync;
+/// Serves one connection.
+type ConnectionHandler = dyn Fn(&Pending) + Send + Sync;
 
 impl Acceptor {
     /// Returns an acceptor that keeps at most `max_pending` connections pending.
@@ -67,7 +60,6 @@ impl Acceptor {
         Self::with_spawn(max_pending, |job| thread::try_go("connection", job))
     }
 
-    /// Returns an acceptor that starts threads with `spawn`.
     pub(crate) fn with_spawn(max_pending: usize, spawn: Spawn) -> Arc<Self> {
         assert!(max_pending > 0, "an acceptor needs room for one pending connection");
         Arc::new(Acceptor { max_pending, spawn, state: Mutex::default(), removed: Condvar::new() })
@@ -80,7 +72,7 @@ impl Acceptor {
         listener: &Socket,
         serve: impl Fn(&Pending) + Send + Sync + 'static,
     ) {
-        let serve: Arc<Serve> = Arc::new(serve);
+        let serve: Arc<ConnectionHandler> = Arc::new(serve);
         loop {
             let accepted = listener.accept();
             if self.state.lock().closed {
@@ -91,7 +83,7 @@ impl Acceptor {
                 // The client closed its connection before the acceptor could accept it. Continue
                 // immediately, because another client may already be waiting.
                 Err(error) if error.kind() == ErrorKind::ConnectionAborted => {}
-                Err(_) => self.make_room(None),
+                Err(_) => self.evict_oldest(None),
             }
         }
     }
@@ -106,14 +98,14 @@ impl Acceptor {
 
     /// Starts the thread of a connection, or closes the connection if the
     /// system cannot start a thread.
-    fn start(self: &Arc<Self>, socket: Socket, serve: &Arc<Serve>) {
+    fn start(self: &Arc<Self>, socket: Socket, serve: &Arc<ConnectionHandler>) {
         let Some(pending) = self.add(socket) else { return };
-        for _ in 0..TRIES {
+        for _ in 0..MAX_SPAWN_ATTEMPTS {
             let (serve, pending) = (Arc::clone(serve), Arc::clone(&pending));
             let number = pending.number;
             match (self.spawn)(Box::new(move || serve(&pending))) {
                 Ok(()) => return,
-                Err(_) => self.make_room(Some(number)),
+                Err(_) => self.evict_oldest(Some(number)),
             }
         }
     }
@@ -138,16 +130,14 @@ impl Acceptor {
         Some(Arc::new(Pending { acceptor: Arc::clone(self), number, socket }))
     }
 
-    /// Frees resources when the system has none left. Closes the oldest pending
-    /// connection, and waits for a moment. Never closes the connection with the
-    /// number `newest`, because the caller needs the resources for this
-    /// connection.
-    pub(crate) fn make_room(&self, newest: Option<u64>) {
+    /// Frees OS resources by closing the oldest pending connection, and pauses briefly. Spares the
+    /// connection `newest`, for which the caller needs the resources.
+    pub(crate) fn evict_oldest(&self, newest: Option<u64>) {
         let state = self.state.lock();
         let oldest = state.pending.iter().find(|(number, _)| Some(**number) != newest);
         oldest.into_iter().for_each(|(_, socket)| shut_down(socket));
         drop(state);
-        thread::sleep(PAUSE);
+        thread::sleep(RETRY_DELAY);
     }
 }
 

@@ -1,4 +1,4 @@
-//! Addresses of sockets.
+//! Parses and formats Unix and TCP socket addresses.
 
 use std::fmt;
 use std::io;
@@ -27,9 +27,9 @@ pub struct AddressError {
 }
 
 impl Address {
-    /// Returns the address `PREFIX-UID/name` in the system's temporary folder, so that the
+    /// Returns the address `PREFIX_LEN-UID/name` in the system's temporary folder, so that the
     /// programs of one user find each other without an argument. Creates the folder
-    /// `PREFIX-UID`, which only this user can access.
+    /// `PREFIX_LEN-UID`, which only this user can access.
     ///
     /// # Errors
     ///
@@ -61,9 +61,8 @@ impl Address {
         self.path().is_none()
     }
 
-    /// Returns the address in the system's form, or an error if the path of a Unix
-    /// socket is too long.
-    pub(crate) fn to_system(&self) -> io::Result<(Domain, SockAddr)> {
+    /// Converts the address for the OS. Fails if a Unix socket's path is too long.
+    pub(crate) fn to_sock_addr(&self) -> io::Result<(Domain, SockAddr)> {
         match self {
             Address::Unix(path) => Ok((Domain::UNIX, platform::socket_address(path)?)),
             Address::Tcp(address) => Ok((Domain::for_address(*address), (*address).into())),

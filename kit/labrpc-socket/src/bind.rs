@@ -1,4 +1,4 @@
-//! Binds an address.
+//! Creates a listening Unix or TCP socket.
 
 use std::fmt;
 use std::io;
@@ -42,9 +42,8 @@ impl fmt::Display for BindError {
 
 impl std::error::Error for BindError {}
 
-/// A bound address.
 #[derive(Debug)]
-pub(crate) struct Bound {
+pub(crate) struct BoundSocket {
     /// The listening socket.
     pub(crate) socket: Socket,
     /// The address, with the port that the system chose for port 0.
@@ -54,12 +53,12 @@ pub(crate) struct Bound {
 }
 
 /// Binds an address and listens at it.
-pub(crate) fn bind(address: &Address, options: &Options) -> Result<Bound, BindError> {
+pub(crate) fn bind(address: &Address, options: &Options) -> Result<BoundSocket, BindError> {
     if !address.is_local() && options.token.is_none() {
         return Err(BindError::NoToken(address.clone()));
     }
     let bound = match address {
-        Address::Unix(path) => platform::bind(path).map(|(socket, file)| Bound {
+        Address::Unix(path) => platform::bind(path).map(|(socket, file)| BoundSocket {
             socket,
             address: address.clone(),
             file: Some(file),
@@ -72,14 +71,14 @@ pub(crate) fn bind(address: &Address, options: &Options) -> Result<Bound, BindEr
     })
 }
 
-fn bind_tcp(address: &Address) -> io::Result<Bound> {
-    let (domain, system) = address.to_system()?;
+fn bind_tcp(address: &Address) -> io::Result<BoundSocket> {
+    let (domain, sock_addr) = address.to_sock_addr()?;
     let socket = Socket::new(domain, Type::STREAM, None)?;
     // Without this option, `bind` fails while the system still remembers connections of an earlier
     // server at this port. On Windows the option would let two servers share the port.
     socket.set_reuse_address(cfg!(unix))?;
-    socket.bind(&system)?;
+    socket.bind(&sock_addr)?;
     socket.listen(BACKLOG)?;
     let bound = socket.local_addr()?.as_socket().expect("a bound TCP socket has an IP address");
-    Ok(Bound { socket, address: Address::Tcp(bound), file: None })
+    Ok(BoundSocket { socket, address: Address::Tcp(bound), file: None })
 }

@@ -1,4 +1,4 @@
-//! Limits the calls that run at the same time.
+//! Limits the number and total size of concurrent calls.
 
 use std::sync::Arc;
 
@@ -30,8 +30,7 @@ pub(crate) struct CallSemaphore {
     released: Condvar,
 }
 
-/// The right to run a call. When the permit is dropped, the call counts as
-/// ended.
+/// Permission to run one call, released on drop.
 #[derive(Debug)]
 pub(crate) struct Permit {
     semaphore: Arc<CallSemaphore>,
@@ -39,7 +38,6 @@ pub(crate) struct Permit {
 }
 
 impl CallSemaphore {
-    /// Returns a semaphore with this limit.
     pub(crate) fn new(limit: Load) -> Arc<Self> {
         Arc::new(CallSemaphore { limit, load: Mutex::default(), released: Condvar::new() })
     }
@@ -68,7 +66,6 @@ impl CallSemaphore {
         Permit { semaphore: Arc::clone(self), bytes }
     }
 
-    /// Returns the load of the running calls.
     pub(crate) fn load(&self) -> Load {
         *self.load.lock()
     }

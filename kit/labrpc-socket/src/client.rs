@@ -1,4 +1,4 @@
-//! The client's side of a connection.
+//! The socket client: dials a server, and matches replies to the calls in flight.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,11 +16,11 @@ use crate::assert_real_clock;
 use crate::connect::connect;
 use crate::connection_error::ConnectionError;
 use crate::frame::{Answer, Frame};
-use crate::handshake::{self, GreetingError};
+use crate::frame_io::{self, FrameReceiver, FrameSender, SendError};
+use crate::handshake::{self, HandshakeError};
 use crate::options::Options;
-use crate::wire::{self, FrameReceiver, FrameSender, SendError};
 
-/// The wait of a call without a limit: a hundred years.
+/// Stands in for an infinite timeout.
 const FOREVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
 /// The reason why [`dial`] could not connect.
@@ -34,8 +34,7 @@ pub enum DialError {
         /// The system's error.
         error: io::Error,
     },
-    /// The greeting failed, because the server refuses this client, or because the
-    /// client refuses the server.
+    /// The handshake failed, because one side rejected the other.
     Refused {
         /// The address.
         address: Address,
@@ -45,10 +44,10 @@ pub enum DialError {
 }
 
 impl DialError {
-    /// Returns whether the server has another token. A server that crashes at the end of the
-    /// greeting looks the same, so try again before you rely on it.
+    /// Returns whether the server has a different token. A server that crashes at the end of the
+    /// handshake looks the same, so retry before you rely on it.
     pub fn is_wrong_token(&self) -> bool {
-        let wrong_token = GreetingError::WrongToken.to_string();
+        let wrong_token = HandshakeError::WrongToken.to_string();
         matches!(self, DialError::Refused { reason, .. } if *reason == wrong_token)
     }
 }
@@ -71,8 +70,7 @@ impl std::error::Error for DialError {}
 ///
 /// # Errors
 ///
-/// If no server listens at the address, or if the server speaks another
-/// protocol or has another token.
+/// If no server listens at the address, or if the server has a different protocol or token.
 ///
 /// # Panics
 ///
@@ -80,8 +78,8 @@ impl std::error::Error for DialError {}
 #[track_caller]
 pub fn dial(address: &Address, options: Options) -> Result<ClientEnd, DialError> {
     assert_real_clock();
-    let link = Link::dial(address, &options)?;
-    Ok(ClientEnd::new(SocketEnd { address: address.clone(), options, link: Mutex::new(link) }))
+    let conn = Connection::dial(address, &options)?;
+    Ok(ClientEnd::new(SocketEnd { address: address.clone(), options, conn: Mutex::new(conn) }))
 }
 
 /// A client end that calls through a socket.
@@ -90,7 +88,7 @@ struct SocketEnd {
     options: Options,
     /// The newest connection. If a call finds that this connection is broken,
     /// the call makes a new connection. Other calls wait meanwhile.
-    link: Mutex<Arc<Link>>,
+    conn: Mutex<Arc<Connection>>,
 }
 
 impl Transport for SocketEnd {
@@ -100,12 +98,12 @@ impl Transport for SocketEnd {
         argument: Payload,
         deadline: Option<Instant>,
     ) -> Result<Option<Payload>, CallError> {
-        let Some(link) = self.link() else { return Ok(None) };
+        let Some(conn) = self.connection() else { return Ok(None) };
         let left = deadline.map(|deadline| deadline - Instant::now());
         let limit = [self.options.call_limit, left].into_iter().flatten().min();
-        match link.call(method.as_str(), argument, limit)? {
+        match conn.call(method.as_str(), argument, limit)? {
             Some(Answer::Reply(reply)) => Ok(Some(Payload::from_wire(reply))),
-            Some(Answer::Mistake(text)) => Err(CallError::Remote { text }),
+            Some(Answer::Error(text)) => Err(CallError::Remote { text }),
             Some(Answer::NoReply) | None => Ok(None),
         }
     }
@@ -114,53 +112,51 @@ impl Transport for SocketEnd {
 impl SocketEnd {
     /// Returns a connection that is not known to be broken. Returns `None` if a
     /// new connection is needed but cannot be made.
-    fn link(&self) -> Option<Arc<Link>> {
-        let mut link = self.link.lock();
-        if link.is_broken() {
-            *link = Link::dial(&self.address, &self.options).ok()?;
+    fn connection(&self) -> Option<Arc<Connection>> {
+        let mut conn = self.conn.lock();
+        if conn.is_broken() {
+            *conn = Connection::dial(&self.address, &self.options).ok()?;
         }
-        Some(Arc::clone(&link))
+        Some(Arc::clone(&conn))
     }
 }
 
 impl Drop for SocketEnd {
     fn drop(&mut self) {
-        self.link.get_mut().sender.close();
+        self.conn.get_mut().sender.close();
     }
 }
 
 /// A connection to the server, and the calls in flight on it.
-struct Link {
+struct Connection {
     sender: FrameSender,
-    calls: Mutex<Calls>,
+    calls: Mutex<InFlightCalls>,
 }
 
-/// The calls in flight.
 #[derive(Default)]
-struct Calls {
+struct InFlightCalls {
     /// Whether the connection is broken. If it is, no more answers will arrive.
     broken: bool,
-    /// The number of the last call.
-    last: u64,
+    last_id: u64,
     /// The channel to each waiting call, by the number of the call.
     waiting: BTreeMap<u64, OneshotSender<Answer>>,
 }
 
-impl Link {
-    fn dial(address: &Address, options: &Options) -> Result<Arc<Link>, DialError> {
+impl Connection {
+    fn dial(address: &Address, options: &Options) -> Result<Arc<Connection>, DialError> {
         let unreachable = |error| DialError::Unreachable { address: address.clone(), error };
         let limit = options.greeting_limit;
         let socket = connect(address, limit).map_err(unreachable)?;
-        handshake::greet_server(&socket, options).map_err(|error| match error {
-            GreetingError::Io(error) => unreachable(error),
+        handshake::run_client(&socket, options).map_err(|error| match error {
+            HandshakeError::Io(error) => unreachable(error),
             other => DialError::Refused { address: address.clone(), reason: other.to_string() },
         })?;
-        let (sender, receiver) = wire::split(Arc::new(socket), options).map_err(unreachable)?;
-        let link = Arc::new(Link { sender, calls: Mutex::default() });
-        let (listener, period) = (Arc::clone(&link), options.ping_period());
-        thread::try_go("socket client", move || listener.listen(receiver, period))
+        let (sender, receiver) = frame_io::split(Arc::new(socket), options).map_err(unreachable)?;
+        let conn = Arc::new(Connection { sender, calls: Mutex::default() });
+        let (listener, period) = (Arc::clone(&conn), options.ping_period());
+        thread::try_go("socket client", move || listener.receive_loop(receiver, period))
             .map_err(unreachable)?;
-        Ok(link)
+        Ok(conn)
     }
 
     fn is_broken(&self) -> bool {
@@ -183,7 +179,7 @@ impl Link {
         let frame =
             Frame::Request { call, method: method.to_owned(), argument: argument.into_bytes() };
         // If the connection is broken, ignore the error here: the thread that
-        // runs `listen` ends all calls, including this one.
+        // runs `receive_loop` ends all calls, including this one.
         if let Err(SendError::TooLong { length, limit }) = self.sender.send(&frame) {
             self.calls.lock().waiting.remove(&call);
             return Err(CallError::TooLong { bytes: length, limit });
@@ -202,15 +198,15 @@ impl Link {
         if calls.broken {
             return None;
         }
-        calls.last += 1;
-        let call = calls.last;
+        calls.last_id += 1;
+        let call = calls.last_id;
         calls.waiting.insert(call, answer);
         Some(call)
     }
 
     /// Delivers answers until the connection breaks. Then all calls in flight fail
     /// immediately.
-    fn listen(&self, mut receiver: FrameReceiver, ping_period: Duration) {
+    fn receive_loop(&self, mut receiver: FrameReceiver, ping_period: Duration) {
         let mut pinged = Instant::now();
         while self.deliver(receiver.receive()).is_ok() {
             if pinged.elapsed() >= ping_period {
@@ -233,8 +229,7 @@ impl Link {
     ) -> Result<(), ConnectionError> {
         match received? {
             Some(Frame::Answer { call, answer }) => {
-                // If the time limit of the call has passed, the call does not wait
-                // any more.
+                // A call that has timed out is no longer waiting.
                 if let Some(waiting) = self.calls.lock().waiting.remove(&call) {
                     waiting.send_after(Duration::ZERO, answer);
                 }

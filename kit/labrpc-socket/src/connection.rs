@@ -1,11 +1,8 @@
-//! The server's side of a connection: the greeting, and then calls until the
-//! connection breaks.
+//! Serves one connection: performs the handshake, then handles calls until it breaks.
 //!
-//! A connection runs a bounded number of calls at the same time. While a call
-//! waits for its turn, the server reads no further requests from the
-//! connection. So further calls wait on the client's side. During this time the
-//! server still sends pongs. Without these pongs, the client would consider the
-//! server crashed.
+//! A connection runs a bounded number of concurrent calls. While a call waits for its turn, the
+//! server reads no further requests, which applies backpressure to the client. It keeps sending
+//! pongs, or else the client would consider it crashed.
 
 use std::sync::Arc;
 
@@ -18,23 +15,21 @@ use crate::call_semaphore::{CallSemaphore, Permit};
 use crate::connection_error::ConnectionError;
 use crate::connections::Connections;
 use crate::frame::{Answer, Frame};
+use crate::frame_io::{self, FrameReceiver, SendError};
 use crate::handshake;
 use crate::peer::Peer;
-use crate::wire::{self, FrameReceiver, SendError};
 
-/// Serves a connection: the greeting, and then calls until the connection
-/// breaks.
+/// Performs the handshake, then handles calls until the connection breaks.
 pub(crate) fn serve_connection(connections: &Arc<Connections>, pending: &Pending) {
     let options = &connections.options;
     let mut slot = None;
-    let greeted = handshake::greet_client(pending.socket(), options, || {
+    let greeted = handshake::run_server(pending.socket(), options, || {
         slot = connections.reserve_slot();
         slot.is_some()
     });
-    // If the greeting fails, the server closes the connection without an
-    // answer.
+    // If the handshake fails, close the connection without a reply.
     let Ok(()) = greeted else { return };
-    let Ok((sender, mut receiver)) = wire::split(pending.admit(), options) else { return };
+    let Ok((sender, mut receiver)) = frame_io::split(pending.admit(), options) else { return };
     let peer = Arc::new(Peer::new(pending.number(), sender));
     let server = Arc::new(connections.accept(&peer));
     let connection = Connection {
@@ -45,11 +40,11 @@ pub(crate) fn serve_connection(connections: &Arc<Connections>, pending: &Pending
     };
     let error = connection.answer_calls(&mut receiver);
     peer.close();
-    connections.forget(&peer);
+    connections.remove(&peer);
     peer.run_close_callbacks(&error);
 }
 
-/// A connection whose client has finished the greeting.
+/// A connection whose client has finished the handshake.
 struct Connection<'a> {
     connections: &'a Connections,
     /// Limits the calls of this connection.
@@ -70,7 +65,7 @@ impl Connection<'_> {
                 Ok(Some(Frame::Request { call, method, argument })) => {
                     // `None` means that the connection broke while the call
                     // waited.
-                    let Some(permits) = self.await_turn(method.len() + argument.len()) else {
+                    let Some(permits) = self.acquire_permits(method.len() + argument.len()) else {
                         return ConnectionError::Closed;
                     };
                     let (peer, server) = (Arc::clone(&self.peer), Arc::clone(&self.server));
@@ -87,7 +82,7 @@ impl Connection<'_> {
     /// `None` if the connection breaks. Calls of other connections may run for
     /// a long time, so the first small calls of this connection do not wait for
     /// them.
-    fn await_turn(&self, bytes: usize) -> Option<[Permit; 2]> {
+    fn acquire_permits(&self, bytes: usize) -> Option<[Permit; 2]> {
         let timeout = self.connections.options.ping_period();
         let acquire = |semaphore: &Arc<CallSemaphore>| {
             loop {
@@ -108,7 +103,7 @@ impl Connection<'_> {
     /// time, the call ends without a reply.
     fn start(&self, call: Call) {
         let timeout = self.connections.options.ping_period();
-        let begin = Instant::now();
+        let started = Instant::now();
         let call = Arc::new(Mutex::new(Some(call)));
         loop {
             let call = Arc::clone(&call);
@@ -116,10 +111,10 @@ impl Connection<'_> {
                 let call = call.lock().take();
                 call.into_iter().for_each(Call::run);
             });
-            if (self.connections.limits.spawn)(job).is_ok() || begin.elapsed() >= timeout {
+            if (self.connections.limits.spawn)(job).is_ok() || started.elapsed() >= timeout {
                 return;
             }
-            self.connections.acceptor.make_room(None);
+            self.connections.acceptor.evict_oldest(None);
         }
     }
 }
@@ -138,7 +133,7 @@ impl Call {
         let Call { server, method, argument, mut reply } = self;
         reply.answer = match server.answer(&method, Payload::from_wire(argument)) {
             Ok(reply) => Answer::Reply(reply.into_bytes()),
-            Err(mistake) => Answer::Mistake(mistake.to_string()),
+            Err(error) => Answer::Error(error.to_string()),
         };
     }
 }
@@ -161,7 +156,7 @@ impl Drop for Reply {
         // the connection's own thread handles that.
         if let Err(SendError::TooLong { length, limit }) = send(answer) {
             let text = format!("a reply of {length} bytes is longer than the limit of {limit}");
-            let _ = send(Answer::Mistake(text));
+            let _ = send(Answer::Error(text));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Why a connection ended.
+//! The error that explains why a connection ended.
 
 use std::fmt;
 use std::io;

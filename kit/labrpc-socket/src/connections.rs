@@ -20,19 +20,17 @@ pub(crate) type MakeServer = dyn Fn(&Peer) -> Server + Send + Sync;
 pub(crate) struct Connections {
     /// The limits and the token of each connection.
     pub(crate) options: Options,
-    /// The limits of the service.
     pub(crate) limits: Limits,
-    /// Accepts connections.
     pub(crate) acceptor: Arc<Acceptor>,
     /// Limits the running calls of all connections together.
     pub(crate) semaphore: Arc<CallSemaphore>,
     make_server: Box<MakeServer>,
-    open: Mutex<Open>,
+    open: Mutex<OpenConnections>,
 }
 
-/// The connections whose clients have finished the greeting.
+/// The connections whose clients have finished the handshake.
 #[derive(Default)]
-struct Open {
+struct OpenConnections {
     /// Whether the service is closed. A closed service accepts no connections.
     closed: bool,
     /// The number of reserved slots: one per connection in `peers`, and one per
@@ -41,8 +39,7 @@ struct Open {
     peers: Vec<Arc<Peer>>,
 }
 
-/// The right to have one connection. A service has a limited number of these
-/// slots. Dropping the slot frees it for another connection.
+/// One of a service's limited connection slots, released on drop.
 pub(crate) struct ConnectionSlot(Arc<Connections>);
 
 impl Connections {
@@ -67,7 +64,7 @@ impl Connections {
         free.then(|| ConnectionSlot(Arc::clone(self)))
     }
 
-    /// Adds a client that has finished the greeting, and returns the server
+    /// Adds a client that has finished the handshake, and returns the server
     /// that answers its calls.
     pub(crate) fn accept(&self, peer: &Arc<Peer>) -> Server {
         let server = (self.make_server)(peer);
@@ -82,7 +79,7 @@ impl Connections {
     }
 
     /// Removes a connection that has ended.
-    pub(crate) fn forget(&self, peer: &Arc<Peer>) {
+    pub(crate) fn remove(&self, peer: &Arc<Peer>) {
         self.open.lock().peers.retain(|open| !Arc::ptr_eq(open, peer));
     }
 

@@ -13,15 +13,14 @@
 //! that the client gave to the call. The answer repeats this number.
 
 /// The size of the field `length` in bytes.
-pub(crate) const PREFIX: usize = 4;
+pub(crate) const PREFIX_LEN: usize = 4;
 
 /// The smallest value of `length`: the bytes of the kind and the call.
-const HEAD: usize = 9;
+const HEADER_LEN: usize = 9;
 
 /// A message on a connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Frame {
-    /// A call.
     Request {
         /// The number of the call on this connection.
         call: u64,
@@ -50,20 +49,20 @@ pub(crate) enum Answer {
     Reply(Vec<u8>),
     /// There is no reply, because the handler panicked or could not start.
     NoReply,
-    /// The call failed because of a mistake in the caller's program. This is the text
-    /// of the error.
-    Mistake(String),
+    /// The call failed because of a programming error in the caller, with this message.
+    Error(String),
 }
 
 impl Frame {
     /// Returns the value of `length`: the number of bytes after the prefix.
     pub(crate) fn length(&self) -> usize {
-        HEAD + match self {
-            Frame::Request { method, argument, .. } => 2 + method.len() + argument.len(),
-            Frame::Answer { answer: Answer::Reply(reply), .. } => reply.len(),
-            Frame::Answer { answer: Answer::Mistake(text), .. } => text.len(),
-            Frame::Answer { answer: Answer::NoReply, .. } | Frame::Ping | Frame::Pong => 0,
-        }
+        HEADER_LEN
+            + match self {
+                Frame::Request { method, argument, .. } => 2 + method.len() + argument.len(),
+                Frame::Answer { answer: Answer::Reply(reply), .. } => reply.len(),
+                Frame::Answer { answer: Answer::Error(text), .. } => text.len(),
+                Frame::Answer { answer: Answer::NoReply, .. } | Frame::Ping | Frame::Pong => 0,
+            }
     }
 
     /// Encodes the frame, with its length in front.
@@ -72,11 +71,11 @@ impl Frame {
             Frame::Request { call, .. } => (1, *call),
             Frame::Answer { call, answer: Answer::Reply(_) } => (2, *call),
             Frame::Answer { call, answer: Answer::NoReply } => (3, *call),
-            Frame::Answer { call, answer: Answer::Mistake(_) } => (4, *call),
+            Frame::Answer { call, answer: Answer::Error(_) } => (4, *call),
             Frame::Ping => (5, 0),
             Frame::Pong => (6, 0),
         };
-        let mut bytes = vec![0; PREFIX];
+        let mut bytes = vec![0; PREFIX_LEN];
         bytes.push(kind);
         bytes.extend_from_slice(&u64::to_le_bytes(call));
         match self {
@@ -87,20 +86,21 @@ impl Frame {
                 bytes.extend_from_slice(argument);
             }
             Frame::Answer { answer: Answer::Reply(reply), .. } => bytes.extend_from_slice(reply),
-            Frame::Answer { answer: Answer::Mistake(text), .. } => {
+            Frame::Answer { answer: Answer::Error(text), .. } => {
                 bytes.extend_from_slice(text.as_bytes());
             }
             Frame::Answer { answer: Answer::NoReply, .. } | Frame::Ping | Frame::Pong => {}
         }
-        let length = u32::try_from(bytes.len() - PREFIX).expect("a message is smaller than 4 GiB");
-        bytes[..PREFIX].copy_from_slice(&length.to_le_bytes());
+        let length =
+            u32::try_from(bytes.len() - PREFIX_LEN).expect("a message is smaller than 4 GiB");
+        bytes[..PREFIX_LEN].copy_from_slice(&length.to_le_bytes());
         bytes
     }
 
     /// Decodes the bytes that follow the length. Returns `None` if these bytes
     /// are not a frame.
     pub(crate) fn decode(bytes: &[u8]) -> Option<Frame> {
-        let (head, body) = bytes.split_at_checked(HEAD)?;
+        let (head, body) = bytes.split_at_checked(HEADER_LEN)?;
         let (kind, call) = head.split_first()?;
         let call = u64::from_le_bytes(call.try_into().ok()?);
         let answer = |answer| Some(Frame::Answer { call, answer });
@@ -114,7 +114,7 @@ impl Frame {
             }
             (2, reply) => answer(Answer::Reply(reply.to_vec())),
             (3, []) => answer(Answer::NoReply),
-            (4, text) => answer(Answer::Mistake(String::from_utf8_lossy(text).into_owned())),
+            (4, text) => answer(Answer::Error(String::from_utf8_lossy(text).into_owned())),
             (5, []) if call == 0 => Some(Frame::Ping),
             (6, []) if call == 0 => Some(Frame::Pong),
             _ => None,
@@ -131,20 +131,20 @@ mod tests {
         let call = 1 << 40;
         let request =
             Frame::Request { call, method: "Raft.RequestVote".into(), argument: vec![1, 2] };
-        let answers = [Answer::Reply(vec![]), Answer::NoReply, Answer::Mistake("no".into())];
+        let answers = [Answer::Reply(vec![]), Answer::NoReply, Answer::Error("no".into())];
         let answers = answers.map(|answer| Frame::Answer { call, answer });
         for frame in answers.into_iter().chain([request, Frame::Ping, Frame::Pong]) {
             let bytes = frame.encode();
             let length =
                 u32::from_le_bytes(*bytes.first_chunk().expect("the frame starts with its length"));
-            assert_eq!(length as usize, bytes.len() - PREFIX);
-            assert_eq!(frame.length(), bytes.len() - PREFIX);
-            assert_eq!(Frame::decode(&bytes[PREFIX..]), Some(frame));
-            assert_eq!(Frame::decode(&bytes[PREFIX..PREFIX + HEAD - 1]), None);
+            assert_eq!(length as usize, bytes.len() - PREFIX_LEN);
+            assert_eq!(frame.length(), bytes.len() - PREFIX_LEN);
+            assert_eq!(Frame::decode(&bytes[PREFIX_LEN..]), Some(frame));
+            assert_eq!(Frame::decode(&bytes[PREFIX_LEN..PREFIX_LEN + HEADER_LEN - 1]), None);
         }
     }
 
-    /// The text of a mistake is the exception: decoding replaces bytes that are not UTF-8.
+    /// Error messages are the exception: decoding replaces bytes that are not UTF-8.
     #[test]
     fn a_damaged_frame_is_refused_or_encodes_to_the_same_bytes() {
         let mut rng = labrt::Generator::from_seed(4);
@@ -153,13 +153,13 @@ mod tests {
             let method = "é.".repeat(rng.below(3) as usize);
             let argument = (0..rng.below(4)).map(|_| rng.below(256) as u8).collect();
             let frame = Frame::Request { call: rng.below(2) << 40, method, argument };
-            let mut bytes = frame.encode().split_off(PREFIX);
+            let mut bytes = frame.encode().split_off(PREFIX_LEN);
             assert_eq!(Frame::decode(&bytes), Some(frame));
             let at = rng.below(bytes.len() as u64) as usize;
             bytes[at] = rng.below(8) as u8;
             bytes.truncate(bytes.len() - rng.below(4) as usize);
             if let Some(frame) = Frame::decode(&bytes).filter(|_| bytes[0] != 4) {
-                assert_eq!(frame.encode()[PREFIX..], bytes, "{frame:?}");
+                assert_eq!(frame.encode()[PREFIX_LEN..], bytes, "{frame:?}");
                 accepted[usize::from(bytes[0])] += 1;
             }
         }

@@ -1,5 +1,4 @@
-//! The greeting. Both sides name their protocol, and prove that they know the
-//! same token.
+//! The handshake, in which both sides name their protocol and prove that they know the same token.
 //!
 //! ```text
 //! client -> server   "labrpc/2"  nonce                   nonce: 32 random bytes
@@ -10,14 +9,11 @@
 //! key = SHA256(0) without a token, SHA256(1 token) with a token
 //! ```
 //!
-//! `nonces` stands for both nonces, first the client's and then the server's.
-//! The nonces make each proof different. So if somebody listens to the
-//! connection and copies a proof, the copy is useless for another connection.
-//! The key is a hash of the token, because HMAC pads keys with zeros. Without
-//! the hash, tokens that differ only in trailing zeros would have the same
-//! proofs.
+//! `nonces` is the client's nonce followed by the server's. They make each proof unique, so an
+//! eavesdropper cannot replay it. The key is a hash of the token because HMAC pads keys with zeros:
+//! otherwise tokens that differ only in trailing zeros would have the same proofs.
 //!
-//! Each side allows the whole greeting to take at most
+//! Each side allows the whole handshake to take at most
 //! [`Options::greeting_limit`](crate::Options::greeting_limit).
 
 use std::fmt;
@@ -27,8 +23,8 @@ use hmac::{Hmac, KeyInit, Mac};
 use sha2::{Digest, Sha256};
 use socket2::Socket;
 
+use crate::deadline_io::Timed;
 use crate::options::Options;
-use crate::timed::Timed;
 
 /// The protocol and its version.
 const MAGIC: [u8; 8] = *b"labrpc/2";
@@ -36,8 +32,7 @@ const MAGIC: [u8; 8] = *b"labrpc/2";
 /// The random bytes that one side contributes to the proofs.
 type Nonce = [u8; 32];
 
-/// What a sender says about itself in its proof. Each proof also shows that the
-/// sender knows the token.
+/// The role that a sender claims in its proof of the token.
 #[derive(Clone, Copy)]
 enum Claim {
     /// The sender is a client.
@@ -48,86 +43,83 @@ enum Claim {
     Full,
 }
 
-/// Why a greeting failed.
 #[derive(Debug)]
-pub(crate) enum GreetingError {
-    /// The other side speaks another protocol, or another version.
+pub(crate) enum HandshakeError {
+    /// The other side uses a different protocol or version.
     WrongProtocol,
-    /// The other side has another token.
+    /// The other side has a different token.
     WrongToken,
     /// The server has reached its connection limit.
     Full,
-    /// The other side closed the connection during the greeting.
+    /// The other side closed the connection during the handshake.
     Closed,
-    /// The other side did not finish the greeting in time.
+    /// The other side did not finish the handshake in time.
     TimedOut,
     /// The system reported an error.
     Io(io::Error),
 }
 
-impl From<io::Error> for GreetingError {
+impl From<io::Error> for HandshakeError {
     fn from(error: io::Error) -> Self {
         match error.kind() {
-            io::ErrorKind::TimedOut => GreetingError::TimedOut,
+            io::ErrorKind::TimedOut => HandshakeError::TimedOut,
             io::ErrorKind::UnexpectedEof
             | io::ErrorKind::ConnectionReset
-            | io::ErrorKind::BrokenPipe => GreetingError::Closed,
-            _ => GreetingError::Io(error),
+            | io::ErrorKind::BrokenPipe => HandshakeError::Closed,
+            _ => HandshakeError::Io(error),
         }
     }
 }
 
-impl fmt::Display for GreetingError {
+impl fmt::Display for HandshakeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            GreetingError::WrongProtocol => {
+            HandshakeError::WrongProtocol => {
                 f.write_str("it speaks another protocol, or another version")
             }
-            GreetingError::WrongToken => f.write_str("it has another token"),
-            GreetingError::Full => f.write_str("it has reached its connection limit"),
-            GreetingError::Closed => f.write_str("it closes the connection instead of greeting"),
-            GreetingError::TimedOut => f.write_str("it does not greet in time"),
-            GreetingError::Io(error) => error.fmt(f),
+            HandshakeError::WrongToken => f.write_str("it has another token"),
+            HandshakeError::Full => f.write_str("it has reached its connection limit"),
+            HandshakeError::Closed => f.write_str("it closes the connection instead of greeting"),
+            HandshakeError::TimedOut => f.write_str("it does not greet in time"),
+            HandshakeError::Io(error) => error.fmt(f),
         }
     }
 }
 
-/// Performs the client's part of the greeting.
-pub(crate) fn greet_server(socket: &Socket, options: &Options) -> Result<(), GreetingError> {
+/// Performs the client's part of the handshake.
+pub(crate) fn run_client(socket: &Socket, options: &Options) -> Result<(), HandshakeError> {
     let mut stream = Timed::new(socket, options.greeting_limit);
     let mine = send_hello(&mut stream)?;
     let nonces = [mine, receive_hello(&mut stream)?];
-    stream.write_all(&prove(options, Claim::Client, nonces).finalize().into_bytes())?;
+    stream.write_all(&proof_mac(options, Claim::Client, nonces).finalize().into_bytes())?;
     let mut proof = [0; 32];
     // If the server rejects the proof, it closes the connection. So a closed
     // connection means a wrong token.
     stream.read_exact(&mut proof).map_err(|error| match error.into() {
-        GreetingError::Closed => GreetingError::WrongToken,
+        HandshakeError::Closed => HandshakeError::WrongToken,
         other => other,
     })?;
-    if check(options, Claim::Full, nonces, &proof).is_ok() {
-        return Err(GreetingError::Full);
+    if verify_proof(options, Claim::Full, nonces, &proof).is_ok() {
+        return Err(HandshakeError::Full);
     }
-    check(options, Claim::Server, nonces, &proof)
+    verify_proof(options, Claim::Server, nonces, &proof)
 }
 
-/// Performs the server's part of the greeting. Calls `has_room` if the client
-/// knows the token. `has_room` returns whether the server accepts another
-/// client.
-pub(crate) fn greet_client(
+/// Performs the server's part. If the client knows the token, `has_room` decides on admitting it.
+pub(crate) fn run_server(
     socket: &Socket,
     options: &Options,
     has_room: impl FnOnce() -> bool,
-) -> Result<(), GreetingError> {
+) -> Result<(), HandshakeError> {
     let mut stream = Timed::new(socket, options.greeting_limit);
     let mine = send_hello(&mut stream)?;
     let nonces = [receive_hello(&mut stream)?, mine];
     let mut proof = [0; 32];
     stream.read_exact(&mut proof)?;
-    check(options, Claim::Client, nonces, &proof)?;
+    verify_proof(options, Claim::Client, nonces, &proof)?;
     let claim = if has_room() { Claim::Server } else { Claim::Full };
-    stream.write_all(&prove(options, claim, nonces).finalize().into_bytes())?;
-    if matches!(claim, Claim::Full) { Err(GreetingError::Full) } else { Ok(()) }
+    stream.write_all(&proof_mac(options, claim, nonces).finalize().into_bytes())?;
+    if matches!(claim, Claim::Full) { Err(HandshakeError::Full) } else { Ok(()) }
 }
 
 /// Sends the magic bytes and a nonce. Both sides do this first, without waiting
@@ -139,18 +131,18 @@ fn send_hello(stream: &mut Timed<'_>) -> io::Result<Nonce> {
     Ok(nonce)
 }
 
-fn receive_hello(stream: &mut Timed<'_>) -> Result<Nonce, GreetingError> {
+fn receive_hello(stream: &mut Timed<'_>) -> Result<Nonce, HandshakeError> {
     let mut magic = [0; MAGIC.len()];
     stream.read_exact(&mut magic)?;
     if magic != MAGIC {
-        return Err(GreetingError::WrongProtocol);
+        return Err(HandshakeError::WrongProtocol);
     }
     let mut nonce = Nonce::default();
     stream.read_exact(&mut nonce)?;
     Ok(nonce)
 }
 
-fn prove(options: &Options, claim: Claim, nonces: [Nonce; 2]) -> Hmac<Sha256> {
+fn proof_mac(options: &Options, claim: Claim, nonces: [Nonce; 2]) -> Hmac<Sha256> {
     let key = match &options.token {
         None => Sha256::digest([0]),
         Some(token) => Sha256::digest([&[1], token.as_bytes()].concat()),
@@ -166,13 +158,13 @@ fn prove(options: &Options, claim: Claim, nonces: [Nonce; 2]) -> Hmac<Sha256> {
     mac
 }
 
-fn check(
+fn verify_proof(
     options: &Options,
     claim: Claim,
     nonces: [Nonce; 2],
     proof: &[u8; 32],
-) -> Result<(), GreetingError> {
+) -> Result<(), HandshakeError> {
     // `verify_slice` compares in constant time, so the time does not reveal how
     // much of a wrong proof is right.
-    prove(options, claim, nonces).verify_slice(proof).map_err(|_| GreetingError::WrongToken)
+    proof_mac(options, claim, nonces).verify_slice(proof).map_err(|_| HandshakeError::WrongToken)
 }

@@ -115,8 +115,10 @@ mod connect;
 mod connection;
 mod connection_error;
 mod connections;
+mod deadline_io;
 mod deprecated;
 mod frame;
+mod frame_io;
 mod handshake;
 mod limits;
 mod options;
@@ -125,19 +127,17 @@ mod platform;
 mod server;
 #[cfg(all(test, unix))]
 mod tests;
-mod timed;
-mod wire;
 
 pub use acceptor::{Acceptor, Pending};
 pub use address::{Address, AddressError};
 pub use bind::BindError;
 pub use client::{DialError, dial};
 pub use connection_error::ConnectionError;
+pub use deadline_io::Timed;
 pub use deprecated::*;
 pub use options::Options;
 pub use peer::Peer;
 pub use server::{Listener, Serving};
-pub use timed::Timed;
 
 /// Panics in a simulation, which must not block in real time.
 #[track_caller]

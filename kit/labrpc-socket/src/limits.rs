@@ -1,4 +1,4 @@
-//! Limits of a service.
+//! Limits on a socket server's connections and concurrent calls.
 
 use labrt::thread;
 
@@ -9,9 +9,9 @@ use crate::options::Options;
 /// The limits of a service. The crate's documentation lists them.
 #[derive(Clone, Debug)]
 pub(crate) struct Limits {
-    /// The maximum number of connections whose client has not greeted.
+    /// The maximum number of connections that have not completed the handshake.
     pub(crate) pending: usize,
-    /// The maximum number of connections whose client has greeted.
+    /// The maximum number of connections that have completed it.
     pub(crate) connections: usize,
     /// The maximum load of the running calls of one connection.
     pub(crate) per_connection: Load,
@@ -26,8 +26,7 @@ pub(crate) struct Limits {
 }
 
 impl Limits {
-    /// Returns the limits for these options.
-    pub(crate) fn of(options: &Options) -> Self {
+    pub(crate) fn new(options: &Options) -> Self {
         Limits {
             pending: 128,
             connections: 1024,

@@ -1,4 +1,4 @@
-//! Options of a connection.
+//! Configures a connection's token, frame size and timeouts.
 
 use std::fmt;
 use std::time::Duration;
@@ -15,10 +15,11 @@ pub struct Options {
     /// The maximum length of a frame in bytes. A frame holds one argument or
     /// one reply.
     pub max_frame: usize,
-    /// How long the whole greeting may take. Before the greeting, a client also
-    /// waits at most this long for the connection.
+    /// The timeout of the whole handshake. A client also uses it as its connect timeout.
+    #[doc(alias = "handshake_timeout")]
     pub greeting_limit: Duration,
-    /// A peer that sends nothing for this time, not even a ping, counts as crashed.
+    /// The idle timeout: a peer that sends not even a ping for this long counts as crashed.
+    #[doc(alias = "idle_timeout")]
     pub silence: Duration,
     /// How long a call waits for its reply; `None` means forever.
     pub call_limit: Option<Duration>,
@@ -26,7 +27,7 @@ pub struct Options {
 
 impl Default for Options {
     /// Returns options without a token and without a time limit for calls. A
-    /// frame may have up to 16 MiB, the greeting may take 5 s, and a peer
+    /// frame may have up to 16 MiB, the handshake may take 5 s, and a peer
     /// counts as crashed after 10 s of silence.
     fn default() -> Self {
         Options {
@@ -40,9 +41,7 @@ impl Default for Options {
 }
 
 impl Options {
-    /// Returns the time between two pings of a client. This time is short
-    /// enough that a delayed ping or pong does not make the other side count as
-    /// crashed.
+    /// Short enough that a delayed ping or pong does not trigger the idle timeout.
     pub(crate) fn ping_period(&self) -> Duration {
         self.silence / 4
     }

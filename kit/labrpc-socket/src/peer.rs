@@ -6,9 +6,8 @@ use labrt::sync::Mutex;
 
 use crate::connection_error::ConnectionError;
 use crate::frame::Frame;
-use crate::wire::{FrameSender, SendError};
+use crate::frame_io::{FrameSender, SendError};
 
-/// A function to call when a connection ends.
 type CloseCallback = Box<dyn FnOnce(&ConnectionError) + Send>;
 
 /// A client's connection, as the server sees it.
@@ -19,7 +18,7 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// Returns the client with this number. `sender` sends replies to it.
+    /// Creates a peer whose replies go through `sender`.
     pub(crate) fn new(number: u64, sender: FrameSender) -> Self {
         Peer { number, sender, callbacks: Mutex::default() }
     }
@@ -36,7 +35,6 @@ impl Peer {
         self.callbacks.lock().push(Box::new(callback));
     }
 
-    /// Sends a frame.
     pub(crate) fn send(&self, frame: &Frame) -> Result<(), SendError> {
         self.sender.send(frame)
     }
@@ -48,7 +46,6 @@ impl Peer {
         }
     }
 
-    /// Ends the connection.
     pub(crate) fn close(&self) {
         self.sender.close();
     }

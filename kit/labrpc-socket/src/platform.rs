@@ -21,15 +21,15 @@ mod unix {
 
     /// The maximum length of the path of a Unix socket, in bytes. The field
     /// `sun_path` has one more byte, for the zero that ends the path.
-    const LONGEST_PATH: usize =
+    const MAX_PATH_LEN: usize =
         size_of::<libc::sockaddr_un>() - std::mem::offset_of!(libc::sockaddr_un, sun_path) - 1;
 
     /// Returns a path in the system's form, or an error if it is too long.
     pub(crate) fn socket_address(path: &Path) -> io::Result<SockAddr> {
         match path.as_os_str().len() {
-            0..=LONGEST_PATH => SockAddr::unix(path),
+            0..=MAX_PATH_LEN => SockAddr::unix(path),
             length => Err(io::Error::other(format!(
-                "the path has {length} bytes: a Unix socket allows at most {LONGEST_PATH}"
+                "the path has {length} bytes: a Unix socket allows at most {MAX_PATH_LEN}"
             ))),
         }
     }
@@ -42,7 +42,7 @@ mod windows {
 
     use socket2::{SockAddr, Socket};
 
-    /// There are no files of sockets.
+    /// Uninhabited, because Windows has no socket files.
     #[derive(Debug)]
     pub(crate) enum SocketFile {}
 

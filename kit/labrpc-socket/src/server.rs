@@ -9,7 +9,7 @@ use labrt::time::Duration;
 
 use crate::address::Address;
 use crate::assert_real_clock;
-use crate::bind::{self, BindError, Bound};
+use crate::bind::{self, BindError, BoundSocket};
 use crate::connect::connect;
 use crate::connection::serve_connection;
 use crate::connections::Connections;
@@ -26,7 +26,7 @@ const WAKE_TIMEOUT: Duration = Duration::from_millis(100);
 #[derive(Debug)]
 #[must_use = "call `serve` to answer clients"]
 pub struct Listener {
-    bound: Bound,
+    bound: BoundSocket,
     options: Options,
     limits: Limits,
 }
@@ -47,11 +47,10 @@ impl Listener {
     pub fn bind(address: &Address, options: Options) -> Result<Self, BindError> {
         assert_real_clock();
         let bound = bind::bind(address, &options)?;
-        let limits = Limits::of(&options);
+        let limits = Limits::new(&options);
         Ok(Listener { bound, options, limits })
     }
 
-    /// Changes the limits of the service.
     #[cfg(all(test, unix))]
     pub(crate) fn with_limits(mut self, limits: impl FnOnce(&mut Limits)) -> Self {
         limits(&mut self.limits);
@@ -69,7 +68,7 @@ impl Listener {
         self,
         make_server: impl Fn(&Peer) -> Server + Send + Sync + 'static,
     ) -> io::Result<Serving> {
-        let Listener { bound: Bound { socket, address, file }, options, limits } = self;
+        let Listener { bound: BoundSocket { socket, address, file }, options, limits } = self;
         let connections = Arc::new(Connections::new(options, limits, Box::new(make_server)));
         let accepting = Arc::clone(&connections);
         thread::try_go("socket listener", move || {

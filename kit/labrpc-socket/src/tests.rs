@@ -21,12 +21,11 @@ use crate::frame::{Answer, Frame};
 use crate::limits::Limits;
 
 mod addresses;
+mod admission;
 mod load;
-mod no_greeting;
 
-/// A limit that is long enough for a busy machine. Only a failing test reaches
-/// it.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// Long enough for a busy machine. Only a failing test reaches it.
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Options with limits so short that a test can wait until they pass.
 fn short_limits() -> Options {
@@ -53,7 +52,7 @@ fn serve_with(
     options: Options,
     limits: impl FnOnce(&mut Limits),
 ) -> (Serving, Receiver<String>) {
-    let (ended, endings) = channel::unbounded();
+    let (ended, closes) = channel::unbounded();
     let (release, gate) = channel::unbounded();
     let listener = Listener::bind(address, options).expect("the address is free");
     let serving = listener.with_limits(limits).serve(move |peer| {
@@ -64,33 +63,32 @@ fn serve_with(
             .method("Echo", |text: String| text)
             .method("Twice", |text: String| text.repeat(2))
             .method("Panic", |(): ()| -> u64 { panic!("on purpose") })
-            .method("Wait", move |(): ()| gate.recv_timeout(PATIENCE).is_ok())
+            .method("Wait", move |(): ()| gate.recv_timeout(TIMEOUT).is_ok())
             .method("Release", move |(): ()| release.send(()).is_ok());
         Server::new().with_service(service)
     });
-    (serving.expect("the system can start a thread"), endings)
+    (serving.expect("the system can start a thread"), closes)
 }
 
 fn echo(end: &ClientEnd, text: &str) -> Option<String> {
     end.call("Echo.Echo", text)
 }
 
-/// Returns a connection after its greeting, for tests that send their own bytes.
-fn greeted_socket(address: &Address, options: &Options) -> Socket {
-    let socket = connect(address, PATIENCE).expect("a server listens");
-    handshake::greet_server(&socket, options).expect("the greeting succeeds");
+/// Returns a connection after its handshake, for tests that send their own bytes.
+fn handshaken_socket(address: &Address, options: &Options) -> Socket {
+    let socket = connect(address, TIMEOUT).expect("a server listens");
+    handshake::run_client(&socket, options).expect("the greeting succeeds");
     socket
 }
 
-/// Returns the message of the panic of a call.
-fn panic_of(call: impl FnOnce() + Send + 'static) -> String {
+fn panic_message(call: impl FnOnce() + Send + 'static) -> String {
     let payload = std::panic::catch_unwind(std::panic::AssertUnwindSafe(call));
     *payload.expect_err("the call panics").downcast::<String>().expect("the panic has a text")
 }
 
 #[test]
 fn a_waiting_call_does_not_block_others_on_its_connection() {
-    let (serving, _endings) = serve(Options::default());
+    let (serving, _closes) = serve(Options::default());
     let end = dial(serving.address(), Options::default()).expect("the server is running");
     let waiting = end.clone();
     let waiter = thread::spawn(move || waiting.call::<_, bool>("Echo.Wait", &()));
@@ -108,35 +106,35 @@ fn a_waiting_call_does_not_block_others_on_its_connection() {
 fn calls_of_a_crashed_server_fail_immediately_and_later_calls_reach_its_successor() {
     let folder = tempfile::tempdir().expect("the system has a temporary directory");
     let address = Address::Unix(folder.path().join("s"));
-    let (serving, _endings) = serve_at(&address, Options::default());
+    let (serving, _closes) = serve_at(&address, Options::default());
     let end = dial(&address, Options::default()).expect("the server is running");
     let waiting = end.clone();
     let waiter = thread::spawn(move || waiting.call::<_, bool>("Echo.Wait", &()));
     assert_eq!(echo(&end, "a"), Some("a".into()));
-    let begin = Instant::now();
+    let started = Instant::now();
     drop(serving);
     assert_eq!(waiter.join().expect("the thread does not panic"), None);
     assert_eq!(echo(&end, "b"), None);
-    assert!(begin.elapsed() < PATIENCE / 2, "the call waited for the silence limit");
-    let (_serving, _endings) = serve_at(&address, Options::default());
+    assert!(started.elapsed() < TIMEOUT / 2, "the call waited for the silence limit");
+    let (_serving, _closes) = serve_at(&address, Options::default());
     assert_eq!(echo(&end, "c"), Some("c".into()));
 }
 
 #[test]
 fn a_call_times_out_and_the_connection_stays() {
-    let (serving, endings) = serve(Options::default());
+    let (serving, closes) = serve(Options::default());
     // The other calls must return within this limit, also on a busy machine.
     let options = Options { call_limit: Some(Duration::from_millis(500)), ..Options::default() };
     let end = dial(serving.address(), options).expect("the server is running");
     assert_eq!(end.call::<_, bool>("Echo.Wait", &()), None);
     assert_eq!(end.call("Echo.Release", &()), Some(true));
     assert_eq!(echo(&end, "a"), Some("a".into()));
-    assert!(endings.is_empty());
+    assert!(closes.is_empty());
 }
 
 #[test]
 fn close_waits_for_calls_in_flight() {
-    let (serving, _endings) = serve(Options::default());
+    let (serving, _closes) = serve(Options::default());
     let end = dial(serving.address(), Options::default()).expect("the server is running");
     let other = end.clone();
     let waiter = thread::spawn(move || other.call::<_, bool>("Echo.Wait", &()));
@@ -144,7 +142,7 @@ fn close_waits_for_calls_in_flight() {
     // `echo`, it has also received the waiting call.
     thread::sleep(Duration::from_millis(20));
     assert_eq!(echo(&end, "a"), Some("a".into()));
-    let closer = thread::spawn(move || serving.close(PATIENCE));
+    let closer = thread::spawn(move || serving.close(TIMEOUT));
     thread::sleep(Duration::from_millis(20));
     assert_eq!(end.call("Echo.Release", &()), Some(true));
     assert_eq!(waiter.join().expect("the thread does not panic"), Some(true));
@@ -152,42 +150,42 @@ fn close_waits_for_calls_in_flight() {
 }
 
 #[test]
-fn mistakes_panic_in_the_caller_and_a_panicking_handler_returns_none() {
-    let (serving, _endings) = serve(Options::default());
+fn invalid_calls_panic_in_the_caller_and_a_panicking_handler_returns_none() {
+    let (serving, _closes) = serve(Options::default());
     let end = dial(serving.address(), Options::default()).expect("the server is running");
     assert_eq!(end.call::<_, u64>("Echo.Panic", &()), None);
     let unknown = end.clone();
-    let text = panic_of(move || _ = unknown.call::<_, ()>("Echo.Sing", &()));
+    let text = panic_message(move || _ = unknown.call::<_, ()>("Echo.Sing", &()));
     assert!(text.contains("unknown method Sing; expecting one of [\"Echo\""), "{text}");
     let wrong = end.clone();
-    let text = panic_of(move || _ = wrong.call::<_, String>("Echo.Echo", &7_u8));
+    let text = panic_message(move || _ = wrong.call::<_, String>("Echo.Echo", &7_u8));
     assert!(text.contains("too few for alloc::string::String"), "{text}");
     assert_eq!(echo(&end, "a"), Some("a".into()));
 }
 
 #[test]
 fn a_message_over_the_limit_fails_only_its_call() {
-    let (serving, endings) = serve(short_limits());
+    let (serving, closes) = serve(short_limits());
     let end = dial(serving.address(), short_limits()).expect("the server is running");
     let long = end.clone();
-    let text = panic_of(move || _ = echo(&long, &"x".repeat(2000)));
+    let text = panic_message(move || _ = echo(&long, &"x".repeat(2000)));
     assert!(text.contains("a request of 2028 bytes is longer than the limit of 1000"), "{text}");
     // The frame of a reply contains a few bytes in addition to the reply.
     let doubled = end.clone();
-    let text = panic_of(move || _ = doubled.call::<_, String>("Echo.Twice", &"x".repeat(600)));
+    let text = panic_message(move || _ = doubled.call::<_, String>("Echo.Twice", &"x".repeat(600)));
     assert!(text.contains("a reply of 1217 bytes is longer than the limit of 1000"), "{text}");
     assert_eq!(echo(&end, "a"), Some("a".into()));
-    assert!(endings.is_empty(), "the connection has ended");
+    assert!(closes.is_empty(), "the connection has ended");
 }
 
 #[test]
 fn a_malformed_frame_ends_only_its_connection() {
-    let (serving, endings) = serve(short_limits());
+    let (serving, closes) = serve(short_limits());
     let good = dial(serving.address(), short_limits()).expect("the server is running");
     let ending = |bytes: &[u8]| {
-        let mut socket = greeted_socket(serving.address(), &short_limits());
+        let mut socket = handshaken_socket(serving.address(), &short_limits());
         socket.write_all(bytes).expect("the connection is open");
-        let ending = endings.recv_timeout(PATIENCE).expect("the connection ends");
+        let ending = closes.recv_timeout(TIMEOUT).expect("the connection ends");
         // The server also closes its side of the connection.
         assert_eq!(socket.read(&mut [0; 9]).unwrap_or(0), 0);
         ending
@@ -202,36 +200,36 @@ fn a_malformed_frame_ends_only_its_connection() {
 
 #[test]
 fn a_close_in_a_frame_differs_from_a_close_between_frames() {
-    let (serving, endings) = serve(short_limits());
+    let (serving, closes) = serve(short_limits());
     let frame = Frame::Ping.encode();
     for (sent, ending) in [
         (0, "the other side closed the connection"),
         (7, "the connection ended in the middle of a frame"),
     ] {
-        let mut socket = greeted_socket(serving.address(), &short_limits());
+        let mut socket = handshaken_socket(serving.address(), &short_limits());
         socket.write_all(&frame[..sent]).expect("the connection is open");
         socket.shutdown(Shutdown::Write).expect("the socket is open");
-        assert_eq!(endings.recv_timeout(PATIENCE).as_deref(), Ok(ending));
+        assert_eq!(closes.recv_timeout(TIMEOUT).as_deref(), Ok(ending));
     }
 }
 
 #[test]
 fn random_bytes_do_not_stop_the_service() {
-    let (serving, endings) = serve(short_limits());
+    let (serving, closes) = serve(short_limits());
     let mut rng = labrt::Generator::from_seed(11);
     for round in 0..200 {
         let greeted = round % 2 == 0;
         let mut socket = if greeted {
-            greeted_socket(serving.address(), &short_limits())
+            handshaken_socket(serving.address(), &short_limits())
         } else {
-            connect(serving.address(), PATIENCE).expect("a server listens")
+            connect(serving.address(), TIMEOUT).expect("a server listens")
         };
         let bytes: Vec<u8> = (0..rng.below(200)).map(|_| rng.below(256) as u8).collect();
         // The server may close the connection before it has all bytes.
         let _ = socket.write_all(&bytes);
         drop(socket);
         if greeted {
-            endings.recv_timeout(PATIENCE).expect("the connection ends");
+            closes.recv_timeout(TIMEOUT).expect("the connection ends");
         }
     }
     let end = dial(serving.address(), short_limits()).expect("the server is still running");
@@ -240,23 +238,23 @@ fn random_bytes_do_not_stop_the_service() {
 
 #[test]
 fn an_idle_connection_stays_and_a_silent_server_times_out() {
-    let (serving, endings) = serve(short_limits());
+    let (serving, closes) = serve(short_limits());
     let end = dial(serving.address(), short_limits()).expect("the server is running");
     thread::sleep(short_limits().silence * 3);
     assert_eq!(echo(&end, "a"), Some("a".into()));
-    assert!(endings.is_empty(), "the idle connection has ended");
+    assert!(closes.is_empty(), "the idle connection has ended");
 
     let bound = bind::bind(&any_port(), &short_limits()).expect("the system has a free port");
     let address = bound.address;
     let server = thread::spawn(move || {
         let (socket, _) = bound.socket.accept().expect("a client connects");
-        handshake::greet_client(&socket, &short_limits(), || true).expect("the greeting succeeds");
+        handshake::run_server(&socket, &short_limits(), || true).expect("the greeting succeeds");
         socket
     });
     let end = dial(&address, short_limits()).expect("the server greets");
-    let begin = Instant::now();
+    let started = Instant::now();
     assert_eq!(echo(&end, "a"), None);
-    assert!(begin.elapsed() < PATIENCE);
+    assert!(started.elapsed() < TIMEOUT);
     drop(server.join());
 }
 
@@ -265,7 +263,7 @@ fn a_unix_socket_is_private_and_removed_with_its_server() {
     let folder = tempfile::tempdir().expect("the system has a temporary directory");
     let path = folder.path().join("s");
     let address = Address::Unix(path.clone());
-    let (serving, _endings) = serve_at(&address, Options::default());
+    let (serving, _closes) = serve_at(&address, Options::default());
     let mode = fs::metadata(&path).expect("the socket exists").permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     assert_eq!(
@@ -281,7 +279,7 @@ fn a_unix_socket_is_private_and_removed_with_its_server() {
     // A server that was killed leaves its file.
     drop(std::os::unix::net::UnixListener::bind(&path).expect("the system has sockets"));
     assert!(path.exists());
-    let (_serving, _endings) = serve_at(&address, Options::default());
+    let (_serving, _closes) = serve_at(&address, Options::default());
     let end = dial(&address, Options::default()).expect("the server is running");
     assert_eq!(echo(&end, "a"), Some("a".into()));
 
@@ -360,9 +358,9 @@ fn a_closed_connection_is_freed() {
         assert!(end.call::<_, u64>("Life.Count", &()).is_some());
     }
     drop(serving);
-    let begin = Instant::now();
+    let started = Instant::now();
     while watched.strong_count() > 0 {
-        assert!(begin.elapsed() < PATIENCE, "something holds a server");
+        assert!(started.elapsed() < TIMEOUT, "something holds a server");
         thread::sleep(Duration::from_millis(1));
     }
 }

@@ -1,4 +1,4 @@
-//! The file of a Unix socket. The file belongs to one running server.
+//! Creates and removes a Unix socket's file, which belongs to one running server at a time.
 //!
 //! A starting server checks whether another server runs at the path, and binds
 //! the path if there is none. During both steps the server holds a lock, the
@@ -20,25 +20,22 @@ use crate::address::Address;
 use crate::bind::BACKLOG;
 use crate::connect::connect;
 
-/// The time limit for each of the two waits in [`bind`]. First it waits while
-/// another server binds the same address. Then it tries to connect to a running
-/// server, and waits until this server accepts the connection.
+/// The timeout for each wait in [`bind`]: for the path's lock, and for connecting to a live server.
 const BIND_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How long to wait between two attempts to get the lock.
-const PAUSE: Duration = Duration::from_millis(5);
+const RETRY_DELAY: Duration = Duration::from_millis(5);
 
 /// Binds a path. Replaces the file of a server that has crashed.
 pub(crate) fn bind(path: &Path) -> io::Result<(Socket, SocketFile)> {
-    // Check the length of this path, because clients use it. `bind_hidden` may
+    // Check the length of this path, because clients use it. `bind_privately` may
     // bind another path, which can be shorter.
-    Address::Unix(path.to_owned()).to_system()?;
-    let _lock = PathLock::take(path)?;
-    refuse_other_files(path)?;
-    if is_served(path)? {
+    Address::Unix(path.to_owned()).to_sock_addr()?;
+    let _lock = PathLock::acquire(path)?;
+    reject_non_socket(path)?;
+    if has_live_server(path)? {
         return Err(io::ErrorKind::AddrInUse.into());
     }
-    let socket = bind_hidden(path)?;
+    let socket = bind_privately(path)?;
     let file = SocketFile { path: path.to_owned(), identity: identity(path) };
     Ok((socket, file))
 }
@@ -46,7 +43,7 @@ pub(crate) fn bind(path: &Path) -> io::Result<(Socket, SocketFile)> {
 /// Returns whether a server runs at this path. If a server does not accept a
 /// connection in time, it is busy or suspended. Such a server counts as
 /// running.
-fn is_served(path: &Path) -> io::Result<bool> {
+fn has_live_server(path: &Path) -> io::Result<bool> {
     match connect(&Address::Unix(path.to_owned()), BIND_TIMEOUT) {
         Ok(_) => Ok(true),
         Err(error) => match error.kind() {
@@ -61,19 +58,19 @@ fn is_served(path: &Path) -> io::Result<bool> {
 /// socket's mode, and only then moves the socket to its path. So other users
 /// can never connect. The move also replaces the file of a server that has
 /// crashed.
-fn bind_hidden(path: &Path) -> io::Result<Socket> {
-    let private = tempfile::Builder::new().prefix(".s").tempdir_in(folder_of(path))?;
+fn bind_privately(path: &Path) -> io::Result<Socket> {
+    let private = tempfile::Builder::new().prefix(".s").tempdir_in(parent_folder(path))?;
     let hidden = private.path().join("s");
-    let mut detour = None;
+    let mut symlink_dir = None;
     // The hidden path is longer than the final path, so it may be too long for a socket. In this
     // case, use a short path to the same folder.
-    let (domain, system) = Address::Unix(hidden.clone()).to_system().or_else(|_| {
-        let link = detour.insert(tempfile::tempdir_in("/tmp")?).path().join("link");
+    let (domain, sock_addr) = Address::Unix(hidden.clone()).to_sock_addr().or_else(|_| {
+        let link = symlink_dir.insert(tempfile::tempdir_in("/tmp")?).path().join("link");
         std::os::unix::fs::symlink(private.path(), &link)?;
-        Address::Unix(link.join("s")).to_system()
+        Address::Unix(link.join("s")).to_sock_addr()
     })?;
     let socket = Socket::new(domain, Type::STREAM, None)?;
-    socket.bind(&system)?;
+    socket.bind(&sock_addr)?;
     if let Err(error) = fs::set_permissions(&hidden, Permissions::from_mode(0o600)) {
         // The shared folders of a container on macOS reject this for a socket. A client needs
         // write permission, so the usual umask keeps other users out too.
@@ -86,7 +83,7 @@ fn bind_hidden(path: &Path) -> io::Result<Socket> {
     Ok(socket)
 }
 
-fn folder_of(path: &Path) -> &Path {
+fn parent_folder(path: &Path) -> &Path {
     match path.parent() {
         Some(folder) if folder != Path::new("") => folder,
         _ => Path::new("."),
@@ -95,7 +92,7 @@ fn folder_of(path: &Path) -> &Path {
 
 /// Returns an error if there is a file at the path that is not a socket. No
 /// server created such a file, so it must not be replaced.
-fn refuse_other_files(path: &Path) -> io::Result<()> {
+fn reject_non_socket(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Ok(metadata) if !metadata.file_type().is_socket() => {
             Err(io::Error::other("the path holds a file that is not a socket"))
@@ -117,7 +114,7 @@ impl Drop for SocketFile {
     fn drop(&mut self) {
         // If the lock is not free in time, the file stays, and the next server
         // replaces it.
-        let Ok(_lock) = PathLock::take(&self.path) else { return };
+        let Ok(_lock) = PathLock::acquire(&self.path) else { return };
         if self.identity.is_some() && identity(&self.path) == self.identity {
             let _ = fs::remove_file(&self.path);
         }
@@ -126,15 +123,14 @@ impl Drop for SocketFile {
 
 /// Returns the device and the inode number of a file.
 fn identity(path: &Path) -> Option<[u64; 2]> {
-    fs::symlink_metadata(path).ok().as_ref().map(identity_of)
+    fs::symlink_metadata(path).ok().as_ref().map(device_and_inode)
 }
 
-fn identity_of(metadata: &Metadata) -> [u64; 2] {
+fn device_and_inode(metadata: &Metadata) -> [u64; 2] {
     [metadata.dev(), metadata.ino()]
 }
 
-/// The right to check a path and to change its file. This right ends when the
-/// value is dropped or when the process ends.
+/// An exclusive lock for checking and replacing a socket file. Released on drop or process exit.
 #[derive(Debug)]
 struct PathLock {
     path: PathBuf,
@@ -144,11 +140,11 @@ struct PathLock {
 
 impl PathLock {
     /// Waits for the lock of a socket's path, for at most [`BIND_TIMEOUT`].
-    fn take(socket: &Path) -> io::Result<Self> {
+    fn acquire(socket: &Path) -> io::Result<Self> {
         let mut name = std::ffi::OsString::from(".");
         name.push(socket.file_name().ok_or(io::ErrorKind::InvalidInput)?);
         name.push(".lock");
-        let path = folder_of(socket).join(name);
+        let path = parent_folder(socket).join(name);
         let deadline = Instant::now() + BIND_TIMEOUT;
         loop {
             let mut options = OpenOptions::new();
@@ -158,11 +154,13 @@ impl PathLock {
                 // function opened it. Another server may then have created and
                 // locked a new file. So the lock is valid only if the path
                 // still leads to the same file.
-                Ok(()) if identity(&path) == Some(identity_of(&file.metadata()?)) => {
+                Ok(()) if identity(&path) == Some(device_and_inode(&file.metadata()?)) => {
                     return Ok(PathLock { path, _file: file });
                 }
                 Ok(()) => {}
-                Err(TryLockError::WouldBlock) if Instant::now() < deadline => thread::sleep(PAUSE),
+                Err(TryLockError::WouldBlock) if Instant::now() < deadline => {
+                    thread::sleep(RETRY_DELAY);
+                }
                 Err(TryLockError::WouldBlock) => return Err(io::ErrorKind::AddrInUse.into()),
                 Err(TryLockError::Error(error)) => return Err(error),
             }

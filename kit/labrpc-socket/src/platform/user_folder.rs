@@ -1,11 +1,11 @@
-//! The folder for the sockets of a user.
+//! Creates the private temporary folder for a user's Unix sockets.
 
 use std::fs;
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::PathBuf;
 
-/// Returns the temporary folder `PREFIX-UID`, and creates it if it is missing.
+/// Returns the temporary folder `PREFIX_LEN-UID`, and creates it if it is missing.
 pub(crate) fn user_folder(prefix: &str) -> io::Result<PathBuf> {
     // SAFETY: the call cannot fail, and accesses no memory of this process.
     let user = unsafe { libc::getuid() };

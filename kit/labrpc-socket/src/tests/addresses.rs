@@ -3,8 +3,7 @@
 
 use super::*;
 
-/// Options with a short limit for a connection.
-fn short_greeting_limit() -> Options {
+fn short_handshake_timeout() -> Options {
     Options { greeting_limit: Duration::from_millis(100), ..Options::default() }
 }
 
@@ -55,7 +54,7 @@ fn a_closing_server_does_not_remove_the_socket_of_the_next_one() {
             }
         };
         ending.join().expect("the thread does not panic");
-        connect(&address, PATIENCE).expect("the next server listens");
+        connect(&address, TIMEOUT).expect("the next server listens");
         server = Some(next);
     }
 }
@@ -71,7 +70,7 @@ fn a_path_too_long_for_clients_is_refused() {
     };
     for name in [1, 20] {
         let address = Address::Unix(path(107, name));
-        let (_serving, _endings) = serve_at(&address, Options::default());
+        let (_serving, _closes) = serve_at(&address, Options::default());
         let end = dial(&address, Options::default()).expect("the server is reachable");
         assert_eq!(echo(&end, "a"), Some("a".into()));
     }
@@ -87,17 +86,18 @@ fn a_path_too_long_for_clients_is_refused() {
 fn a_full_backlog_blocks_neither_clients_nor_servers() {
     let folder = tempfile::tempdir().expect("the system has a temporary directory");
     let address = Address::Unix(folder.path().join("s"));
-    let (domain, system) = address.to_system().expect("the path is short");
+    let (domain, sock_addr) = address.to_sock_addr().expect("the path is short");
     let stopped = Socket::new(domain, socket2::Type::STREAM, None).expect("the system has sockets");
-    stopped.bind(&system).expect("the path is free");
+    stopped.bind(&sock_addr).expect("the path is free");
     stopped.listen(0).expect("the socket is bound");
     let queued: Vec<_> =
         std::iter::from_fn(|| connect(&address, Duration::from_millis(10)).ok()).collect();
     assert!(!queued.is_empty());
-    let begin = Instant::now();
-    let error = dial(&address, short_greeting_limit()).expect_err("no server accepts").to_string();
+    let started = Instant::now();
+    let error =
+        dial(&address, short_handshake_timeout()).expect_err("no server accepts").to_string();
     assert_eq!(error, format!("cannot reach {address}: timed out"));
     let error = Listener::bind(&address, Options::default()).expect_err("a server runs there");
     assert!(matches!(error, BindError::InUse(_)), "{error}");
-    assert!(begin.elapsed() < PATIENCE / 2);
+    assert!(started.elapsed() < TIMEOUT / 2);
 }

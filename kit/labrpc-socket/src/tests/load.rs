@@ -8,22 +8,20 @@ use super::*;
 /// The number of calls that run now, and the maximum of this number so far.
 #[derive(Default)]
 struct Gauge {
-    now: AtomicUsize,
-    most: AtomicUsize,
+    current: AtomicUsize,
+    peak: AtomicUsize,
 }
 
 impl Gauge {
     fn run<R>(&self, call: impl FnOnce() -> R) -> R {
-        self.most.fetch_max(self.now.fetch_add(1, SeqCst) + 1, SeqCst);
+        self.peak.fetch_max(self.current.fetch_add(1, SeqCst) + 1, SeqCst);
         let result = call();
-        self.now.fetch_sub(1, SeqCst);
+        self.current.fetch_sub(1, SeqCst);
         result
     }
 }
 
-/// Returns a service that counts its running calls, the gauge with these
-/// counts, and a sender. Calls of the service's method `Hold` return when this
-/// sender is dropped.
+/// Starts a service that counts its running calls. `Hold` blocks until the sender is dropped.
 fn serve_with_gauge(
     options: Options,
     limits: impl FnOnce(&mut Limits),
@@ -38,7 +36,7 @@ fn serve_with_gauge(
         let service = Service::new("Load")
             .method("Count", move |(): ()| counting.run(thread::yield_now))
             .method("Hold", move |(): ()| {
-                holding.run(|| _ = gate.recv_timeout(PATIENCE));
+                holding.run(|| _ = gate.recv_timeout(TIMEOUT));
             });
         Server::new().with_service(service)
     });
@@ -49,7 +47,7 @@ fn serve_with_gauge(
 fn pipelined_calls_wait_for_their_turn() {
     const CALLS: u64 = 100_000;
     let (serving, gauge, _release) = serve_with_gauge(Options::default(), |_| {});
-    let socket = Arc::new(greeted_socket(serving.address(), &Options::default()));
+    let socket = Arc::new(handshaken_socket(serving.address(), &Options::default()));
     let writing = Arc::clone(&socket);
     let writer = thread::spawn(move || {
         let mut bytes = Vec::new();
@@ -63,8 +61,8 @@ fn pipelined_calls_wait_for_their_turn() {
     let mut answers = vec![0; answer.len() * CALLS as usize];
     (&*socket).read_exact(&mut answers).expect("each call is answered");
     writer.join().expect("the thread does not panic");
-    let most = gauge.most.load(SeqCst);
-    assert!(most <= 32, "{most} calls at a time");
+    let peak = gauge.peak.load(SeqCst);
+    assert!(peak <= 32, "{peak} calls at a time");
 }
 
 #[test]
@@ -85,12 +83,12 @@ fn a_full_connection_stays_and_its_calls_run_later() {
     // During this time, the server sends only pongs. Without these pongs, the
     // clients would consider the server crashed.
     thread::sleep(short_limits().silence * 4);
-    assert_eq!(gauge.now.load(SeqCst), 3);
+    assert_eq!(gauge.current.load(SeqCst), 3);
     drop(release);
     for call in calls {
         assert_eq!(call.join().expect("the thread does not panic"), Some(()));
     }
-    assert_eq!(gauge.most.load(SeqCst), 3);
+    assert_eq!(gauge.peak.load(SeqCst), 3);
 }
 
 #[test]
@@ -103,11 +101,11 @@ fn a_first_call_does_not_wait_for_other_connections() {
         let end = holding.clone();
         thread::spawn(move || end.call::<_, ()>("Load.Hold", &()))
     });
-    while gauge.now.load(SeqCst) < 2 {
+    while gauge.current.load(SeqCst) < 2 {
         thread::yield_now();
     }
     assert_eq!(other.call("Load.Count", &()), Some(()));
-    assert_eq!(gauge.now.load(SeqCst), 2, "the third call waits");
+    assert_eq!(gauge.current.load(SeqCst), 2, "the third call waits");
     drop(release);
     for call in calls {
         assert_eq!(call.join().expect("the call does not panic"), Some(()));
@@ -118,13 +116,13 @@ fn a_first_call_does_not_wait_for_other_connections() {
 /// closes it.
 #[test]
 fn a_full_connection_ends_when_its_client_closes_it() {
-    let (serving, endings) =
+    let (serving, closes) =
         serve_with(&any_port(), short_limits(), |limits| limits.per_connection.calls = 1);
-    let mut socket = greeted_socket(serving.address(), &short_limits());
+    let mut socket = handshaken_socket(serving.address(), &short_limits());
     for call in 0..2 {
         let request = Frame::Request { call, method: "Echo.Wait".into(), argument: Vec::new() };
         socket.write_all(&request.encode()).expect("the server reads on");
     }
     drop(socket);
-    endings.recv_timeout(PATIENCE).expect("the connection ends");
+    closes.recv_timeout(TIMEOUT).expect("the connection ends");
 }

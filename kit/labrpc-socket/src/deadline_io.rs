@@ -1,5 +1,4 @@
-//! Limits the total time of the reads and writes on a connection, even if the
-//! other side is slow.
+//! Applies one deadline to all reads and writes on a socket, however slow the peer is.
 
 use std::io::{self, ErrorKind, Read, Write};
 
@@ -21,27 +20,26 @@ impl<'a> Timed<'a> {
         Timed { socket, deadline: Instant::now() + limit }
     }
 
-    /// Returns the time that is left, or [`ErrorKind::TimedOut`] if the deadline has
-    /// passed.
-    fn left(&self) -> io::Result<Option<Duration>> {
-        let left = self.deadline.duration_since(Instant::now());
-        if left.is_zero() { Err(ErrorKind::TimedOut.into()) } else { Ok(Some(left)) }
+    /// Returns the time until the deadline, or [`ErrorKind::TimedOut`] after it.
+    fn remaining(&self) -> io::Result<Option<Duration>> {
+        let remaining = self.deadline.duration_since(Instant::now());
+        if remaining.is_zero() { Err(ErrorKind::TimedOut.into()) } else { Ok(Some(remaining)) }
     }
 }
 
 impl Read for Timed<'_> {
     fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
-        unless_closed(self.socket.set_read_timeout(self.left()?))?;
+        ignore_if_closed(self.socket.set_read_timeout(self.remaining()?))?;
         let mut socket = self.socket;
-        socket.read(bytes).map_err(name_timeout)
+        socket.read(bytes).map_err(normalize_timeout)
     }
 }
 
 impl Write for Timed<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        unless_closed(self.socket.set_write_timeout(self.left()?))?;
+        ignore_if_closed(self.socket.set_write_timeout(self.remaining()?))?;
         let mut socket = self.socket;
-        socket.write(bytes).map_err(name_timeout)
+        socket.write(bytes).map_err(normalize_timeout)
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -49,15 +47,15 @@ impl Write for Timed<'_> {
     }
 }
 
-/// Passes on the result of setting a timeout. macOS refuses this once the other side has
-/// closed the connection. Then nothing waits, and its last message can still be read.
-pub(crate) fn unless_closed(result: io::Result<()>) -> io::Result<()> {
+/// Ignores the error that macOS returns for setting a timeout after the peer has closed the
+/// connection. Nothing blocks in that case, and the peer's last message is still readable.
+pub(crate) fn ignore_if_closed(result: io::Result<()>) -> io::Result<()> {
     result
         .or_else(|error| if error.kind() == ErrorKind::InvalidInput { Ok(()) } else { Err(error) })
 }
 
 /// Gives all timeouts the same error kind, because systems use different kinds.
-pub(crate) fn name_timeout(error: io::Error) -> io::Error {
+pub(crate) fn normalize_timeout(error: io::Error) -> io::Error {
     match error.kind() {
         ErrorKind::WouldBlock => ErrorKind::TimedOut.into(),
         _ => error,

@@ -1,4 +1,4 @@
-//! Sends and receives frames on a connection after the greeting.
+//! Sends and receives frames on a connection after the handshake.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::Shutdown;
@@ -10,12 +10,11 @@ use labrt::time::Instant;
 use socket2::Socket;
 
 use crate::connection_error::ConnectionError;
-use crate::frame::{Frame, PREFIX};
+use crate::deadline_io::ignore_if_closed;
+use crate::frame::{Frame, PREFIX_LEN};
 use crate::options::Options;
-use crate::timed::unless_closed;
 
-/// The maximum number of bytes of one read.
-const CHUNK: usize = 1 << 16;
+const READ_SIZE: usize = 1 << 16;
 
 /// The sending half of a connection. Many threads may send at the same time;
 /// each frame is sent as a whole.
@@ -27,7 +26,6 @@ pub(crate) struct FrameSender {
     max_frame: usize,
 }
 
-/// Why a frame was not sent.
 #[derive(Debug)]
 pub(crate) enum SendError {
     /// The frame is longer than the limit. The connection is still usable.
@@ -37,7 +35,6 @@ pub(crate) enum SendError {
         /// The maximum number of bytes that the other side accepts.
         limit: usize,
     },
-    /// The connection is broken.
     Broken,
 }
 
@@ -82,13 +79,13 @@ pub(crate) struct FrameReceiver {
     silence: Duration,
 }
 
-/// Splits a connection after its greeting into its two halves.
+/// Splits a connection after its handshake into its two halves.
 pub(crate) fn split(
     socket: Arc<Socket>,
     options: &Options,
 ) -> io::Result<(FrameSender, FrameReceiver)> {
-    unless_closed(socket.set_read_timeout(Some(options.ping_period())))?;
-    unless_closed(socket.set_write_timeout(Some(options.silence)))?;
+    ignore_if_closed(socket.set_read_timeout(Some(options.ping_period())))?;
+    ignore_if_closed(socket.set_write_timeout(Some(options.silence)))?;
     let sender = FrameSender {
         socket: Arc::clone(&socket),
         sending: Mutex::new(()),
@@ -96,7 +93,7 @@ pub(crate) fn split(
     };
     let receiver = FrameReceiver {
         socket,
-        chunk: vec![0; CHUNK].into(),
+        chunk: vec![0; READ_SIZE].into(),
         buffer: Vec::new(),
         last_received: Instant::now(),
         max_frame: options.max_frame,
@@ -126,12 +123,12 @@ impl FrameReceiver {
         if length > self.max_frame {
             return Err(ConnectionError::TooLong { length, limit: self.max_frame });
         }
-        let end = PREFIX + length;
-        let Some(bytes) = self.buffer.get(PREFIX..end) else { return Ok(None) };
+        let end = PREFIX_LEN + length;
+        let Some(bytes) = self.buffer.get(PREFIX_LEN..end) else { return Ok(None) };
         let frame = Frame::decode(bytes).ok_or(ConnectionError::Malformed)?;
         self.buffer.drain(..end);
         // Free the memory of a large frame.
-        self.buffer.shrink_to(CHUNK.max(self.buffer.len()));
+        self.buffer.shrink_to(READ_SIZE.max(self.buffer.len()));
         Ok(Some(frame))
     }
 
