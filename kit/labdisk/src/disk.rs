@@ -1,4 +1,4 @@
-//! Collects saves, and lets many of them share a sync.
+//! Group commit: batches a persister's saves, so that many share one fsync.
 
 use std::fs::File;
 use std::io::Read;
@@ -12,14 +12,14 @@ use labrt::sync::{Condvar, Mutex, MutexGuard};
 use crate::error::DiskError;
 use crate::folder::Folder;
 use crate::journal;
-use crate::record::{Image, Written, take_bytes};
+use crate::record::{Baseline, Image, take_bytes};
 
-/// The folder of one server. See the [crate's front page](crate).
+/// The durable storage of one server. See the [crate documentation](crate).
 #[derive(Debug)]
 pub struct Disk {
     state: Mutex<State>,
-    /// Threads wait here for the batches with even and with odd numbers. So the end of a sync
-    /// does not wake all the threads that wait for the next one.
+    /// One condvar each for even and odd batch numbers, so that a completed sync does not wake all
+    /// threads that wait for the next one.
     synced: [Condvar; 2],
 }
 
@@ -28,7 +28,7 @@ struct State {
     /// The state after the last save.
     image: Image,
     /// The state after the last batch that a thread has begun to write.
-    written: Written,
+    written: Baseline,
     /// The number of the batch with the last save. Batches count from 1.
     saved: u64,
     /// The number of the last batch that is on the disk.
@@ -37,7 +37,7 @@ struct State {
     folder: Option<Folder>,
     /// The stamp that the next batch writes, if it has changed.
     new_stamp: Option<String>,
-    /// After a failed sync, the system may have dropped the data. So no later sync succeeds.
+    /// A failed sync may have made the OS drop the data, so all later syncs fail too.
     failure: Option<DiskError>,
 }
 
@@ -47,8 +47,8 @@ impl Disk {
     ///
     /// # Errors
     ///
-    /// If another process uses the folder, if it has another owner or is damaged, or if the
-    /// system fails. The journal then stays as it is.
+    /// If another process uses the folder, if it has a different owner or is corrupt, or on an I/O
+    /// error. The journal is then unchanged.
     ///
     /// # Panics
     ///
@@ -57,11 +57,11 @@ impl Disk {
         Self::open_stamped(folder, owner, |found| Ok(found.unwrap_or_default().to_owned()))
     }
 
-    /// Opens or creates a folder as [`open`](Self::open) does, and gives it a *stamp*: a line
-    /// that is part of the journal, so that no copy or crash can separate it from the state.
+    /// Like [`open`](Self::open), but also stores a line of metadata, the *stamp*. It is part of
+    /// the journal, so no copy or crash can separate it from the state.
     ///
-    /// `stamp` gets the old stamp, and returns the new one. It gets `None` for a new folder, and
-    /// an empty text for a journal without a stamp.
+    /// `stamp` maps the old stamp to the new one. It receives `None` for a new folder, and an empty
+    /// string for a journal without a stamp.
     ///
     /// # Errors
     ///
@@ -70,6 +70,7 @@ impl Disk {
     /// # Panics
     ///
     /// As `open`, and if the stamp has several lines.
+    #[doc(alias = "metadata")]
     pub fn open_stamped<E: From<DiskError>>(
         folder: &Path,
         owner: &str,
@@ -78,14 +79,14 @@ impl Disk {
         let mut folder = Folder::lock(folder, owner)?;
         let (old_stamp, image) = folder.read()?.unzip();
         let image = image.unwrap_or_default();
-        folder.begin(stamp(old_stamp.as_deref())?, &image)?;
+        folder.init_journal(stamp(old_stamp.as_deref())?, &image)?;
         let persister = Persister::new();
         let snapshot = Some(image.snapshot.clone());
         persister.save_delta(&image.head, 0, snapshot, |log| log.extend_from_slice(&image.log));
-        let (written, folder) = (Written::default(), Some(folder));
+        let (written, folder) = (Baseline::default(), Some(folder));
         let mut state =
             State { image, written, saved: 0, synced: 0, folder, new_stamp: None, failure: None };
-        state.note_written();
+        state.mark_written();
         let disk = Arc::new(Disk { state: Mutex::new(state), synced: Default::default() });
         persister.observe(Arc::clone(&disk) as _);
         Ok((disk, persister))
@@ -98,12 +99,12 @@ impl Disk {
 
     /// Returns the owner that the journal of a folder names, if its first sector is intact.
     pub fn owner(folder: &Path) -> Option<String> {
-        let mut sector = [0; journal::SECTOR];
+        let mut sector = [0; journal::SECTOR_SIZE];
         File::open(folder.join("journal")).ok()?.read_exact(&mut sector).ok()?;
         journal::owner(&sector)
     }
 
-    /// Replaces the stamp, and syncs.
+    /// Replaces the metadata line, and syncs.
     ///
     /// # Errors
     ///
@@ -113,16 +114,16 @@ impl Disk {
         self.sync()
     }
 
-    /// Replaces the stamp as a save does: it reaches the disk with the next sync.
+    /// Replaces the metadata line. Like a save, this becomes durable with the next sync.
     pub fn save_stamp(&self, stamp: String) {
         let mut state = self.state.lock();
         state.new_stamp = Some(stamp);
-        state.note_saved();
+        state.mark_dirty();
     }
 
     /// Returns the state after the last save, for [`import`](Self::import).
     pub fn export(&self) -> Bytes {
-        let mut record = self.state.lock().image.record_since(&Written::default());
+        let mut record = self.state.lock().image.record_since(&Baseline::default());
         record.copy_to_bytes(record.remaining())
     }
 
@@ -132,16 +133,15 @@ impl Disk {
     pub fn export_folder(folder: &Path, owner: &str) -> Result<(String, Bytes), DiskError> {
         let found = Folder::lock(folder, owner)?.read()?;
         let (stamp, image) = found.ok_or_else(|| DiskError::at(folder, "has no journal"))?;
-        let mut record = image.record_since(&Written::default());
+        let mut record = image.record_since(&Baseline::default());
         Ok((stamp, record.copy_to_bytes(record.remaining())))
     }
 
-    /// Gives a folder the state that another disk has exported. A journal that the folder has
-    /// stays there as `journal.replaced`.
+    /// Writes an exported state to a folder. Renames an existing journal to `journal.replaced`.
     ///
     /// # Errors
     ///
-    /// If another process uses the folder, if `state` is malformed, or if the system fails.
+    /// If another process uses the folder, if `state` is malformed, or on an I/O error.
     ///
     /// # Panics
     ///
@@ -156,11 +156,11 @@ impl Disk {
         let applied = take_bytes(&mut state).and_then(|record| image.apply(record));
         applied.ok_or_else(|| DiskError::at(folder, "cannot take a malformed state"))?;
         let mut folder = Folder::lock(folder, owner)?;
-        folder.set_aside()?;
-        folder.begin(stamp, &image)
+        folder.archive_journal()?;
+        folder.init_journal(stamp, &image)
     }
 
-    /// Returns when all saves that have ended before this call are on the disk.
+    /// Blocks until all saves that completed before this call are durable.
     ///
     /// # Errors
     ///
@@ -171,7 +171,7 @@ impl Disk {
         while state.synced < batch && state.failure.is_none() {
             match state.folder.take() {
                 Some(folder) => self.write_batch(&mut state, folder),
-                None => self.waiters_of(batch).wait(&mut state),
+                None => self.batch_condvar(batch).wait(&mut state),
             }
         }
         state.failure.clone().map_or(Ok(()), Err)
@@ -190,13 +190,12 @@ impl Disk {
             folder.set_stamp(stamp);
         }
         if !fits {
-            record = state.image.record_since(&Written::default());
+            record = state.image.record_since(&Baseline::default());
         }
-        // A log without snapshots grows. With as much room, it is copied only when it has doubled.
-        let least_room = state.image.head.len() + state.image.log.len();
-        state.note_written();
-        let write =
-            || if fits { folder.append(record) } else { folder.replace(record, least_room) };
+        // Reserve the state's size again, so a growing log is copied only when it doubles.
+        let min_free = state.image.head.len() + state.image.log.len();
+        state.mark_written();
+        let write = || if fits { folder.append(record) } else { folder.replace(record, min_free) };
         state.failure = MutexGuard::unlocked(state, write).err();
         state.folder = Some(folder);
         if state.failure.is_some() {
@@ -204,22 +203,22 @@ impl Disk {
         }
         state.synced += 1;
         // One of the threads that wait for the next batch writes it.
-        self.waiters_of(state.synced + 1).notify_one();
-        self.waiters_of(state.synced).notify_all();
+        self.batch_condvar(state.synced + 1).notify_one();
+        self.batch_condvar(state.synced).notify_all();
     }
 
-    fn waiters_of(&self, batch: u64) -> &Condvar {
+    fn batch_condvar(&self, batch: u64) -> &Condvar {
         &self.synced[(batch % 2) as usize]
     }
 }
 
 impl State {
-    /// Lets the next batch that no thread has begun to write take a change.
-    fn note_saved(&mut self) {
+    /// Assigns a change to the first batch that is not being written yet.
+    fn mark_dirty(&mut self) {
         self.saved = self.synced + if self.folder.is_some() { 1 } else { 2 };
     }
 
-    fn note_written(&mut self) {
+    fn mark_written(&mut self) {
         self.written.head.clone_from(&self.image.head);
         (self.written.log, self.written.has_snapshot) = (self.image.log.len(), true);
     }
@@ -247,6 +246,6 @@ impl SaveObserver for Disk {
         if let Some(snapshot) = snapshot {
             (image.snapshot, written.has_snapshot) = (snapshot.clone(), false);
         }
-        state.note_saved();
+        state.mark_dirty();
     }
 }

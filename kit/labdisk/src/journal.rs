@@ -1,4 +1,4 @@
-//! The sectors of a journal. The crate's front page describes them.
+//! Reads and writes a journal's checksummed sectors. The crate documentation has the format.
 
 use std::io::{self, Write};
 
@@ -6,27 +6,24 @@ use bytes::Buf;
 
 use crate::record::{Image, take_bytes};
 
-/// The unit that a disk writes either whole or not at all.
-pub(crate) const SECTOR: usize = 512;
+/// The unit that a disk writes atomically.
+pub(crate) const SECTOR_SIZE: usize = 512;
 
 /// The bytes of a sector before the number of its record and its checksum.
-pub(crate) const PAYLOAD: usize = SECTOR - 8;
+pub(crate) const PAYLOAD_SIZE: usize = SECTOR_SIZE - 8;
 
 /// The first word of a journal.
 const MAGIC: &str = "labdisk ";
 
-/// The version of the format, for a journal without a stamp.
-const PLAIN: &str = "1";
+const VERSION_PLAIN: &str = "1";
 
-/// The version of the format, for a journal with a stamp.
-const STAMPED: &str = "2";
+const VERSION_STAMPED: &str = "2";
 
-/// The most sectors in one write.
-const BATCH: usize = 512;
+const MAX_WRITE_SECTORS: usize = 512;
 
-/// The end of the records in a journal.
+/// The append position in a journal.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct End {
+pub(crate) struct Cursor {
     /// The index of the next sector.
     pub(crate) sector: usize,
     /// The number of the next record.
@@ -37,26 +34,25 @@ pub(crate) struct End {
 pub(crate) fn label(owner: &str, stamp: &str) -> String {
     assert!(!stamp.contains(['\n', '\0']), "the stamp of a disk is one line, not {stamp:?}");
     match stamp {
-        "" => format!("{MAGIC}{PLAIN}\n{owner}\n"),
-        _ => format!("{MAGIC}{STAMPED}\n{owner}\n{stamp}\n"),
+        "" => format!("{MAGIC}{VERSION_PLAIN}\n{owner}\n"),
+        _ => format!("{MAGIC}{VERSION_STAMPED}\n{owner}\n{stamp}\n"),
     }
 }
 
-/// Returns the number of sectors that a record takes.
-pub(crate) fn sectors_of(record: &impl Buf) -> usize {
-    record.remaining().div_ceil(PAYLOAD)
+pub(crate) fn sector_count(record: &impl Buf) -> usize {
+    record.remaining().div_ceil(PAYLOAD_SIZE)
 }
 
-impl End {
-    /// Writes a record, and moves behind it.
+impl Cursor {
+    /// Writes a record, and advances past it.
     pub(crate) fn write(&mut self, out: &mut impl Write, mut record: impl Buf) -> io::Result<()> {
         while record.has_remaining() {
-            let mut batch = vec![0; sectors_of(&record).min(BATCH) * SECTOR];
-            for sector in batch.chunks_exact_mut(SECTOR) {
-                record.copy_to_slice(&mut sector[..record.remaining().min(PAYLOAD)]);
-                sector[PAYLOAD..][..4].copy_from_slice(&self.record.to_le_bytes());
+            let mut batch = vec![0; sector_count(&record).min(MAX_WRITE_SECTORS) * SECTOR_SIZE];
+            for sector in batch.chunks_exact_mut(SECTOR_SIZE) {
+                record.copy_to_slice(&mut sector[..record.remaining().min(PAYLOAD_SIZE)]);
+                sector[PAYLOAD_SIZE..][..4].copy_from_slice(&self.record.to_le_bytes());
                 let checksum = checksum(self.sector, sector);
-                sector[SECTOR - 4..].copy_from_slice(&checksum);
+                sector[SECTOR_SIZE - 4..].copy_from_slice(&checksum);
                 self.sector += 1;
             }
             out.write_all(&batch)?;
@@ -69,68 +65,71 @@ impl End {
 fn checksum(index: usize, sector: &[u8]) -> [u8; 4] {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(&(index as u64).to_le_bytes());
-    hasher.update(&sector[..SECTOR - 4]);
+    hasher.update(&sector[..SECTOR_SIZE - 4]);
     hasher.finalize().to_le_bytes()
 }
 
-/// Returns the state in the journal of `owner`. An error continues a sentence that begins with
-/// the name of the file.
+/// Replays `owner`'s journal. An error message is worded to follow the file's name.
 pub(crate) fn read(journal: &[u8], owner: &str) -> Result<Image, String> {
-    let label_sectors = sectors_of(&label(owner, &stamp(journal, owner)?).as_bytes());
+    let label_sectors = sector_count(&label(owner, &stamp(journal, owner)?).as_bytes());
     let mut image = Image::default();
     let (mut number, mut record) = (1_u32, Vec::new());
     // Whether a sector was never written. Only sectors of the same record may follow it.
     let mut has_gap = false;
-    for (index, sector) in journal.chunks_exact(SECTOR).enumerate().skip(label_sectors) {
-        if sector[PAYLOAD..] == [0; 8] {
+    for (index, sector) in journal.chunks_exact(SECTOR_SIZE).enumerate().skip(label_sectors) {
+        if sector[PAYLOAD_SIZE..] == [0; 8] {
             has_gap = true;
             continue;
         }
         check_sector(index, sector)?;
-        if sector[PAYLOAD..][..4] != number.to_le_bytes() {
-            return Err(damaged(index, "an earlier record is incomplete"));
+        if sector[PAYLOAD_SIZE..][..4] != number.to_le_bytes() {
+            return Err(corruption(index, "an earlier record is incomplete"));
         }
         if !has_gap {
-            record.extend_from_slice(&sector[..PAYLOAD]);
+            record.extend_from_slice(&sector[..PAYLOAD_SIZE]);
             if let Some(complete) = take_bytes(&mut &record[..]) {
-                image.apply(complete).ok_or_else(|| damaged(index, "a record is malformed"))?;
+                image.apply(complete).ok_or_else(|| corruption(index, "a record is malformed"))?;
                 number += 1;
                 record.clear();
             }
         }
     }
     match (has_gap, number) {
-        (false, _) => Err(damaged(journal.len() / SECTOR, "the end of the file is missing")),
+        (false, _) => {
+            Err(corruption(journal.len() / SECTOR_SIZE, "the end of the file is missing"))
+        }
         // The first record was synced before the file got its name.
-        (true, 1) => Err(damaged(label_sectors, "the first record is incomplete")),
+        (true, 1) => Err(corruption(label_sectors, "the first record is incomplete")),
         (true, _) => Ok(image),
     }
 }
 
 /// Returns the owner in the first sector of a journal.
-pub(crate) fn owner(sector: &[u8; SECTOR]) -> Option<String> {
+pub(crate) fn owner(sector: &[u8; SECTOR_SIZE]) -> Option<String> {
     check_sector(0, sector).ok()?;
-    let label = String::from_utf8_lossy(&sector[..PAYLOAD]);
+    let label = String::from_utf8_lossy(&sector[..PAYLOAD_SIZE]);
     label.strip_prefix(MAGIC)?.split('\n').nth(1).map(str::to_owned)
 }
 
 /// Checks the label of the journal of `owner`, and returns its stamp.
 pub(crate) fn stamp(journal: &[u8], owner: &str) -> Result<String, String> {
-    let label = String::from_utf8_lossy(&journal[..journal.len().min(PAYLOAD)]);
+    let label = String::from_utf8_lossy(&journal[..journal.len().min(PAYLOAD_SIZE)]);
     let mut lines = label.strip_prefix(MAGIC).ok_or("is not a journal of a server")?.split('\n');
     let (version, found) = (lines.next().unwrap_or_default(), lines.next().unwrap_or_default());
-    if ![PLAIN, STAMPED].contains(&version) && version.parse::<u32>().is_ok() {
-        return Err(format!("has version {version} of the format, not {STAMPED}: update the kit"));
+    if ![VERSION_PLAIN, VERSION_STAMPED].contains(&version) && version.parse::<u32>().is_ok() {
+        return Err(format!(
+            "has version {version} of the format, not {VERSION_STAMPED}: update the kit"
+        ));
     }
-    let line_count = if version == STAMPED { 3 } else { 2 };
+    let line_count = if version == VERSION_STAMPED { 3 } else { 2 };
     let mut whole = Vec::new();
-    for (index, sector) in journal.chunks_exact(SECTOR).enumerate() {
+    for (index, sector) in journal.chunks_exact(SECTOR_SIZE).enumerate() {
         check_sector(index, sector)?;
         if found != owner {
             return Err(format!("belongs to {found}, not to {owner}: put the right folder back"));
         }
-        whole.extend_from_slice(&sector[..PAYLOAD]);
-        if !sector[..PAYLOAD].contains(&b'\n') {
+        whole.extend_from_slice(&sector[..PAYLOAD_SIZE]);
+        if !sector[..PAYLOAD_SIZE].contains(&b'\n') {
             continue;
         }
         let text = String::from_utf8_lossy(&whole);
@@ -139,14 +138,14 @@ pub(crate) fn stamp(journal: &[u8], owner: &str) -> Result<String, String> {
             return Ok(lines[2..line_count].concat());
         }
     }
-    Err(damaged(journal.len() / SECTOR, "the file is too short"))
+    Err(corruption(journal.len() / SECTOR_SIZE, "the file is too short"))
 }
 
 fn check_sector(index: usize, sector: &[u8]) -> Result<(), String> {
-    let is_intact = sector[SECTOR - 4..] == checksum(index, sector);
-    if is_intact { Ok(()) } else { Err(damaged(index, "the checksum is wrong")) }
+    let is_intact = sector[SECTOR_SIZE - 4..] == checksum(index, sector);
+    if is_intact { Ok(()) } else { Err(corruption(index, "the checksum is wrong")) }
 }
 
-fn damaged(sector: usize, how: &str) -> String {
-    format!("is damaged at byte {}: {how}", sector * SECTOR)
+fn corruption(sector: usize, reason: &str) -> String {
+    format!("is damaged at byte {}: {reason}", sector * SECTOR_SIZE)
 }

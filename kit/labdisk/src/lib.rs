@@ -1,9 +1,9 @@
 //! A real disk behind a [`Persister`](labrt::storage::Persister).
 //!
-//! A save only changes the memory, so it does not wait, and the server may hold its lock.
-//! [`Disk::sync`] returns when all earlier saves are on the disk. A host calls it before it lets
-//! a request or a reply leave the server. Then nobody can learn of a save that a power cut would
-//! undo, and all saves that arrive during one sync share the next one.
+//! A save only updates memory, so it does not block, and the server may hold its lock.
+//! [`Disk::sync`] blocks until all earlier saves are durable. The host calls it before the server
+//! sends a request or reply, so no peer can observe a save that a power cut would undo. All saves
+//! that arrive during one sync share the next one (group commit).
 //!
 //! # The folder
 //!
@@ -29,7 +29,7 @@
 //! head    = size:u64  count:u64  (offset:u64  bytes)...   the parts that have changed
 //! log     = kept:u64  bytes                   what follows the kept bytes
 //! snapshot = 0:u8 | 1:u8  bytes               the old snapshot stays, or this one replaces it
-//! bytes   = length:u64  and so many bytes
+//! bytes   = length:u64  followed by that many bytes
 //! ```
 //!
 //! Records count from 1, and record 1 has the whole state. Each sync writes one record over the

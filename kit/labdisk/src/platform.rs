@@ -4,7 +4,7 @@ use std::fs::{DirBuilder, File, OpenOptions};
 use std::io;
 use std::path::Path;
 
-/// Makes the names in a folder survive a power cut. Windows and some shared folders have no such call.
+/// Makes a folder's entries durable. Windows and some shared folders do not support this.
 pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
     let synced = if cfg!(unix) { File::open(folder)?.sync_all() } else { Ok(()) };
     synced.or_else(
@@ -12,15 +12,16 @@ pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
     )
 }
 
-/// Returns whether a sync has failed because the file system has no such call.
-pub(crate) fn lacks_sync(error: &io::Error) -> bool {
+/// Returns whether a sync failed because the file system does not support it.
+pub(crate) fn is_sync_unsupported(error: &io::Error) -> bool {
     // On macOS, std does not know ENOTSUP and ENOTTY, which `F_FULLFSYNC` returns on a share.
-    let is_refused = cfg!(target_os = "macos") && matches!(error.raw_os_error(), Some(45 | 25));
-    is_refused || matches!(error.kind(), io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput)
+    let is_macos_share = cfg!(target_os = "macos") && matches!(error.raw_os_error(), Some(45 | 25));
+    is_macos_share
+        || matches!(error.kind(), io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput)
 }
 
 /// Returns the options for a file that only this user may read. On Windows, the folder decides.
-pub(crate) fn private_file() -> OpenOptions {
+pub(crate) fn private_options() -> OpenOptions {
     #[allow(unused_mut, reason = "Windows has no mode")]
     let mut options = File::options();
     #[cfg(unix)]
@@ -36,8 +37,7 @@ pub(crate) fn create_private_folder(folder: &Path) -> io::Result<()> {
     builder.recursive(true).create(folder)
 }
 
-/// Closes a folder to other users. That fails for a mount point of root, but the journal in it
-/// has its own mode.
+/// Makes a folder owner-only. This fails on a root-owned mount, but the journal has its own mode.
 #[cfg_attr(not(unix), allow(unused_variables, reason = "Windows has no mode"))]
 pub(crate) fn make_private(folder: &Path) {
     #[cfg(unix)]

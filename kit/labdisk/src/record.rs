@@ -1,12 +1,12 @@
-//! The saved state, and the records that describe its changes.
+//! Encodes changes to a persister's state as journal records, and applies them.
 
 use bytes::{Buf, BufMut, Bytes};
 
-/// A record has the blocks of the head that have changed. Most Rafts save their whole log as
-/// the head, and only its first and last blocks change.
-const BLOCK: usize = 128;
+/// The granularity of diffs of the head. Most Rafts save their whole log as the head, and only its
+/// first and last blocks change.
+const DIFF_BLOCK_SIZE: usize = 128;
 
-/// What a persister holds.
+/// An in-memory copy of a persister's state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Image {
     pub(crate) head: Vec<u8>,
@@ -14,9 +14,9 @@ pub(crate) struct Image {
     pub(crate) snapshot: Bytes,
 }
 
-/// What a journal already has of an image.
+/// The part of an image that is already in the journal, against which the next record is diffed.
 #[derive(Debug, Default)]
-pub(crate) struct Written {
+pub(crate) struct Baseline {
     pub(crate) head: Vec<u8>,
     /// The number of bytes at the start of the log that have not changed.
     pub(crate) log: usize,
@@ -28,7 +28,7 @@ pub(crate) type Record = bytes::buf::Chain<Bytes, Bytes>;
 
 impl Image {
     /// Returns the record that turns `written` into this image.
-    pub(crate) fn record_since(&self, written: &Written) -> Record {
+    pub(crate) fn record_since(&self, written: &Baseline) -> Record {
         let mut front = vec![0; 8];
         let changes = changed_ranges(&written.head, &self.head);
         front.put_u64_le(self.head.len() as u64);
@@ -73,7 +73,7 @@ impl Image {
 /// Returns the start and the end of each run of blocks in which `new` differs from `old`.
 fn changed_ranges(old: &[u8], new: &[u8]) -> Vec<(usize, usize)> {
     let mut ranges: Vec<(usize, usize)> = Vec::new();
-    for (start, block) in (0..).step_by(BLOCK).zip(new.chunks(BLOCK)) {
+    for (start, block) in (0..).step_by(DIFF_BLOCK_SIZE).zip(new.chunks(DIFF_BLOCK_SIZE)) {
         let end = start + block.len();
         if old.get(start..end) != Some(block) {
             match ranges.last_mut() {
@@ -95,7 +95,7 @@ fn take_number(record: &mut &[u8]) -> Option<usize> {
     record.try_get_u64_le().ok()?.try_into().ok()
 }
 
-/// Takes a length, and then so many bytes. Returns `None` if there are fewer.
+/// Consumes a length-prefixed byte string. Returns `None` if it is truncated.
 pub(crate) fn take_bytes<'a>(record: &mut &'a [u8]) -> Option<&'a [u8]> {
     let length = take_number(record)?;
     record.split_off(..length)

@@ -1,4 +1,4 @@
-//! Tests with real folders. `course/stores` tests power cuts and failures of the system.
+//! Tests `Disk` on real folders. `course/stores` tests power cuts and I/O errors.
 
 mod reader;
 
@@ -18,15 +18,15 @@ fn open(folder: &Path) -> (Arc<Disk>, Persister) {
     Disk::open(folder, OWNER).unwrap()
 }
 
-fn refusal(folder: &Path, owner: &str) -> String {
+fn open_error(folder: &Path, owner: &str) -> String {
     let error = Disk::open(folder, owner).unwrap_err().to_string();
     error.replace(&format!("{}{}", folder.display(), std::path::MAIN_SEPARATOR), "")
 }
 
-fn random_bytes(rng: &mut Generator, most: u64) -> Vec<u8> {
+fn random_bytes(rng: &mut Generator, max_len: u64) -> Vec<u8> {
     // Few values, so that blocks are often equal, and whole sectors are zero.
     let values = rng.between(1, 3);
-    (0..rng.below(most)).map(|_| rng.below(values) as u8).collect()
+    (0..rng.below(max_len)).map(|_| rng.below(values) as u8).collect()
 }
 
 #[test]
@@ -130,12 +130,12 @@ fn a_folder_that_is_in_use_foreign_or_damaged_is_refused_and_kept() {
     let (disk, persister) = open(folder);
     persister.save(vec![1], vec![]);
     disk.sync().unwrap();
-    assert!(refusal(folder, OWNER).starts_with("lock is held by "));
+    assert!(open_error(folder, OWNER).starts_with("lock is held by "));
     drop((disk, persister));
     let intact = fs::read(&journal).unwrap();
     let foreign =
         "journal belongs to kvraft server s0 of 3, not to another: put the right folder back";
-    assert_eq!(refusal(folder, "another"), foreign);
+    assert_eq!(open_error(folder, "another"), foreign);
     assert_eq!(fs::read(&journal).unwrap(), intact);
     for (at, byte, error) in [
         (0, b'x', "journal is not a journal of a server"),
@@ -145,11 +145,11 @@ fn a_folder_that_is_in_use_foreign_or_damaged_is_refused_and_kept() {
         let mut changed = intact.clone();
         changed[at] = byte;
         fs::write(&journal, &changed).unwrap();
-        assert_eq!(refusal(folder, OWNER), error);
+        assert_eq!(open_error(folder, OWNER), error);
         assert_eq!(fs::read(&journal).unwrap(), changed);
     }
     fs::remove_file(&journal).unwrap();
-    assert_eq!(refusal(folder, OWNER), "journal is missing from a used folder: put it back");
+    assert_eq!(open_error(folder, OWNER), "journal is missing from a used folder: put it back");
 }
 
 #[test]
