@@ -1,8 +1,7 @@
-//! The command `bench`: clerks call the store as fast as they can, and porcupine checks what they
-//! have seen.
+//! The `bench` command: runs clerks at full speed, and checks their history with porcupine.
 //!
-//! First each key gets a new value. Then the measured operations run, perhaps with kills. At the
-//! end each key is read, so that the history shows a lost write.
+//! It first overwrites every key, then runs the measured operations, optionally killing nodes.
+//! Finally it reads every key, so that a lost write shows up in the history.
 
 mod history;
 mod kills;
@@ -16,31 +15,30 @@ use labrt::time::{Duration, Instant};
 use labrt::{channel, thread};
 use porcupine::{Text, TextPool};
 
-use crate::clerks::NoResult;
-use crate::cluster::{Cluster, POLL};
+use crate::clerks::ClerkError;
+use crate::client::Caller;
+use crate::cluster::{Cluster, POLL_INTERVAL};
 use crate::lab::{Clerk, Reply, Request};
-use crate::link::Caller;
-use crate::options::Load;
+use crate::options::BenchOptions;
 pub(crate) use history::{Entry, check};
 
-/// What the clients of a benchmark share.
-struct Run {
-    load: Load,
+/// The state that the clients of a benchmark share.
+struct SharedState {
+    load: BenchOptions,
     has_versions: bool,
-    begin: Instant,
-    /// The number of operations that have returned.
-    returned: AtomicU64,
-    /// The number of values so far. It starts at random, so no two runs write the same value.
-    values: AtomicU64,
-    is_over: AtomicBool,
-    /// Each get of a key that grows would otherwise keep a copy of all its appends.
+    started: Instant,
+    completed_ops: AtomicU64,
+    /// Starts at a random number, so that no two runs write the same value.
+    next_value: AtomicU64,
+    is_finished: AtomicBool,
+    /// Deduplicates read values. Otherwise each get would keep a copy of all earlier appends.
     pool: Mutex<TextPool>,
 }
 
 /// One clerk and its operations.
 struct Client {
     number: usize,
-    run: Arc<Run>,
+    run: Arc<SharedState>,
     clerk: Clerk,
     entries: Vec<Entry>,
 }
@@ -48,24 +46,24 @@ struct Client {
 impl Client {
     fn call(&mut self, key: u32, request: Request) -> &Reply {
         let name = history::key_name(key);
-        let call = self.run.begin.elapsed();
+        let call = self.run.started.elapsed();
         let mut reply = (self.clerk)(&name, &request);
-        let ret = self.run.begin.elapsed();
+        let ret = self.run.started.elapsed();
         let read = match &mut reply {
             Reply::Value(value, _) => self.run.pool.lock().share(&name, &std::mem::take(value)),
             _ => Text::EMPTY,
         };
-        self.run.returned.fetch_add(1, Relaxed);
+        self.run.completed_ops.fetch_add(1, Relaxed);
         self.entries.push(Entry { client: self.number, key, request, reply, read, call, ret });
         &self.entries[self.entries.len() - 1].reply
     }
 
     fn new_value(&self) -> String {
-        let number = format!("{:x};", self.run.values.fetch_add(1, Relaxed));
-        let Load { value_size, append, .. } = self.run.load;
+        let number = format!("{:x};", self.run.next_value.fetch_add(1, Relaxed));
+        let BenchOptions { value_size, append, .. } = self.run.load;
         let size = value_size.unwrap_or(if append { 16 } else { 256 });
-        let filling = ".".repeat(size as usize - number.len());
-        number + &filling
+        let padding = ".".repeat(size as usize - number.len());
+        number + &padding
     }
 
     fn put(&mut self, key: u32) {
@@ -79,15 +77,15 @@ impl Client {
         (self.number as u32..self.run.load.keys).step_by(self.run.load.clients.into())
     }
 
-    fn prepare(&mut self) {
+    fn init_keys(&mut self) {
         self.own_keys().for_each(|key| self.put(key));
-        // These gets have seen what was before the history.
+        // These gets read values that predate the history.
         self.entries.retain(|entry| entry.request != Request::Get);
     }
 
-    fn work(&mut self) {
+    fn run_workload(&mut self) {
         let mut rng = labrt::rng();
-        while !self.run.is_over.load(Relaxed) {
+        while !self.run.is_finished.load(Relaxed) {
             let key = rng.below(self.run.load.keys.into()) as u32;
             if rng.chance(self.run.load.reads.into(), 100) {
                 self.call(key, Request::Get);
@@ -99,23 +97,23 @@ impl Client {
         }
     }
 
-    fn read_all(&mut self) {
+    fn read_own_keys(&mut self) {
         self.own_keys().for_each(|key| _ = self.call(key, Request::Get));
     }
 }
 
-/// Watches the clients of a benchmark. Dropping it ends them.
-struct Watch<'a> {
+/// Monitors the progress of a benchmark's clients. Dropping it stops them.
+struct Monitor<'a> {
     cluster: &'a Cluster,
-    run: Arc<Run>,
+    run: Arc<SharedState>,
     callers: Vec<Arc<Caller>>,
-    /// The longest time in which no operation may return.
-    limit: Duration,
+    /// The benchmark fails if no operation completes for this long.
+    timeout: Duration,
 }
 
-impl Watch<'_> {
+impl Monitor<'_> {
     /// Runs each job on a thread, and `meanwhile` on this one. Returns the clients of the jobs.
-    fn phase(
+    fn run_phase(
         &self,
         jobs: impl Iterator<Item = impl FnOnce() -> Client + Send + 'static>,
         meanwhile: impl FnOnce() -> Result<()>,
@@ -130,7 +128,8 @@ impl Watch<'_> {
         loop {
             // Report a clerk's panic first: it explains why the wait has timed out.
             while let Ok(result) = results.try_recv() {
-                let panicked = |text| self.cluster.explain(NoResult::Panicked(text), self.limit);
+                let panicked =
+                    |text| self.cluster.clerk_error(ClerkError::Panicked(text), self.timeout);
                 clients.push(result.map_err(panicked)?);
             }
             if let Some(error) = failure {
@@ -143,27 +142,27 @@ impl Watch<'_> {
         }
     }
 
-    /// Waits until another operation has returned, or until `is_enough`.
-    fn await_progress(&self, is_enough: impl Fn() -> bool) -> Result<()> {
-        let (begin, before) = (Instant::now(), self.run.returned.load(Relaxed));
-        while self.run.returned.load(Relaxed) == before && !is_enough() {
-            if begin.elapsed() > self.limit {
-                return Err(self.cluster.explain(NoResult::TimedOut, self.limit));
+    /// Waits until one more operation completes, or `is_done` returns true.
+    fn await_progress(&self, is_done: impl Fn() -> bool) -> Result<()> {
+        let (started, before) = (Instant::now(), self.run.completed_ops.load(Relaxed));
+        while self.run.completed_ops.load(Relaxed) == before && !is_done() {
+            if started.elapsed() > self.timeout {
+                return Err(self.cluster.clerk_error(ClerkError::TimedOut, self.timeout));
             }
-            thread::sleep(POLL);
+            thread::sleep(POLL_INTERVAL);
         }
         Ok(())
     }
 }
 
-impl Drop for Watch<'_> {
+impl Drop for Monitor<'_> {
     fn drop(&mut self) {
-        self.callers.iter().for_each(|caller| caller.abandon());
+        self.callers.iter().for_each(|caller| caller.cancel());
     }
 }
 
-/// Returns a job for each client that does `step` with it.
-fn each(
+/// Returns one job per client, which calls `step` on that client.
+fn client_jobs(
     clients: Vec<Client>,
     step: fn(&mut Client),
 ) -> impl Iterator<Item = impl FnOnce() -> Client + Send> {
@@ -176,43 +175,43 @@ fn each(
 }
 
 /// Runs a benchmark, and returns its report.
-pub(crate) fn run(cluster: &Cluster, load: &Load, limit: Duration) -> Result<String> {
+pub(crate) fn run(cluster: &Cluster, load: &BenchOptions, timeout: Duration) -> Result<String> {
     let (layout, lab) = (&cluster.layout, cluster.layout.lab);
-    let _alone = cluster.bench.try_lock().context("another benchmark runs on this cluster")?;
+    let _guard = cluster.bench.try_lock().context("another benchmark runs on this cluster")?;
     if load.append && lab.has_versions {
         bail!("{} has no append", lab.name);
     } else if load.kills > 0 {
         drop(cluster.processes()?);
     }
-    let run = Arc::new(Run {
+    let run = Arc::new(SharedState {
         load: load.clone(),
         has_versions: lab.has_versions,
-        begin: Instant::now(),
-        returned: AtomicU64::new(0),
-        values: AtomicU64::new(labrt::rng().below(1 << 48)),
-        is_over: AtomicBool::new(false),
+        started: Instant::now(),
+        completed_ops: AtomicU64::new(0),
+        next_value: AtomicU64::new(labrt::rng().below(1 << 48)),
+        is_finished: AtomicBool::new(false),
         pool: Mutex::default(),
     });
     let callers = (0..load.clients).map(|_| Caller::clerk(layout)).collect();
-    let watch = Watch { cluster, run: Arc::clone(&run), callers, limit };
-    let new_clients = watch.callers.iter().enumerate().map(|(number, caller)| {
+    let monitor = Monitor { cluster, run: Arc::clone(&run), callers, timeout };
+    let new_clients = monitor.callers.iter().enumerate().map(|(number, caller)| {
         let (run, ends) = (Arc::clone(&run), caller.ends(layout));
         move || Client { number, run, clerk: (lab.clerk)(ends), entries: Vec::new() }
     });
-    let clients = watch.phase(new_clients, || Ok(()))?;
-    let clients = watch.phase(each(clients, Client::prepare), || Ok(()))?;
-    let (from, mut kills) = (run.begin.elapsed(), String::new());
-    let clients = watch.phase(each(clients, Client::work), || {
-        kills = kills::run(&watch)?;
-        thread::sleep((from + load.seconds).saturating_sub(run.begin.elapsed()));
-        run.is_over.store(true, Relaxed);
+    let clients = monitor.run_phase(new_clients, || Ok(()))?;
+    let clients = monitor.run_phase(client_jobs(clients, Client::init_keys), || Ok(()))?;
+    let (from, mut kills) = (run.started.elapsed(), String::new());
+    let clients = monitor.run_phase(client_jobs(clients, Client::run_workload), || {
+        kills = kills::run(&monitor)?;
+        thread::sleep((from + load.seconds).saturating_sub(run.started.elapsed()));
+        run.is_finished.store(true, Relaxed);
         Ok(())
     })?;
-    let to = run.begin.elapsed();
-    let clients = watch.phase(each(clients, Client::read_all), || Ok(()))?;
+    let to = run.started.elapsed();
+    let clients = monitor.run_phase(client_jobs(clients, Client::read_own_keys), || Ok(()))?;
     let entries: Vec<Entry> = clients.into_iter().flat_map(|client| client.entries).collect();
-    let figures = figures(&entries, from, to);
-    let verdict = check(entries, lab.has_versions, &cluster.home.0.join("history.html"))?;
+    let stats = format_stats(&entries, from, to);
+    let verdict = check(entries, lab.has_versions, &cluster.data_dir.0.join("history.html"))?;
     layout
         .nodes()
         .find_map(|node| cluster.failure(node))
@@ -220,11 +219,11 @@ pub(crate) fn run(cluster: &Cluster, load: &Load, limit: Duration) -> Result<Str
         .map_err(Error::msg)?;
     let build =
         if cfg!(debug_assertions) { "this build is not optimised: see --release\n" } else { "" };
-    Ok(format!("{figures}{kills}{verdict}{build}"))
+    Ok(format!("{stats}{kills}{verdict}{build}"))
 }
 
-/// Returns the lines about the operations that were called between two times.
-pub(crate) fn figures(entries: &[Entry], from: Duration, to: Duration) -> String {
+/// Formats the throughput and latency of the operations invoked during `from..to`.
+pub(crate) fn format_stats(entries: &[Entry], from: Duration, to: Duration) -> String {
     let measured = || entries.iter().filter(|entry| (from..to).contains(&entry.call));
     let mut latencies: Vec<Duration> = measured().map(|entry| entry.ret - entry.call).collect();
     let mut returns: Vec<Duration> = measured().map(|entry| entry.ret).chain([from]).collect();

@@ -1,4 +1,4 @@
-//! Runs the lab's clerks, which never give up, within a time limit.
+//! Runs the lab's clerks with a timeout, since they would retry forever.
 
 use std::sync::Arc;
 
@@ -7,38 +7,37 @@ use labrt::sync::Mutex;
 use labrt::time::Duration;
 use labrt::{channel, thread};
 
+use crate::client::Caller;
 use crate::lab::{Clerk, Controller, Reply, Request};
 use crate::layout::Layout;
-use crate::link::Caller;
 
-/// The clerks of the commands.
-pub(crate) struct Clerks {
+/// The clerks that execute the user's commands.
+pub(crate) struct ClerkPool {
     layout: Layout,
     /// Servers remember each clerk forever, so commands reuse them.
     idle: Mutex<Vec<(Arc<Caller>, Clerk)>>,
 }
 
-/// Why a clerk has no result.
-pub(crate) enum NoResult {
+pub(crate) enum ClerkError {
     TimedOut,
     Panicked(String),
 }
 
-impl Clerks {
+impl ClerkPool {
     pub(crate) fn new(layout: &Layout) -> Self {
-        Clerks { layout: layout.clone(), idle: Mutex::default() }
+        ClerkPool { layout: layout.clone(), idle: Mutex::default() }
     }
 
     pub(crate) fn call(
         &self,
         key: &str,
         request: Request,
-        limit: Duration,
-    ) -> Result<Reply, NoResult> {
+        timeout: Duration,
+    ) -> Result<Reply, ClerkError> {
         let (caller, clerk) = self.idle.lock().pop().unzip();
         let caller = caller.unwrap_or_else(|| Caller::clerk(&self.layout));
         let (ends, make, key) = (caller.ends(&self.layout), self.layout.lab.clerk, key.to_owned());
-        let (reply, clerk) = within(limit, &caller, move || {
+        let (reply, clerk) = run_with_timeout(timeout, &caller, move || {
             let clerk = clerk.unwrap_or_else(|| make(ends));
             (clerk(&key, &request), clerk)
         })?;
@@ -47,25 +46,25 @@ impl Clerks {
     }
 
     /// Runs a job with a new clerk of the controller.
-    pub(crate) fn control<R: Send + 'static>(
+    pub(crate) fn with_controller<R: Send + 'static>(
         &self,
-        limit: Duration,
+        timeout: Duration,
         job: impl FnOnce(&dyn Controller) -> R + Send + 'static,
-    ) -> Result<R, NoResult> {
+    ) -> Result<R, ClerkError> {
         let make = self.layout.lab.sharding.as_ref().expect("the caller has checked the lab").clerk;
         let caller = Caller::clerk(&self.layout);
         let ends = caller.ends(&self.layout);
-        within(limit, &caller, move || job(&*make(ends)))
+        run_with_timeout(timeout, &caller, move || job(&*make(ends)))
     }
 }
 
-fn within<R: Send + 'static>(
-    limit: Duration,
+fn run_with_timeout<R: Send + 'static>(
+    timeout: Duration,
     caller: &Caller,
     job: impl FnOnce() -> R + Send + 'static,
-) -> Result<R, NoResult> {
+) -> Result<R, ClerkError> {
     let (done, result) = channel::bounded(1);
     thread::go("clerk", move || _ = done.send(labrt::catch_panic(job)));
-    let result = result.recv_timeout(limit).map_err(|_| NoResult::TimedOut);
-    result.and_then(|result| result.map_err(NoResult::Panicked)).inspect_err(|_| caller.abandon())
+    let result = result.recv_timeout(timeout).map_err(|_| ClerkError::TimedOut);
+    result.and_then(|result| result.map_err(ClerkError::Panicked)).inspect_err(|_| caller.cancel())
 }

@@ -1,5 +1,5 @@
-//! Where a node listens. A container loses its name when it stops, and may return with another
-//! address. So each new connection looks the name up.
+//! Parses and resolves node addresses. Each new connection repeats the DNS lookup, because a
+//! stopped container loses its name and may come back with a different address.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -10,23 +10,23 @@ use labrt::sync::Mutex;
 use labrt::time::Duration;
 use labrt::{channel, thread};
 
-/// How long a caller waits for a lookup. A slower one serves the next caller.
-const LOOKUP: Duration = Duration::from_secs(1);
+/// A lookup that times out keeps running, and caches its result for the next caller.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// An entry of `--peers`.
 #[derive(Clone, Debug)]
 pub(crate) enum Host {
     Fixed(Address),
-    Named(Arc<Name>),
+    Named(Arc<HostName>),
 }
 
 /// A name and a port.
 #[derive(Debug)]
-pub(crate) struct Name {
+pub(crate) struct HostName {
     text: String,
     look_up: fn(&str) -> Option<Address>,
-    /// The last address that was found. It keeps the cluster going while the name server is down.
-    last: Mutex<Option<Address>>,
+    /// The last resolved address, which keeps the cluster working while DNS is down.
+    cached: Mutex<Option<Address>>,
 }
 
 impl Host {
@@ -48,15 +48,19 @@ impl Host {
     }
 
     pub(crate) fn named(text: &str, look_up: fn(&str) -> Option<Address>) -> Self {
-        Host::Named(Arc::new(Name { text: format!("tcp:{text}"), look_up, last: Mutex::new(None) }))
+        Host::Named(Arc::new(HostName {
+            text: format!("tcp:{text}"),
+            look_up,
+            cached: Mutex::new(None),
+        }))
     }
 
-    /// Returns the present address, or else the last known one.
+    /// Returns the current address, falling back to the cached one.
     pub(crate) fn resolve(&self) -> Result<Address, String> {
-        self.resolve_within(LOOKUP)
+        self.resolve_within(LOOKUP_TIMEOUT)
     }
 
-    pub(crate) fn resolve_within(&self, limit: Duration) -> Result<Address, String> {
+    pub(crate) fn resolve_within(&self, timeout: Duration) -> Result<Address, String> {
         let name = match self {
             Host::Fixed(address) => return Ok(address.clone()),
             Host::Named(name) => name,
@@ -65,12 +69,12 @@ impl Host {
         let shared = Arc::clone(name);
         thread::go("lookup", move || {
             if let Some(address) = (shared.look_up)(&shared.text) {
-                *shared.last.lock() = Some(address);
+                *shared.cached.lock() = Some(address);
             }
             let _ = done.send(());
         });
-        let _ = finished.recv_timeout(limit);
-        name.last.lock().clone().ok_or_else(|| format!("cannot find the address of {self}"))
+        let _ = finished.recv_timeout(timeout);
+        name.cached.lock().clone().ok_or_else(|| format!("cannot find the address of {self}"))
     }
 }
 

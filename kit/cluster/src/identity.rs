@@ -1,16 +1,16 @@
 //! Keeps a node out of its cluster unless it has its own disk.
 //!
-//! Raft is safe only if a server remembers its votes and the entries that it has acknowledged. A
-//! node with an empty, foreign or old folder has forgotten them, and Raft cannot tell. So, as in
-//! etcd, each disk has an identity that the peers remember. It lies below Raft, in the stamp of
-//! the journal.
+//! Raft is safe only if a server remembers its votes and acknowledged entries. A node with an
+//! empty, foreign or stale disk has forgotten them, and Raft cannot detect that. So, as in etcd,
+//! each disk has an ID, which the peers record in their [`Roster`]. Both are stored outside Raft's
+//! state, in the journal's metadata ([`Stamp`]).
 //!
-//! `member.rs` has the rules and their invariant. This file runs them on a real disk.
+//! `member.rs` defines the protocol and its invariant. This module runs it on a real disk.
 
 mod member;
-mod place;
+mod node_dir;
 mod roster;
-mod survey;
+mod roster_exchange;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,32 +20,33 @@ use labdisk::Disk;
 use labrt::storage::Persister;
 use labrt::sync::{Condvar, Mutex, RwLock};
 
-use self::member::{Member, Stop};
-pub(crate) use self::member::{Stamp, Voucher};
-pub(crate) use self::place::{LAST_RESORT, Place, WRONG_DISK, advice};
+pub(crate) use self::member::{Credentials, Stamp};
+use self::member::{Member, StopReason};
+pub(crate) use self::node_dir::{EXIT_WRONG_DISK, NodeDir, RECOVERY_HINT, repair_hint};
 pub(crate) use self::roster::{Conflict, Roster};
-pub(crate) use self::survey::Survey;
+pub(crate) use self::roster_exchange::RosterExchange;
 use crate::layout::Layout;
-use crate::node::stop;
+use crate::node::fatal;
 
-/// Who a running node is, and whom it works with.
+/// A running node's disk and membership state.
 pub(crate) struct Identity {
-    pub(crate) place: Place,
+    pub(crate) node_dir: NodeDir,
     pub(crate) disk: Arc<Disk>,
     member: Mutex<Member>,
     conflict: Condvar,
-    /// The peers that have not replied to the last question.
-    silent: RwLock<Vec<usize>>,
+    /// The peers that did not reply to the last roster exchange.
+    unreachable: RwLock<Vec<usize>>,
 }
 
 impl Identity {
     /// Opens the disk of a node. Ends the process if it is the wrong one.
-    pub(crate) fn open(place: Place) -> Result<(Arc<Self>, Persister)> {
-        let (stamp, disk, persister) = place.open()?;
-        let group = place.layout.members(place.layout.group_of(place.node));
-        let member = Mutex::new(Member::new(place.node, group, stamp));
+    pub(crate) fn open(node_dir: NodeDir) -> Result<(Arc<Self>, Persister)> {
+        let (stamp, disk, persister) = node_dir.open()?;
+        let group = node_dir.layout.members(node_dir.layout.group_of(node_dir.node));
+        let member = Mutex::new(Member::new(node_dir.node, group, stamp));
         let conflict = Condvar::default();
-        let identity = Identity { place, disk, member, conflict, silent: RwLock::default() };
+        let identity =
+            Identity { node_dir, disk, member, conflict, unreachable: RwLock::default() };
         Ok((Arc::new(identity), persister))
     }
 
@@ -53,42 +54,42 @@ impl Identity {
         self.member.lock().stamp.clone()
     }
 
-    pub(crate) fn voucher(&self) -> Voucher {
-        self.member.lock().voucher()
+    pub(crate) fn credentials(&self) -> Credentials {
+        self.member.lock().credentials()
     }
 
-    pub(crate) fn admits(&self, from: Voucher) -> bool {
+    pub(crate) fn admits(&self, from: Credentials) -> bool {
         self.member.lock().admits(from)
     }
 
-    pub(crate) fn take_reply(&self, from: Voucher) -> bool {
-        self.member.lock().take_reply(from)
+    pub(crate) fn accept_reply(&self, from: Credentials) -> bool {
+        self.member.lock().accept_reply(from)
     }
 
-    /// Returns whether the roster has the start of a node, which need not be its last one.
-    pub(crate) fn knows(&self, Voucher { node, start, .. }: Voucher) -> bool {
-        self.member.lock().stamp.roster.has_start(node, start)
+    /// Returns whether the roster contains this boot ID, which need not be the node's latest.
+    pub(crate) fn knows_boot(&self, Credentials { node, start, .. }: Credentials) -> bool {
+        self.member.lock().stamp.roster.has_boot(node, start)
     }
 
-    pub(crate) fn heard(&self) -> BTreeSet<usize> {
-        self.member.lock().heard.clone()
+    pub(crate) fn replied_peers(&self) -> BTreeSet<usize> {
+        self.member.lock().replied_peers.clone()
     }
 
-    pub(crate) fn confirmed(&self) -> Option<u64> {
+    pub(crate) fn confirmed_digest(&self) -> Option<u64> {
         let member = self.member.lock();
         member.is_confirmed().then(|| member.stamp.roster.digest())
     }
 
     /// Returns the peers without which this node cannot join.
-    pub(crate) fn awaited(&self) -> Vec<usize> {
-        if self.stamp().has_joined() { Vec::new() } else { self.silent.read().clone() }
+    pub(crate) fn awaited_peers(&self) -> Vec<usize> {
+        if self.stamp().has_joined() { Vec::new() } else { self.unreachable.read().clone() }
     }
 
-    /// Learns from the roster of a peer, or returns the conflict with it.
-    pub(crate) fn meet(&self, theirs: &Roster) -> Option<Conflict> {
+    /// Merges a peer's roster into ours, or returns the conflict between them.
+    pub(crate) fn merge_roster(&self, theirs: &Roster) -> Option<Conflict> {
         let mut member = self.member.lock();
         let before = member.stamp.roster.digest();
-        let conflict = member.meet(theirs).unwrap_or_else(|reason| self.stop(reason));
+        let conflict = member.merge_roster(theirs).unwrap_or_else(|reason| self.exit(reason));
         if member.stamp.roster.digest() != before {
             self.disk.save_stamp(member.stamp.to_string());
         }
@@ -98,34 +99,36 @@ impl Identity {
         conflict
     }
 
-    /// Waits for the next conflict. One that it misses comes again with Raft's next call.
+    /// Waits for the next conflict. A missed conflict recurs with Raft's next RPC.
     fn await_conflict(&self) {
         self.conflict.wait(&mut self.member.lock());
     }
 
-    /// Gives an empty disk its roster and its first start, if these stamps allow it.
+    /// Gives an empty disk its roster and first boot ID, if the nodes' stamps allow it.
     fn try_join(&self, stamps: &BTreeMap<usize, Stamp>) -> Result<()> {
         let mut member = self.member.lock();
-        let roster = member.first_roster(stamps, self.place.layout.nodes().len());
-        let Some(roster) = roster.unwrap_or_else(|reason| self.stop(reason)) else {
+        let roster = member.initial_roster(stamps, self.node_dir.layout.nodes().len());
+        let Some(roster) = roster.unwrap_or_else(|reason| self.exit(reason)) else {
             return Ok(());
         };
         member.stamp.roster = roster;
-        member.stamp.roster.add_start(self.place.node, draw()?);
-        // The lock hides the start until it is synced. A start that is forgotten would be a fork.
+        member.stamp.roster.add_boot(self.node_dir.node, random_id()?);
+        // The lock hides the boot ID until it is synced. Losing a published ID would be a fork.
         self.disk.set_stamp(member.stamp.to_string())?;
-        self.place.write_witness(&member.stamp)
+        self.node_dir.write_marker(&member.stamp)
     }
 
-    fn stop(&self, reason: Stop) -> ! {
-        let Place { layout, node, .. } = &self.place;
+    fn exit(&self, reason: StopReason) -> ! {
+        let NodeDir { layout, node, .. } = &self.node_dir;
         match reason {
-            Stop::Lost(peer) => self.place.disown(&format!(
+            StopReason::DataLost(peer) => self.node_dir.exit_rejected(&format!(
                 "is new, but {} has run without it, so the node has lost its data",
                 layout.name(peer)
             )),
-            Stop::Retired => self.place.disown("is a disk that has been replaced"),
-            Stop::HeardRetired(peer) => stop(&format!(
+            StopReason::DiskRetired => {
+                self.node_dir.exit_rejected("is a disk that has been replaced")
+            }
+            StopReason::ReplyFromRetiredDisk(peer) => fatal(&format!(
                 "{} may still count a reply from the replaced disk of {}: start it again",
                 layout.name(*node),
                 layout.name(peer)
@@ -134,13 +137,13 @@ impl Identity {
     }
 }
 
-/// Returns the number for a disk or a start.
-pub(crate) fn draw() -> Result<u64> {
+/// Generates a disk ID or boot ID.
+pub(crate) fn random_id() -> Result<u64> {
     getrandom::u64().context("cannot generate a random number")
 }
 
-/// Says why a node with an empty disk does not serve yet.
-pub(crate) fn waiting(layout: &Layout, awaited: &[usize]) -> String {
+/// Explains why a node with an empty disk is not serving yet.
+pub(crate) fn waiting_message(layout: &Layout, awaited: &[usize]) -> String {
     let names = layout.names(awaited.iter().copied()).join(" ");
     format!("waits for {names}: a node without data starts only when all nodes run")
 }

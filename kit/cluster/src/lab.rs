@@ -1,4 +1,4 @@
-//! What a lab supplies: its servers and its clerks.
+//! The interface through which a lab provides its servers and clerks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,19 +31,19 @@ pub struct Sharding {
 /// Returns an end to the server with this name.
 pub type MakeEnd = Arc<dyn Fn(&str) -> ClientEnd + Send + Sync>;
 
-/// The way to the servers.
+/// The RPC endpoints of a cluster's servers.
 pub struct Ends {
     /// The servers that a clerk asks first: those of the controller, if the lab has one.
     pub first: Vec<ClientEnd>,
-    /// The way to all other servers.
+    /// Creates an endpoint for any server, given its name.
     pub by_name: MakeEnd,
 }
 
-/// What a server gets at its start.
+/// The arguments for starting a server.
 pub struct Setup {
     /// The servers of its group.
     pub peers: Vec<ClientEnd>,
-    /// Its place in `peers`.
+    /// Its index in `peers`.
     pub me: usize,
     /// Its disk.
     pub persister: Arc<Persister>,
@@ -51,7 +51,7 @@ pub struct Setup {
     pub max_raft_state: Option<usize>,
     /// The number of its group, in a lab with shards.
     pub gid: u64,
-    /// The way to the other groups.
+    /// The endpoints for calling other groups.
     pub ends: Ends,
 }
 
@@ -59,7 +59,8 @@ pub struct Setup {
 pub struct Server {
     /// The services that clerks and other servers call.
     pub services: Vec<Service>,
-    /// Returns whether the server believes that it leads, and its description of itself.
+    /// Inspects the server: returns whether it considers itself the leader, and its state as text.
+    #[doc(alias = "inspect")]
     pub look: Box<dyn Fn() -> (bool, String) + Send + Sync>,
 }
 
@@ -120,7 +121,7 @@ pub enum Reply {
     Done,
     /// The key does not exist.
     NoKey,
-    /// The key has another version.
+    /// The key has a different version.
     WrongVersion,
     /// The clerk does not know whether its put has taken effect.
     Maybe,

@@ -7,13 +7,13 @@ use std::ops::Range;
 use anyhow::{Context, Error, Result, bail};
 use labrpc_socket::Address;
 
-use crate::home::Shape;
+use crate::data_dir::Shape;
 use crate::host::Host;
 use crate::lab::Lab;
-use crate::options::{Options, TOKEN};
+use crate::options::{Options, TOKEN_VAR};
 
-/// The nodes of a cluster. They count from 0, group by group. In a lab with shards, group 0 is
-/// the controller; another lab has only group 0.
+/// The nodes of a cluster, indexed from 0, group by group. In a sharded lab, group 0 is the
+/// controller; other labs have only group 0.
 #[derive(Clone)]
 pub(crate) struct Layout {
     pub(crate) lab: &'static Lab,
@@ -23,9 +23,9 @@ pub(crate) struct Layout {
     pub(crate) token: Option<String>,
 }
 
-/// What a word in a command names.
+/// The nodes that a command's argument selects.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Named {
+pub(crate) enum NodeSelector {
     Nodes(Range<usize>),
     /// The leader of this group.
     Leader(usize),
@@ -33,10 +33,10 @@ pub(crate) enum Named {
 
 impl Layout {
     /// Returns the layout that `--peers` describes.
-    pub(crate) fn of_peers(lab: &'static Lab, options: &Options) -> Result<Self> {
+    pub(crate) fn from_peers(lab: &'static Lab, options: &Options) -> Result<Self> {
         let (addresses, count) = (options.peers.clone(), options.peers.len());
-        let usual = if lab.sharding.is_some() { 3 } else { count };
-        let servers = options.servers.map_or(usual, usize::from);
+        let default = if lab.sharding.is_some() { 3 } else { count };
+        let servers = options.servers.map_or(default, usize::from);
         if count == 0 {
             bail!("a node needs --peers, with the addresses of all nodes");
         } else if lab.sharding.is_none() && servers != count {
@@ -47,7 +47,7 @@ impl Layout {
                  {servers} for each group"
             );
         }
-        let token = std::env::var(TOKEN).ok().filter(|token| !token.is_empty());
+        let token = std::env::var(TOKEN_VAR).ok().filter(|token| !token.is_empty());
         let mut seen = BTreeSet::new();
         for host in &addresses {
             // A node without an address counts as down.
@@ -63,11 +63,11 @@ impl Layout {
         Ok(Layout { lab, servers, addresses, token })
     }
 
-    /// Returns a layout that only names nodes. Nobody can listen at its port 0.
+    /// Returns a layout for naming nodes only. Its addresses are placeholders with port 0.
     pub(crate) fn without_addresses(lab: &'static Lab, shape: Shape) -> Self {
         let servers = usize::from(shape.servers);
-        let nowhere = Host::Fixed(Address::Tcp((Ipv4Addr::LOCALHOST, 0).into()));
-        let addresses = vec![nowhere; servers * (1 + usize::from(shape.groups))];
+        let placeholder = Host::Fixed(Address::Tcp((Ipv4Addr::LOCALHOST, 0).into()));
+        let addresses = vec![placeholder; servers * (1 + usize::from(shape.groups))];
         Layout { lab, servers, addresses, token: None }
     }
 
@@ -119,8 +119,8 @@ impl Layout {
 
     /// Returns the node with this name or, in a lab without shards, with this number.
     pub(crate) fn node(&self, word: &str) -> Result<usize> {
-        let is_it = |name: String| name == word.to_lowercase() || name == format!("s{word}");
-        self.nodes().find(|&node| is_it(self.name(node))).with_context(|| {
+        let matches = |name: String| name == word.to_lowercase() || name == format!("s{word}");
+        self.nodes().find(|&node| matches(self.name(node))).with_context(|| {
             format!("there is no node {word}: the nodes are {}", self.names(self.nodes()).join(" "))
         })
     }
@@ -133,22 +133,22 @@ impl Layout {
         })
     }
 
-    pub(crate) fn named(&self, word: &str) -> Result<Named> {
+    pub(crate) fn parse_selector(&self, word: &str) -> Result<NodeSelector> {
         let group = |name: &str| self.groups().find(|&group| self.group_name(group) == name);
         match word {
-            "all" => Ok(Named::Nodes(self.nodes())),
-            "leader" if self.lab.sharding.is_none() => Ok(Named::Leader(0)),
+            "all" => Ok(NodeSelector::Nodes(self.nodes())),
+            "leader" if self.lab.sharding.is_none() => Ok(NodeSelector::Leader(0)),
             "leader" => bail!("each group has a leader: say which, as in g1-leader"),
             _ => match (group(word), word.strip_suffix("-leader").and_then(group)) {
-                (Some(group), _) => Ok(Named::Nodes(self.members(group))),
-                (_, Some(group)) => Ok(Named::Leader(group)),
-                _ => self.node(word).map(|node| Named::Nodes(node..node + 1)),
+                (Some(group), _) => Ok(NodeSelector::Nodes(self.members(group))),
+                (_, Some(group)) => Ok(NodeSelector::Leader(group)),
+                _ => self.node(word).map(|node| NodeSelector::Nodes(node..node + 1)),
             },
         }
     }
 }
 
-/// Returns what a node says that it is. Its journal has the same text, so the text must stay.
+/// Formats the string that identifies a node. Journals store it, so it must not change.
 pub(crate) fn identity(lab: &str, node: &str, servers: usize) -> String {
     format!("{lab} server {node} of {servers}")
 }
@@ -171,5 +171,5 @@ pub(crate) fn require_token(address: &Address, token: Option<&str>) -> Result<()
     if address.is_local() || token.is_some() {
         return Ok(());
     }
-    Err(format!("{address} is not loopback: set {TOKEN} to a shared secret"))
+    Err(format!("{address} is not loopback: set {TOKEN_VAR} to a shared secret"))
 }

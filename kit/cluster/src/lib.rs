@@ -10,35 +10,34 @@
 //!                     with the clerks ──────calls────────^
 //! ```
 //!
-//! A *node* is a process with one server. Nothing leaves a node, neither a request nor a reply,
-//! before the saves that came before it are synced. The shell that starts a cluster is its
-//! supervisor, and the nodes end with it.
+//! A *node* is a process with one server. It syncs all earlier saves before it sends a request or a
+//! reply. The shell that starts a cluster is its supervisor, and the nodes exit with it.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `lab` | what a lab supplies |
-//! | `options`, `operands` | the command line, and the commands |
+//! | `options`, `escape_args` | the command line, and the commands |
 //! | `layout`, `host` | the nodes, their names, their groups and their addresses |
-//! | `protocol`, `link`, `node` | the calls to a node, their sender, and their receiver |
+//! | `protocol`, `client`, `node` | the RPCs of a node, their client, and their server |
 //! | `identity`, `replace` | rejects a node with the wrong disk, and replaces its data |
 //! | `recover` | begins a new cluster from one disk of each group |
 //! | `shell` | reads commands, and finds the cluster that runs them |
-//! | `home` | the folder of a cluster |
+//! | `data_dir` | the data directory of a cluster |
 //! | `supervisor`, `processes` | starts a cluster, and serves other shells |
 //! | `cluster`, `clerks`, `status` | runs the commands |
 //! | `bench` | load, kills, and the check of the history |
 
 mod bench;
 mod clerks;
+mod client;
 mod cluster;
-mod home;
+mod data_dir;
+mod escape_args;
 mod host;
 mod identity;
 mod lab;
 mod layout;
-mod link;
 mod node;
-mod operands;
 mod options;
 mod platform;
 mod processes;
@@ -53,11 +52,11 @@ mod tests;
 
 use std::process::ExitCode;
 
+pub use client::connect;
 pub use lab::{
     Clerk, Config, Controller, Ends, Lab, MakeEnd, Reply, Request, Server, Setup, Sharding,
 };
 pub use labrpc_socket::Address;
-pub use link::connect;
 
 /// Runs the program. Its exit status is 0 after success, 1 if a command has failed, and 2 if the
 /// command line is wrong.
@@ -65,7 +64,7 @@ pub fn main(lab: &'static Lab) -> ExitCode {
     labrpc::logging::init();
     let mut words = std::env::args_os();
     let program = words.next();
-    let words = program.into_iter().chain(operands::protect::<options::Options>(words));
+    let words = program.into_iter().chain(escape_args::escape::<options::Options>(words));
     match shell::run(lab, arguments::parse(words, 2)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

@@ -1,4 +1,4 @@
-//! A process with one server of the lab.
+//! Runs one lab server in this process, and serves the node protocol for it.
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::collections::BTreeMap;
@@ -15,39 +15,39 @@ use labrt::sync::{Mutex, RwLock};
 use labrt::thread;
 use labrt::time::Duration;
 
-use crate::identity::{Identity, Place, Roster, Stamp, Survey};
+use crate::client::Caller;
+use crate::identity::{Identity, NodeDir, Roster, RosterExchange, Stamp};
 use crate::lab::Setup;
 use crate::layout::require_token;
-use crate::link::Caller;
 use crate::protocol::{
-    Answer, Body, Call, MAX_REQUEST, NodeService, PIECE, Sender, Status, VERSION, node_service,
-    separates, socket_options,
+    Answer, Body, CHUNK_SIZE, Call, MAX_REQUEST_BYTES, NodeService, Sender, Status, VERSION,
+    node_service, separates, socket_options,
 };
 
 /// The size of the Raft state above which servers take a snapshot, unless the user sets one.
-const MAX_RAFT_STATE: u32 = 1_000_000;
+const DEFAULT_MAX_RAFT_STATE: u32 = 1_000_000;
 
-/// How many long replies a connection keeps for callers that may have given up.
-const LONG_REPLIES: usize = 4;
+/// The maximum number of chunked replies that a connection keeps. Their callers may have given up.
+const MAX_CHUNKED_REPLIES: usize = 4;
 
-/// How long a node waits for the address of its own name.
-const OWN_LOOKUP: Duration = Duration::from_secs(60);
+/// How long a node waits to resolve its own host name.
+const SELF_LOOKUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 struct Node {
     number: usize,
-    title: String,
+    label: String,
     identity: Arc<Identity>,
     disk: Arc<Disk>,
     persister: Arc<Persister>,
     /// The nodes on one side of the partition.
     side: RwLock<Vec<usize>>,
     /// `None` while the server starts. It may already call its peers then.
-    server: RwLock<Option<Arc<Started>>>,
+    server: RwLock<Option<Arc<RunningServer>>>,
 }
 
-struct Started {
+struct RunningServer {
     services: labrpc::Server,
-    look: Box<dyn Fn() -> (bool, String) + Send + Sync>,
+    inspect: Box<dyn Fn() -> (bool, String) + Send + Sync>,
 }
 
 /// Starts a node, and waits until it has joined its cluster. It serves until the result is dropped.
@@ -57,30 +57,31 @@ pub(crate) fn start(
     max_raft_state: Option<u32>,
     side: Vec<usize>,
 ) -> Result<Serving> {
-    let Place { ref layout, node: number, .. } = identity.place;
-    let title = layout.identity(number);
+    let NodeDir { ref layout, node: number, .. } = identity.node_dir;
+    let label = layout.identity(number);
     let disk = Arc::clone(&identity.disk);
     let identity = Arc::clone(identity);
     let (persister, side, server) = (Arc::new(persister), RwLock::new(side), RwLock::new(None));
-    let node = Arc::new(Node { number, title, identity, disk, persister, side, server });
+    let node = Arc::new(Node { number, label, identity, disk, persister, side, server });
 
-    let address = layout.addresses[number].resolve_within(OWN_LOOKUP).map_err(Error::msg)?;
+    let address =
+        layout.addresses[number].resolve_within(SELF_LOOKUP_TIMEOUT).map_err(Error::msg)?;
     require_token(&address, layout.token.as_deref()).map_err(Error::msg)?;
     let listener = Listener::bind(&address, socket_options(layout.token.clone()));
     let served = Arc::clone(&node);
     let serving = listener?.serve(move |_| {
-        let connection = Connection { node: Arc::clone(&served), long: Mutex::default() };
+        let connection = Connection { node: Arc::clone(&served), transfers: Mutex::default() };
         labrpc::Server::new().with_service(node_service(Arc::new(connection)))
     });
     let serving = serving.context("cannot start a thread")?;
 
-    Survey::new(&node.identity).join()?;
+    RosterExchange::new(&node.identity).join()?;
     let watched = Arc::clone(&node.identity);
-    thread::go("survey", move || Survey::new(&watched).watch());
+    thread::go("survey", move || RosterExchange::new(&watched).watch());
 
     let group = layout.group_of(number);
     let caller = Caller::node(layout, Arc::clone(&node.identity));
-    let max_raft_state = max_raft_state.unwrap_or(MAX_RAFT_STATE) as usize;
+    let max_raft_state = max_raft_state.unwrap_or(DEFAULT_MAX_RAFT_STATE) as usize;
     let setup = Setup {
         peers: layout.members(group).map(|peer| caller.end(peer)).collect(),
         me: number % layout.servers,
@@ -93,27 +94,27 @@ pub(crate) fn start(
     let server = controller.map_or(layout.lab.server, |controller| controller.server)(setup);
     let services =
         server.services.into_iter().fold(labrpc::Server::new(), labrpc::Server::with_service);
-    *node.server.write() = Some(Arc::new(Started { services, look: server.look }));
+    *node.server.write() = Some(Arc::new(RunningServer { services, inspect: server.look }));
     Ok(serving)
 }
 
 /// Makes a panic in any thread end the process. A server without one of its threads would hang.
-pub(crate) fn stop_at_panics() {
+pub(crate) fn exit_on_panic() {
     std::panic::set_hook(Box::new(|panic| {
         let backtrace = Backtrace::capture();
         if backtrace.status() == BacktraceStatus::Captured {
             printing::to_stderr(backtrace.to_string());
         }
-        stop(&panic.to_string().replace('\n', " "))
+        fatal(&panic.to_string().replace('\n', " "))
     }));
 }
 
-pub(crate) fn stop(reason: &str) -> ! {
-    stop_with(1, reason)
+pub(crate) fn fatal(reason: &str) -> ! {
+    fatal_with_code(1, reason)
 }
 
-/// Ends the process with one line, even if several threads find the same failure.
-pub(crate) fn stop_with(status: i32, reason: &str) -> ! {
+/// Prints an error and exits. Only the first error is printed if several threads fail.
+pub(crate) fn fatal_with_code(status: i32, reason: &str) -> ! {
     static IS_STOPPING: AtomicBool = AtomicBool::new(false);
     if !IS_STOPPING.swap(true, Relaxed) {
         printing::error_line!("error: {reason}");
@@ -130,75 +131,75 @@ pub(crate) fn wait_forever() -> ! {
 
 /// Waits until all earlier saves are on the disk. Every request and every reply passes here.
 pub(crate) fn sync(disk: &Disk) {
-    disk.sync().unwrap_or_else(|error| stop(&error.to_string()));
+    disk.sync().unwrap_or_else(|error| fatal(&error.to_string()));
 }
 
 /// The server's side of one connection.
 struct Connection {
     node: Arc<Node>,
-    long: Mutex<Long>,
+    transfers: Mutex<ChunkedTransfers>,
 }
 
-/// The long messages that travel on a connection.
+/// The chunked messages in flight on a connection.
 #[derive(Default)]
-struct Long {
-    /// The number and the first pieces of the newest long request.
+struct ChunkedTransfers {
+    /// The ID of the latest chunked request, and the bytes received so far.
     request: (u64, Vec<u8>),
     replies: BTreeMap<u64, Bytes>,
-    /// The number of the newest long reply.
-    last_reply: u64,
+    last_reply_id: u64,
 }
 
 impl Connection {
     fn answer(&self, Call { from, method, argument }: Call) -> Option<Answer> {
         let node = &self.node;
         let peer = match from {
-            Sender::Node(voucher) if !node.identity.admits(voucher) => {
+            Sender::Node(credentials) if !node.identity.admits(credentials) => {
                 return Some(Answer::Stranger);
             }
-            Sender::Node(voucher) => Some(voucher.node),
-            Sender::Clerk(Some(referrer)) if !node.identity.knows(referrer) => return None,
+            Sender::Node(credentials) => Some(credentials.node),
+            Sender::Clerk(Some(referrer)) if !node.identity.knows_boot(referrer) => return None,
             Sender::Clerk(_) => None,
         };
-        let is_cut = || peer.is_some_and(|peer| separates(&node.side.read(), peer, node.number));
+        let is_cut_off =
+            || peer.is_some_and(|peer| separates(&node.side.read(), peer, node.number));
         let size = match &argument {
             Body::Whole(bytes) => bytes.len(),
             Body::Pieces { size, .. } => *size,
         };
         if from.exceeds_limit(size) {
-            let mistake = CallError::TooLong { bytes: size, limit: MAX_REQUEST };
-            return Some(Answer::Mistake(mistake.to_string()));
+            let error = CallError::TooLong { bytes: size, limit: MAX_REQUEST_BYTES };
+            return Some(Answer::Mistake(error.to_string()));
         }
         let argument = match argument {
             Body::Whole(bytes) => bytes.into(),
             Body::Pieces { number, size } => {
-                let (found, bytes) = std::mem::take(&mut self.long.lock().request);
-                // The first pieces are missing if the caller has connected again meanwhile.
+                let (found, bytes) = std::mem::take(&mut self.transfers.lock().request);
+                // The first chunks are missing if the caller has reconnected meanwhile.
                 (found == number && bytes.len() == size).then_some(bytes)?
             }
         };
-        let server = node.server.read().clone().filter(|_| !is_cut())?;
+        let server = node.server.read().clone().filter(|_| !is_cut_off())?;
         let reply = match server.services.answer(&method, Payload::from_wire(argument)) {
             Ok(reply) => Bytes::from(reply.into_bytes()),
-            Err(mistake) => return Some(Answer::Mistake(mistake.to_string())),
+            Err(error) => return Some(Answer::Mistake(error.to_string())),
         };
-        // The sync must cover the roster that the reply vouches for.
-        let voucher = node.identity.voucher();
+        // Read the credentials first, so that the sync covers the roster in them.
+        let credentials = node.identity.credentials();
         sync(&node.disk);
-        (!is_cut()).then(|| Answer::Reply(voucher, self.body_of(reply)))
+        (!is_cut_off()).then(|| Answer::Reply(credentials, self.reply_body(reply)))
     }
 
-    fn body_of(&self, reply: Bytes) -> Body {
-        if reply.len() <= PIECE {
+    fn reply_body(&self, reply: Bytes) -> Body {
+        if reply.len() <= CHUNK_SIZE {
             return Body::Whole(reply);
         }
-        let mut long = self.long.lock();
-        // The caller may pull through a new connection. It must not get another reply there.
-        long.last_reply = labrt::rng().below(1 << 32) + long.last_reply + 1;
-        let (number, size) = (long.last_reply, reply.len());
-        long.replies.insert(number, reply);
-        if long.replies.len() > LONG_REPLIES {
-            long.replies.pop_first();
+        let mut transfers = self.transfers.lock();
+        // Randomize the ID, so that a caller that reconnects does not pull a different reply.
+        transfers.last_reply_id = labrt::rng().below(1 << 32) + transfers.last_reply_id + 1;
+        let (number, size) = (transfers.last_reply_id, reply.len());
+        transfers.replies.insert(number, reply);
+        if transfers.replies.len() > MAX_CHUNKED_REPLIES {
+            transfers.replies.pop_first();
         }
         Body::Pieces { number, size }
     }
@@ -206,31 +207,31 @@ impl Connection {
 
 impl NodeService for Connection {
     fn identity(&self, (): ()) -> String {
-        format!("{VERSION}{}", self.node.title)
+        format!("{VERSION}{}", self.node.label)
     }
 
     fn meet(&self, roster: Roster) -> Stamp {
-        self.node.identity.meet(&roster);
+        self.node.identity.merge_roster(&roster);
         self.node.identity.stamp()
     }
 
     fn check(&self, (): ()) {
-        Survey::new(&self.node.identity).check();
+        RosterExchange::new(&self.node.identity).check();
     }
 
     fn export(&self, (): ()) -> (Stamp, Body) {
         let state = self.node.disk.export();
         sync(&self.node.disk);
-        (self.node.identity.stamp(), self.body_of(state))
+        (self.node.identity.stamp(), self.reply_body(state))
     }
 
-    fn push(&self, (from, number, piece): (Sender, u64, Bytes)) {
-        let request = &mut self.long.lock().request;
+    fn push(&self, (from, number, chunk): (Sender, u64, Bytes)) {
+        let request = &mut self.transfers.lock().request;
         if number > request.0 {
             *request = (number, Vec::new());
         }
-        if number == request.0 && !from.exceeds_limit(request.1.len() + piece.len()) {
-            request.1.extend_from_slice(&piece);
+        if number == request.0 && !from.exceeds_limit(request.1.len() + chunk.len()) {
+            request.1.extend_from_slice(&chunk);
         }
     }
 
@@ -239,21 +240,21 @@ impl NodeService for Connection {
     }
 
     fn pull(&self, (number, start): (u64, usize)) -> Option<Bytes> {
-        let replies = &mut self.long.lock().replies;
+        let replies = &mut self.transfers.lock().replies;
         let reply = replies.get(&number).filter(|reply| start < reply.len())?;
-        let end = reply.len().min(start + PIECE);
-        let (piece, is_last) = (reply.slice(start..end), end == reply.len());
+        let end = reply.len().min(start + CHUNK_SIZE);
+        let (chunk, is_last) = (reply.slice(start..end), end == reply.len());
         if is_last {
             replies.remove(&number);
         }
-        Some(piece)
+        Some(chunk)
     }
 
     fn status(&self, (): ()) -> Result<Status, Vec<usize>> {
         let node = &self.node;
-        let server = node.server.read().clone().ok_or_else(|| node.identity.awaited())?;
-        let confirmed = node.identity.confirmed();
-        let (is_leader, description) = (server.look)();
+        let server = node.server.read().clone().ok_or_else(|| node.identity.awaited_peers())?;
+        let confirmed = node.identity.confirmed_digest();
+        let (is_leader, description) = (server.inspect)();
         Ok(Status {
             process: std::process::id(),
             is_leader,
@@ -261,7 +262,7 @@ impl NodeService for Connection {
             raft_state: node.persister.raft_state_size(),
             snapshot: node.persister.snapshot_size(),
             syncs: node.disk.syncs(),
-            heard: node.identity.heard(),
+            heard: node.identity.replied_peers(),
             confirmed,
             side: node.side.read().clone(),
         })

@@ -1,4 +1,4 @@
-//! The command line, and the commands.
+//! Defines the command-line options and the commands of `lab cluster`.
 
 use std::path::PathBuf;
 
@@ -7,16 +7,16 @@ use labrt::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::host::Host;
-use crate::protocol::MAX_DATA;
+use crate::protocol::MAX_KV_BYTES;
 
 /// The variable with the secret that all nodes and clients of a cluster share.
-pub(crate) const TOKEN: &str = "CLUSTER_TOKEN";
+pub(crate) const TOKEN_VAR: &str = "CLUSTER_TOKEN";
 
 /// Runs the servers of a lab as processes, with their data on the disk. Without a command, reads
 /// commands at a prompt or from the standard input.
 #[derive(Debug, Parser)]
 #[command(name = "cluster", bin_name = "lab cluster LAB", args_override_self = true)]
-#[command(after_help = AFTER)]
+#[command(after_help = AFTER_HELP)]
 pub(crate) struct Options {
     /// The folder with the data [default: cluster-data/LAB].
     #[arg(long, value_name = "DIR", global = true)]
@@ -40,14 +40,15 @@ pub(crate) struct Options {
     pub(crate) peers: Vec<Host>,
 
     /// How long a command waits for the servers.
-    #[arg(long, value_name = "SECONDS", global = true, default_value = "10", value_parser = seconds)]
+    #[arg(long, value_name = "SECONDS", global = true, default_value = "10")]
+    #[arg(value_parser = parse_seconds)]
     pub(crate) timeout: Duration,
 
     #[command(subcommand)]
     pub(crate) task: Option<Task>,
 }
 
-const AFTER: &str = "\
+const AFTER_HELP: &str = "\
 A command uses the cluster that runs in the folder. If none runs, it starts one for itself.
 NODES are names that `status` shows, `leader` or `all`; with shards also `g1` or `g1-leader`.
 A key and a value may have 1.5 MiB together. They may begin with `-`; write `--` before one that
@@ -96,7 +97,7 @@ pub(crate) enum Line {
     Run(Command),
     /// Wait.
     Sleep {
-        #[arg(value_parser = seconds)]
+        #[arg(value_parser = parse_seconds)]
         seconds: Duration,
     },
     /// Leave the prompt. If it has started the cluster, the cluster stops.
@@ -104,7 +105,7 @@ pub(crate) enum Line {
     Quit,
 }
 
-// A new command goes to the end: a supervisor of an older release knows them by their numbers.
+// Add new commands at the end: a supervisor of an older release decodes them by variant index.
 /// A command for a running cluster.
 #[derive(Clone, Debug, Subcommand, Serialize, Deserialize)]
 pub(crate) enum Command {
@@ -115,7 +116,7 @@ pub(crate) enum Command {
         key: String,
         value: String,
         /// In a lab with versions, the version that the key must have [default: its current one].
-        #[arg(value_parser = version)]
+        #[arg(value_parser = parse_version)]
         version: Option<u64>,
     },
     /// Append to the value of a key.
@@ -147,7 +148,7 @@ pub(crate) enum Command {
         names: Vec<String>,
     },
     /// Measure the store, and check the history. Overwrites the keys 0-bench, 1-bench, ...
-    Bench(Load),
+    Bench(BenchOptions),
     /// Stop the cluster. Its data stays.
     Stop,
     /// Restore a node that has lost its data, with a copy from its leader.
@@ -155,7 +156,7 @@ pub(crate) enum Command {
 }
 
 impl Command {
-    /// Fails if the command would send more than a node takes.
+    /// Fails if the command exceeds a node's request size limit.
     pub(crate) fn check_size(&self) -> anyhow::Result<()> {
         let size = match self {
             Command::Get { key } => key.len(),
@@ -166,8 +167,9 @@ impl Command {
             _ => 0,
         };
         anyhow::ensure!(
-            size <= MAX_DATA,
-            "a key and its value may have {MAX_DATA} bytes together, not {size}: nothing was sent"
+            size <= MAX_KV_BYTES,
+            "a key and its value may have {MAX_KV_BYTES} bytes together, not {size}: \
+             nothing was sent"
         );
         Ok(())
     }
@@ -175,13 +177,13 @@ impl Command {
 
 /// The load of a benchmark.
 #[derive(Clone, Debug, Args, Serialize, Deserialize)]
-pub(crate) struct Load {
+pub(crate) struct BenchOptions {
     /// The clerks that run at the same time.
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = value_parser!(u16).range(1..=256))]
     pub(crate) clients: u16,
 
     /// How long they run.
-    #[arg(long, value_name = "N", default_value = "3", value_parser = seconds)]
+    #[arg(long, value_name = "N", default_value = "3", value_parser = parse_seconds)]
     pub(crate) seconds: Duration,
 
     /// Kill and restart a node, a leader or all nodes N times. The run ends after the last kill.
@@ -205,12 +207,12 @@ pub(crate) struct Load {
     pub(crate) append: bool,
 }
 
-fn seconds(text: &str) -> Result<Duration, String> {
+fn parse_seconds(text: &str) -> Result<Duration, String> {
     let seconds = text.strip_suffix('s').unwrap_or(text).parse::<f64>().ok();
     let seconds = seconds.filter(|seconds| (0.0..=1e6).contains(seconds));
     seconds.map(Duration::from_secs_f64).ok_or("expected seconds, such as 10 or 0.5".to_owned())
 }
 
-fn version(text: &str) -> Result<u64, &'static str> {
+fn parse_version(text: &str) -> Result<u64, &'static str> {
     text.parse().map_err(|_| "expected a number; write a value with spaces in quotes")
 }

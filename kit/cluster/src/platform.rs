@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-/// Keeps Ctrl-C at this terminal away from a process.
+/// Detaches a child process from the terminal, so that Ctrl-C does not reach it.
 pub(crate) fn detach(command: &mut Command) {
     #[cfg(unix)]
     std::os::unix::process::CommandExt::process_group(command, 0);

@@ -1,4 +1,4 @@
-//! The processes of the nodes that this program has started.
+//! Spawns, kills and monitors the node processes of a local cluster.
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
@@ -7,44 +7,46 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 
 use anyhow::{Context, Result};
 
-use crate::home::{Home, cannot};
-use crate::identity::{WRONG_DISK, advice};
+use crate::data_dir::{DataDir, io_context};
+use crate::identity::{EXIT_WRONG_DISK, repair_hint};
 use crate::layout::Layout;
-use crate::options::TOKEN;
+use crate::options::TOKEN_VAR;
 
-/// The processes of a cluster. A node ends when its standard input does, so none outlives this
-/// program.
+/// The node processes. Each exits when its stdin closes, so none outlives this process.
 pub(crate) struct Processes {
-    program: PathBuf,
+    binary: PathBuf,
     layout: Layout,
-    home: Home,
+    data_dir: DataDir,
     max_raft_state: Option<u32>,
     /// `None` for a node that a command has killed.
     children: Vec<Option<Child>>,
-    /// The nodes on one side of the partition, which a restart does not end.
-    pub(crate) side: Vec<usize>,
+    /// The nodes on one side of the partition, which persists across restarts.
+    pub(crate) partition_side: Vec<usize>,
 }
 
-/// Returns the path of this program.
-pub(crate) fn program() -> Result<PathBuf> {
+pub(crate) fn current_exe() -> Result<PathBuf> {
     std::env::current_exe().context("cannot find this program")
 }
 
 impl Processes {
-    /// Prepares the processes, and starts none.
-    pub(crate) fn new(layout: &Layout, home: &Home, max_raft_state: Option<u32>) -> Result<Self> {
-        for log in layout.nodes().map(|node| home.log(&layout.name(node))) {
+    /// Creates the log files, without starting any process.
+    pub(crate) fn new(
+        layout: &Layout,
+        data_dir: &DataDir,
+        max_raft_state: Option<u32>,
+    ) -> Result<Self> {
+        for log in layout.nodes().map(|node| data_dir.log_path(&layout.name(node))) {
             labdisk::create_file(&log)?;
         }
         let children = layout.nodes().map(|_| None).collect();
-        let (layout, home) = (layout.clone(), home.clone());
+        let (layout, data_dir) = (layout.clone(), data_dir.clone());
         Ok(Processes {
-            program: program()?,
+            binary: current_exe()?,
             layout,
-            home,
+            data_dir,
             max_raft_state,
             children,
-            side: Vec::new(),
+            partition_side: Vec::new(),
         })
     }
 
@@ -62,7 +64,7 @@ impl Processes {
         self.kill(nodes);
         let peers: Vec<_> = self.layout.addresses.iter().map(ToString::to_string).collect();
         for &node in nodes {
-            let (name, mut command) = (self.layout.name(node), Command::new(&self.program));
+            let (name, mut command) = (self.layout.name(node), Command::new(&self.binary));
             command.args([
                 "node",
                 &name,
@@ -73,9 +75,9 @@ impl Processes {
             ]);
             command.arg(format!("--servers={}", self.layout.servers));
             command.args(self.max_raft_state.map(|size| format!("--max-raft-state={size}")));
-            command.args(self.side.iter().map(|node| format!("--side={node}")));
-            command.envs(self.layout.token.iter().map(|token| (TOKEN, token)));
-            let child = spawn(command.stdin(Stdio::piped()), &self.home, &name)?;
+            command.args(self.partition_side.iter().map(|node| format!("--side={node}")));
+            command.envs(self.layout.token.iter().map(|token| (TOKEN_VAR, token)));
+            let child = spawn(command.stdin(Stdio::piped()), &self.data_dir, &name)?;
             self.children[node] = Some(child);
         }
         Ok(())
@@ -85,20 +87,20 @@ impl Processes {
         self.children[node].is_none()
     }
 
-    /// Says why a node has ended by itself, if it has.
+    /// Returns the cause if the node's process exited without a `kill` command.
     pub(crate) fn failure(&mut self, node: usize) -> Option<String> {
         let status = self.exit_status(node)?;
         let name = self.layout.name(node);
-        let reason = reason(status, &self.home.log(&name));
-        if status.code() != Some(WRONG_DISK) {
+        let reason = exit_reason(status, &self.data_dir.log_path(&name));
+        if status.code() != Some(EXIT_WRONG_DISK) {
             return Some(reason);
         }
         let group = self.layout.group_of(node);
         let mut intact = Vec::from_iter(self.layout.members(group));
-        // A node that a signal has ended has no code, and can start again.
+        // A node killed by a signal has no exit code, and can restart.
         intact.retain(|&peer| self.exit_status(peer).is_none_or(|status| status.code().is_none()));
         let has_majority = self.layout.is_majority(group, &intact);
-        Some(format!("{reason}: {}", advice(&name, Some(has_majority))))
+        Some(format!("{reason}: {}", repair_hint(&name, Some(has_majority))))
     }
 
     fn exit_status(&mut self, node: usize) -> Option<ExitStatus> {
@@ -106,21 +108,22 @@ impl Processes {
     }
 }
 
-/// Starts this program on a folder, with its output in the log of this name.
-pub(crate) fn spawn(command: &mut Command, home: &Home, name: &str) -> Result<Child> {
-    let path = home.log(name);
+/// Spawns `command` with `--data`, and appends its output to `name`'s log.
+pub(crate) fn spawn(command: &mut Command, data_dir: &DataDir, name: &str) -> Result<Child> {
+    let path = data_dir.log_path(name);
     if !path.exists() {
         labdisk::create_file(&path)?;
     }
-    let log = || File::options().append(true).open(&path).with_context(|| cannot("open", &path));
+    let log =
+        || File::options().append(true).open(&path).with_context(|| io_context("open", &path));
     let mut data = std::ffi::OsString::from("--data=");
-    data.push(&home.0);
+    data.push(&data_dir.0);
     let child = command.arg(data).stdout(log()?).stderr(log()?).spawn();
-    child.with_context(|| cannot("start", Path::new(command.get_program())))
+    child.with_context(|| io_context("start", Path::new(command.get_program())))
 }
 
-/// Says why a process has ended: the last error in its log, if it has stopped itself.
-pub(crate) fn reason(status: ExitStatus, log: &Path) -> String {
+/// Explains why a process exited, using the last error in its log if it stopped itself.
+pub(crate) fn exit_reason(status: ExitStatus, log: &Path) -> String {
     let last_error = || {
         let (mut file, mut tail) = (File::open(log).ok()?, Vec::new());
         file.seek(SeekFrom::Start(file.metadata().ok()?.len().saturating_sub(1 << 16))).ok()?;
@@ -128,6 +131,6 @@ pub(crate) fn reason(status: ExitStatus, log: &Path) -> String {
         let tail = String::from_utf8_lossy(&tail);
         tail.lines().rev().find_map(|line| line.strip_prefix("error: ")).map(str::to_owned)
     };
-    let error = matches!(status.code(), Some(1 | WRONG_DISK)).then(last_error).flatten();
+    let error = matches!(status.code(), Some(1 | EXIT_WRONG_DISK)).then(last_error).flatten();
     error.unwrap_or_else(|| format!("{status}; see {}", log.display()))
 }

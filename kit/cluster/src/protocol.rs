@@ -1,4 +1,4 @@
-//! The calls to a node. The lab's own calls travel inside them.
+//! The RPC protocol of a node, which also tunnels the lab's own RPCs.
 
 use std::collections::BTreeSet;
 
@@ -6,43 +6,42 @@ use bytes::Bytes;
 use labrt::time::Duration;
 use serde::{Deserialize, Serialize};
 
-use crate::identity::{Roster, Stamp, Voucher};
+use crate::identity::{Credentials, Roster, Stamp};
 
-/// The version of these calls. It precedes the identity of a node.
+/// The protocol version, sent as a prefix of a node's identity.
 pub(crate) const VERSION: &str = "protocol 3: ";
 
-/// How long a node may take to answer a question about itself.
-pub(crate) const QUESTION: Duration = Duration::from_secs(2);
+/// The timeout of control RPCs, such as `status`.
+pub(crate) const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The most bytes that the key and the value of a command may have together, as in etcd.
-pub(crate) const MAX_DATA: usize = 3 << 19;
+/// The maximum combined size of a command's key and value, as in etcd.
+pub(crate) const MAX_KV_BYTES: usize = 3 << 19;
 
-/// The longest request that a node takes from a clerk. The lab's own fields need some room.
-pub(crate) const MAX_REQUEST: usize = MAX_DATA + (1 << 16);
+/// The maximum size of a clerk's request, with room for the lab's own fields.
+pub(crate) const MAX_REQUEST_BYTES: usize = MAX_KV_BYTES + (1 << 16);
 
-/// A longer request or reply travels in pieces of this size. So it can be longer than a frame,
-/// and heartbeats can pass between its pieces.
-pub(crate) const PIECE: usize = 1 << 20;
+/// Larger messages are split into chunks, so they can exceed a frame and do not block heartbeats.
+pub(crate) const CHUNK_SIZE: usize = 1 << 20;
 
 labrpc::service! {
     pub(crate) service Node {
         /// Returns the identity of the node.
         fn identity(()) -> String;
-        /// Lets the node learn from a roster, and returns the stamp of its disk.
+        /// Merges a roster into the node's own, and returns the stamp of its disk.
         fn meet(Roster) -> Stamp;
-        /// Lets the node ask its peers now. It stops if they refuse its disk.
+        /// Makes the node poll its peers now. It exits if they reject its disk.
         fn check(()) -> ();
         /// Returns the stamp and the state of the node's disk.
         fn export(()) -> (Stamp, Body);
-        /// Takes the next piece of the long request with this number.
+        /// Uploads the next chunk of the request with this ID.
         fn push((Sender, u64, Bytes)) -> ();
         /// Runs a handler of the lab.
         fn call(Call) -> Answer;
-        /// Returns the piece at an offset of the long reply with this number.
+        /// Downloads a chunk of a reply, given the reply's ID and an offset.
         fn pull((u64, usize)) -> Option<Bytes>;
         /// While the server starts, returns the peers that it waits for.
         fn status(()) -> Result<Status, Vec<usize>>;
-        /// Separates these nodes from all others, in place of an earlier partition.
+        /// Separates these nodes from all others, replacing any earlier partition.
         fn partition(Vec<usize>) -> ();
     }
 }
@@ -50,16 +49,16 @@ labrpc::service! {
 /// Who sends a request.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) enum Sender {
-    Node(Voucher),
-    /// A clerk that calls a group names the node of the controller that has sent it there. So it
-    /// cannot read from a group of another cluster.
-    Clerk(Option<Voucher>),
+    Node(Credentials),
+    /// When calling a group, a clerk passes the credentials of the controller node that referred
+    /// it. So it cannot read from a group of a different cluster.
+    Clerk(Option<Credentials>),
 }
 
 impl Sender {
-    /// Returns whether a request is too long. Those of nodes have logs and snapshots.
+    /// Returns whether a request is too large. Nodes are exempt: they send logs and snapshots.
     pub(crate) fn exceeds_limit(self, size: usize) -> bool {
-        matches!(self, Sender::Clerk(_)) && size > MAX_REQUEST
+        matches!(self, Sender::Clerk(_)) && size > MAX_REQUEST_BYTES
     }
 }
 
@@ -71,15 +70,15 @@ pub(crate) struct Call {
     pub(crate) argument: Body,
 }
 
-/// How a call ends.
+/// The outcome of a tunnelled call.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Answer {
-    Reply(Voucher, Body),
+    Reply(Credentials, Body),
     /// The request or the reply was dropped, for example by a partition.
     Lost,
     /// The request was dropped, because the two nodes have different rosters.
     Stranger,
-    /// The caller's program is wrong, as this text says.
+    /// A programming error in the caller, with its message.
     Mistake(String),
 }
 
@@ -87,14 +86,14 @@ pub(crate) enum Answer {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Body {
     Whole(Bytes),
-    /// The caller has pushed the pieces, or must pull them.
+    /// A chunked message, which the caller has pushed or must pull.
     Pieces {
         number: u64,
         size: usize,
     },
 }
 
-/// What a node says about itself.
+/// A node's reply to the `status` RPC.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Status {
     pub(crate) process: u32,
@@ -112,7 +111,6 @@ pub(crate) struct Status {
     pub(crate) side: Vec<usize>,
 }
 
-/// Returns the options of a connection to a node.
 pub(crate) fn socket_options(token: Option<String>) -> labrpc_socket::Options {
     labrpc_socket::Options { token, greeting_limit: Duration::from_secs(2), ..Default::default() }
 }

@@ -1,8 +1,8 @@
-//! The command `recover`, which begins a new cluster from one intact disk of each group.
+//! The `recover` command: creates a new cluster from one intact disk of each group.
 //!
-//! The labs' Raft cannot change its members, so all nodes of a group get the same state. Rule 6 in
-//! `identity/member.rs` keeps the old disks out. As `etcdutl snapshot restore` does, the command
-//! writes a new folder, so the operator can try again with another disk.
+//! The labs' Raft has no membership changes, so all nodes of a group get the same state. Rule 6 in
+//! `identity/member.rs` keeps the old disks out. Like `etcdutl snapshot restore`, the command
+//! writes a new folder, so the operator can retry with a different disk.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -11,55 +11,56 @@ use anyhow::{Context, Result, bail};
 use bytes::Bytes;
 use labdisk::Disk;
 
-use crate::home::{Home, Shape};
-use crate::identity::{self, Conflict, Place, Roster, Stamp};
+use crate::data_dir::{DataDir, Shape};
+use crate::identity::{self, Conflict, NodeDir, Roster, Stamp};
 use crate::lab::Lab;
 use crate::layout::{Layout, parse_identity};
 use crate::options::Options;
 
 /// A disk of the old cluster.
-struct Source<'a> {
+struct OldDisk<'a> {
     folder: &'a Path,
     owner: String,
     servers: u8,
-    /// It has no places if the journal is from before the stamps.
+    /// Empty for a legacy journal, which has no stamp.
     roster: Roster,
     state: Bytes,
 }
 
-impl Source<'_> {
-    /// Returns the number of groups with the controller. A journal from before the stamps lacks
-    /// it: then the options may say it, or the folder in which the disk lies.
-    fn groups(&self, lab: &Lab, options: &Options) -> usize {
+impl OldDisk<'_> {
+    /// Returns the number of groups, including the controller. A legacy journal does not record it,
+    /// so fall back on the options and the disk's parent directory.
+    fn group_count(&self, lab: &Lab, options: &Options) -> usize {
         if self.roster.size() > 0 {
             return self.roster.size() / usize::from(self.servers);
         }
-        let beside = match Home(self.folder.join("..")).read_shape() {
+        let stored_groups = match DataDir(self.folder.join("..")).read_shape() {
             Ok(Some((found, shape))) if found == lab.name && shape.servers == self.servers => {
                 shape.groups
             }
             _ => 0,
         };
-        1 + usize::from(beside.max(options.groups.unwrap_or(0)))
+        1 + usize::from(stored_groups.max(options.groups.unwrap_or(0)))
     }
 }
 
-/// Writes the folders of all nodes, and returns what the operator must know about them.
+/// Writes the folders of all nodes, and returns a report for the operator.
 pub(crate) fn run(lab: &'static Lab, options: &Options, folders: &[PathBuf]) -> Result<String> {
-    let sources: Vec<_> = folders.iter().map(|it| read(lab, it)).collect::<Result<_>>()?;
-    let shape = shape_of(lab, options, &sources)?;
+    let sources: Vec<_> = folders.iter().map(|it| read_disk(lab, it)).collect::<Result<_>>()?;
+    let shape = infer_shape(lab, options, &sources)?;
     let layout = Layout::without_addresses(lab, shape);
     let sources = by_group(&layout, &sources)?;
 
-    let home = Home::of(lab, options);
-    let _lock = home.lock_new(lab, shape)?;
-    let disks: Vec<u64> = layout.nodes().map(|_| identity::draw()).collect::<Result<_>>()?;
+    let dir = DataDir::new(lab, options);
+    let _lock = dir.lock_new(lab, shape)?;
+    let disks: Vec<u64> = layout.nodes().map(|_| identity::random_id()).collect::<Result<_>>()?;
     for node in layout.nodes() {
         let state = &sources[&layout.group_of(node)].state;
-        Place::of(&layout, node, &home).refill(&Stamp::of_new_cluster(node, &disks), state)?;
+        NodeDir::new(&layout, node, &dir)
+            .import_state(&Stamp::for_new_cluster(node, &disks), state)?;
     }
 
-    let mut text = format!("{} has a new cluster, which refuses the old disks\n", home.0.display());
+    let mut text = format!("{} has a new cluster, which refuses the old disks\n", dir.0.display());
     for (&group, source) in &sources {
         let names = layout.names(layout.members(group)).join(" ");
         text += &format!("the data of {names} is that of {}\n", source.folder.display());
@@ -80,7 +81,7 @@ pub(crate) fn run(lab: &'static Lab, options: &Options, folders: &[PathBuf]) -> 
     Ok(text + "run `start`, or move each folder and its disk-of file to its machine of --peers\n")
 }
 
-fn read<'a>(lab: &Lab, folder: &'a Path) -> Result<Source<'a>> {
+fn read_disk<'a>(lab: &Lab, folder: &'a Path) -> Result<OldDisk<'a>> {
     let name = folder.display();
     let no_journal = || format!("{name} has no intact journal: give the path of a node's folder");
     let owner = Disk::owner(folder).with_context(no_journal)?;
@@ -97,18 +98,18 @@ fn read<'a>(lab: &Lab, folder: &'a Path) -> Result<Source<'a>> {
         }
         roster = stamp.roster;
     }
-    Ok(Source { folder, owner, servers, roster, state })
+    Ok(OldDisk { folder, owner, servers, roster, state })
 }
 
 /// Returns the shape of the old cluster. Its disks may be of different ages.
-fn shape_of(lab: &Lab, options: &Options, sources: &[Source]) -> Result<Shape> {
-    let Source { folder: first, servers, ref roster, .. } = sources[0];
+fn infer_shape(lab: &Lab, options: &Options, sources: &[OldDisk]) -> Result<Shape> {
+    let OldDisk { folder: first, servers, ref roster, .. } = sources[0];
     let mut groups = sources.len().max(2);
     for source in sources {
         if source.servers != servers || roster.union(&source.roster) == Err(Conflict::Foreign) {
             bail!("{} is from another cluster than {}", source.folder.display(), first.display());
         }
-        groups = groups.max(source.groups(lab, options));
+        groups = groups.max(source.group_count(lab, options));
     }
     let groups = if lab.sharding.is_some() { u8::try_from(groups - 1)? } else { 0 };
     let nodes = usize::from(servers) * (1 + usize::from(groups));
@@ -122,7 +123,10 @@ fn shape_of(lab: &Lab, options: &Options, sources: &[Source]) -> Result<Shape> {
 }
 
 /// Returns the source of each group.
-fn by_group<'a>(layout: &Layout, sources: &'a [Source]) -> Result<BTreeMap<usize, &'a Source<'a>>> {
+fn by_group<'a>(
+    layout: &Layout,
+    sources: &'a [OldDisk],
+) -> Result<BTreeMap<usize, &'a OldDisk<'a>>> {
     let mut chosen = BTreeMap::new();
     for source in sources {
         if let Some(node) = layout.nodes().find(|&node| layout.identity(node) == source.owner)

@@ -10,37 +10,37 @@ use clap::Parser;
 use labrt::time::{Duration, Instant};
 use labrt::{channel, thread};
 
-use crate::cluster::{Cluster, POLL};
-use crate::home::Home;
-use crate::identity::{Identity, Place};
+use crate::cluster::{Cluster, POLL_INTERVAL};
+use crate::data_dir::DataDir;
+use crate::identity::{Identity, NodeDir};
 use crate::lab::Lab;
 use crate::layout::Layout;
 use crate::options::{Command, Line, Options, Task};
 use crate::supervisor::{self, ControlClient, Supervisor};
-use crate::{link, node, operands, platform, processes, recover};
+use crate::{client, escape_args, node, platform, processes, recover};
 
-/// What runs the commands.
+/// Where commands are executed.
 enum Target {
-    Here(Arc<Cluster>),
+    InProcess(Arc<Cluster>),
     /// The supervisor in another process.
-    There(ControlClient),
+    Remote(ControlClient),
 }
 
-/// The state of a folder.
-enum Found {
+/// The state of a data directory.
+enum DirState {
     Running(ControlClient),
-    /// No cluster runs, and this program has the lock.
+    /// No cluster is running, and this process holds the lock.
     Free(File),
 }
 
-/// Does what the command line says.
+/// Executes the parsed command line.
 pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
-    let (home, limit) = (Home::of(lab, &options), options.timeout);
+    let (dir, timeout) = (DataDir::new(lab, &options), options.timeout);
     if lab.sharding.is_none() && options.groups.is_some() {
         bail!("{} has no groups", lab.name);
     }
     if let Some(Task::Node { name, supervised, no_advice, side }) = &options.task {
-        let layout = Layout::of_peers(lab, &options)?;
+        let layout = Layout::from_peers(lab, &options)?;
         let number = layout.node(name)?;
         if *supervised {
             thread::go("supervised", || {
@@ -48,10 +48,10 @@ pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
                 std::process::exit(0)
             });
         }
-        node::stop_at_panics();
-        let mut place = Place::of(&layout, number, &home);
-        place.gives_advice = !no_advice;
-        let (identity, persister) = Identity::open(place)?;
+        node::exit_on_panic();
+        let mut node_dir = NodeDir::new(&layout, number, &dir);
+        node_dir.prints_hint = !no_advice;
+        let (identity, persister) = Identity::open(node_dir)?;
         let serving = node::start(&identity, persister, options.max_raft_state, side.clone())?;
         printing::error_line!("{} serves at {}", layout.identity(number), serving.address());
         node::wait_forever();
@@ -60,48 +60,48 @@ pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
         return printing::to_stdout(recover::run(lab, &options, folders)?).map_err(Error::msg);
     }
     let target = if options.peers.is_empty() {
-        match find(lab, &options, &home)? {
-            Found::Running(supervisor) => Target::There(supervisor),
-            Found::Free(lock) => return run_new(lab, &options, lock),
+        match lock_or_connect(lab, &options, &dir)? {
+            DirState::Running(supervisor) => Target::Remote(supervisor),
+            DirState::Free(lock) => return run_in_idle_dir(lab, &options, lock),
         }
     } else {
-        let layout = Layout::of_peers(lab, &options)?;
-        link::check_token(&layout)?;
-        Target::Here(Arc::new(Cluster::new(layout, home.clone(), None)))
+        let layout = Layout::from_peers(lab, &options)?;
+        client::check_token(&layout)?;
+        Target::InProcess(Arc::new(Cluster::new(layout, dir.clone(), None)))
     };
     match options.task {
-        None => read_commands(lab, &target, limit),
-        Some(Task::Run(command)) => target.run(command, limit),
+        None => read_commands(lab, &target, timeout),
+        Some(Task::Run(command)) => target.run(command, timeout),
         Some(_) if options.peers.is_empty() => {
-            printing::to_stdout(format!("{} already runs in {}\n", lab.name, home.0.display()))
+            printing::to_stdout(format!("{} already runs in {}\n", lab.name, dir.0.display()))
                 .map_err(Error::msg)
         }
         Some(_) => bail!("start each node of --peers on its machine, with `node NAME`"),
     }
 }
 
-/// Waits while another program starts a cluster in the folder, or uses one for a single command.
-fn find(lab: &Lab, options: &Options, home: &Home) -> Result<Found> {
-    let begin = Instant::now();
+/// Waits while another process starts a cluster in the directory, or runs a single command there.
+fn lock_or_connect(lab: &Lab, options: &Options, dir: &DataDir) -> Result<DirState> {
+    let started = Instant::now();
     loop {
-        if let Some(lock) = home.try_lock()? {
-            return Ok(Found::Free(lock));
-        } else if let Some(supervisor) = supervisor::find(home) {
-            home.shape(lab, options)?;
+        if let Some(lock) = dir.try_lock()? {
+            return Ok(DirState::Free(lock));
+        } else if let Some(supervisor) = supervisor::connect(dir) {
+            dir.shape(lab, options)?;
             if options.max_raft_state.is_some() {
                 bail!("the cluster runs: stop it to change --max-raft-state");
             }
-            return Ok(Found::Running(supervisor));
-        } else if begin.elapsed() > options.timeout {
-            bail!("another command uses {}: wait for its end", home.0.display());
+            return Ok(DirState::Running(supervisor));
+        } else if started.elapsed() > options.timeout {
+            bail!("another command uses {}: wait for its end", dir.0.display());
         }
-        thread::sleep(POLL);
+        thread::sleep(POLL_INTERVAL);
     }
 }
 
-/// Does the task in a folder in which no cluster runs.
-fn run_new(lab: &'static Lab, options: &Options, lock: File) -> Result<()> {
-    let (home, limit) = (Home::of(lab, options), options.timeout);
+/// Runs the task in a directory that has no running cluster.
+fn run_in_idle_dir(lab: &'static Lab, options: &Options, lock: File) -> Result<()> {
+    let (dir, timeout) = (DataDir::new(lab, options), options.timeout);
     match &options.task {
         Some(Task::Start) => start_in_background(lab, options, lock),
         Some(Task::Run(Command::Stop)) => {
@@ -113,19 +113,19 @@ fn run_new(lab: &'static Lab, options: &Options, lock: File) -> Result<()> {
             | Command::Restart { .. }
             | Command::Partition { .. }
             | Command::Heal,
-        )) => bail!("no cluster runs in {}: begin with `start`", home.0.display()),
+        )) => bail!("no cluster runs in {}: begin with `start`", dir.0.display()),
         Some(Task::Run(command)) => {
             let supervisor = Supervisor::start(lab, options, lock)?;
-            Target::Here(Arc::clone(&supervisor.cluster)).run(command.clone(), limit)
+            Target::InProcess(Arc::clone(&supervisor.cluster)).run(command.clone(), timeout)
         }
         task => {
             let mut supervisor = Supervisor::start(lab, options, lock)?;
             let (end, ended) = channel::unbounded();
             supervisor.serve(end.clone())?;
             if task.is_none() {
-                let target = Target::Here(Arc::clone(&supervisor.cluster));
+                let target = Target::InProcess(Arc::clone(&supervisor.cluster));
                 thread::go("shell", move || {
-                    let read = labrt::catch_panic(|| read_commands(lab, &target, limit));
+                    let read = labrt::catch_panic(|| read_commands(lab, &target, timeout));
                     let _ = end.send(read.map_err(Error::msg).and_then(|result| result));
                 });
             }
@@ -135,40 +135,40 @@ fn run_new(lab: &'static Lab, options: &Options, lock: File) -> Result<()> {
 }
 
 fn start_in_background(lab: &Lab, options: &Options, lock: File) -> Result<()> {
-    let home = Home::of(lab, options);
-    home.settle_shape(lab, options)?;
-    let log = home.log("supervisor");
+    let dir = DataDir::new(lab, options);
+    dir.load_or_init_shape(lab, options)?;
+    let log = dir.log_path("supervisor");
     labdisk::create_file(&log)?;
     drop(lock);
-    let mut command = std::process::Command::new(processes::program()?);
+    let mut command = std::process::Command::new(processes::current_exe()?);
     command.args(["supervise", "--timeout", &options.timeout.as_secs_f64().to_string()]);
     command.args(options.max_raft_state.map(|size| format!("--max-raft-state={size}")));
     platform::detach(command.stdin(Stdio::null()));
-    let mut child = processes::spawn(&mut command, &home, "supervisor")?;
+    let mut child = processes::spawn(&mut command, &dir, "supervisor")?;
     // The supervisor has time limits of its own.
-    while supervisor::find(&home).is_none() {
+    while supervisor::connect(&dir).is_none() {
         // It ends without an error if another `start` was quicker.
         if let Ok(Some(status)) = child.try_wait()
-            && supervisor::find(&home).is_none()
+            && supervisor::connect(&dir).is_none()
         {
-            bail!(processes::reason(status, &log));
+            bail!(processes::exit_reason(status, &log));
         }
-        thread::sleep(POLL);
+        thread::sleep(POLL_INTERVAL);
     }
     // Its warnings name the nodes that have not started.
     printing::to_stderr(fs::read(&log).unwrap_or_default());
-    printing::to_stdout(format!("{} runs in {}, until `stop`\n", lab.name, home.0.display()))
+    printing::to_stdout(format!("{} runs in {}, until `stop`\n", lab.name, dir.0.display()))
         .map_err(Error::msg)
 }
 
 impl Target {
     /// Runs a command, and prints its output.
-    fn run(&self, command: Command, limit: Duration) -> Result<()> {
+    fn run(&self, command: Command, timeout: Duration) -> Result<()> {
         command.check_size()?;
         printing::to_stdout(match self {
-            Target::Here(cluster) => cluster.run(command, limit)?,
-            Target::There(control) => control
-                .run(&(command, limit))
+            Target::InProcess(cluster) => cluster.run(command, timeout)?,
+            Target::Remote(control) => control
+                .run(&(command, timeout))
                 .context("the cluster has stopped")?
                 .map_err(Error::msg)?,
         })
@@ -176,8 +176,8 @@ impl Target {
     }
 }
 
-/// Runs the lines of the standard input. An error ends a script, but not a prompt.
-fn read_commands(lab: &Lab, target: &Target, limit: Duration) -> Result<()> {
+/// Executes each line of stdin. An error aborts a script, but not an interactive session.
+fn read_commands(lab: &Lab, target: &Target, timeout: Duration) -> Result<()> {
     let is_prompt = io::stdin().is_terminal();
     if is_prompt {
         printing::error_line!(
@@ -190,15 +190,15 @@ fn read_commands(lab: &Lab, target: &Target, limit: Duration) -> Result<()> {
             printing::raw_to_stderr(&format!("{}> ", lab.name));
         }
         let mut line = String::new();
-        let goes_on = match input.read_line(&mut line) {
+        let should_continue = match input.read_line(&mut line) {
             Ok(0) => Ok(false),
-            Ok(_) => run_line(&line, target, limit),
+            Ok(_) => run_line(&line, target, timeout),
             Err(error) if is_prompt && error.kind() == io::ErrorKind::InvalidData => {
                 Err(anyhow!("the line is not UTF-8: type it again"))
             }
             Err(error) => bail!("cannot read line {number}: {error}"),
         };
-        match goes_on {
+        match should_continue {
             Ok(true) => {}
             Ok(false) => break,
             Err(error) if is_prompt => printing::error_line!("error: {error:#}"),
@@ -209,7 +209,7 @@ fn read_commands(lab: &Lab, target: &Target, limit: Duration) -> Result<()> {
 }
 
 /// Runs a line, and returns whether to read another one.
-fn run_line(line: &str, target: &Target, limit: Duration) -> Result<bool> {
+fn run_line(line: &str, target: &Target, timeout: Duration) -> Result<bool> {
     let line = line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     if line.contains(['\0', '\r']) {
         bail!("a script must be text, with LF or CR LF after each line");
@@ -218,9 +218,11 @@ fn run_line(line: &str, target: &Target, limit: Duration) -> Result<bool> {
     if words.is_empty() {
         return Ok(true);
     }
-    match Line::try_parse_from(operands::protect::<Line>(words.into_iter().map(Into::into))) {
-        Ok(Line::Run(Command::Stop)) => return target.run(Command::Stop, limit).map(|()| false),
-        Ok(Line::Run(command)) => target.run(command, limit)?,
+    match Line::try_parse_from(escape_args::escape::<Line>(words.into_iter().map(Into::into))) {
+        Ok(Line::Run(Command::Stop)) => {
+            return target.run(Command::Stop, timeout).map(|()| false);
+        }
+        Ok(Line::Run(command)) => target.run(command, timeout)?,
         Ok(Line::Sleep { seconds }) => thread::sleep(seconds),
         Ok(Line::Quit) => return Ok(false),
         Err(error) if error.use_stderr() => bail!(arguments::one_line(&error)),

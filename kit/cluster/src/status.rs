@@ -1,4 +1,4 @@
-//! The output of the command `status`.
+//! Formats the output of the `status` command.
 
 use std::collections::BTreeMap;
 
@@ -7,11 +7,11 @@ use labrt::time::Duration;
 use crate::cluster::Cluster;
 use crate::lab::Config;
 
-/// How long `status` waits for the controller. It must also work if the controller is down.
-const CONTROLLER: Duration = Duration::from_secs(2);
+/// Kept short, because `status` must also work while the controller is down.
+const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Returns a table of the nodes, the partition, and the configuration.
-pub(crate) fn show(cluster: &Cluster, limit: Duration) -> String {
+pub(crate) fn report(cluster: &Cluster, timeout: Duration) -> String {
     let layout = &cluster.layout;
     let titles = ["node", "address", "role", "process", "raft state", "snapshot", "syncs", ""];
     let (mut rows, mut side) = (vec![Vec::from(titles.map(str::to_owned))], Vec::new());
@@ -31,34 +31,35 @@ pub(crate) fn show(cluster: &Cluster, limit: Duration) -> String {
         }
         rows.push(row);
     }
-    let mut text = table(&rows);
+    let mut text = format_table(&rows);
     if !side.is_empty() {
         text += &format!("cut off: {}\n", layout.names(side).join(" "));
     }
     if layout.lab.sharding.is_some() {
-        let config =
-            cluster.clerks.control(limit.min(CONTROLLER), |it| configuration(&it.config()));
+        let config = cluster
+            .clerks
+            .with_controller(timeout.min(CONTROLLER_TIMEOUT), |it| format_config(&it.config()));
         text += config.as_deref().unwrap_or("the controller does not reply\n");
     }
     text
 }
 
 /// Returns a line with the shards of each group.
-pub(crate) fn configuration(config: &Config) -> String {
+pub(crate) fn format_config(config: &Config) -> String {
     let mut groups: BTreeMap<_, _> = config.groups.iter().map(|gid| (gid, String::new())).collect();
     for (shard, gid) in config.shards.iter().enumerate() {
         groups.entry(gid).and_modify(|shards| *shards += &format!(" {shard}"));
     }
-    let shown = groups.iter().map(|(gid, shards)| match shards.as_str() {
+    let summary = groups.iter().map(|(gid, shards)| match shards.as_str() {
         "" => format!("g{gid} has no shard"),
         shards => format!("g{gid} has{shards}"),
     });
-    let shown = shown.reduce(|all, next| format!("{all}; {next}"));
-    format!("configuration {}: {}\n", config.number, shown.as_deref().unwrap_or("no group"))
+    let summary = summary.reduce(|all, next| format!("{all}; {next}"));
+    format!("configuration {}: {}\n", config.number, summary.as_deref().unwrap_or("no group"))
 }
 
 /// Aligns the columns. The last cell of a row is free text, which widens no column.
-fn table(rows: &[Vec<String>]) -> String {
+fn format_table(rows: &[Vec<String>]) -> String {
     let width = |column| {
         let cells = rows.iter().filter_map(|row| row[..row.len() - 1].get(column));
         cells.map(String::len).max().unwrap_or(0)

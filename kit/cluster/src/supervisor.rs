@@ -10,7 +10,7 @@ use labrt::channel::Sender;
 use labrt::time::Duration;
 
 use crate::cluster::Cluster;
-use crate::home::Home;
+use crate::data_dir::DataDir;
 use crate::host::Host;
 use crate::lab::Lab;
 use crate::layout::Layout;
@@ -19,7 +19,7 @@ use crate::processes::Processes;
 
 /// The ports of the nodes. Systems use higher ports for outgoing connections, which could take
 /// the port of a node while it is down.
-const PORTS: (u64, u64) = (20_000, 32_000);
+const PORT_RANGE: (u64, u64) = (20_000, 32_000);
 
 labrpc::service! {
     pub(crate) service Control {
@@ -36,27 +36,27 @@ pub(crate) struct Supervisor {
 }
 
 impl Supervisor {
-    /// Starts the nodes of a locked folder. It is enough if they can serve some keys.
+    /// Starts the nodes of a locked directory. Succeeds if they can serve at least some keys.
     pub(crate) fn start(lab: &'static Lab, options: &Options, lock: File) -> Result<Self> {
-        let home = Home::of(lab, options);
-        let shape = home.settle_shape(lab, options)?;
+        let dir = DataDir::new(lab, options);
+        let shape = dir.load_or_init_shape(lab, options)?;
         let servers = usize::from(shape.servers);
         let addresses = free_addresses(servers * (1 + usize::from(shape.groups)))?;
         let layout = Layout { lab, servers, addresses, token: Some(new_token()?) };
-        let processes = Processes::new(&layout, &home, options.max_raft_state)?;
-        let cluster = Arc::new(Cluster::new(layout.clone(), home, Some(processes)));
+        let processes = Processes::new(&layout, &dir, options.max_raft_state)?;
+        let cluster = Arc::new(Cluster::new(layout.clone(), dir, Some(processes)));
         let supervisor = Supervisor { cluster: Arc::clone(&cluster), serving: None, _lock: lock };
-        let limit = options.timeout;
-        start_nodes(&cluster, limit)?;
+        let timeout = options.timeout;
+        start_nodes(&cluster, timeout)?;
         if lab.sharding.is_some() {
             let first = [(1, layout.names(layout.members(1)))].into();
-            let limit = limit.max(Duration::from_secs(10));
-            let joined = cluster.clerks.control(limit, move |controller| {
+            let timeout = timeout.max(Duration::from_secs(10));
+            let joined = cluster.clerks.with_controller(timeout, move |controller| {
                 if controller.config().groups.is_empty() {
                     controller.join(&first);
                 }
             });
-            joined.map_err(|it| cluster.explain(it, limit)).context("g1 cannot join")?;
+            joined.map_err(|it| cluster.clerk_error(it, timeout)).context("g1 cannot join")?;
         }
         Ok(supervisor)
     }
@@ -66,26 +66,26 @@ impl Supervisor {
         let (cluster, token) = (Arc::clone(&self.cluster), new_token()?);
         let any_port = Address::Tcp((Ipv4Addr::LOCALHOST, 0).into());
         let listener = Listener::bind(&any_port, socket_options(token.clone()));
-        let service = Arc::new(Commands { cluster, stopped });
+        let service = Arc::new(CommandHandler { cluster, stopped });
         let server =
             move |_: &_| labrpc::Server::new().with_service(control_service(Arc::clone(&service)));
         let serving = listener?.serve(server);
         let serving = serving.context("cannot start a thread")?;
-        self.cluster.home.announce(self.serving.insert(serving).address(), &token)
+        self.cluster.data_dir.publish_address(self.serving.insert(serving).address(), &token)
     }
 }
 
 /// Fails unless group 0 has a majority and, in a lab with shards, one other group too.
-fn start_nodes(cluster: &Cluster, limit: Duration) -> Result<()> {
+fn start_nodes(cluster: &Cluster, timeout: Duration) -> Result<()> {
     let layout = &cluster.layout;
     let mut nodes = Vec::from_iter(layout.nodes());
     cluster.processes()?.restart(&nodes)?;
-    let errors = cluster.await_starts(&nodes, limit);
+    let errors = cluster.await_all_ready(&nodes, timeout);
     nodes.retain(|node| !errors.contains_key(node));
     let down = Vec::from_iter(layout.groups().filter(|&group| !layout.is_majority(group, &nodes)));
-    let is_useless = down.contains(&0) || down.len() + 1 == layout.groups().len();
+    let is_unavailable = down.contains(&0) || down.len() + 1 == layout.groups().len();
     for (node, error) in errors {
-        if is_useless && down.contains(&layout.group_of(node)) {
+        if is_unavailable && down.contains(&layout.group_of(node)) {
             return Err(error);
         }
         printing::error_line!("warning: {error:#}");
@@ -99,24 +99,24 @@ fn start_nodes(cluster: &Cluster, limit: Duration) -> Result<()> {
 
 impl Drop for Supervisor {
     fn drop(&mut self) {
-        self.cluster.home.withdraw();
+        self.cluster.data_dir.remove_address();
         let _ = self.cluster.run(Command::Stop, Duration::ZERO);
         // The reply to `stop` may still be on its way.
         self.serving.take().into_iter().for_each(|it| it.close(Duration::from_secs(1)));
     }
 }
 
-struct Commands {
+struct CommandHandler {
     cluster: Arc<Cluster>,
     stopped: Sender<Result<()>>,
 }
 
-impl ControlService for Commands {
-    fn run(&self, (command, limit): (Command, Duration)) -> Result<String, String> {
+impl ControlService for CommandHandler {
+    fn run(&self, (command, timeout): (Command, Duration)) -> Result<String, String> {
         let stops = matches!(command, Command::Stop);
-        let output = self.cluster.run(command, limit);
+        let output = self.cluster.run(command, timeout);
         if stops {
-            self.cluster.home.withdraw();
+            self.cluster.data_dir.remove_address();
             // The send fails if the supervisor is already ending.
             let _ = self.stopped.send(Ok(()));
         }
@@ -125,13 +125,13 @@ impl ControlService for Commands {
 }
 
 /// Connects to the supervisor of a folder, if it has one that serves.
-pub(crate) fn find(home: &Home) -> Option<ControlClient> {
-    let (address, token) = home.announced()?;
+pub(crate) fn connect(dir: &DataDir) -> Option<ControlClient> {
+    let (address, token) = dir.published_address()?;
     labrpc_socket::dial(&address, socket_options(token)).ok().map(ControlClient::new)
 }
 
 fn socket_options(token: String) -> labrpc_socket::Options {
-    // A command or its output has a whole value.
+    // A command or its output can contain a whole value.
     labrpc_socket::Options { token: Some(token), max_frame: 1 << 30, ..Default::default() }
 }
 
@@ -142,7 +142,7 @@ fn new_token() -> Result<String> {
 }
 
 fn free_addresses(count: usize) -> Result<Vec<Host>> {
-    let first = labrt::rng().between(PORTS.0, PORTS.1 - 1000) as u16;
+    let first = labrt::rng().between(PORT_RANGE.0, PORT_RANGE.1 - 1000) as u16;
     let addresses = (first..first + 1000).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
     let free = addresses.filter(|address| TcpListener::bind(address).is_ok());
     let free: Vec<Host> = free.take(count).map(Address::Tcp).map(Host::Fixed).collect();

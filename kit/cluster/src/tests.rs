@@ -1,4 +1,4 @@
-//! Tests without processes. `course/stores` tests the programs.
+//! In-process tests of this crate. `course/stores` tests the binaries.
 
 use std::sync::Arc;
 
@@ -9,19 +9,19 @@ use labrt::sync::Mutex;
 use labrt::time::Duration;
 use tempfile::TempDir;
 
-use crate::bench::{Entry, check, figures};
-use crate::home::{Home, Shape};
+use crate::bench::{Entry, check, format_stats};
+use crate::client::{Caller, Link};
+use crate::data_dir::{DataDir, Shape};
 use crate::host::Host;
-use crate::identity::{Identity, Place, Voucher};
-use crate::layout::{Layout, Named};
-use crate::link::{Caller, Link};
+use crate::identity::{Credentials, Identity, NodeDir};
+use crate::layout::{Layout, NodeSelector};
 use crate::options::{Command, Line, Options, Task};
 use crate::protocol::{Answer, Body, Call, Sender};
-use crate::{Lab, Reply, Request, Server, Setup, Sharding, node, operands};
+use crate::{Lab, Reply, Request, Server, Setup, Sharding, escape_args, node};
 
 labrpc::service! {
     service Echo {
-        /// Returns the bytes and one more.
+        /// Returns the bytes with `!` appended.
         fn echo(Bytes) -> Bytes;
     }
 }
@@ -41,7 +41,7 @@ fn echo_server(_: Setup) -> Server {
     }
 }
 
-const PLAIN: Lab = Lab {
+const UNSHARDED: Lab = Lab {
     name: "echo",
     has_versions: false,
     server: echo_server,
@@ -51,14 +51,14 @@ const PLAIN: Lab = Lab {
 
 const SHARDED: Lab = Lab {
     sharding: Some(Sharding { server: echo_server, clerk: |_| panic!("no test needs one") }),
-    ..PLAIN
+    ..UNSHARDED
 };
 
 fn options(line: &str) -> Options {
     Options::parse_from(format!("cluster {line}").split_whitespace())
 }
 
-fn loopback(count: u16) -> String {
+fn loopback_peers(count: u16) -> String {
     (1..=count).map(|port| format!("127.0.0.1:{port}")).collect::<Vec<_>>().join(",")
 }
 
@@ -69,34 +69,39 @@ fn clap_accepts_the_definitions() {
 }
 
 #[test]
-fn words_name_nodes_groups_and_leaders() {
-    let peers = options(&format!("--peers {}", loopback(9)));
-    let [plain, sharded] = [&PLAIN, &SHARDED].map(|lab| Layout::of_peers(lab, &peers).unwrap());
+fn selectors_resolve_to_nodes_groups_and_leaders() {
+    let peers = options(&format!("--peers {}", loopback_peers(9)));
+    let [plain, sharded] =
+        [&UNSHARDED, &SHARDED].map(|lab| Layout::from_peers(lab, &peers).unwrap());
     for (layout, word, named) in [
-        (&plain, "s2", Named::Nodes(2..3)),
-        (&plain, "S2", Named::Nodes(2..3)),
-        (&plain, "2", Named::Nodes(2..3)),
-        (&plain, "leader", Named::Leader(0)),
-        (&sharded, "all", Named::Nodes(0..9)),
-        (&sharded, "ctrl-1", Named::Nodes(1..2)),
-        (&sharded, "g2", Named::Nodes(6..9)),
-        (&sharded, "g1-leader", Named::Leader(1)),
+        (&plain, "s2", NodeSelector::Nodes(2..3)),
+        (&plain, "S2", NodeSelector::Nodes(2..3)),
+        (&plain, "2", NodeSelector::Nodes(2..3)),
+        (&plain, "leader", NodeSelector::Leader(0)),
+        (&sharded, "all", NodeSelector::Nodes(0..9)),
+        (&sharded, "ctrl-1", NodeSelector::Nodes(1..2)),
+        (&sharded, "g2", NodeSelector::Nodes(6..9)),
+        (&sharded, "g1-leader", NodeSelector::Leader(1)),
     ] {
-        assert_eq!(layout.named(word).unwrap(), named, "{word}");
+        assert_eq!(layout.parse_selector(word).unwrap(), named, "{word}");
     }
-    assert!(["leader", "g3", "g1-3", "1"].iter().all(|word| sharded.named(word).is_err()));
+    assert!(["leader", "g3", "g1-3", "1"].iter().all(|word| sharded.parse_selector(word).is_err()));
     assert_eq!(sharded.identity(4), "echo server g1-1 of 3");
 }
 
 #[test]
 fn wrong_lists_of_peers_are_refused() {
     for (lab, peers, error) in [
-        (&PLAIN, "127.0.0.1:1,127.0.0.1:1".to_owned(), "--peers has tcp:127.0.0.1:1 twice"),
+        (&UNSHARDED, "127.0.0.1:1,127.0.0.1:1".to_owned(), "--peers has tcp:127.0.0.1:1 twice"),
         // Only the text is checked. Nothing connects to this address.
-        (&PLAIN, "192.0.2.1:1".to_owned(), "tcp:192.0.2.1:1 is not loopback: set CLUSTER_TOKEN"),
-        (&SHARDED, loopback(7), "--peers has 7 addresses: give 3 for the controller"),
+        (
+            &UNSHARDED,
+            "192.0.2.1:1".to_owned(),
+            "tcp:192.0.2.1:1 is not loopback: set CLUSTER_TOKEN",
+        ),
+        (&SHARDED, loopback_peers(7), "--peers has 7 addresses: give 3 for the controller"),
     ] {
-        let found = Layout::of_peers(lab, &options(&format!("--peers {peers}"))).err().unwrap();
+        let found = Layout::from_peers(lab, &options(&format!("--peers {peers}"))).err().unwrap();
         assert!(found.to_string().starts_with(error), "{found}");
     }
 }
@@ -104,20 +109,24 @@ fn wrong_lists_of_peers_are_refused() {
 #[test]
 fn a_folder_of_version_1_keeps_its_lab_and_its_shape() {
     let folder = tempfile::tempdir().unwrap();
-    let home = Home(folder.path().to_owned());
-    std::fs::write(home.0.join("cluster"), "cluster 1: echo, 5 servers, 2 groups\n").unwrap();
-    assert_eq!(home.settle_shape(&SHARDED, &options("")).unwrap(), Shape { servers: 5, groups: 2 });
-    let refusal = |lab, line| home.settle_shape(lab, &options(line)).unwrap_err().to_string();
-    assert!(refusal(&SHARDED, "--servers 3").contains("has a cluster with --servers 5: "));
-    assert!(refusal(&Lab { name: "other", ..PLAIN }, "").contains("has the data of echo: "));
+    let dir = DataDir(folder.path().to_owned());
+    std::fs::write(dir.0.join("cluster"), "cluster 1: echo, 5 servers, 2 groups\n").unwrap();
+    assert_eq!(
+        dir.load_or_init_shape(&SHARDED, &options("")).unwrap(),
+        Shape { servers: 5, groups: 2 }
+    );
+    let error = |lab, line| dir.load_or_init_shape(lab, &options(line)).unwrap_err().to_string();
+    assert!(error(&SHARDED, "--servers 3").contains("has a cluster with --servers 5: "));
+    assert!(error(&Lab { name: "other", ..UNSHARDED }, "").contains("has the data of echo: "));
 }
 
 /// Starts a node, and returns it with a layout that has its address.
 fn echo_node(folder: &TempDir) -> (Serving, Layout, Arc<Identity>) {
     let addresses = vec![Host::Fixed("tcp:127.0.0.1:0".parse().unwrap())];
-    let layout = Layout { lab: &PLAIN, servers: 1, addresses, token: Some("secret".to_owned()) };
-    let home = Home(folder.path().to_owned());
-    let (identity, persister) = Identity::open(Place::of(&layout, 0, &home)).unwrap();
+    let layout =
+        Layout { lab: &UNSHARDED, servers: 1, addresses, token: Some("secret".to_owned()) };
+    let dir = DataDir(folder.path().to_owned());
+    let (identity, persister) = Identity::open(NodeDir::new(&layout, 0, &dir)).unwrap();
     let serving = node::start(&identity, persister, None, Vec::new()).unwrap();
     let addresses = vec![Host::Fixed(serving.address().clone())];
     (serving, Layout { addresses, ..layout }, identity)
@@ -126,7 +135,7 @@ fn echo_node(folder: &TempDir) -> (Serving, Layout, Arc<Identity>) {
 /// Calls a node without the checks of a caller.
 fn raw_call(layout: &Layout, from: Sender, argument: Body) -> Answer {
     let call = Call { from, method: "Echo.Echo".to_owned(), argument };
-    Link::to(layout, 0).ask(Duration::from_secs(60), |node| node.call(&call)).unwrap()
+    Link::to_node(layout, 0).rpc(Duration::from_secs(60), |node| node.call(&call)).unwrap()
 }
 
 #[test]
@@ -151,8 +160,8 @@ fn a_node_answers_only_its_own_cluster() {
     assert_eq!(echo(clerk("echo", Some("secret"))), Some(Bytes::from("!")));
     assert_eq!(echo(clerk("echo", None)), None);
     assert_eq!(echo(clerk("other", Some("secret"))), None);
-    let own = identity.voucher();
-    let foreign = Voucher { node: 0, start: own.start ^ 2, roster: own.roster ^ 2 };
+    let own = identity.credentials();
+    let foreign = Credentials { node: 0, start: own.start ^ 2, roster: own.roster ^ 2 };
     let answer = raw_call(&layout, Sender::Node(foreign), Body::Whole(Bytes::new()));
     assert!(matches!(answer, Answer::Stranger), "{answer:?}");
     let answer = raw_call(&layout, Sender::Clerk(Some(foreign)), Body::Whole(Bytes::new()));
@@ -160,24 +169,24 @@ fn a_node_answers_only_its_own_cluster() {
 }
 
 #[test]
-fn a_peer_without_an_address_is_down_and_may_return_at_another_one() {
-    static GAMMA: Mutex<Option<Address>> = Mutex::new(None);
+fn an_unresolved_peer_is_down_and_may_return_at_a_new_address() {
+    static DNS_RECORD: Mutex<Option<Address>> = Mutex::new(None);
     let mut options = options("--peers gamma:7000");
-    options.peers = vec![Host::named("gamma:7000", |_| GAMMA.lock().clone())];
-    let mut layout = Layout::of_peers(&PLAIN, &options).unwrap();
+    options.peers = vec![Host::named("gamma:7000", |_| DNS_RECORD.lock().clone())];
+    let mut layout = Layout::from_peers(&UNSHARDED, &options).unwrap();
     layout.token = Some("secret".to_owned());
-    let link = Link::to(&layout, 0);
+    let link = Link::to_node(&layout, 0);
     let limit = Duration::from_secs(60);
-    let error = link.ask(limit, |node| node.identity(&())).unwrap_err();
+    let error = link.rpc(limit, |node| node.identity(&())).unwrap_err();
     assert_eq!(error, "cannot find the address of tcp:gamma:7000");
     let folders = [(); 3].map(|()| tempfile::tempdir().unwrap());
     let nodes = folders.each_ref().map(echo_node);
     // The call to the old address fails at once, or runs into its time limit.
     for ((serving, _, identity), wait) in nodes.iter().zip([limit, limit, Duration::ZERO]) {
-        *GAMMA.lock() = Some(serving.address().clone());
+        *DNS_RECORD.lock() = Some(serving.address().clone());
         layout.addresses[0].resolve_within(limit).unwrap();
-        link.ask(wait, |_| None::<()>).unwrap_err();
-        assert_eq!(link.ask(limit, |node| node.export(&())).unwrap().0, identity.stamp());
+        link.rpc(wait, |_| None::<()>).unwrap_err();
+        assert_eq!(link.rpc(limit, |node| node.export(&())).unwrap().0, identity.stamp());
     }
 }
 
@@ -205,7 +214,7 @@ fn both_sides_refuse_a_long_request_of_a_clerk() {
 #[test]
 fn keys_and_values_may_begin_with_a_hyphen() {
     let parse = |line: &str| {
-        let words = operands::protect::<Options>(line.split(' ').map(Into::into));
+        let words = escape_args::escape::<Options>(line.split(' ').map(Into::into));
         match Options::try_parse_from(["cluster".into()].into_iter().chain(words)) {
             Ok(Options { task: Some(Task::Run(command)), timeout, .. }) => match command {
                 Command::Get { key } => format!("{key} {timeout:?}"),
@@ -243,7 +252,7 @@ fn keys_and_values_may_begin_with_a_hyphen() {
 }
 
 /// Returns operations on one key. Each takes 1 ms, and begins 10 ms after the one before.
-fn in_turn(operations: Vec<(Request, Reply)>) -> Vec<Entry> {
+fn sequential_history(operations: Vec<(Request, Reply)>) -> Vec<Entry> {
     let entry = |(start, (request, reply))| {
         let [call, ret] = [start, start + 1].map(Duration::from_millis);
         let read = if let Reply::Value(value, _) = &reply { value.as_str() } else { "" }.into();
@@ -259,23 +268,26 @@ fn the_check_finds_a_lost_write() {
     let put = |value: &str, version| (Request::Put(value.into(), version), Reply::Done);
     let append = || (Request::Append("b".into()), Reply::Done);
     let get = |value: &str, version| (Request::Get, Reply::Value(value.into(), version));
-    for (has_versions, operations, is_right) in [
+    for (has_versions, operations, is_valid) in [
         (false, vec![put("a", 0), append(), get("ab", 0)], true),
         (true, vec![put("a", 7), put("b", 8), get("b", 9)], true),
         (false, vec![put("a", 0), append(), get("a", 0)], false),
         (true, vec![put("a", 7), put("b", 8), get("a", 8)], false),
         (true, vec![put("a", 7), get("old", 7)], false),
     ] {
-        let verdict = check(in_turn(operations), has_versions, &page);
-        assert_eq!((verdict.is_ok(), page.exists()), (is_right, !is_right), "{verdict:?}");
+        let verdict = check(sequential_history(operations), has_versions, &page);
+        assert_eq!((verdict.is_ok(), page.exists()), (is_valid, !is_valid), "{verdict:?}");
     }
 }
 
 #[test]
-fn the_figures_count_only_the_measured_operations() {
-    let mut entries = in_turn(vec![(Request::Get, Reply::NoKey); 12]);
+fn stats_count_only_the_measured_operations() {
+    let mut entries = sequential_history(vec![(Request::Get, Reply::NoKey); 12]);
     entries[10].ret = Duration::from_millis(510);
     let expected = "10 operations in 0.5 s: 20 per second\n\
                     latency: p50 1.0ms, p99 410.0ms; longest time without service: 419.0ms\n";
-    assert_eq!(figures(&entries, Duration::from_millis(10), Duration::from_millis(105)), expected);
+    assert_eq!(
+        format_stats(&entries, Duration::from_millis(10), Duration::from_millis(105)),
+        expected
+    );
 }

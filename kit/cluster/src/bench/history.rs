@@ -1,4 +1,4 @@
-//! Checks the history of a benchmark.
+//! Checks that the history of a benchmark is linearizable.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,10 +12,10 @@ use porcupine::{Limits, Model, Operation, Page, Text, Verdict};
 
 use crate::lab::{Reply, Request};
 
-const LIMITS: Limits =
+const CHECKER_LIMITS: Limits =
     Limits { steps: None, bytes: Some(1 << 30), time: Some(Duration::from_secs(60)) };
 
-/// An operation that has returned. Its times count from the start of the benchmark.
+/// A completed operation. Its times are relative to the start of the benchmark.
 #[derive(Debug)]
 pub(crate) struct Entry {
     pub(crate) client: usize,
@@ -29,8 +29,7 @@ pub(crate) struct Entry {
     pub(crate) ret: Duration,
 }
 
-/// Returns the name of a key. It begins with its last digit, because the first byte chooses the
-/// shard.
+/// Returns a key's name. The digits are reversed, because the first byte determines the shard.
 pub(super) fn key_name(key: u32) -> String {
     key.to_string().chars().rev().chain("-bench".chars()).collect()
 }
@@ -52,22 +51,23 @@ impl Entry {
 pub(crate) fn check(mut entries: Vec<Entry>, has_versions: bool, page: &Path) -> Result<String> {
     entries.sort_by_key(|entry| entry.call);
     if !has_versions {
-        let history: Vec<_> = entries.into_iter().map(|it| it.into_operation(plain)).collect();
-        return verdict(&ReadAwareKvModel::of(&history), &history, page);
+        let history: Vec<_> = entries.into_iter().map(|it| it.into_operation(to_kv_op)).collect();
+        return check_model(&ReadAwareKvModel::of(&history), &history, page);
     }
     // The model begins without keys, so count the versions from the first put of each key.
     let mut first_versions = BTreeMap::new();
     let convert = |entry: Entry| {
         let version = if let Request::Put(_, version) = entry.request { version } else { 0 };
         let first = *first_versions.entry(entry.key).or_insert(version);
-        entry
-            .into_operation(|key, request, reply, read| versioned(key, request, reply, read, first))
+        entry.into_operation(|key, request, reply, read| {
+            to_versioned_op(key, request, reply, read, first)
+        })
     };
     let history: Vec<_> = entries.into_iter().map(convert).collect();
-    verdict(&ReadAwareVersionedModel::of(&history), &history, page)
+    check_model(&ReadAwareVersionedModel::of(&history), &history, page)
 }
 
-fn plain(key: Arc<str>, request: Request, reply: Reply, read: Text) -> (KvInput, KvOutput) {
+fn to_kv_op(key: Arc<str>, request: Request, reply: Reply, read: Text) -> (KvInput, KvOutput) {
     let input = match request {
         Request::Get => KvInput::Get { key },
         Request::Put(value, _) => KvInput::Put { key, value: value.into() },
@@ -79,7 +79,7 @@ fn plain(key: Arc<str>, request: Request, reply: Reply, read: Text) -> (KvInput,
     }
 }
 
-fn versioned(
+fn to_versioned_op(
     key: Arc<str>,
     request: Request,
     reply: Reply,
@@ -103,24 +103,24 @@ fn versioned(
     (input, output)
 }
 
-fn verdict<M: Model>(
+fn check_model<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
     page: &Path,
 ) -> Result<String> {
-    match porcupine::check_operations(model, history, LIMITS).verdict {
+    match porcupine::check_operations(model, history, CHECKER_LIMITS).verdict {
         Verdict::Ok => Ok(format!("history: linearizable ({} operations)\n", history.len())),
         Verdict::Unknown => bail!("the history is too hard to check: use more --keys"),
         Verdict::Illegal => {
-            let report = porcupine::check_operations_verbose(model, history, LIMITS);
+            let report = porcupine::check_operations_verbose(model, history, CHECKER_LIMITS);
             let why = porcupine::explain(model, history, &report).map(|why| format!(": {why}"));
             // With --peers, this machine may have no folder yet. After an error, `save` fails too.
             let _ = page.parent().map(labdisk::create_folder);
-            let shown = match Page::new(model, history, &report).save(page) {
+            let page_hint = match Page::new(model, history, &report).save(page) {
                 Ok(()) => format!("see {}", page.display()),
-                Err(error) => format!("{}: {error}", crate::home::cannot("write", page)),
+                Err(error) => format!("{}: {error}", crate::data_dir::io_context("write", page)),
             };
-            Err(anyhow!("the history is not linearizable ({shown}){}", why.unwrap_or_default()))
+            Err(anyhow!("the history is not linearizable ({page_hint}){}", why.unwrap_or_default()))
         }
     }
 }

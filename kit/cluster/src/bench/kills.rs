@@ -4,19 +4,19 @@ use anyhow::{Error, Result};
 use labrt::thread;
 use labrt::time::Duration;
 
-use super::Watch;
+use super::Monitor;
 
-/// Makes the kills of the load, and returns a line about them.
-pub(super) fn run(watch: &Watch<'_>) -> Result<String> {
-    let (cluster, kills) = (watch.cluster, watch.run.load.kills);
+/// Performs the kills that `--kills` requests, and returns a one-line summary.
+pub(super) fn run(monitor: &Monitor<'_>) -> Result<String> {
+    let (cluster, kills) = (monitor.cluster, monitor.run.load.kills);
     let (layout, mut rng) = (&cluster.layout, labrt::rng());
     let pause =
-        |most_ms: u64| thread::sleep(Duration::from_micros(labrt::rng().below(1000 * most_ms)));
-    let (mut of_all, mut of_leader) = (0, 0);
+        |max_ms: u64| thread::sleep(Duration::from_micros(labrt::rng().below(1000 * max_ms)));
+    let (mut full_kills, mut leader_kills) = (0, 0);
     for number in 0..kills {
-        // Most kills must hit a store that works. The others hit a start or an election.
+        // Most kills should hit a working store. The rest hit a startup or an election.
         if rng.chance(4, 5) {
-            watch.await_progress(|| false)?;
+            monitor.await_progress(|| false)?;
         }
         pause(150);
         let random = rng.below(layout.nodes().len() as u64) as usize;
@@ -25,9 +25,9 @@ pub(super) fn run(watch: &Watch<'_>) -> Result<String> {
             0 => Vec::from_iter(layout.nodes()),
             _ => vec![leader.unwrap_or(random)],
         };
-        of_all += u32::from(number % 4 == 0);
-        of_leader += u32::from(leader.is_some());
-        // A restart must not hide that a node has stopped by itself.
+        full_kills += u32::from(number % 4 == 0);
+        leader_kills += u32::from(leader.is_some());
+        // A restart must not mask a node's own failure.
         layout
             .nodes()
             .find_map(|node| cluster.failure(node))
@@ -37,10 +37,11 @@ pub(super) fn run(watch: &Watch<'_>) -> Result<String> {
         pause(50);
         cluster.processes()?.restart(&nodes)?;
     }
-    Ok(match (kills, kills - of_all - of_leader) {
+    Ok(match (kills, kills - full_kills - leader_kills) {
         (0, _) => String::new(),
         (_, rest) => format!(
-            "{kills} kills: {of_all} of all nodes, {of_leader} of a leader, {rest} of a random node\n"
+            "{kills} kills: {full_kills} of all nodes, {leader_kills} of a leader, \
+             {rest} of a random node\n"
         ),
     })
 }

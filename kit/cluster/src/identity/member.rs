@@ -1,13 +1,13 @@
-//! The state machine that decides with whom a node works. It has no I/O, clock or randomness.
+//! The state machine that decides which peers a node accepts. It has no I/O, clock or randomness.
 //!
-//! Each disk draws a random number, and another one at each start. A node's [`Roster`] has all
-//! such numbers that it has learned. So each start and each repair gives the cluster a new
-//! identity, as a restore does in etcd. A restore needs no command of its own: the next start
-//! forks the history of each restored disk.
+//! Each disk has a random ID, and gets a random boot ID at each start. A node's [`Roster`] holds
+//! all IDs that it has learned. So each start and each repair gives the cluster a new identity, as
+//! a restore does in etcd. A restore needs no command of its own: the next start forks the history
+//! of each restored disk.
 //!
 //! # Rules
 //!
-//! 1. A node takes a request or a reply of the lab only from a node with an equal roster.
+//! 1. A node accepts a request or a reply of the lab only from a node with an equal roster.
 //! 2. Nodes with different rosters save their union, unless the rosters conflict.
 //! 3. A node stops instead if the union retires its own disk, or that of a peer which has replied
 //!    since the node's start. Raft may still count such a reply.
@@ -15,8 +15,8 @@
 //!    a roster with that disk. By rules 1 and 3, the old disk is in no later majority. So this
 //!    leader has each term that the old disk has helped to win, and each entry that it has helped
 //!    to commit.
-//! 5. An empty disk enters a roster only if *all* nodes reply, and none has a place for it. With a
-//!    majority, a node that has lost its disk and one that has never run would found a second
+//! 5. An empty disk enters a roster only if *all* nodes reply, and none has a slot for it. With a
+//!    majority, a node that has lost its disk and one that has never run would form a second
 //!    cluster.
 //! 6. `recover` gives all nodes new first disks, with the state of one old disk for each group. So
 //!    their roster conflicts with that of each old disk.
@@ -40,29 +40,29 @@ use serde::{Deserialize, Serialize};
 
 use super::roster::{Conflict, Roster, parse_number};
 
-/// How often a peer must reply for rule 4. The lab's Raft does not say when it has handled a
-/// reply, so a deposed leader gets two more replies to step down. That matters only if the old
-/// disk has run since the leader's start: a leader that is elected later has all its promises.
-pub(super) const CONFIRMATIONS: u64 = 3;
+/// The replies that rule 4 needs from a peer. The lab's Raft does not signal when it has handled a
+/// reply, so a deposed leader gets two more replies to step down. That matters only if the old disk
+/// has run since the leader started: a leader elected later has all its promises.
+pub(super) const REQUIRED_REPLIES: u64 = 3;
 
-/// What a journal says about its disk.
+/// The disk metadata in a journal's header.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Stamp {
     pub(super) disk: u64,
-    /// Counts the starts for the witness, including those that are in no history.
+    /// The boot count, to compare with the marker file. Includes boots that no roster records.
     pub(super) starts: u64,
-    /// It has no places until the node has joined its cluster.
+    /// Empty until the node has joined its cluster.
     pub(crate) roster: Roster,
 }
 
 impl Stamp {
-    pub(super) fn of_empty_disk(disk: u64) -> Self {
+    pub(super) fn for_empty_disk(disk: u64) -> Self {
         Stamp { disk, starts: 0, roster: Roster::default() }
     }
 
     /// Rule 6: returns the stamp of a node in a cluster that begins with these disks.
-    pub(crate) fn of_new_cluster(node: usize, disks: &[u64]) -> Self {
-        let mut roster = Roster::of_size(disks.len());
+    pub(crate) fn for_new_cluster(node: usize, disks: &[u64]) -> Self {
+        let mut roster = Roster::with_size(disks.len());
         for (peer, &disk) in disks.iter().enumerate() {
             roster.add_first_disk(peer, disk);
         }
@@ -76,7 +76,7 @@ impl Stamp {
     }
 
     pub(crate) fn has_joined(&self) -> bool {
-        self.roster.has_place(0)
+        self.roster.has_slot(0)
     }
 
     pub(crate) fn parse(text: &str) -> Option<Self> {
@@ -93,63 +93,62 @@ impl fmt::Display for Stamp {
     }
 }
 
-/// What a node says about itself in each request and each reply.
+/// Identifies the sending node, and its boot ID (`start`), in each request and reply.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Voucher {
+pub(crate) struct Credentials {
     pub(crate) node: usize,
     pub(crate) start: u64,
     /// The digest of its roster.
     pub(crate) roster: u64,
 }
 
-/// Why a node must stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Stop {
+pub(super) enum StopReason {
     /// Its disk is empty, but this peer has run without that disk.
-    Lost(usize),
-    Retired,
-    /// It has had a reply from the retired disk of this peer. A restart is enough.
-    HeardRetired(usize),
+    DataLost(usize),
+    DiskRetired,
+    /// It received a reply from this peer's retired disk. A restart fixes that.
+    ReplyFromRetiredDisk(usize),
 }
 
-/// A running node. Its host saves the stamp like Raft's state, and syncs both before a reply.
+/// A node's membership state. Before each reply, the host syncs the stamp and Raft's state.
 pub(super) struct Member {
     node: usize,
     group: Range<usize>,
     pub(super) stamp: Stamp,
     /// The peers of the group that have replied since the start.
-    pub(super) heard: BTreeSet<usize>,
-    /// How often each of them has replied under the present roster.
-    replies: BTreeMap<usize, u64>,
+    pub(super) replied_peers: BTreeSet<usize>,
+    /// The number of replies from each of them under the current roster.
+    reply_counts: BTreeMap<usize, u64>,
 }
 
 impl Member {
     pub(super) fn new(node: usize, group: Range<usize>, stamp: Stamp) -> Self {
-        Member { node, group, stamp, heard: BTreeSet::new(), replies: BTreeMap::new() }
+        Member { node, group, stamp, replied_peers: BTreeSet::new(), reply_counts: BTreeMap::new() }
     }
 
-    /// Rule 5: returns the roster for an empty disk, or `None` if it must wait. `stamps` are from
-    /// those of all `nodes` that reply, including this one.
-    pub(super) fn first_roster(
+    /// Rule 5: returns the roster for an empty disk, or `None` if it must wait. `stamps` has an
+    /// entry for each node that replied, including this one. `nodes` is the cluster size.
+    pub(super) fn initial_roster(
         &self,
         stamps: &BTreeMap<usize, Stamp>,
         nodes: usize,
-    ) -> Result<Option<Roster>, Stop> {
+    ) -> Result<Option<Roster>, StopReason> {
         for Stamp { roster, .. } in stamps.values() {
-            // The node has only missed the end of the first start.
+            // The peers registered this disk at bootstrap, but the node missed the outcome.
             if roster.disk(self.node) == Some(self.stamp.disk)
-                && roster.last_start(self.node).is_none()
+                && roster.last_boot(self.node).is_none()
             {
                 return Ok(Some(roster.clone()));
             }
         }
-        if let Some((&peer, _)) = stamps.iter().find(|(_, it)| it.roster.has_place(self.node)) {
-            return Err(Stop::Lost(peer));
+        if let Some((&peer, _)) = stamps.iter().find(|(_, it)| it.roster.has_slot(self.node)) {
+            return Err(StopReason::DataLost(peer));
         }
         if stamps.len() < nodes {
             return Ok(None);
         }
-        let mut roster = Roster::of_size(nodes);
+        let mut roster = Roster::with_size(nodes);
         for (&peer, stamp) in stamps {
             if !stamp.has_joined() {
                 roster.add_first_disk(peer, stamp.disk);
@@ -159,8 +158,8 @@ impl Member {
         Ok(stamps.values().try_fold(roster, |roster, stamp| roster.union(&stamp.roster)).ok())
     }
 
-    /// Rules 2 and 3: learns from the roster of a peer, or returns the conflict with it.
-    pub(super) fn meet(&mut self, theirs: &Roster) -> Result<Option<Conflict>, Stop> {
+    /// Rules 2 and 3: merges a peer's roster into ours, or returns the conflict between them.
+    pub(super) fn merge_roster(&mut self, theirs: &Roster) -> Result<Option<Conflict>, StopReason> {
         if !self.stamp.has_joined() {
             return Ok(None);
         }
@@ -170,42 +169,44 @@ impl Member {
             Err(conflict) => return Ok(Some(conflict)),
         };
         if union.current(self.node) != own.current(self.node) {
-            return Err(Stop::Retired);
+            return Err(StopReason::DiskRetired);
         }
-        if let Some(&peer) = self.heard.iter().find(|&&peer| union.disk(peer) != own.disk(peer)) {
-            return Err(Stop::HeardRetired(peer));
+        if let Some(&peer) =
+            self.replied_peers.iter().find(|&&peer| union.disk(peer) != own.disk(peer))
+        {
+            return Err(StopReason::ReplyFromRetiredDisk(peer));
         }
         if union != *own {
             self.stamp.roster = union;
-            self.replies.clear();
+            self.reply_counts.clear();
         }
         Ok(None)
     }
 
-    pub(super) fn voucher(&self) -> Voucher {
+    pub(super) fn credentials(&self) -> Credentials {
         let roster = &self.stamp.roster;
-        let start = roster.last_start(self.node).unwrap_or_default();
-        Voucher { node: self.node, start, roster: roster.digest() }
+        let start = roster.last_boot(self.node).unwrap_or_default();
+        Credentials { node: self.node, start, roster: roster.digest() }
     }
 
     /// Rule 1, for a request.
-    pub(super) fn admits(&self, from: Voucher) -> bool {
+    pub(super) fn admits(&self, from: Credentials) -> bool {
         self.stamp.has_joined() && from.roster == self.stamp.roster.digest()
     }
 
     /// Rule 1, for a reply.
-    pub(super) fn take_reply(&mut self, from: Voucher) -> bool {
+    pub(super) fn accept_reply(&mut self, from: Credentials) -> bool {
         let is_admitted = self.admits(from);
         if is_admitted && from.node != self.node && self.group.contains(&from.node) {
-            self.heard.insert(from.node);
-            *self.replies.entry(from.node).or_default() += 1;
+            self.replied_peers.insert(from.node);
+            *self.reply_counts.entry(from.node).or_default() += 1;
         }
         is_admitted
     }
 
-    /// Rule 4: returns whether a majority has replied under the present roster.
+    /// Rule 4: returns whether a majority has replied under the current roster.
     pub(super) fn is_confirmed(&self) -> bool {
-        let peers = self.replies.values().filter(|&&replies| replies >= CONFIRMATIONS).count();
+        let peers = self.reply_counts.values().filter(|&&count| count >= REQUIRED_REPLIES).count();
         2 * (peers + 1) > self.group.len()
     }
 }

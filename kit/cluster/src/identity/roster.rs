@@ -1,11 +1,11 @@
-//! What a node knows about the disks of its cluster. It only grows.
+//! A node's grow-only record of the disks in its cluster, and of their boot histories.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A disk of a node. The greatest one is *current*, and the others are *retired*.
+/// Identifies one of a node's disks. The greatest ID is *current*, and the others are *retired*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct DiskId {
     /// 0 for the first disk of a node. Each `replace` adds 1.
@@ -13,28 +13,28 @@ pub(crate) struct DiskId {
     pub(crate) number: u64,
 }
 
-/// The disks of one node, each with its *history*: the random numbers of its starts.
+/// The disks of one node, each with its *history*: a random boot ID for each start.
 type Disks = BTreeMap<DiskId, Vec<u64>>;
 
 /// The known disks of each node.
 ///
-/// Its text has a word for each node: `0` if no disk is known, or else the disks with commas
-/// between them. A disk is `[GENERATION:]NUMBER[.START]...`, all in hexadecimal.
+/// The text format has one word per node: `0` if no disk is known, or else a comma-separated list
+/// of disks. A disk is `[GENERATION:]NUMBER[.BOOT]...`, all in hexadecimal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Roster(Vec<Disks>);
 
-/// Why two rosters cannot both be true.
+/// Why two rosters cannot be merged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Conflict {
     /// A node has two first disks.
     Foreign,
-    /// A disk has two histories, so it has gone back to a copy.
+    /// A disk has diverging histories, so it was restored from a copy.
     Fork,
 }
 
 impl Roster {
-    /// Returns a roster with a place for each node, and no disks.
-    pub(crate) fn of_size(nodes: usize) -> Self {
+    /// Returns a roster with an empty slot for each node.
+    pub(crate) fn with_size(nodes: usize) -> Self {
         Roster(vec![Disks::new(); nodes])
     }
 
@@ -42,7 +42,7 @@ impl Roster {
         self.0.len()
     }
 
-    pub(crate) fn has_place(&self, node: usize) -> bool {
+    pub(crate) fn has_slot(&self, node: usize) -> bool {
         node < self.size()
     }
 
@@ -56,11 +56,11 @@ impl Roster {
         self.current(node).map(|(disk, _)| disk.number)
     }
 
-    pub(crate) fn last_start(&self, node: usize) -> Option<u64> {
+    pub(crate) fn last_boot(&self, node: usize) -> Option<u64> {
         self.current(node)?.1.last().copied()
     }
 
-    pub(crate) fn has_start(&self, node: usize, start: u64) -> bool {
+    pub(crate) fn has_boot(&self, node: usize, start: u64) -> bool {
         let Some(disks) = self.0.get(node) else { return false };
         disks.values().flatten().rev().any(|&known| known == start)
     }
@@ -84,13 +84,12 @@ impl Roster {
     }
 
     /// Extends the history of the current disk of a node.
-    pub(crate) fn add_start(&mut self, node: usize, start: u64) {
+    pub(crate) fn add_boot(&mut self, node: usize, start: u64) {
         let mut disk = self.0[node].last_entry().expect("a node is in its own roster");
         disk.get_mut().push(start);
     }
 
-    /// Returns what both rosters know together. Retired disks stay, because their histories may
-    /// be the only evidence of a fork.
+    /// Merges two rosters. Keeps retired disks, whose histories may be the only evidence of a fork.
     pub(crate) fn union(&self, other: &Roster) -> Result<Roster, Conflict> {
         let mut union = self.0.clone();
         union.resize(self.0.len().max(other.0.len()), Disks::new());
@@ -111,12 +110,12 @@ impl Roster {
     }
 
     pub(crate) fn parse(text: &str) -> Option<Self> {
-        let mut places = Vec::new();
+        let mut slots = Vec::new();
         for word in text.split_whitespace() {
             let disks = word.split(',').filter(|&disk| disk != "0");
-            places.push(disks.map(parse_disk).collect::<Option<_>>()?);
+            slots.push(disks.map(parse_disk).collect::<Option<_>>()?);
         }
-        Some(Roster(places))
+        Some(Roster(slots))
     }
 }
 

@@ -1,5 +1,5 @@
-//! Checks the invariant of `member.rs` with randomized fault tests, and with scripts for cases that
-//! they seldom reach. `LAB_RUNS=n` multiplies the seeds.
+//! Checks that lost, replaced and restored disks keep the invariant of `member.rs`. Uses randomized
+//! fault tests, and scripts for cases that they seldom reach. `LAB_RUNS=n` multiplies the seeds.
 //!
 //! Students get all of `src`, and `raft.rs` solves a part of their lab. So this is not a unit test.
 
@@ -13,9 +13,9 @@ mod world;
 
 use std::ops::Range;
 
-use self::member::{CONFIRMATIONS, Member, Stamp};
+use self::member::{Member, REQUIRED_REPLIES, Stamp};
 use self::roster::Roster;
-use self::world::{Power, Rules, Violation, World};
+use self::world::{Power, Protocol, Violation, World};
 
 const STEPS: usize = 200;
 const SEEDS: u64 = 100;
@@ -33,15 +33,15 @@ enum Faults {
     All,
 }
 
-fn walk(rules: Rules, faults: Faults, size: usize, seed: u64) -> World {
-    let mut world = World::new(rules, size, seed);
+fn run_random_faults(protocol: Protocol, faults: Faults, size: usize, seed: u64) -> World {
+    let mut world = World::new(protocol, size, seed);
     let replaces = matches!(faults, Faults::Replaces | Faults::All);
     let restores = matches!(faults, Faults::Restores | Faults::All);
     let recovers = matches!(faults, Faults::Recoveries | Faults::All);
     world.back_up();
     world.copy_disk(0);
     for _ in 0..STEPS {
-        let node = any_node(&mut world);
+        let node = random_node(&mut world);
         let power = world.machines[node].power;
         match world.rng.below(32) {
             0 => world.machines[node].power = Power::Off,
@@ -49,28 +49,28 @@ fn walk(rules: Rules, faults: Faults, size: usize, seed: u64) -> World {
             3..=10 if power == Power::Paused => world.machines[node].power = Power::On,
             3..=10 if power == Power::Off => world.restart(node),
             11 if replaces => world.lose_disk(node),
-            12..=14 if replaces => world.return_disk(node),
-            15..=20 if replaces && !world.serves(node) => replace(&mut world, node),
+            12..=14 if replaces => world.reinstall_old_disk(node),
+            15..=20 if replaces && !world.is_serving(node) => replace(&mut world, node),
             21 if restores && node == 0 => world.back_up(),
             22 if restores => roll_back(&mut world, node, World::restore),
             23 | 24 => elect(&mut world, node, 0..size),
             25..=29 => {
                 world.tick(node);
-                call_some(&mut world, node, 2);
+                call_random_peers(&mut world, node, 2);
             }
             30 if recovers && node == 0 => roll_back(&mut world, node, World::recover),
             30 if recovers => world.copy_disk(node),
-            _ => call_some(&mut world, node, 1),
+            _ => call_random_peers(&mut world, node, 1),
         }
         world.finish_replace(node);
     }
     world
 }
 
-/// Runs a restore or a recovery that misses some machines. Often they are away for an election.
+/// Runs a restore or recovery that skips some machines, and often pauses those for an election.
 fn roll_back(world: &mut World, candidate: usize, repair: fn(&mut World, &[usize])) {
     let size = world.machines.len();
-    let missed = Vec::from_iter((0..size / 2).map(|_| any_node(world)));
+    let missed = Vec::from_iter((0..size / 2).map(|_| random_node(world)));
     repair(world, &missed);
     if world.rng.below(4) > 0 {
         missed.iter().for_each(|&node| world.pause(node));
@@ -78,30 +78,30 @@ fn roll_back(world: &mut World, candidate: usize, repair: fn(&mut World, &[usize
     }
 }
 
-fn any_node(world: &mut World) -> usize {
+fn random_node(world: &mut World) -> usize {
     world.rng.below(world.machines.len() as u64) as usize
 }
 
 /// Lets a node call some of its peers, a few times each.
-fn call_some(world: &mut World, node: usize, rounds: u64) {
+fn call_random_peers(world: &mut World, node: usize, rounds: u64) {
     let peers = Vec::from_iter((0..world.machines.len()).filter(|_| world.rng.below(3) > 0));
     for _ in 0..rounds {
         peers.iter().for_each(|&peer| world.call(node, peer));
     }
 }
 
-/// Does what the chapter says: restarts the peers that reply, and runs `replace`.
+/// Follows the handbook's procedure: restarts the reachable peers, and runs `replace`.
 fn replace(world: &mut World, node: usize) {
     let all = 0..world.machines.len();
     for peer in all.clone() {
-        if world.serves(peer) {
+        if world.is_serving(peer) {
             world.restart(peer);
         }
     }
-    let leader = any_node(world);
+    let leader = random_node(world);
     elect(world, leader, all);
     world.begin_replace(node, leader);
-    call_some(world, leader, CONFIRMATIONS);
+    call_random_peers(world, leader, REQUIRED_REPLIES);
 }
 
 fn elect(world: &mut World, node: usize, peers: Range<usize>) {
@@ -110,7 +110,7 @@ fn elect(world: &mut World, node: usize, peers: Range<usize>) {
 }
 
 fn call_all(world: &mut World, node: usize, peers: Range<usize>) {
-    for _ in 0..=CONFIRMATIONS {
+    for _ in 0..=REQUIRED_REPLIES {
         peers.clone().for_each(|peer| world.call(node, peer));
     }
 }
@@ -122,7 +122,7 @@ fn no_walk_loses_a_write() {
         for faults in [Faults::Replaces, Faults::Restores, Faults::Recoveries, Faults::All] {
             let mut commits = 0;
             for seed in 0..seeds {
-                let world = walk(Rules::Current, faults, size, seed);
+                let world = run_random_faults(Protocol::Current, faults, size, seed);
                 assert_eq!(world.violation, None, "{size} nodes, {faults:?}, seed {seed}");
                 commits += world.commits_after_repair;
             }
@@ -133,10 +133,11 @@ fn no_walk_loses_a_write() {
 }
 
 #[test]
-fn walks_with_a_fixed_roster_lose_writes_after_each_kind_of_repair() {
+fn a_fixed_roster_loses_writes_after_each_kind_of_repair() {
     for size in [3, 5] {
         for faults in [Faults::None, Faults::Replaces, Faults::Restores, Faults::Recoveries] {
-            let mut worlds = (0..SEEDS).map(|seed| walk(Rules::FixedRoster, faults, size, seed));
+            let mut worlds =
+                (0..SEEDS).map(|seed| run_random_faults(Protocol::FixedRoster, faults, size, seed));
             let loses = worlds.any(|world| world.violation == Some(Violation::LostWrite));
             assert_eq!(loses, faults != Faults::None, "{size} nodes, {faults:?}");
         }
@@ -146,12 +147,12 @@ fn walks_with_a_fixed_roster_lose_writes_after_each_kind_of_repair() {
 #[test]
 fn copies_made_one_after_the_other_serve_only_after_a_recovery() {
     for size in [3, 5] {
-        let world = &mut World::new(Rules::Current, size, 0);
+        let world = &mut World::new(Protocol::Current, size, 0);
         for node in 0..size {
             world.copy_disk(node);
             elect(world, node, 0..size);
         }
-        world.go_back(world.copies.clone(), Vec::new(), &[]);
+        world.roll_back_to(world.copies.clone(), Vec::new(), &[]);
         (0..size).for_each(|node| elect(world, node, 0..size));
         assert_eq!(world.commits_after_repair, 0);
         world.recover(&[0]);
@@ -162,10 +163,10 @@ fn copies_made_one_after_the_other_serve_only_after_a_recovery() {
 
 #[test]
 fn a_paused_candidate_cannot_use_the_vote_of_a_replaced_disk() {
-    for (rules, expected) in
-        [(Rules::FixedRoster, Some(Violation::LostWrite)), (Rules::Current, None)]
+    for (protocol, expected) in
+        [(Protocol::FixedRoster, Some(Violation::LostWrite)), (Protocol::Current, None)]
     {
-        let world = &mut World::new(rules, 5, 0);
+        let world = &mut World::new(protocol, 5, 0);
         // s4 gets the vote of s3 for term 2, and is paused.
         world.tick(4);
         elect(world, 4, 3..4);
@@ -181,38 +182,38 @@ fn a_paused_candidate_cannot_use_the_vote_of_a_replaced_disk() {
         world.finish_replace(3);
         // The new s3 votes for s2 in term 2, and s0 is still free to vote for s4.
         elect(world, 2, 1..4);
-        assert!(world.leads(2));
+        assert!(world.is_leader(2));
         world.machines[4].power = Power::On;
         call_all(world, 4, 0..2);
-        assert_eq!(world.violation, expected, "{rules:?}");
+        assert_eq!(world.violation, expected, "{protocol:?}");
     }
 }
 
 #[test]
-fn a_deposed_leader_gives_no_copy() {
-    for (rules, expected) in
-        [(Rules::FixedRoster, Some(Violation::LostWrite)), (Rules::Current, None)]
+fn replace_does_not_copy_from_a_deposed_leader() {
+    for (protocol, expected) in
+        [(Protocol::FixedRoster, Some(Violation::LostWrite)), (Protocol::Current, None)]
     {
-        let world = &mut World::new(rules, 3, 0);
+        let world = &mut World::new(protocol, 3, 0);
         // s0 does not notice that s1 and s2 commit a write in term 2.
         elect(world, 0, 1..2);
         elect(world, 1, 2..3);
         world.lose_disk(2);
         world.restart(1);
-        assert!(world.leads(0));
+        assert!(world.is_leader(0));
         world.begin_replace(2, 0);
         elect(world, 2, 0..1);
-        assert_eq!(world.violation, expected, "{rules:?}");
+        assert_eq!(world.violation, expected, "{protocol:?}");
     }
 }
 
 #[test]
 fn a_late_reply_of_a_replaced_disk_is_dropped() {
     let stamp = Stamp::parse("disk a, start 1, roster a.10 b.20 c.30").unwrap();
-    let reply = Member::new(2, 0..3, Stamp { disk: 0xc, ..stamp.clone() }).voucher();
+    let reply = Member::new(2, 0..3, Stamp { disk: 0xc, ..stamp.clone() }).credentials();
     let mut member = Member::new(0, 0..3, stamp);
     assert!(member.admits(reply));
-    assert_eq!(member.meet(&Roster::parse("a 0 1:d").unwrap()), Ok(None));
-    assert!(!member.take_reply(reply));
+    assert_eq!(member.merge_roster(&Roster::parse("a 0 1:d").unwrap()), Ok(None));
+    assert!(!member.accept_reply(reply));
     assert_eq!(member.stamp.to_string(), "disk a, start 1, roster 0:a.10 0:b.20 0:c.30,1:d");
 }

@@ -1,4 +1,4 @@
-//! The smallest Raft that can lose a write if a disk forgets. A leader sends its whole log.
+//! A minimal Raft, enough to lose a write if a disk loses state. A leader sends its whole log.
 
 use std::collections::BTreeSet;
 
@@ -9,9 +9,8 @@ pub(super) struct Entry {
     pub(super) write: u64,
 }
 
-/// What a server keeps on its disk.
 #[derive(Clone, Default)]
-pub(super) struct Saved {
+pub(super) struct PersistentState {
     term: u64,
     vote: Option<usize>,
     pub(super) log: Vec<Entry>,
@@ -27,10 +26,10 @@ pub(super) enum Role {
 
 #[derive(Clone, Default)]
 pub(super) struct Raft {
-    pub(super) saved: Saved,
+    pub(super) saved: PersistentState,
     pub(super) role: Role,
     /// The peers that have voted for this candidate, or have the whole log of this leader.
-    pub(super) support: BTreeSet<usize>,
+    pub(super) acks: BTreeSet<usize>,
 }
 
 impl Raft {
@@ -38,23 +37,24 @@ impl Raft {
         self.saved.term += 1;
         self.saved.vote = Some(me);
         self.role = Role::Candidate;
-        self.support.clear();
+        self.acks.clear();
     }
 
     pub(super) fn lead_and_write(&mut self, write: u64) {
         self.role = Role::Leader;
         self.saved.log.push(Entry { term: self.saved.term, write });
-        self.support.clear();
+        self.acks.clear();
     }
 
     /// Handles the request of a candidate or a leader, and returns whether it succeeds.
     pub(super) fn handle(&mut self, from: usize, sender: &Raft) -> bool {
-        self.see_term(sender);
+        self.observe_term(sender);
         if sender.saved.term < self.saved.term {
             return false;
         }
         if sender.role == Role::Candidate {
-            return sender.last() >= self.last() && *self.saved.vote.get_or_insert(from) == from;
+            return sender.last_log_position() >= self.last_log_position()
+                && *self.saved.vote.get_or_insert(from) == from;
         }
         self.role = Role::Follower;
         for (index, entry) in sender.saved.log.iter().enumerate() {
@@ -66,7 +66,7 @@ impl Raft {
         true
     }
 
-    pub(super) fn see_term(&mut self, peer: &Raft) {
+    pub(super) fn observe_term(&mut self, peer: &Raft) {
         if peer.saved.term > self.saved.term {
             self.saved.term = peer.saved.term;
             self.saved.vote = None;
@@ -74,7 +74,7 @@ impl Raft {
         }
     }
 
-    fn last(&self) -> (u64, usize) {
+    fn last_log_position(&self) -> (u64, usize) {
         (self.saved.log.last().map_or(0, |entry| entry.term), self.saved.log.len())
     }
 }

@@ -1,19 +1,19 @@
-//! Machines with the real state machine below a small Raft, and what can happen to them.
+//! Simulates machines and disk faults. Each runs a minimal Raft over the real membership protocol.
 //!
-//! There are no witnesses, as if each were lost and found together with its disk.
+//! Marker files are not modelled, as if each were lost and restored together with its disk.
 
 use std::collections::BTreeMap;
 
 use labrt::Generator;
 
 use super::member::{Member, Stamp};
-use super::raft::{Entry, Raft, Role, Saved};
+use super::raft::{Entry, PersistentState, Raft, Role};
 use super::roster::Roster;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Rules {
-    /// As in edfd5597: rosters have no starts, and `replace` copies from any leader, and gives the
-    /// new disk the number of the old one. Here, `recover` keeps the numbers too.
+pub(super) enum Protocol {
+    /// The protocol of release edfd5597: rosters have no boot IDs, and `replace` copies from any
+    /// leader and reuses the old disk's ID. Here, `recover` reuses the IDs too.
     FixedRoster,
     Current,
 }
@@ -31,14 +31,14 @@ pub(super) enum Power {
     Off,
 }
 
-type Disk = (Stamp, Saved);
+type Disk = (Stamp, PersistentState);
 
 pub(super) struct Machine {
     member: Member,
     pub(super) raft: Raft,
     pub(super) power: Power,
-    /// The disks that the machine has had, and that may return.
-    shelf: Vec<Disk>,
+    /// The machine's previous disks, which may be reinstalled.
+    old_disks: Vec<Disk>,
     /// The leader and the new disk of a `replace` that has begun.
     replacement: Option<(usize, u64)>,
 }
@@ -50,14 +50,14 @@ impl Machine {
 }
 
 pub(super) struct World {
-    rules: Rules,
+    protocol: Protocol,
     pub(super) rng: Generator,
     pub(super) machines: Vec<Machine>,
     /// The longest log that a leader has committed.
     acknowledged: Vec<Entry>,
     last_write: u64,
     /// The last write before the last restore or recovery, which may undo it.
-    forgiven: u64,
+    last_undoable_write: u64,
     backup: Option<(Vec<Disk>, Vec<Entry>)>,
     /// Disks that were copied one by one, while the other nodes ran.
     pub(super) copies: Vec<Disk>,
@@ -68,22 +68,22 @@ pub(super) struct World {
 
 impl World {
     /// Returns a cluster after its first start.
-    pub(super) fn new(rules: Rules, size: usize, seed: u64) -> Self {
+    pub(super) fn new(protocol: Protocol, size: usize, seed: u64) -> Self {
         let mut rng = Generator::from_seed(seed);
         let machines = Vec::from_iter((0..size).map(|node| Machine {
-            member: Member::new(node, 0..size, Stamp::of_empty_disk(rng.next_u64())),
+            member: Member::new(node, 0..size, Stamp::for_empty_disk(rng.next_u64())),
             raft: Raft::default(),
             power: Power::On,
-            shelf: Vec::new(),
+            old_disks: Vec::new(),
             replacement: None,
         }));
         let mut world = World {
-            rules,
+            protocol,
             rng,
             machines,
             acknowledged: Vec::new(),
             last_write: 0,
-            forgiven: 0,
+            last_undoable_write: 0,
             backup: None,
             copies: Vec::new(),
             is_repaired: false,
@@ -94,12 +94,12 @@ impl World {
         world
     }
 
-    pub(super) fn serves(&self, node: usize) -> bool {
+    pub(super) fn is_serving(&self, node: usize) -> bool {
         self.machines[node].power == Power::On && self.machines[node].member.stamp.has_joined()
     }
 
-    pub(super) fn leads(&self, node: usize) -> bool {
-        self.serves(node) && self.machines[node].raft.role == Role::Leader
+    pub(super) fn is_leader(&self, node: usize) -> bool {
+        self.is_serving(node) && self.machines[node].raft.role == Role::Leader
     }
 
     pub(super) fn pause(&mut self, node: usize) {
@@ -109,20 +109,20 @@ impl World {
     }
 
     /// Ends the process of a node, and gives the machine a disk.
-    fn insert(&mut self, node: usize, (stamp, saved): Disk) {
+    fn install_disk(&mut self, node: usize, (stamp, saved): Disk) {
         self.machines[node].member = Member::new(node, 0..self.machines.len(), stamp);
         self.machines[node].raft = Raft { saved, ..Raft::default() };
         self.machines[node].power = Power::Off;
     }
 
     pub(super) fn restart(&mut self, node: usize) {
-        self.insert(node, self.machines[node].disk());
+        self.install_disk(node, self.machines[node].disk());
         self.machines[node].power = Power::On;
-        if !self.serves(node) {
+        if !self.is_serving(node) {
             self.join(node);
         }
-        if self.serves(node) && self.rules == Rules::Current {
-            self.machines[node].member.stamp.roster.add_start(node, self.rng.next_u64());
+        if self.is_serving(node) && self.protocol == Protocol::Current {
+            self.machines[node].member.stamp.roster.add_boot(node, self.rng.next_u64());
         }
     }
 
@@ -133,7 +133,7 @@ impl World {
                 stamps.insert(peer, machine.member.stamp.clone());
             }
         }
-        match self.machines[node].member.first_roster(&stamps, self.machines.len()) {
+        match self.machines[node].member.initial_roster(&stamps, self.machines.len()) {
             Ok(Some(roster)) => self.machines[node].member.stamp.roster = roster,
             Ok(None) => {}
             Err(_) => self.machines[node].power = Power::Off,
@@ -144,21 +144,21 @@ impl World {
         self.machines[node].member.stamp.roster.clone()
     }
 
-    fn tell(&mut self, node: usize, roster: &Roster) {
-        if self.machines[node].member.meet(roster).is_err() {
+    fn send_roster(&mut self, node: usize, roster: &Roster) {
+        if self.machines[node].member.merge_roster(roster).is_err() {
             self.machines[node].power = Power::Off;
         }
     }
 
     fn admits(&self, node: usize, from: usize) -> bool {
-        self.machines[node].member.admits(self.machines[from].member.voucher())
+        self.machines[node].member.admits(self.machines[from].member.credentials())
     }
 
-    /// Lets a leader take a write, or another node begin an election.
+    /// Appends a write if the node is a leader, and otherwise starts an election.
     pub(super) fn tick(&mut self, node: usize) {
-        if self.leads(node) {
+        if self.is_leader(node) {
             self.write(node);
-        } else if self.serves(node) {
+        } else if self.is_serving(node) {
             self.machines[node].raft.campaign(node);
         }
     }
@@ -171,12 +171,12 @@ impl World {
     /// Delivers the request of a candidate or a leader, and its reply.
     pub(super) fn call(&mut self, from: usize, to: usize) {
         let is_follower = self.machines[from].raft.role == Role::Follower;
-        if from == to || is_follower || !self.serves(from) || !self.serves(to) {
+        if from == to || is_follower || !self.is_serving(from) || !self.is_serving(to) {
             return;
         }
         if !self.admits(to, from) {
-            self.tell(to, &self.roster(from));
-            self.tell(from, &self.roster(to));
+            self.send_roster(to, &self.roster(from));
+            self.send_roster(from, &self.roster(to));
         }
         if !self.admits(to, from) {
             return;
@@ -184,8 +184,8 @@ impl World {
         let size = self.machines.len();
         let [sender, receiver] = self.machines.get_disjoint_mut([from, to]).unwrap();
         let succeeds = receiver.raft.handle(from, &sender.raft);
-        assert!(sender.member.take_reply(receiver.member.voucher()));
-        sender.raft.see_term(&receiver.raft);
+        assert!(sender.member.accept_reply(receiver.member.credentials()));
+        sender.raft.observe_term(&receiver.raft);
         if !succeeds {
             return;
         }
@@ -193,14 +193,14 @@ impl World {
         if is_leader && !receiver.raft.saved.log.starts_with(&sender.raft.saved.log) {
             self.violation.get_or_insert(Violation::ReplicasDiffer);
         }
-        if sender.raft.support.insert(to) && sender.raft.support.len() == size / 2 {
+        if sender.raft.acks.insert(to) && sender.raft.acks.len() == size / 2 {
             if is_leader { self.commit(from) } else { self.write(from) }
         }
     }
 
     fn commit(&mut self, leader: usize) {
         let log = &self.machines[leader].raft.saved.log;
-        if log.iter().all(|entry| entry.write <= self.forgiven) {
+        if log.iter().all(|entry| entry.write <= self.last_undoable_write) {
             return;
         }
         if log.starts_with(&self.acknowledged) {
@@ -214,23 +214,23 @@ impl World {
     fn swap_disk(&mut self, node: usize, disk: Disk) {
         let old = self.machines[node].disk();
         if old.0.has_joined() {
-            self.machines[node].shelf.push(old);
+            self.machines[node].old_disks.push(old);
         }
-        self.insert(node, disk);
+        self.install_disk(node, disk);
     }
 
-    /// Empties a machine, unless it is the last with data: then a new cluster would begin.
+    /// Wipes a disk, unless it is the last with data, which would bootstrap a new cluster.
     pub(super) fn lose_disk(&mut self, node: usize) {
         if self.machines.iter().filter(|it| it.member.stamp.has_joined()).count() > 1 {
-            let stamp = Stamp::of_empty_disk(self.rng.next_u64());
-            self.swap_disk(node, (stamp, Saved::default()));
+            let stamp = Stamp::for_empty_disk(self.rng.next_u64());
+            self.swap_disk(node, (stamp, PersistentState::default()));
         }
     }
 
-    pub(super) fn return_disk(&mut self, node: usize) {
-        let shelf = &mut self.machines[node].shelf;
-        if !shelf.is_empty() {
-            let disk = shelf.swap_remove(self.rng.below(shelf.len() as u64) as usize);
+    pub(super) fn reinstall_old_disk(&mut self, node: usize) {
+        let old_disks = &mut self.machines[node].old_disks;
+        if !old_disks.is_empty() {
+            let disk = old_disks.swap_remove(self.rng.below(old_disks.len() as u64) as usize);
             self.swap_disk(node, disk);
             self.restart(node);
         }
@@ -238,16 +238,17 @@ impl World {
 
     /// Runs `replace` up to its wait for a majority.
     pub(super) fn begin_replace(&mut self, node: usize, leader: usize) {
-        let peers = Vec::from_iter((0..self.machines.len()).filter(|&peer| self.serves(peer)));
-        let is_heard = peers.iter().any(|&peer| self.machines[peer].member.heard.contains(&node));
+        let peers = Vec::from_iter((0..self.machines.len()).filter(|&peer| self.is_serving(peer)));
+        let has_replied =
+            peers.iter().any(|&peer| self.machines[peer].member.replied_peers.contains(&node));
         let has_majority = 2 * peers.len() > self.machines.len();
-        if self.serves(node) || is_heard || !has_majority || !self.leads(leader) {
+        if self.is_serving(node) || has_replied || !has_majority || !self.is_leader(leader) {
             return;
         }
         let mut roster = self.roster(leader);
-        if self.rules == Rules::Current {
+        if self.protocol == Protocol::Current {
             roster.replace_disk(node, self.rng.next_u64());
-            self.tell(leader, &roster);
+            self.send_roster(leader, &roster);
         }
         self.machines[node].replacement = Some((leader, roster.disk(node).unwrap()));
         self.finish_replace(node);
@@ -256,10 +257,11 @@ impl World {
     /// Makes the copy, if its leader is ready.
     pub(super) fn finish_replace(&mut self, node: usize) {
         let Some((leader, disk)) = self.machines[node].replacement else { return };
-        let is_ready = self.rules != Rules::Current || self.machines[leader].member.is_confirmed();
+        let is_ready =
+            self.protocol != Protocol::Current || self.machines[leader].member.is_confirmed();
         let (stamp, saved) = self.machines[leader].disk();
         if is_ready
-            && self.leads(leader)
+            && self.is_leader(leader)
             && let Some(stamp) = stamp.for_copy(node, disk)
         {
             self.machines[node].replacement = None;
@@ -281,7 +283,7 @@ impl World {
     /// Restores all machines but a minority, which may even keep running.
     pub(super) fn restore(&mut self, missed: &[usize]) {
         let Some((disks, acknowledged)) = self.backup.clone() else { return };
-        self.go_back(disks, acknowledged, missed);
+        self.roll_back_to(disks, acknowledged, missed);
     }
 
     /// Stops one node, copies its disk unless it is empty, and starts it.
@@ -297,27 +299,27 @@ impl World {
         let chosen = self.rng.below(self.copies.len() as u64) as usize;
         let (old, saved) = self.copies[chosen].clone();
         let nodes = 0..self.machines.len();
-        let numbers = Vec::from_iter(nodes.clone().map(|node| match self.rules {
-            Rules::Current => self.rng.next_u64(),
-            Rules::FixedRoster => old.roster.disk(node).unwrap(),
+        let numbers = Vec::from_iter(nodes.clone().map(|node| match self.protocol {
+            Protocol::Current => self.rng.next_u64(),
+            Protocol::FixedRoster => old.roster.disk(node).unwrap(),
         }));
-        let disks = nodes.map(|node| (Stamp::of_new_cluster(node, &numbers), saved.clone()));
+        let disks = nodes.map(|node| (Stamp::for_new_cluster(node, &numbers), saved.clone()));
         // The new cluster must keep all that the copy has, whether it was committed or not.
-        self.go_back(disks.collect(), saved.log, missed);
+        self.roll_back_to(disks.collect(), saved.log, missed);
     }
 
-    pub(super) fn go_back(&mut self, disks: Vec<Disk>, kept: Vec<Entry>, missed: &[usize]) {
+    pub(super) fn roll_back_to(&mut self, disks: Vec<Disk>, kept: Vec<Entry>, missed: &[usize]) {
         for (node, disk) in disks.into_iter().enumerate() {
             // Together with the missed machines, these disks could be a second majority.
-            self.machines[node].shelf.clear();
+            self.machines[node].old_disks.clear();
             self.machines[node].replacement = None;
             if !missed.contains(&node) {
-                self.insert(node, disk);
+                self.install_disk(node, disk);
                 self.restart(node);
             }
         }
         self.acknowledged = kept;
-        self.forgiven = self.last_write;
+        self.last_undoable_write = self.last_write;
         self.is_repaired = true;
     }
 }

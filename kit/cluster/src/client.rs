@@ -1,4 +1,4 @@
-//! The caller's side of the calls to a node.
+//! The client side of the node protocol: connections, timeouts and chunked transfers.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -11,47 +11,46 @@ use labrt::time::{Duration, Instant};
 use labrt::{channel, thread};
 
 use crate::host::Host;
-use crate::identity::{Identity, Voucher};
+use crate::identity::{Credentials, Identity};
 use crate::lab::Ends;
 use crate::layout::Layout;
 use crate::node::sync;
-use crate::options::TOKEN;
+use crate::options::TOKEN_VAR;
 use crate::protocol::{
-    Answer, Body, Call, MAX_REQUEST, NodeClient, PIECE, Sender, VERSION, socket_options,
+    Answer, Body, CHUNK_SIZE, Call, MAX_REQUEST_BYTES, NodeClient, Sender, VERSION, socket_options,
 };
 
-/// How a caller waits.
 #[derive(Clone, Copy)]
-struct Patience {
-    /// The longest wait for a reply, for each piece of the request. A leader in a minority may
-    /// never reply, and its caller must ask another server.
-    limit: Duration,
+struct CallTiming {
+    /// The reply timeout, per chunk of the request. A leader in a minority may never reply, and its
+    /// caller must then try a different server.
+    timeout: Duration,
     /// The shortest time that a failed call takes. As on the simulated network, a caller that
     /// retries at once must not spin, nor prefer a dead peer because it is never busy.
-    failure: Duration,
+    fail_delay: Duration,
 }
 
-const OF_CLERKS: Patience =
-    Patience { limit: Duration::from_secs(1), failure: Duration::from_millis(5) };
+const CLERK_TIMING: CallTiming =
+    CallTiming { timeout: Duration::from_secs(1), fail_delay: Duration::from_millis(5) };
 
-const OF_NODES: Patience =
-    Patience { limit: Duration::from_secs(3), failure: Duration::from_millis(50) };
+const NODE_TIMING: CallTiming =
+    CallTiming { timeout: Duration::from_secs(3), fail_delay: Duration::from_millis(50) };
 
-/// The connection to one node. It connects when a call needs it.
+/// A lazily established connection to one node.
 pub(crate) struct Link {
     host: Host,
     token: Option<String>,
-    /// What the node at the address must be. Two lists of peers may differ in their order.
+    /// The identity that the node must report. Detects `--peers` lists that differ in order.
     identity: String,
     state: Mutex<State>,
-    /// Held while a long request travels. It has the number of the last one.
-    long: Mutex<u64>,
+    /// The ID of the last chunked request. Locked while one is in flight.
+    upload_id: Mutex<u64>,
 }
 
 enum State {
     New,
     Connected(Arc<Connection>),
-    /// When the last try to connect has failed, and why.
+    /// The time and cause of the last failed connection attempt.
     Failed(Instant, String),
 }
 
@@ -62,26 +61,26 @@ struct Connection {
 
 impl Link {
     fn new(host: Host, token: Option<String>, identity: String) -> Self {
-        Link { host, token, identity, state: Mutex::new(State::New), long: Mutex::new(0) }
+        Link { host, token, identity, state: Mutex::new(State::New), upload_id: Mutex::new(0) }
     }
 
-    pub(crate) fn to(layout: &Layout, node: usize) -> Self {
+    pub(crate) fn to_node(layout: &Layout, node: usize) -> Self {
         Self::new(layout.addresses[node].clone(), layout.token.clone(), layout.identity(node))
     }
 
-    /// Makes one call of the protocol, or says why there is no reply.
-    pub(crate) fn ask<R>(
+    /// Makes one RPC. The error explains why there was no reply.
+    pub(crate) fn rpc<R>(
         &self,
-        limit: Duration,
+        timeout: Duration,
         call: impl FnOnce(NodeClient) -> Option<R>,
     ) -> Result<R, String> {
         let connection = self.connection()?;
-        let begin = Instant::now();
-        if let Some(reply) = call(connection.client.with_timeout(limit)) {
+        let started = Instant::now();
+        if let Some(reply) = call(connection.client.with_timeout(timeout)) {
             return Ok(reply);
         }
         // After a timeout, the node is slow, or it has moved and its old address is silent.
-        if begin.elapsed() < limit || self.has_left(&connection.address) {
+        if started.elapsed() < timeout || self.has_moved(&connection.address) {
             let mut state = self.state.lock();
             if matches!(&*state, State::Connected(it) if Arc::ptr_eq(it, &connection)) {
                 *state = State::New;
@@ -91,12 +90,12 @@ impl Link {
     }
 
     /// The caller has no time left, so only the next call sees the result of this lookup.
-    fn has_left(&self, address: &Address) -> bool {
+    fn has_moved(&self, address: &Address) -> bool {
         self.host.resolve_within(Duration::ZERO).is_ok_and(|found| found != *address)
     }
 
-    /// Returns whether the node has another token. One refusal could also be a crash.
-    pub(crate) fn refuses_token(&self) -> bool {
+    /// Returns whether the node has a different token. Tries twice, as a crash looks the same.
+    pub(crate) fn rejects_token(&self) -> bool {
         let Ok(address) = self.host.resolve() else { return false };
         let dial = || labrpc_socket::dial(&address, socket_options(self.token.clone()));
         (0..2).all(|_| dial().is_err_and(|error| error.is_wrong_token()))
@@ -107,7 +106,7 @@ impl Link {
         let mut state = self.state.lock();
         match &*state {
             State::Connected(connection) => return Ok(Arc::clone(connection)),
-            // A try can take seconds. All callers that have waited for it share its result.
+            // Dialing can take seconds, so all callers that waited for it share its result.
             State::Failed(when, reason) if *when > arrival => return Err(reason.clone()),
             State::Failed(..) | State::New => {}
         }
@@ -119,10 +118,10 @@ impl Link {
 
     fn dial(&self) -> Result<Arc<Connection>, String> {
         let (address, options) = (self.host.resolve()?, socket_options(self.token.clone()));
-        let limit = options.greeting_limit;
+        let timeout = options.greeting_limit;
         let end = labrpc_socket::dial(&address, options).map_err(|error| error.to_string())?;
         let client = NodeClient::new(end);
-        let found = client.with_timeout(limit).identity(&());
+        let found = client.with_timeout(timeout).identity(&());
         match found.ok_or_else(|| format!("{address} does not reply"))?.strip_prefix(VERSION) {
             Some(found) if found == self.identity => Ok(Arc::new(Connection { address, client })),
             Some(found) => Err(format!("{address} is {found}, not {}", self.identity)),
@@ -130,35 +129,34 @@ impl Link {
         }
     }
 
-    /// Sends a request that is longer than a piece.
-    fn call_in_pieces(&self, mut call: Call, bytes: Bytes, limit: Duration) -> Option<Answer> {
-        let Some(mut number) = self.long.try_lock() else {
-            // A leader sends its snapshot again with each heartbeat. The copies would slow the
-            // first one down and fill the memory, so the network loses them.
+    fn call_chunked(&self, mut call: Call, bytes: Bytes, timeout: Duration) -> Option<Answer> {
+        let Some(mut number) = self.upload_id.try_lock() else {
+            // A leader resends its snapshot with each heartbeat. Drop the duplicates, which would
+            // slow down the first transfer and exhaust memory.
             drop(bytes);
-            drop(self.long.lock());
+            drop(self.upload_id.lock());
             return None;
         };
         *number += 1;
-        for start in (0..bytes.len()).step_by(PIECE) {
-            let piece = bytes.slice(start..bytes.len().min(start + PIECE));
-            self.ask(limit, |node| node.push(&(call.from, *number, piece))).ok()?;
+        for start in (0..bytes.len()).step_by(CHUNK_SIZE) {
+            let chunk = bytes.slice(start..bytes.len().min(start + CHUNK_SIZE));
+            self.rpc(timeout, |node| node.push(&(call.from, *number, chunk))).ok()?;
         }
         let size = bytes.len();
         drop(bytes);
         call.argument = Body::Pieces { number: *number, size };
-        self.ask(limit * size.div_ceil(PIECE) as u32, |node| node.call(&call)).ok()
+        self.rpc(timeout * size.div_ceil(CHUNK_SIZE) as u32, |node| node.call(&call)).ok()
     }
 
-    pub(crate) fn receive(&self, reply: Body, limit: Duration) -> Option<Vec<u8>> {
+    pub(crate) fn receive(&self, reply: Body, timeout: Duration) -> Option<Vec<u8>> {
         match reply {
             Body::Whole(bytes) => Some(bytes.into()),
             Body::Pieces { number, size } => {
                 let mut bytes = Vec::new();
                 while bytes.len() < size {
-                    let piece =
-                        self.ask(limit, |node| node.pull(&(number, bytes.len()))).ok()??;
-                    bytes.extend_from_slice(&piece);
+                    let chunk =
+                        self.rpc(timeout, |node| node.pull(&(number, bytes.len()))).ok()??;
+                    bytes.extend_from_slice(&chunk);
                 }
                 Some(bytes)
             }
@@ -166,36 +164,35 @@ impl Link {
     }
 }
 
-/// Fails if nodes refuse the token, and none accepts it. A clerk would try them forever.
+/// Fails if some nodes reject the token and none accepts it. A clerk would retry forever.
 pub(crate) fn check_token(layout: &Layout) -> anyhow::Result<()> {
     let (done, results) = channel::unbounded();
     for node in layout.nodes() {
-        let (link, done) = (Link::to(layout, node), done.clone());
+        let (link, done) = (Link::to_node(layout, node), done.clone());
         thread::go("token", move || {
             let accepts = link.connection().is_ok();
-            let _ = done.send((node, accepts, !accepts && link.refuses_token()));
+            let _ = done.send((node, accepts, !accepts && link.rejects_token()));
         });
     }
     drop(done);
-    let mut refusing = Vec::new();
-    while !layout.is_majority(0, &refusing)
-        && let Ok((node, accepts, refuses)) = results.recv()
+    let mut rejecting = Vec::new();
+    while !layout.is_majority(0, &rejecting)
+        && let Ok((node, accepts, rejects)) = results.recv()
     {
         if accepts {
             return Ok(());
         }
-        refusing.extend(refuses.then_some(node));
+        rejecting.extend(rejects.then_some(node));
     }
-    refusing.sort_unstable();
-    anyhow::ensure!(refusing.is_empty(), wrong_token(layout, &refusing));
+    rejecting.sort_unstable();
+    anyhow::ensure!(rejecting.is_empty(), wrong_token_message(layout, &rejecting));
     Ok(())
 }
 
-/// Returns the line for nodes that refuse the token.
-pub(crate) fn wrong_token(layout: &Layout, nodes: &[usize]) -> String {
+pub(crate) fn wrong_token_message(layout: &Layout, nodes: &[usize]) -> String {
     let names = layout.names(nodes.iter().copied()).join(" ");
     let token = if layout.token.is_some() { "this token" } else { "a call without a token" };
-    format!("{token} is refused by {names}: set {TOKEN} as it was at their start")
+    format!("{token} is refused by {names}: set {TOKEN_VAR} as it was at their start")
 }
 
 /// A node or a clerk, with its own connections to all nodes.
@@ -203,71 +200,72 @@ pub(crate) struct Caller {
     /// The node; `None` for a clerk.
     from: Option<Arc<Identity>>,
     /// The number of nodes in group 0, which is the controller if there are others.
-    first_group: usize,
-    /// The node of group 0 that has replied last.
-    referrer: Mutex<Option<Voucher>>,
+    first_group_size: usize,
+    /// The credentials of the group 0 node that replied most recently.
+    referrer: Mutex<Option<Credentials>>,
     links: Vec<Arc<Link>>,
-    is_abandoned: AtomicBool,
+    is_cancelled: AtomicBool,
 }
 
 impl Caller {
     pub(crate) fn node(layout: &Layout, node: Arc<Identity>) -> Arc<Self> {
-        Self::new(Some(node), layout.servers, layout.nodes().map(|to| Link::to(layout, to)))
+        Self::new(Some(node), layout.servers, layout.nodes().map(|to| Link::to_node(layout, to)))
     }
 
     pub(crate) fn clerk(layout: &Layout) -> Arc<Self> {
-        Self::new(None, layout.servers, layout.nodes().map(|to| Link::to(layout, to)))
+        Self::new(None, layout.servers, layout.nodes().map(|to| Link::to_node(layout, to)))
     }
 
     fn new(
         from: Option<Arc<Identity>>,
-        first_group: usize,
+        first_group_size: usize,
         links: impl Iterator<Item = Link>,
     ) -> Arc<Self> {
         let links = links.map(Arc::new).collect();
         let referrer = Mutex::new(None);
-        let is_abandoned = AtomicBool::new(false);
-        Arc::new(Caller { from, first_group, referrer, links, is_abandoned })
+        let is_cancelled = AtomicBool::new(false);
+        Arc::new(Caller { from, first_group_size, referrer, links, is_cancelled })
     }
 
     fn sender_to(&self, node: usize) -> Sender {
         match &self.from {
-            Some(identity) => Sender::Node(identity.voucher()),
-            None => Sender::Clerk(self.referrer.lock().filter(|_| node >= self.first_group)),
+            Some(identity) => Sender::Node(identity.credentials()),
+            None => Sender::Clerk(self.referrer.lock().filter(|_| node >= self.first_group_size)),
         }
     }
 
     /// Returns whether the lab may see a reply.
-    fn take_reply(&self, from: Voucher) -> bool {
-        if from.node < self.first_group {
+    fn accept_reply(&self, from: Credentials) -> bool {
+        if from.node < self.first_group_size {
             *self.referrer.lock() = Some(from);
         }
-        self.from.as_ref().is_none_or(|identity| identity.take_reply(from))
+        self.from.as_ref().is_none_or(|identity| identity.accept_reply(from))
     }
 
     /// Exchanges rosters with a node, so that it admits the next request.
-    fn meet(&self, node: usize, limit: Duration) {
+    fn sync_roster(&self, node: usize, timeout: Duration) {
         if let Some(identity) = &self.from
-            && let Ok(theirs) = self.links[node].ask(limit, |it| it.meet(&identity.stamp().roster))
+            && let Ok(theirs) =
+                self.links[node].rpc(timeout, |it| it.meet(&identity.stamp().roster))
         {
-            identity.meet(&theirs.roster);
+            identity.merge_roster(&theirs.roster);
         }
     }
 
-    /// Ends each thread that makes a call from now on. A clerk never gives up by itself.
-    pub(crate) fn abandon(&self) {
-        self.is_abandoned.store(true, Relaxed);
+    /// Makes each later call exit its thread, since a clerk never gives up on its own.
+    pub(crate) fn cancel(&self) {
+        self.is_cancelled.store(true, Relaxed);
     }
 
     pub(crate) fn end(self: &Arc<Self>, node: usize) -> ClientEnd {
-        ClientEnd::new(End { caller: Arc::clone(self), node: Some(node) })
+        ClientEnd::new(NodeTransport { caller: Arc::clone(self), node: Some(node) })
     }
 
     pub(crate) fn ends(self: &Arc<Self>, layout: &Layout) -> Ends {
         let (caller, names) = (Arc::clone(self), layout.names(layout.nodes()));
         let by_name = move |name: &str| match names.iter().position(|known| known == name) {
             Some(node) => caller.end(node),
-            None => ClientEnd::new(End { caller: Arc::clone(&caller), node: None }),
+            None => ClientEnd::new(NodeTransport { caller: Arc::clone(&caller), node: None }),
         };
         let first = layout.members(0).map(|node| self.end(node)).collect();
         Ends { first, by_name: Arc::new(by_name) }
@@ -285,71 +283,72 @@ pub fn connect(lab: &str, peers: &[Address], token: Option<&str>) -> Vec<ClientE
     (0..peers.len()).map(|node| caller.end(node)).collect()
 }
 
-/// What the lab's code calls through.
-struct End {
+/// The transport behind the `ClientEnd`s that lab code uses.
+struct NodeTransport {
     caller: Arc<Caller>,
     /// `None` for a name that no node has.
     node: Option<usize>,
 }
 
-impl End {
-    /// Sends a request. `left` returns how much of a time the caller can still wait.
+impl NodeTransport {
+    /// Sends a request. `cap` limits a duration to the time until the caller's deadline.
     fn send(
         &self,
         method: &str,
         bytes: Bytes,
-        limit: Duration,
-        left: impl Fn(Duration) -> Duration,
+        timeout: Duration,
+        cap: impl Fn(Duration) -> Duration,
     ) -> Option<Answer> {
         let link = &self.caller.links[self.node?];
         let (from, method) = (self.caller.sender_to(self.node?), method.to_owned());
         let call = |bytes| Call { from, method, argument: Body::Whole(bytes) };
-        if bytes.len() <= PIECE {
-            return link.ask(left(limit), |node| node.call(&call(bytes))).ok();
+        if bytes.len() <= CHUNK_SIZE {
+            return link.rpc(cap(timeout), |node| node.call(&call(bytes))).ok();
         }
         // The request must arrive even if the caller stops waiting, as a short one does.
         let (link, call) = (Arc::clone(link), call(Bytes::new()));
         let (done, answer) = channel::bounded(1);
-        thread::go("long request", move || _ = done.send(link.call_in_pieces(call, bytes, limit)));
-        answer.recv_timeout(left(Duration::from_secs(3600))).ok()?
+        thread::go("long request", move || _ = done.send(link.call_chunked(call, bytes, timeout)));
+        answer.recv_timeout(cap(Duration::from_secs(3600))).ok()?
     }
 }
 
-impl Transport for End {
+impl Transport for NodeTransport {
     fn call(
         &self,
         method: MethodName<'_>,
         argument: Payload,
         deadline: Option<Instant>,
     ) -> Result<Option<Payload>, CallError> {
-        if self.caller.is_abandoned.load(Relaxed) {
+        if self.caller.is_cancelled.load(Relaxed) {
             thread::exit();
         }
         if let Some(identity) = &self.caller.from {
             sync(&identity.disk);
         }
-        let Patience { limit, failure } = self.caller.from.as_ref().map_or(OF_CLERKS, |_| OF_NODES);
-        let left = |time: Duration| {
+        let CallTiming { timeout, fail_delay } =
+            self.caller.from.as_ref().map_or(CLERK_TIMING, |_| NODE_TIMING);
+        let cap = |time: Duration| {
             deadline.map_or(time, |deadline| time.min(deadline.duration_since(Instant::now())))
         };
-        let begin = Instant::now();
+        let started = Instant::now();
         let bytes = Bytes::from(argument.into_bytes());
-        if self.caller.from.is_none() && bytes.len() > MAX_REQUEST {
-            return Err(CallError::TooLong { bytes: bytes.len(), limit: MAX_REQUEST });
+        if self.caller.from.is_none() && bytes.len() > MAX_REQUEST_BYTES {
+            return Err(CallError::TooLong { bytes: bytes.len(), limit: MAX_REQUEST_BYTES });
         }
-        let reply = match self.node.zip(self.send(method.as_str(), bytes, limit, left)) {
-            Some((node, Answer::Reply(voucher, body))) if self.caller.take_reply(voucher) => {
-                self.caller.links[node].receive(body, limit)
+        let reply = match self.node.zip(self.send(method.as_str(), bytes, timeout, cap)) {
+            Some((node, Answer::Reply(from, body))) if self.caller.accept_reply(from) => {
+                self.caller.links[node].receive(body, timeout)
             }
             Some((node, Answer::Stranger)) => {
-                self.caller.meet(node, left(limit));
+                self.caller.sync_roster(node, cap(timeout));
                 None
             }
             Some((_, Answer::Mistake(text))) => return Err(CallError::Remote { text }),
             Some((_, Answer::Reply(..) | Answer::Lost)) | None => None,
         };
         if reply.is_none() {
-            thread::sleep(left(failure.saturating_sub(begin.elapsed())));
+            thread::sleep(cap(fail_delay.saturating_sub(started.elapsed())));
         }
         Ok(reply.map(Payload::from_wire))
     }

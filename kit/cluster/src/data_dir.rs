@@ -1,9 +1,9 @@
-//! The folder of a cluster.
+//! Manages a cluster's data directory (`--data`).
 //!
 //! | name | contents |
 //! |---|---|
 //! | `s0/`, ... | the disk of each node |
-//! | `disk-of-s0`, ... | the witness of each disk: see `identity/place.rs` |
+//! | `disk-of-s0`, ... | each disk's marker file: see `identity/node_dir.rs` |
 //! | `s0.log`, ... | what each node has printed since the cluster has started |
 //! | `cluster` | `cluster 1: LAB, N servers, N groups`; the first number is the format's version |
 //! | `lock` | locked by the supervisor |
@@ -22,12 +22,11 @@ use crate::lab::Lab;
 use crate::layout::{parse_group, parse_identity};
 use crate::options::Options;
 
-/// What the name of a witness has before the name of its node.
-pub(crate) const WITNESS: &str = "disk-of-";
+/// A disk's marker file is named with this prefix, followed by the node's name.
+pub(crate) const MARKER_PREFIX: &str = "disk-of-";
 
-/// The folder of a cluster.
 #[derive(Clone, Debug)]
-pub(crate) struct Home(pub(crate) PathBuf);
+pub(crate) struct DataDir(pub(crate) PathBuf);
 
 /// The size of a cluster, which cannot change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,61 +37,60 @@ pub(crate) struct Shape {
     pub(crate) groups: u8,
 }
 
-/// Returns the context for an error of an action on a path.
-pub(crate) fn cannot(action: &str, path: &Path) -> String {
+pub(crate) fn io_context(action: &str, path: &Path) -> String {
     format!("cannot {action} {}", path.display())
 }
 
-impl Home {
-    pub(crate) fn of(lab: &Lab, options: &Options) -> Self {
-        Home(options.data.clone().unwrap_or_else(|| Path::new("cluster-data").join(lab.name)))
+impl DataDir {
+    pub(crate) fn new(lab: &Lab, options: &Options) -> Self {
+        DataDir(options.data.clone().unwrap_or_else(|| Path::new("cluster-data").join(lab.name)))
     }
 
-    pub(crate) fn log(&self, name: &str) -> PathBuf {
+    pub(crate) fn log_path(&self, name: &str) -> PathBuf {
         self.0.join(format!("{name}.log"))
     }
 
-    /// Locks the folder. Returns `None` if a supervisor has it.
+    /// Locks the directory. Returns `None` if a supervisor holds the lock.
     pub(crate) fn try_lock(&self) -> Result<Option<File>> {
         labdisk::create_folder(&self.0)?;
         let path = self.0.join("lock");
         let file = File::options().append(true).create(true).open(&path);
-        let file = file.with_context(|| cannot("open", &path))?;
+        let file = file.with_context(|| io_context("open", &path))?;
         match file.try_lock() {
             Ok(()) => {
-                // A supervisor that was killed has left this file.
-                self.withdraw();
+                // A killed supervisor may have left a stale address.
+                self.remove_address();
                 Ok(Some(file))
             }
             Err(TryLockError::WouldBlock) => Ok(None),
-            Err(TryLockError::Error(error)) => Err(error).context(cannot("lock", &path)),
+            Err(TryLockError::Error(error)) => Err(error).context(io_context("lock", &path)),
         }
     }
 
-    /// Returns the shape of the folder's cluster, if it has one that fits the lab and the options.
+    /// Returns the stored shape, if any. Fails if it conflicts with the lab or the options.
     pub(crate) fn shape(&self, lab: &Lab, options: &Options) -> Result<Option<Shape>> {
         let Some((found, shape)) = self.read_shape()? else { return Ok(None) };
-        let keeps = |wanted: Option<u8>, old| wanted.is_none_or(|wanted| wanted == old);
-        let other = if found != lab.name {
+        let matches = |wanted: Option<u8>, old| wanted.is_none_or(|wanted| wanted == old);
+        let mismatch = if found != lab.name {
             format!("the data of {found}")
-        } else if !keeps(options.servers, shape.servers) {
+        } else if !matches(options.servers, shape.servers) {
             format!("a cluster with --servers {}", shape.servers)
-        } else if !keeps(options.groups, shape.groups) {
+        } else if !matches(options.groups, shape.groups) {
             format!("a cluster with --groups {}", shape.groups)
         } else {
             return Ok(Some(shape));
         };
-        Err(anyhow!("{} has {other}: choose another folder with --data", self.0.display()))
+        Err(anyhow!("{} has {mismatch}: choose another folder with --data", self.0.display()))
     }
 
     /// Returns the lab and the shape of the folder's cluster, or `None` if the folder is new.
     pub(crate) fn read_shape(&self) -> Result<Option<(String, Shape)>> {
         let path = self.0.join("cluster");
         let text = match fs::read_to_string(&path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return self.shape_of_journals(),
-            read => read.with_context(|| cannot("read", &path))?,
+            Err(error) if error.kind() == ErrorKind::NotFound => return self.infer_shape(),
+            read => read.with_context(|| io_context("read", &path))?,
         };
-        let (lab, shape) = parse(&text).with_context(|| {
+        let (lab, shape) = parse_shape(&text).with_context(|| {
             format!(
                 "{} is damaged, or from a newer kit: delete it, or update the kit",
                 path.display()
@@ -101,20 +99,20 @@ impl Home {
         Ok(Some((lab.to_owned(), shape)))
     }
 
-    /// Returns the lab and the shape that most journals have. One of them may be foreign.
-    fn shape_of_journals(&self) -> Result<Option<(String, Shape)>> {
+    /// Infers the lab and shape by a vote among the journals, since one may be foreign.
+    fn infer_shape(&self) -> Result<Option<(String, Shape)>> {
         let entries = match fs::read_dir(&self.0) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            read => read.with_context(|| cannot("read", &self.0))?,
+            read => read.with_context(|| io_context("read", &self.0))?,
         };
         let mut votes = BTreeMap::new();
         let mut groups = 0;
         let mut was_used = false;
         for entry in entries {
-            let entry = entry.with_context(|| cannot("read", &self.0))?;
+            let entry = entry.with_context(|| io_context("read", &self.0))?;
             let name = entry.file_name().to_string_lossy().into_owned();
-            was_used |= name.starts_with(WITNESS);
-            groups = groups.max(parse_group(name.trim_start_matches(WITNESS)).unwrap_or(0));
+            was_used |= name.starts_with(MARKER_PREFIX);
+            groups = groups.max(parse_group(name.trim_start_matches(MARKER_PREFIX)).unwrap_or(0));
             if let Some(owner) = Disk::owner(&entry.path()).as_deref().and_then(parse_identity) {
                 *votes.entry(owner).or_insert(0) += 1;
             }
@@ -129,8 +127,8 @@ impl Home {
         }
     }
 
-    /// Returns the shape of the folder's cluster. A new folder gets that of the options.
-    pub(crate) fn settle_shape(&self, lab: &Lab, options: &Options) -> Result<Shape> {
+    /// Returns the stored shape. For a new directory, takes it from the options and stores it.
+    pub(crate) fn load_or_init_shape(&self, lab: &Lab, options: &Options) -> Result<Shape> {
         let shape = self.shape(lab, options)?.unwrap_or(Shape {
             servers: options.servers.unwrap_or(3),
             groups: lab.sharding.as_ref().map_or(0, |_| options.groups.unwrap_or(3)),
@@ -141,7 +139,7 @@ impl Home {
         Ok(shape)
     }
 
-    /// Locks a folder that no cluster has used, and gives it a shape.
+    /// Locks a directory that no cluster has used, and stores `shape` in it.
     pub(crate) fn lock_new(&self, lab: &Lab, shape: Shape) -> Result<File> {
         match (self.try_lock()?, self.read_shape()) {
             (Some(lock), Ok(None)) => self.write_shape(lab, shape).map(|()| lock),
@@ -157,20 +155,19 @@ impl Home {
         self.write("cluster", &text)
     }
 
-    /// Tells other shells where the supervisor is.
-    pub(crate) fn announce(&self, address: &Address, token: &str) -> Result<()> {
+    /// Publishes the supervisor's address and token for other shells.
+    pub(crate) fn publish_address(&self, address: &Address, token: &str) -> Result<()> {
         self.write("running", &format!("{address} {token}"))
     }
 
-    /// Returns the address and the token that a supervisor has announced.
-    pub(crate) fn announced(&self) -> Option<(Address, String)> {
+    pub(crate) fn published_address(&self) -> Option<(Address, String)> {
         let text = fs::read_to_string(self.0.join("running")).ok()?;
         let (address, token) = text.split_once(' ')?;
         Some((address.parse().ok().filter(Address::is_local)?, token.to_owned()))
     }
 
-    pub(crate) fn withdraw(&self) {
-        // A file that stays is harmless: nobody has its token any more.
+    pub(crate) fn remove_address(&self) {
+        // A stale file is harmless, because no server accepts its token any more.
         let _ = fs::remove_file(self.0.join("running"));
     }
 
@@ -179,7 +176,7 @@ impl Home {
     }
 }
 
-fn parse(text: &str) -> Option<(&str, Shape)> {
+fn parse_shape(text: &str) -> Option<(&str, Shape)> {
     let (lab, rest) = text.trim().strip_prefix("cluster 1: ")?.split_once(", ")?;
     let (servers, groups) = rest.strip_suffix(" groups")?.split_once(" servers, ")?;
     let servers = servers.parse().ok().filter(|&servers| servers > 0)?;

@@ -1,16 +1,16 @@
-//! Lets keys and values begin with `-`.
+//! Rewrites command-line arguments so that keys and values may begin with `-`.
 //!
-//! clap takes `-h` for an option wherever it stands. So before it reads a `get`, `put` or
-//! `append`, the operands move behind a `--`.
+//! clap treats `-h` as an option in any position, so we move the operands of `get`, `put` and
+//! `append` after a `--`.
 
 use std::ffi::OsString;
 
 use clap::CommandFactory;
 
-/// Returns the words of a command for the parser `P`, without the name of the program. A word in
-/// the place of a key or a value is one, unless it is a long option of `P` with a value, or the
-/// `--help` of a command without operands.
-pub(crate) fn protect<P: CommandFactory>(
+/// Reorders `words`, which exclude the binary's name, for the parser `P`. A word in the position of
+/// a key or value is an operand, unless it is a long option of `P` with a value, or the `--help` of
+/// a command without operands.
+pub(crate) fn escape<P: CommandFactory>(
     words: impl IntoIterator<Item = OsString>,
 ) -> Vec<OsString> {
     let parser = P::command();
