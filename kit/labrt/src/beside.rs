@@ -1,16 +1,16 @@
-//! Code that runs beside a run: it reads the run's state, and the run does not notice.
+//! Unobserved code: lets logging and invariant checks read state without affecting the schedule.
 //!
-//! Beside a run, the clock, free locks, atomics, the lengths of channels and new hash maps cost no
-//! time, switch no threads and draw no random numbers. The kinds of such code differ in what
-//! happens if they do more than read:
+//! In unobserved code, reading the clock, free locks, atomics or channel lengths, and creating hash
+//! maps, costs no time, switches no threads and consumes no random numbers. Its three modes differ
+//! in what happens if the code does more than read:
 //!
 //! | kind | if it changes something | if it must wait |
 //! |---|---|---|
-//! | a debug [`Line`] | it goes on as ordinary code, and is [named](first_change) | the same |
-//! | a watcher, in [`suspend`](crate::preemption::suspend) | this too costs nothing | it goes on as ordinary code |
-//! | a view, in [`peek_at`](crate::sync::peek_at) | it acts as in real mode | it is abandoned |
+//! | a log statement ([`Line`]) | it continues as ordinary code, and is [reported](first_change) | the same |
+//! | a watcher, in [`suspend`](crate::preemption::suspend) | this too costs nothing | it continues as ordinary code |
+//! | a view, in [`peek_at`](crate::sync::peek_at) | it acts as in real mode | it is aborted |
 //!
-//! The mode ends before any switch of threads, so all threads of an OS thread can share it.
+//! A mode ends before any context switch, so the simulated threads on an OS thread can share it.
 
 use std::cell::Cell;
 use std::panic::Location;
@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use crate::sim::{self, CallSite, Sim};
 
-/// How the running code relates to the run.
+/// Whether the running code is unobserved, and how; see the module documentation.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Mode {
     Ordinary,
@@ -47,7 +47,7 @@ pub(crate) fn mode() -> Mode {
     MODE.try_with(Cell::get).unwrap_or(Mode::Ordinary)
 }
 
-/// Restores the mode before it when it is dropped, unless the code has become ordinary.
+/// A guard that restores the previous mode, unless the code has become ordinary meanwhile.
 #[derive(Debug)]
 pub(crate) struct Entered(Mode);
 
@@ -59,7 +59,7 @@ impl Drop for Entered {
     }
 }
 
-/// Begins a watcher. Inside a view, it is a part of the view.
+/// Enters watcher mode, unless the caller is already in a view.
 pub(crate) fn enter_watcher() -> Option<Entered> {
     view_time().is_none().then(|| Entered(MODE.replace(Mode::Watcher)))
 }
@@ -72,13 +72,13 @@ pub fn without_side_effects<R>(work: impl FnOnce() -> R) -> R {
     work()
 }
 
-/// Begins a view, whose clock stands at `time`.
+/// Enters view mode, with the clock frozen at `time`.
 pub(crate) fn enter_view(time: Duration) -> Entered {
     let run = sim::current().map(Sim::id).or(viewed_run()).or(LATEST_RUN.get());
     Entered(MODE.replace(Mode::View { time, run, is_replay: crate::replaying() }))
 }
 
-/// Returns the time at which the clock stands, if the caller is in a view.
+/// Returns the frozen time, if the caller is in a view.
 #[inline]
 pub(crate) fn view_time() -> Option<Duration> {
     match mode() {
@@ -87,7 +87,7 @@ pub(crate) fn view_time() -> Option<Duration> {
     }
 }
 
-/// Returns the id of the simulation that the caller's view looks at.
+/// Returns the id of the simulation that the caller's view inspects.
 pub(crate) fn viewed_run() -> Option<u32> {
     match mode() {
         Mode::View { run, .. } => run,
@@ -95,7 +95,7 @@ pub(crate) fn viewed_run() -> Option<u32> {
     }
 }
 
-/// Makes the rest of the running code ordinary.
+/// Leaves unobserved mode early.
 pub(crate) fn leave() {
     MODE.set(Mode::Ordinary);
 }
@@ -106,12 +106,12 @@ pub(crate) fn note_change() {
     if matches!(mode(), Mode::Line(_))
         && let Some(sim) = sim::current()
     {
-        sim.is_beside(false);
+        sim.is_unobserved(false);
     }
 }
 
-/// A debug line, from its first argument until this is dropped. The macros of labstd and of its
-/// `log` use this. In real mode it has no effect.
+/// A guard that keeps a log statement unobserved, including the evaluation of its arguments. The
+/// macros of labstd and its `log` facade use this. In real mode it has no effect.
 #[derive(Debug)]
 #[must_use = "the line ends when this is dropped"]
 pub struct Line {
@@ -119,37 +119,37 @@ pub struct Line {
 }
 
 impl Line {
-    /// Begins a line, unless the caller is beside the run already.
+    /// Begins a log statement, unless the caller is already unobserved.
     #[track_caller]
     pub fn begin() -> Self {
         let site = Location::caller();
         let is_new =
-            matches!(mode(), Mode::Ordinary) && sim::current().is_some_and(Sim::begin_line);
+            matches!(mode(), Mode::Ordinary) && sim::current().is_some_and(Sim::begin_log_line);
         Line { _entered: is_new.then(|| Entered(MODE.replace(Mode::Line(site)))) }
     }
 }
 
-/// Returns the cell that gets a sentence about the first line of this run that becomes ordinary code.
+/// Returns the cell that receives a warning about the run's first log statement with side effects.
 pub fn first_change() -> Arc<OnceLock<String>> {
     sim::current().map(Sim::first_change).unwrap_or_default()
 }
 
-static SHOWS_REPLAYED: AtomicBool = AtomicBool::new(false);
+static PRINTS_REPLAYED_LOGS: AtomicBool = AtomicBool::new(false);
 
-/// Sets whether a replay shows its lines, because no earlier run has shown them.
+/// Sets whether a replay prints its log lines, for when no earlier run has printed them.
 pub fn show_replayed(is_on: bool) {
-    SHOWS_REPLAYED.store(is_on, Relaxed);
+    PRINTS_REPLAYED_LOGS.store(is_on, Relaxed);
 }
 
-static HIDES_ALL: AtomicBool = AtomicBool::new(false);
+static HIDES_ALL_LOGS: AtomicBool = AtomicBool::new(false);
 
-/// Treats all runs of this process as repetitions, so that they print nothing.
+/// Suppresses the log lines of all runs in this process, as if they were replays.
 #[doc(hidden)]
 pub fn hide_lines() {
-    HIDES_ALL.store(true, Relaxed);
+    HIDES_ALL_LOGS.store(true, Relaxed);
 }
 
-/// Returns whether an earlier run has already shown the caller's line.
+/// Returns whether an earlier run has already printed the caller's log line.
 pub fn is_repeated() -> bool {
-    HIDES_ALL.load(Relaxed) || crate::replaying() && !SHOWS_REPLAYED.load(Relaxed)
+    HIDES_ALL_LOGS.load(Relaxed) || crate::replaying() && !PRINTS_REPLAYED_LOGS.load(Relaxed)
 }

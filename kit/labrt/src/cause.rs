@@ -1,16 +1,16 @@
-//! What has ended a failed run, as data.
+//! The machine-readable cause of a failed run.
 
 use std::any::Any;
 use std::cell::Cell;
 use std::sync::Arc;
 
 thread_local! {
-    /// The cause of the panic that this OS thread begins now. No other simulated thread runs
-    /// before the panic hook takes it.
-    static RAISED: Cell<Option<Cause>> = const { Cell::new(None) };
+    /// The cause of the panic that this OS thread is raising. No other simulated thread runs before
+    /// the panic hook takes it.
+    static RAISED_CAUSE: Cell<Option<Cause>> = const { Cell::new(None) };
 }
 
-/// What has ended a failed run. Its [`Failure`](crate::Failure) says the same for people.
+/// The machine-readable cause of a failed run. [`Failure`](crate::Failure) has the message.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub enum Cause {
@@ -23,7 +23,7 @@ pub enum Cause {
     TimeLimit(Vec<Waiter>),
     /// More threads are alive than a simulation allows.
     TooManyThreads,
-    /// The program's own value: see [`Cause::raise`].
+    /// A custom cause that the program defines; see [`Cause::raise`].
     Own(Arc<dyn Any + Send + Sync>),
 }
 
@@ -49,12 +49,12 @@ impl Cause {
     /// [`run_with_cause`](crate::run_with_cause) returns this cause.
     #[track_caller]
     pub fn raise(self, message: String) -> ! {
-        RAISED.set(Some(self));
+        RAISED_CAUSE.set(Some(self));
         panic!("{message}")
     }
 
-    /// Returns the cause of the panic that begins now.
-    pub(crate) fn of_panic() -> Self {
-        RAISED.try_with(Cell::take).ok().flatten().unwrap_or_default()
+    /// Takes the cause of the panic that is being raised.
+    pub(crate) fn take_raised() -> Self {
+        RAISED_CAUSE.try_with(Cell::take).ok().flatten().unwrap_or_default()
     }
 }

@@ -6,9 +6,9 @@
 //! stream of the run. The order still differs from seed to seed, so that tests
 //! find code that depends on the order.
 //!
-//! std lays out a map differently on x86_64 and on ARM, and may change this in a new
-//! version. So if the order in a map of a dozen keys or more decides what a server does,
-//! a seed can mean another run on another machine. A `BTreeMap` has no such limit.
+//! std lays out a map differently on x86_64 and on ARM, and may change this in a new version. So if
+//! a server depends on the order of a map with a dozen keys or more, a seed can produce different
+//! runs on different machines. A `BTreeMap` has no such limitation.
 
 use std::hash::{BuildHasher, DefaultHasher, Hash};
 
@@ -20,15 +20,14 @@ pub type HashMap<K, V> = std::collections::HashMap<K, V, SeededState>;
 /// A `std::collections::HashSet` with seeded order.
 pub type HashSet<T> = std::collections::HashSet<T, SeededState>;
 
-/// Builds hashers with keys from the run's hash-key stream. Each
-/// `HashMap::default()` draws new keys.
+/// Builds hashers with keys from the run's hash-key stream. Each new map gets new keys.
 #[derive(Clone, Debug)]
 pub struct SeededState {
     keys: [u64; 2],
 }
 
 impl SeededState {
-    /// Draws new keys.
+    /// Generates new keys.
     pub fn new() -> Self {
         Self::default()
     }

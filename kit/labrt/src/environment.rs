@@ -191,9 +191,9 @@ fn parse_seed(text: &str) -> Option<u64> {
 /// Parses a number of seconds: at least a microsecond, less than a century.
 /// Fractions are allowed.
 fn parse_seconds(text: &str) -> Option<Duration> {
-    const CENTURY: f64 = 100.0 * 365.0 * 86_400.0;
+    const CENTURY_SECS: f64 = 100.0 * 365.0 * 86_400.0;
     let seconds: f64 = text.parse().ok()?;
-    (1e-6..CENTURY).contains(&seconds).then(|| Duration::from_secs_f64(seconds))
+    (1e-6..CENTURY_SECS).contains(&seconds).then(|| Duration::from_secs_f64(seconds))
 }
 
 #[cfg(test)]

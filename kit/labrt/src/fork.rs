@@ -1,13 +1,13 @@
-//! Forks: a run that is equal to another one up to some time, and then goes its own way.
+//! Forks a run: reseeds it at a given time, so that it diverges from the original run there.
 //!
-//! At a fork, the simulator replaces all its random numbers by those of another seed. What was
-//! drawn before stays, such as the length of a sleep in progress. `lab explain` uses forks to
-//! find shorter runs, and to find the moment at which a failure has become certain.
+//! A fork reseeds all of the simulator's random generators. Values sampled before it stay, such as
+//! the length of a sleep in progress. `lab explain` uses forks to find shorter runs, and the moment
+//! at which a failure became inevitable.
 //!
 //! ```
 //! use labrt::time::Duration;
 //!
-//! let draws = |forks: Vec<(Duration, u64)>| {
+//! let samples = |forks: Vec<(Duration, u64)>| {
 //!     let run = labrt::run(&labrt::Config::default(), move || {
 //!         labrt::fork::set(&forks);
 //!         let before = labrt::rng().next_u64();
@@ -16,7 +16,7 @@
 //!     });
 //!     run.result.unwrap()
 //! };
-//! let (plain, forked) = (draws(vec![]), draws(vec![(Duration::from_secs(1), 7)]));
+//! let (plain, forked) = (samples(vec![]), samples(vec![(Duration::from_secs(1), 7)]));
 //! assert!(plain.0 == forked.0 && plain.1 != forked.1);
 //! ```
 

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::outcome::Run;
-use crate::trace::moment::Recorder;
+use crate::trace::recorder::Recorder;
 
 /// The callback [`Observer::on_stuck`]. Its argument contains what is known
 /// about the run that cannot continue.

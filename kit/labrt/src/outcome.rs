@@ -1,9 +1,9 @@
-//! The outcome of a run.
+//! The outcome of a run: its result, statistics and diagnostics.
 
 use crate::backtrace::Backtrace;
 use crate::failure::Failure;
 use crate::stats::Stats;
-use crate::trace::moment::Event;
+use crate::trace::recorder::Event;
 
 /// The outcome of a run.
 #[derive(Clone, Debug)]
@@ -13,7 +13,7 @@ pub struct Run<R> {
     /// The lines of the code under test from which the function that panicked was
     /// called, innermost first.
     pub callers: Vec<String>,
-    /// Possible causes of a failure, such as a lock that a thread held for long. A run
+    /// Possible causes of a failure, such as a lock that was held for a long time. A run
     /// that passed can have a warning here. Each note has one line or a few lines.
     pub notes: Vec<String>,
     /// Counters and times of the run.
@@ -28,8 +28,7 @@ pub struct Run<R> {
 }
 
 impl<R> Run<R> {
-    /// Creates the outcome of a failed run about which only the failure is
-    /// known.
+    /// Creates the outcome of a failed run, without diagnostics.
     pub fn failed(failure: Failure) -> Self {
         let stats = Stats { lab_time: failure.time, ..Stats::default() };
         Run {
@@ -44,9 +43,8 @@ impl<R> Run<R> {
 }
 
 impl Run<()> {
-    /// Adds the value that the body returned. If there is no value, the run has
-    /// failed.
-    pub(crate) fn returning<R>(self, value: Option<R>) -> Run<R> {
+    /// Adds the body's return value. A missing value means that the run failed.
+    pub(crate) fn with_value<R>(self, value: Option<R>) -> Run<R> {
         let Run { result, callers, notes, stats, events, backtraces } = self;
         let missing = || Failure {
             message: "the body called thread::exit before it returned".into(),

@@ -1,7 +1,7 @@
 //! All code that differs between operating systems.
 //!
-//! No decision of a run depends on this module. It measures CPU time, manages the memory of
-//! stacks, and lets the watchdog look at other threads.
+//! The schedule never depends on this module. It measures CPU time, allocates stacks, and lets the
+//! watchdog inspect other threads.
 //!
 //! | item | purpose |
 //! |---|---|
@@ -18,16 +18,16 @@ mod linux;
 mod linux_stack;
 #[cfg(target_os = "macos")]
 mod macos;
-#[cfg(unix)]
-mod signalled;
-#[cfg(windows)]
-mod suspended;
 #[cfg(any(windows, all(target_os = "macos", target_arch = "aarch64")))]
 mod symbols;
 #[cfg(unix)]
 mod unix;
+#[cfg(unix)]
+mod unix_snapshot;
 #[cfg(windows)]
 mod windows;
+#[cfg(windows)]
+mod windows_threads;
 
 use std::time::Duration;
 
@@ -40,11 +40,11 @@ use macos as os;
 #[cfg(unix)]
 use unix as family;
 #[cfg(unix)]
-pub(crate) use {os::OsThread, signalled::snapshot};
-#[cfg(windows)]
-pub(crate) use {suspended::OsThread, suspended::snapshot};
+pub(crate) use {os::OsThread, unix_snapshot::snapshot};
 #[cfg(windows)]
 use {windows as family, windows as os};
+#[cfg(windows)]
+pub(crate) use {windows_threads::OsThread, windows_threads::snapshot};
 
 #[cfg(not(target_os = "linux"))]
 pub(crate) use corosensei::stack::DefaultStack as Stack;
@@ -53,7 +53,7 @@ pub(crate) use family::{guard_size, on_fault, process_cpu, thread_cpu, with_sign
 pub(crate) use linux_stack::Stack;
 pub(crate) use os::name_this_thread;
 
-/// What a thread does at one instant. It is empty if the thread has ended.
+/// The state of a thread at one instant. It is empty if the thread has exited.
 #[derive(Default)]
 pub(crate) struct Snapshot {
     /// The label and the spawn site of the thread, if it is simulated.

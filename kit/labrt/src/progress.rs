@@ -1,4 +1,4 @@
-//! How far a run in virtual time has come, and how far it may go.
+//! Exposes a simulation's virtual time to outside threads, and sets a test's time limit.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

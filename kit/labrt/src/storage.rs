@@ -25,7 +25,7 @@ crate::trace_events! {
 /// sizes. In virtual time, the bytes that a save writes count as [`work`].
 #[derive(Debug, Default)]
 pub struct Persister {
-    saved: Mutex<Saved>,
+    saved: Mutex<SavedState>,
 }
 
 /// The change that one save makes. The saved Raft state is a head followed by a
@@ -56,7 +56,7 @@ pub trait SaveObserver: Send + Sync {
 }
 
 #[derive(Clone, Default)]
-struct Saved {
+struct SavedState {
     /// The first part of the Raft state, or the whole Raft state if `log` is
     /// empty.
     head: Vec<u8>,
@@ -68,7 +68,7 @@ struct Saved {
     appended: Vec<u8>,
 }
 
-impl Saved {
+impl SavedState {
     fn raft_state_size(&self) -> usize {
         self.head.len() + self.log.len()
     }
@@ -89,14 +89,14 @@ impl Saved {
         self.head.extend_from_slice(head);
         work::charge(head.len() + appended.len());
         if let Some(new) = &snapshot {
-            // Most servers pass the same snapshot again with every save, usually as a clone
-            // with the same address. That is no work.
+            // Most servers pass the same snapshot again with every save, usually as a clone with
+            // the same address. Do not charge for that.
             let is_same = ptr::eq(&new[..], &self.snapshot[..]) || *new == self.snapshot;
             work::charge(if is_same { 0 } else { new.len() });
             self.snapshot = new.clone();
         }
         trace::event(Persist { state: self.raft_state_size(), snapshot: self.snapshot.len() });
-        steps::tell(What::Save(Location::caller()));
+        steps::notify_watcher(What::Save(Location::caller()));
         if let Some(observer) = &observer {
             observer.after(&change);
         }
@@ -105,7 +105,7 @@ impl Saved {
     }
 }
 
-impl fmt::Debug for Saved {
+impl fmt::Debug for SavedState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Saved")
             .field("raft_state_size", &self.raft_state_size())
@@ -168,7 +168,7 @@ impl Persister {
     /// Returns the saved Raft state; empty if nothing was saved.
     #[track_caller]
     pub fn raft_state(&self) -> Bytes {
-        steps::tell(What::Load(Location::caller()));
+        steps::notify_watcher(What::Load(Location::caller()));
         self.joined_state()
     }
 
@@ -218,7 +218,7 @@ impl Persister {
     /// restarted server saves.
     pub fn copy(&self) -> Self {
         let saved = self.saved.lock();
-        let copy = Saved { observer: None, appended: Vec::new(), ..saved.clone() };
+        let copy = SavedState { observer: None, appended: Vec::new(), ..saved.clone() };
         Persister { saved: Mutex::new(copy) }
     }
 }
@@ -261,15 +261,15 @@ mod tests {
     /// An observer that records the changes. If `prevents_saves` is set, panics
     /// before each save.
     #[derive(Default)]
-    struct Notes {
-        seen: Mutex<Vec<String>>,
+    struct RecordingObserver {
+        changes: Mutex<Vec<String>>,
         prevents_saves: AtomicBool,
     }
 
-    impl Notes {
-        fn note(&self, when: &str, change: &Change<'_>) {
+    impl RecordingObserver {
+        fn record(&self, when: &str, change: &Change<'_>) {
             let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-            self.seen.lock().push(format!(
+            self.changes.lock().push(format!(
                 "{when}: {} {}+{} {:?}",
                 text(change.head),
                 change.kept,
@@ -279,34 +279,34 @@ mod tests {
         }
     }
 
-    impl SaveObserver for Notes {
+    impl SaveObserver for RecordingObserver {
         fn before(&self, change: &Change<'_>) {
-            self.note("before", change);
+            self.record("before", change);
             assert!(!self.prevents_saves.load(Ordering::Relaxed), "a crash before the save");
         }
 
         fn after(&self, change: &Change<'_>) {
-            self.note("after", change);
+            self.record("after", change);
         }
     }
 
     #[test]
     fn an_observer_sees_every_change_and_can_prevent_it() {
-        let (disk, notes) = (Persister::new(), Arc::new(Notes::default()));
-        disk.observe(Arc::clone(&notes) as Arc<dyn SaveObserver>);
+        let (disk, observer) = (Persister::new(), Arc::new(RecordingObserver::default()));
+        disk.observe(Arc::clone(&observer) as Arc<dyn SaveObserver>);
         disk.save(&b"all"[..], &b"s"[..]);
         let append = |text: &'static [u8]| move |log: &mut Vec<u8>| log.extend_from_slice(text);
         disk.save_delta(b"2:", 0, None, append(b"onetwo"));
-        notes.prevents_saves.store(true, Ordering::Relaxed);
+        observer.prevents_saves.store(true, Ordering::Relaxed);
         let crash = AssertUnwindSafe(|| disk.save_delta(b"3:", 3, None, append(b"three")));
         assert!(catch_unwind(crash).is_err());
         assert_eq!((&disk.raft_state()[..], &disk.snapshot()[..]), (&b"2:onetwo"[..], &b"s"[..]));
-        notes.prevents_saves.store(false, Ordering::Relaxed);
+        observer.prevents_saves.store(false, Ordering::Relaxed);
         disk.save_delta(b"4:", 3, Some(Bytes::new()), append(b"four"));
         assert_eq!(disk.raft_state(), &b"4:onefour"[..]);
         disk.copy().save(Bytes::new(), Bytes::new());
         assert_eq!(
-            *notes.seen.lock(),
+            *observer.changes.lock(),
             [
                 r#"before: all 0+ Some("s")"#,
                 r#"after: all 0+ Some("s")"#,

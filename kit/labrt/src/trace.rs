@@ -4,7 +4,7 @@
 //! thread, the virtual time, the kind and the field values of each event. It
 //! does not cover the source line of the event, so that editing an unrelated
 //! line does not change the hash. Tracing has no effect on the run: recording
-//! an event is not an operation, costs no virtual time and draws no random
+//! an event is not an operation, costs no virtual time and consumes no random
 //! number. The same holds for a [`Recorder`], which sees each event.
 //!
 //! A crate declares its events with [`trace_events!`](crate::trace_events) and
@@ -25,7 +25,7 @@
 mod events_macro;
 pub(crate) mod history;
 pub(crate) mod kind;
-pub(crate) mod moment;
+pub(crate) mod recorder;
 
 use std::panic::Location;
 
@@ -36,7 +36,7 @@ pub use crate::deprecated::NUMBERS;
 #[doc(hidden)]
 pub use kind::pad;
 pub use kind::{Declared, FIELDS, Field, Form, Kind, Traced, Value};
-pub use moment::{Event, Moment, Origin, Recorder};
+pub use recorder::{Event, Moment, Origin, Recorder};
 
 /// Records an event of a simulation, such as the sending of a message. Does
 /// nothing in real mode.
@@ -57,22 +57,21 @@ pub fn is_recorded() -> bool {
     sim::current().is_some_and(|sim| sim.is_recorded())
 }
 
-/// Says that the recorder needs only the beginnings of the next messages, up to this many bytes.
+/// Lets the recorder truncate the next messages, until their sizes add up to `bytes`.
 #[doc(hidden)]
 pub fn keep_brief(bytes: u64) {
-    sim::current().inspect(|sim| sim.brief_bytes.set(bytes));
+    sim::current().inspect(|sim| sim.truncation_budget.set(bytes));
 }
 
 /// Counts a message of this size, and returns whether [`keep_brief`] covers it.
 #[doc(hidden)]
 pub fn is_brief(bytes: u64) -> bool {
-    let Some(left) = sim::current().map(|sim| &sim.brief_bytes) else { return false };
+    let Some(left) = sim::current().map(|sim| &sim.truncation_budget) else { return false };
     left.replace(left.get().saturating_sub(bytes)) > bytes
 }
 
-/// Shows an event with a text to the recorder. Does nothing if the run has no
-/// recorder. The event is not a part of the trace, so a recorded run has the
-/// same hash.
+/// Sends an event with a text to the recorder, if the run has one. The event is not part of the
+/// trace, so a recorded run has the same hash.
 #[inline]
 #[track_caller]
 pub fn note<E: Declared>(event: E, text: impl FnOnce() -> String) {

@@ -15,8 +15,8 @@
 //! Without an observer, it prints a report itself. It does the same for a thread
 //! that has overflowed its stack.
 
+mod hang_report;
 pub(crate) mod heartbeat;
-mod waiting;
 
 use std::collections::HashMap;
 use std::sync::atomic::Ordering::Relaxed;
@@ -26,30 +26,28 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use printing::Shell;
 
-use crate::backtrace::{self, Backtrace, origin};
+use crate::backtrace::{self, Backtrace, frame_owner};
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::observer::OnStuck;
 use crate::outcome::Run;
 use crate::platform::{self, OsThread, Snapshot};
+use hang_report::WaitingThread;
 use heartbeat::Heartbeat;
-use waiting::WaitingThread;
 
 /// How often the watchdog checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// How many reports the watchdog requests from a stuck thread at most.
-/// After a report with a source line it requests no more.
-const REPORT_TRIES: usize = 20;
+/// The maximum number of snapshots of a stuck thread, if none of them has a source line.
+const MAX_SNAPSHOT_ATTEMPTS: usize = 20;
 
-/// The watchdog counts for this part of the time limit how often it finds the
-/// simulation asleep.
-const SLEEP_WINDOW: u32 = 5;
+/// The watchdog counts real sleeps in windows. This many windows make up its timeout.
+const WINDOWS_PER_TIMEOUT: u32 = 5;
 
 /// How a simulation is stuck.
 #[derive(Clone, Copy)]
-enum Stuck {
-    /// The running thread sleeps in real time, again and again.
+enum StuckKind {
+    /// The running thread repeatedly sleeps in real time.
     Sleeping,
     /// The running thread waits in the kernel.
     Blocked,
@@ -57,16 +55,16 @@ enum Stuck {
     Computing,
 }
 
-impl Stuck {
-    fn text(self, limit: Duration, remedy: &str) -> String {
+impl StuckKind {
+    fn describe(self, limit: Duration, remedy: &str) -> String {
         const EFFECT: &str = "which stops all simulated threads";
         match self {
-            Stuck::Sleeping => format!("sleeps in real time, {EFFECT}: {remedy}"),
-            Stuck::Blocked => format!(
+            StuckKind::Sleeping => format!("sleeps in real time, {EFFECT}: {remedy}"),
+            StuckKind::Blocked => format!(
                 "has been blocked in the kernel for {limit:?} by a real sleep, lock, receive or \
                  read, {EFFECT}: {remedy}"
             ),
-            Stuck::Computing => format!(
+            StuckKind::Computing => format!(
                 "is computing in a loop without any lock, channel, sleep or clock of the \
                  simulator, for {limit:?} of CPU time"
             ),
@@ -74,18 +72,20 @@ impl Stuck {
     }
 }
 
-/// Says what to do about a real wait. `frames` are those of the program.
-fn remedy(library: Option<&str>, frames: &str) -> String {
+/// Suggests a fix for real blocking. `frames` are those of the program.
+fn suggest_fix(library: Option<&str>, frames: &str) -> String {
     if let Some(name) = library {
         format!("it must not wait in the crate {name}, which the simulator cannot see")
-    } else if backtrace::innermost_place(frames).is_some_and(|place| !origin::has_line(place)) {
-        format!("its crate needs the line `{}`, or must not wait", origin::LINE)
+    } else if backtrace::innermost_site(frames)
+        .is_some_and(|site| !frame_owner::imports_labstd(site))
+    {
+        format!("its crate needs the line `{}`, or must not wait", frame_owner::LABSTD_IMPORT)
     } else {
         "it must wait only for the simulator's threads, locks, channels and clock".to_owned()
     }
 }
 
-static WATCHED: Mutex<Vec<Weak<Heartbeat>>> = Mutex::new(Vec::new());
+static HEARTBEATS: Mutex<Vec<Weak<Heartbeat>>> = Mutex::new(Vec::new());
 
 /// Starts to watch the simulation that the calling OS thread is about to run.
 pub(crate) fn watch(
@@ -98,11 +98,11 @@ pub(crate) fn watch(
     START.call_once(|| {
         std::thread::Builder::new()
             .name("watchdog".into())
-            .spawn(watch_all)
+            .spawn(watchdog_loop)
             .expect("the operating system can start a thread");
     });
     let heartbeat = Arc::new(Heartbeat::new(test, config, replay, on_stuck));
-    WATCHED.lock().push(Arc::downgrade(&heartbeat));
+    HEARTBEATS.lock().push(Arc::downgrade(&heartbeat));
     heartbeat
 }
 
@@ -116,33 +116,31 @@ pub fn describe_waiting_threads() -> Vec<String> {
         let Snapshot { activity, frames, .. } = platform::snapshot(thread, false);
         Some(WaitingThread {
             activity,
-            line: backtrace::waiting_line(&backtrace::of_program(&frames))?,
+            line: backtrace::waiting_line(&backtrace::filter_frames(&frames))?,
         })
     });
-    waiting::describe(&Vec::from_iter(threads))
+    hang_report::describe(&Vec::from_iter(threads))
 }
 
-/// The state of a simulation when the watchdog last saw its heartbeat
-/// change.
+/// The state of a simulation when the watchdog last saw its heartbeat change.
 struct LastBeat {
     beats: u64,
     thread: OsThread,
     since: Instant,
     cpu: Duration,
-    /// In how many checks since then the thread was waiting in the kernel. On a
-    /// busy machine a thread may get no CPU time for long, but then it is ready
-    /// to run in most checks.
-    waits: Tally,
+    /// Counts the checks since then that found the thread blocked in the kernel. On a busy machine
+    /// a thread may get no CPU for a long time, but most checks then find it runnable.
+    waits: HitCounter,
 }
 
-/// In how many checks something was true.
+/// Counts the checks in which a condition held.
 #[derive(Default)]
-struct Tally {
+struct HitCounter {
     checks: u32,
     hits: u32,
 }
 
-impl Tally {
+impl HitCounter {
     fn count(&mut self, hit: bool) {
         self.checks += 1;
         self.hits += u32::from(hit);
@@ -151,34 +149,34 @@ impl Tally {
 
 /// Checks once more whether the simulation is in a real sleep. Returns true at
 /// the end of a window in which it was asleep in most checks.
-fn sleeps_often(sleeps: &mut Tally, heartbeat: &Heartbeat) -> bool {
+fn is_mostly_asleep(sleeps: &mut HitCounter, heartbeat: &Heartbeat) -> bool {
     sleeps.count(heartbeat.thread().is_in_sleep());
-    if CHECK_INTERVAL * sleeps.checks < heartbeat.stuck_after / SLEEP_WINDOW {
+    if CHECK_INTERVAL * sleeps.checks < heartbeat.stuck_after / WINDOWS_PER_TIMEOUT {
         return false;
     }
-    let Tally { checks, hits } = std::mem::take(sleeps);
+    let HitCounter { checks, hits } = std::mem::take(sleeps);
     hits > checks / 2
 }
 
 impl LastBeat {
-    fn of(heartbeat: &Heartbeat) -> Self {
+    fn new(heartbeat: &Heartbeat) -> Self {
         let thread = heartbeat.thread();
         LastBeat {
             beats: heartbeat.beats.load(Relaxed),
             thread,
             since: Instant::now(),
             cpu: thread.cpu_time(),
-            waits: Tally::default(),
+            waits: HitCounter::default(),
         }
     }
 }
 
-fn watch_all() {
-    let mut last_beats: HashMap<*const Heartbeat, (LastBeat, Tally)> = HashMap::new();
+fn watchdog_loop() {
+    let mut last_beats: HashMap<*const Heartbeat, (LastBeat, HitCounter)> = HashMap::new();
     loop {
         std::thread::sleep(CHECK_INTERVAL);
-        let mut watched = WATCHED.lock();
-        watched.retain(|weak| weak.upgrade().is_some_and(|beat| !beat.over.load(Relaxed)));
+        let mut watched = HEARTBEATS.lock();
+        watched.retain(|weak| weak.upgrade().is_some_and(|beat| !beat.is_over.load(Relaxed)));
         let alive: Vec<Arc<Heartbeat>> = watched.iter().filter_map(Weak::upgrade).collect();
         drop(watched);
         last_beats.retain(|known, _| alive.iter().any(|beat| Arc::as_ptr(beat) == *known));
@@ -187,40 +185,40 @@ fn watch_all() {
             // the overflowed thread may hold the allocator's lock.
             if let Some(overflow) = heartbeat.overflow.get() {
                 let on_stuck = stop_watching(heartbeat);
-                end_process(heartbeat, on_stuck, overflow.failure(), "  not known\n".into(), "");
+                abort_with(heartbeat, on_stuck, overflow.failure(), "  not known\n".into(), "");
                 continue;
             }
             let key = Arc::as_ptr(heartbeat);
-            let first = || (LastBeat::of(heartbeat), Tally::default());
+            let first = || (LastBeat::new(heartbeat), HitCounter::default());
             let (last, sleeps) = last_beats.entry(key).or_insert_with(first);
-            if sleeps_often(sleeps, heartbeat) {
-                report_stuck(heartbeat, Stuck::Sleeping);
+            if is_mostly_asleep(sleeps, heartbeat) {
+                report_stuck(heartbeat, StuckKind::Sleeping);
                 continue;
             }
             let moved =
                 last.beats != heartbeat.beats.load(Relaxed) || last.thread != heartbeat.thread();
             if moved {
-                *last = LastBeat::of(heartbeat);
+                *last = LastBeat::new(heartbeat);
                 continue;
             }
             last.waits.count(last.thread.is_waiting() == Some(true));
-            if let Some(how) = stuck(last, heartbeat.stuck_after) {
-                report_stuck(heartbeat, how);
+            if let Some(kind) = detect_stuck(last, heartbeat.stuck_after) {
+                report_stuck(heartbeat, kind);
             }
         }
     }
 }
 
 /// Returns how a simulation is stuck, or `None` if it is not stuck.
-fn stuck(last: &LastBeat, stuck_after: Duration) -> Option<Stuck> {
+fn detect_stuck(last: &LastBeat, stuck_after: Duration) -> Option<StuckKind> {
     if last.since.elapsed() < stuck_after {
         return None;
     }
     let used = last.thread.cpu_time().saturating_sub(last.cpu);
     if last.waits.hits * 10 >= last.waits.checks * 9 && used < stuck_after / 10 {
-        Some(Stuck::Blocked)
+        Some(StuckKind::Blocked)
     } else if used >= stuck_after {
-        Some(Stuck::Computing)
+        Some(StuckKind::Computing)
     } else {
         None
     }
@@ -228,15 +226,14 @@ fn stuck(last: &LastBeat, stuck_after: Duration) -> Option<Stuck> {
 
 /// Reports a stuck simulation and ends the process. If the run has an observer,
 /// the observer reports the failure.
-fn report_stuck(heartbeat: &Heartbeat, how: Stuck) {
+fn report_stuck(heartbeat: &Heartbeat, kind: StuckKind) {
     let on_stuck = stop_watching(heartbeat);
     let Heartbeat { test, seed, replay_vars, stuck_after, .. } = heartbeat;
-    let Snapshot { description, thread, time, frames, .. } =
-        request_report_with_line(heartbeat, how);
-    let library = origin::called_library(&frames);
-    let frames = backtrace::of_program(&frames);
-    let remedy = remedy(library.as_deref(), &frames);
-    let message = format!("stuck: the thread {}", how.text(*stuck_after, &remedy));
+    let Snapshot { description, thread, time, frames, .. } = snapshot_with_line(heartbeat, kind);
+    let library = frame_owner::called_library(&frames);
+    let frames = backtrace::filter_frames(&frames);
+    let remedy = suggest_fix(library.as_deref(), &frames);
+    let message = format!("stuck: the thread {}", kind.describe(*stuck_after, &remedy));
     let call = library.map(|name| format!(", in a call of the crate {name}")).unwrap_or_default();
     if on_stuck.is_none() && !heartbeat.replay {
         let command = format!("cargo test {test} -- --exact --nocapture");
@@ -247,7 +244,7 @@ fn report_stuck(heartbeat: &Heartbeat, how: Stuck) {
         ));
     }
     let failure = Failure { message, location: None, thread, time };
-    end_process(heartbeat, on_stuck, failure, frames, &call);
+    abort_with(heartbeat, on_stuck, failure, frames, &call);
 }
 
 /// Stops watching a simulation, so that its failure is reported only once,
@@ -259,9 +256,9 @@ fn stop_watching(heartbeat: &Heartbeat) -> Option<OnStuck> {
     on_stuck
 }
 
-/// Calls the observer's callback with the failure, and aborts the process. `call` follows the place
-/// in the report.
-fn end_process(
+/// Passes the failure to the observer's callback, and aborts the process. The report appends `call`
+/// to the source location.
+fn abort_with(
     heartbeat: &Heartbeat,
     on_stuck: Option<OnStuck>,
     failure: Failure,
@@ -269,10 +266,10 @@ fn end_process(
     call: &str,
 ) {
     let Some(report) = on_stuck else { std::process::abort() };
-    // The place is not the location of the failure: if the run is repeated, the thread may
-    // be at another line of the same loop.
-    let place = backtrace::innermost_place(&frames).map(|place| format!("at {place}{call}"));
-    let notes = place.into_iter().collect();
+    // This is only a note, not `Failure::location`: in a replay, the thread may be at a different
+    // line of the same loop.
+    let site = backtrace::innermost_site(&frames).map(|site| format!("at {site}{call}"));
+    let notes = site.into_iter().collect();
     let backtrace = Backtrace { thread: failure.thread.clone(), panicked: true, frames };
     let report_and_abort = move || {
         report(Run { notes, backtraces: vec![backtrace], ..Run::failed(failure) });
@@ -286,17 +283,16 @@ fn end_process(
     reporter.spawn(report_and_abort).expect("the operating system can start a thread");
 }
 
-/// Requests reports from the stuck thread until one shows the source line where it is stuck.
-/// Several reports may be necessary: some instructions of a loop have no source line, and
-/// between two short sleeps the simulation runs other code.
-fn request_report_with_line(heartbeat: &Heartbeat, how: Stuck) -> Snapshot {
+/// Takes snapshots of the stuck thread until one shows its source line. This may take several: some
+/// instructions of a loop have no source line, and other code runs between short sleeps.
+fn snapshot_with_line(heartbeat: &Heartbeat, kind: StuckKind) -> Snapshot {
     let mut report = Snapshot::default();
-    for _ in 0..REPORT_TRIES {
+    for _ in 0..MAX_SNAPSHOT_ATTEMPTS {
         let beats = heartbeat.beats.load(Relaxed);
         let thread = heartbeat.thread();
-        let has_woken = matches!(how, Stuck::Sleeping) && !thread.is_in_sleep();
-        report = platform::snapshot(thread, matches!(how, Stuck::Computing));
-        let frames = backtrace::of_program(&report.frames);
+        let has_woken = matches!(kind, StuckKind::Sleeping) && !thread.is_in_sleep();
+        report = platform::snapshot(thread, matches!(kind, StuckKind::Computing));
+        let frames = backtrace::filter_frames(&report.frames);
         if has_woken || beats != heartbeat.beats.load(Relaxed) {
             std::thread::sleep(CHECK_INTERVAL);
         } else if backtrace::innermost_has_line(&frames) || report.description.is_empty() {

@@ -1,5 +1,5 @@
-//! The functions and types that [`select!`](crate::select) expands to. They are
-//! hidden, because the macro and [`Select`](super::Select) are the interface.
+//! Support code for the expansion of [`select!`](crate::select). It is hidden, because users only
+//! need the macro and [`Select`](super::Select).
 
 mod wait;
 
@@ -10,10 +10,10 @@ use super::sender::SenderFlavor;
 use super::simulated::SendTarget;
 use super::{Receiver, RecvError, SendError, Sender};
 use crate::sim::{Sim, ThreadOperation, Ticket};
-use crate::thread::left_over::{misses_threads, stop_if_threads_are_missing};
 use crate::thread::process::stop_if_crashed;
+use crate::thread::teardown::{block_if_tearing_down, is_tearing_down};
 use crate::time::Instant;
-pub(super) use wait::Wait;
+pub(super) use wait::SelectWait;
 
 /// How long a `select!` waits.
 #[derive(Clone, Copy, Debug)]
@@ -45,7 +45,7 @@ pub trait Arm {
     /// Adds a wait to the channel's list; `arm` is the position of this arm in
     /// the `select!`.
     fn register(&self, ticket: TicketOf, arm: usize);
-    /// Makes the channel end a wait when it may have become ready. No thread claims this wait.
+    /// Asks the channel to wake a thread when it may be ready. No other thread claims this wait.
     fn watch(&self, ticket: TicketOf);
     /// Removes the wait from the channel's list.
     fn unregister(&self, ticket: TicketOf);
@@ -76,13 +76,13 @@ pub struct SimOf<'a>(&'a Sim);
 /// Hides a private type, as [`TicketOf`] does. The hidden type says why an arm
 /// was chosen.
 #[derive(Clone, Copy)]
-pub struct ChoiceOf<'a>(Choice<'a>);
+pub struct ChoiceOf<'a>(ArmChoice<'a>);
 
 /// Hides a private type, as [`TicketOf`] does.
 pub struct ReservationOf(Reservation);
 
 #[derive(Clone, Copy)]
-enum Choice<'a> {
+enum ArmChoice<'a> {
     /// The arm is ready.
     Ready(&'a Sim),
     /// Another thread has claimed this thread during its wait, to exchange a
@@ -113,7 +113,9 @@ impl<T> Arm for Receiver<T> {
         match &self.flavor {
             ReceiverFlavor::Real(rx) => _ = select.recv(rx),
             ReceiverFlavor::RealTimer(rx, _) => _ = select.recv(rx),
-            ReceiverFlavor::Sim(_) | ReceiverFlavor::SimTimer(_) => unreachable!("{MODE_CHECKED}"),
+            ReceiverFlavor::Sim(_) | ReceiverFlavor::SimTimer(_) => {
+                unreachable!("{MODE_CHECKED}")
+            }
         }
     }
 
@@ -154,13 +156,13 @@ impl<T> Arm for Receiver<T> {
 
     fn reserve(&self, choice: ChoiceOf<'_>) -> Option<ReservationOf> {
         let reservation = match (&self.flavor, choice.0) {
-            (ReceiverFlavor::Sim(channel), Choice::Ready(_)) => {
+            (ReceiverFlavor::Sim(channel), ArmChoice::Ready(_)) => {
                 channel.reserve_receive(None).then_some(Reservation::Receive)
             }
-            (ReceiverFlavor::Sim(channel), Choice::Claimed(own)) => {
+            (ReceiverFlavor::Sim(channel), ArmChoice::Claimed(own)) => {
                 channel.reserve_receive(Some(own)).then_some(Reservation::Receive)
             }
-            (ReceiverFlavor::SimTimer(timer), Choice::Ready(sim)) => {
+            (ReceiverFlavor::SimTimer(timer), ArmChoice::Ready(sim)) => {
                 timer.take_time(sim, sim.now()).map(Reservation::Time)
             }
             _ => unreachable!("{MODE_CHECKED}, and no thread claims a timer"),
@@ -220,8 +222,8 @@ impl<T> Arm for Sender<T> {
     fn reserve(&self, choice: ChoiceOf<'_>) -> Option<ReservationOf> {
         let SenderFlavor::Sim(channel) = &self.flavor else { unreachable!("{MODE_CHECKED}") };
         let target = match choice.0 {
-            Choice::Ready(sim) => channel.reserve_send(sim),
-            Choice::Claimed(own) => channel.claimed_send(own)?,
+            ArmChoice::Ready(sim) => channel.reserve_send(sim),
+            ArmChoice::Claimed(own) => channel.claimed_send(own)?,
         };
         Some(ReservationOf(Reservation::Send(target)))
     }
@@ -282,12 +284,12 @@ pub trait Arms {
     fn list<'a>(&'a self, arms: &mut Vec<&'a dyn Arm>);
 }
 
-/// Lets the compiler find the receiver in a reference or a smart pointer.
+/// Applies deref coercion to a reference or smart pointer to a receiver.
 pub fn receiver<T>(receiver: &Receiver<T>) -> &Receiver<T> {
     receiver
 }
 
-/// Lets the compiler find the sender in a reference or a smart pointer.
+/// Applies deref coercion to a reference or smart pointer to a sender.
 pub fn sender<T>(sender: &Sender<T>) -> &Sender<T> {
     sender
 }
@@ -309,10 +311,10 @@ impl<A: Arm, Rest: Arms> Arms for (&A, Rest) {
 pub struct SelectedOperation<'a> {
     pub(super) arm: usize,
     /// `None` after the arm is completed.
-    chosen: Option<Chosen<'a>>,
+    chosen: Option<ChosenArm<'a>>,
 }
 
-enum Chosen<'a> {
+enum ChosenArm<'a> {
     Real(crossbeam_channel::SelectedOperation<'a>),
     Sim(Reservation, &'a dyn Arm),
 }
@@ -329,8 +331,8 @@ impl Drop for SelectedOperation<'_> {
             // is already unwinding, this second panic would abort the process.
             // So forget the operation. If a receiver waits for the message, the
             // receiver keeps waiting.
-            Some(Chosen::Real(operation)) => std::mem::forget(operation),
-            Some(Chosen::Sim(reservation, arm)) => arm.cancel(ReservationOf(reservation)),
+            Some(ChosenArm::Real(operation)) => std::mem::forget(operation),
+            Some(ChosenArm::Sim(reservation, arm)) => arm.cancel(ReservationOf(reservation)),
         }
         assert!(
             crate::thread::panicking(),
@@ -346,15 +348,15 @@ impl std::fmt::Debug for SelectedOperation<'_> {
     }
 }
 
-const OTHER_CHANNEL: &str = "a selected operation was completed with another channel";
+const WRONG_CHANNEL_MESSAGE: &str = "a selected operation was completed with another channel";
 
 impl<'a> SelectedOperation<'a> {
-    /// Takes what is reserved for the arm of this sender or receiver.
+    /// Takes the reservation for the arm of this sender or receiver.
     #[track_caller]
-    fn complete(&mut self, own: &dyn Arm) -> Chosen<'a> {
+    fn complete(&mut self, own: &dyn Arm) -> ChosenArm<'a> {
         // In real mode, crossbeam-channel checks this.
-        if let Some(Chosen::Sim(_, arm)) = self.chosen {
-            assert!(std::ptr::addr_eq(arm, own), "{OTHER_CHANNEL}");
+        if let Some(ChosenArm::Sim(_, arm)) = self.chosen {
+            assert!(std::ptr::addr_eq(arm, own), "{WRONG_CHANNEL_MESSAGE}");
         }
         self.chosen.take().expect("an arm is completed once")
     }
@@ -368,35 +370,35 @@ impl<'a> SelectedOperation<'a> {
     #[track_caller]
     pub fn recv<T>(mut self, receiver: &Receiver<T>) -> Result<T, RecvError> {
         let received = match (self.complete(receiver), &receiver.flavor) {
-            (Chosen::Real(operation), ReceiverFlavor::Real(rx)) => operation.recv(rx),
-            (Chosen::Real(operation), ReceiverFlavor::RealTimer(rx, make)) => {
-                operation.recv(rx).map(make)
+            (ChosenArm::Real(operation), ReceiverFlavor::Real(rx)) => operation.recv(rx),
+            (ChosenArm::Real(operation), ReceiverFlavor::RealTimer(rx, convert)) => {
+                operation.recv(rx).map(convert)
             }
-            (Chosen::Sim(Reservation::Receive, _), ReceiverFlavor::Sim(channel)) => {
+            (ChosenArm::Sim(Reservation::Receive, _), ReceiverFlavor::Sim(channel)) => {
                 channel.complete_receive().ok_or(RecvError)
             }
-            (Chosen::Sim(Reservation::Time(time), _), ReceiverFlavor::SimTimer(timer)) => {
-                Ok((timer.make)(time))
+            (ChosenArm::Sim(Reservation::Time(time), _), ReceiverFlavor::SimTimer(timer)) => {
+                Ok((timer.convert)(time))
             }
-            _ => panic!("{OTHER_CHANNEL}"),
+            _ => panic!("{WRONG_CHANNEL_MESSAGE}"),
         };
         stop_if_crashed();
-        received.inspect_err(|_| stop_if_threads_are_missing())
+        received.inspect_err(|_| block_if_tearing_down())
     }
 
     /// Completes a send arm.
     #[track_caller]
     pub fn send<T>(mut self, sender: &Sender<T>, message: T) -> Result<(), SendError<T>> {
         let sent = match (self.complete(sender), &sender.flavor) {
-            (Chosen::Real(operation), SenderFlavor::Real(tx)) => operation.send(tx, message),
-            (Chosen::Sim(Reservation::Send(target), _), SenderFlavor::Sim(channel)) => {
+            (ChosenArm::Real(operation), SenderFlavor::Real(tx)) => operation.send(tx, message),
+            (ChosenArm::Sim(Reservation::Send(target), _), SenderFlavor::Sim(channel)) => {
                 let sent = channel.complete_send(target, message);
-                crate::sim::gap(ThreadOperation::Send);
+                crate::sim::preemption_point(ThreadOperation::Send);
                 sent
             }
-            _ => panic!("{OTHER_CHANNEL}"),
+            _ => panic!("{WRONG_CHANNEL_MESSAGE}"),
         };
-        if sent.is_err() && misses_threads() { Ok(()) } else { sent }
+        if sent.is_err() && is_tearing_down() { Ok(()) } else { sent }
     }
 }
 
@@ -414,5 +416,5 @@ pub fn select_in<'a>(
     arms: &[&'a dyn Arm],
     limit: WaitLimit,
 ) -> Option<SelectedOperation<'a>> {
-    Wait { arms, limit, order, operation: ThreadOperation::Select }.select()
+    SelectWait { arms, limit, order, operation: ThreadOperation::Select }.select()
 }

@@ -1,4 +1,4 @@
-//! The threads of this process on Linux, which describes them in `/proc`.
+//! Inspects this process's threads on Linux, through `/proc`.
 
 use std::ffi::CString;
 use std::time::Duration;
@@ -30,7 +30,7 @@ impl OsThread {
     pub(crate) fn is_waiting(self) -> Option<bool> {
         // The state follows the thread's name. The name is in parentheses and may itself
         // contain parentheses, so search for the last one.
-        let state = self.read("stat")?.rsplit(')').next()?.trim_start().chars().next()?;
+        let state = self.read_proc_file("stat")?.rsplit(')').next()?.trim_start().chars().next()?;
         Some(matches!(state, 'S' | 'D'))
     }
 
@@ -46,19 +46,19 @@ impl OsThread {
         unsafe { libc::syscall(libc::SYS_tgkill, libc::getpid(), self.0, signal) };
     }
 
-    fn read(self, file: &str) -> Option<String> {
+    fn read_proc_file(self, file: &str) -> Option<String> {
         std::fs::read_to_string(format!("/proc/self/task/{}/{file}", self.0)).ok()
     }
 
     fn first_number<T: std::str::FromStr>(self, file: &str) -> Option<T> {
-        self.read(file)?.split(' ').next()?.parse().ok()
+        self.read_proc_file(file)?.split(' ').next()?.parse().ok()
     }
 }
 
 /// Names the calling thread. The kernel keeps the first 15 bytes.
 pub(crate) fn name_this_thread(name: &str) {
     if let Ok(name) = CString::new(name) {
-        // SAFETY: prctl only reads the text, which ends with a zero.
+        // SAFETY: prctl only reads the NUL-terminated string.
         unsafe { libc::prctl(libc::PR_SET_NAME, name.as_ptr()) };
     }
 }
@@ -72,12 +72,12 @@ unsafe extern "C" {
 /// Returns whether a signal has interrupted the program's own code, and not a shared library.
 pub(super) fn is_in_program(context: &libc::ucontext_t) -> bool {
     let program = (&raw const __executable_start).addr()..(&raw const etext).addr();
-    instruction(context).is_none_or(|address| program.contains(&address))
+    instruction_pointer(context).is_none_or(|address| program.contains(&address))
 }
 
 /// Returns the address of the interrupted instruction, if it is known for this processor.
 #[allow(unreachable_code, unused_variables, reason = "each processor uses one line")]
-fn instruction(context: &libc::ucontext_t) -> Option<usize> {
+fn instruction_pointer(context: &libc::ucontext_t) -> Option<usize> {
     #[cfg(target_arch = "x86_64")]
     return Some(context.uc_mcontext.gregs[libc::REG_RIP as usize] as usize);
     #[cfg(target_arch = "aarch64")]

@@ -1,7 +1,7 @@
-//! The stacks of coroutines on Linux, which limits the memory mappings of a process.
+//! Allocates coroutine stacks on Linux, which limits a process's number of memory mappings.
 //!
-//! A failed run leaks its stacks. If each kept a mapping, later runs would get none. So stacks are
-//! parts of large blocks. Only guard pages split a block into several mappings, and these merge
+//! A failed run leaks its stacks. If each kept a mapping, later runs would run out. So stacks are
+//! carved from large blocks. Only guard pages split a block into several mappings, and these merge
 //! again when the guards are removed.
 
 use std::ops::Range;
@@ -14,10 +14,10 @@ use super::guard_size;
 
 const BLOCK_SIZE: usize = 64 << 20;
 
-const WRITABLE: libc::c_int = libc::PROT_READ | libc::PROT_WRITE;
+const READ_WRITE: libc::c_int = libc::PROT_READ | libc::PROT_WRITE;
 
-/// The parts of blocks that no stack owns. They have no guard page.
-static FREE: Mutex<Vec<Range<usize>>> = Mutex::new(Vec::new());
+/// The address ranges that no stack owns. They have no guard page.
+static FREE_RANGES: Mutex<Vec<Range<usize>>> = Mutex::new(Vec::new());
 
 /// The addresses of a stack. The first page is its guard.
 pub(crate) struct Stack(Range<usize>);
@@ -27,7 +27,7 @@ impl Stack {
     pub(crate) fn new(size: usize) -> io::Result<Self> {
         let page = guard_size();
         let length = size.saturating_add(page).checked_next_multiple_of(page);
-        let stack = Stack(take_part(length.ok_or(io::ErrorKind::OutOfMemory)?)?);
+        let stack = Stack(allocate_range(length.ok_or(io::ErrorKind::OutOfMemory)?)?);
         // SAFETY: the page belongs to the new stack.
         match unsafe { libc::mprotect(stack.0.start as *mut _, page, libc::PROT_NONE) } {
             0 => Ok(stack),
@@ -35,14 +35,14 @@ impl Stack {
         }
     }
 
-    /// Gives back the mappings of a stack, and keeps its content.
+    /// Removes a stack's guard page, which frees its mappings but keeps its contents.
     ///
     /// # Safety
     ///
     /// The page must be the guard of a stack on which no code runs again.
     pub(crate) unsafe fn remove_guard(page: usize) {
         // SAFETY: see above. If the call fails, the guard stays.
-        unsafe { libc::mprotect(page as *mut _, guard_size(), WRITABLE) };
+        unsafe { libc::mprotect(page as *mut _, guard_size(), READ_WRITE) };
     }
 }
 
@@ -53,7 +53,7 @@ impl Drop for Stack {
             libc::madvise(self.0.start as *mut _, self.0.len(), libc::MADV_DONTNEED);
             Self::remove_guard(self.0.start);
         }
-        FREE.lock().push(self.0.clone());
+        FREE_RANGES.lock().push(self.0.clone());
     }
 }
 
@@ -68,9 +68,9 @@ unsafe impl corosensei::stack::Stack for Stack {
     }
 }
 
-/// Takes a free part of this length, from a new block if necessary.
-fn take_part(length: usize) -> io::Result<Range<usize>> {
-    let mut free = FREE.lock();
+/// Allocates an address range of this length, from a new block if necessary.
+fn allocate_range(length: usize) -> io::Result<Range<usize>> {
+    let mut free = FREE_RANGES.lock();
     if let Some(index) = free.iter().rposition(|part| part.len() == length) {
         return Ok(free.swap_remove(index));
     }
@@ -87,11 +87,11 @@ fn take_part(length: usize) -> io::Result<Range<usize>> {
 fn map_block(length: usize) -> io::Result<usize> {
     let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE;
     // SAFETY: the kernel chooses unused addresses.
-    let block = unsafe { libc::mmap(ptr::null_mut(), length, WRITABLE, flags, -1, 0) };
+    let block = unsafe { libc::mmap(ptr::null_mut(), length, READ_WRITE, flags, -1, 0) };
     if block == libc::MAP_FAILED {
         return Err(io::Error::last_os_error());
     }
-    // SAFETY: the block is writable, and nobody else knows it.
+    // SAFETY: the block is writable, and not shared yet.
     unsafe {
         // With huge pages, each stack would use its whole size.
         libc::madvise(block, length, libc::MADV_NOHUGEPAGE);

@@ -1,4 +1,4 @@
-//! The threads of this process on macOS, whose kernel Mach describes them.
+//! Inspects this process's threads on macOS, through the Mach API.
 
 use std::ffi::{CStr, CString, c_char, c_ulong, c_void};
 use std::mem::MaybeUninit;
@@ -6,11 +6,11 @@ use std::time::Duration;
 
 #[cfg(target_arch = "aarch64")]
 use mach2::{
-    structs::arm_thread_state64_t as Registers, thread_status::ARM_THREAD_STATE64 as KIND,
+    structs::arm_thread_state64_t as Registers, thread_status::ARM_THREAD_STATE64 as STATE_FLAVOR,
 };
 #[cfg(target_arch = "x86_64")]
 use mach2::{
-    structs::x86_thread_state64_t as Registers, thread_status::x86_THREAD_STATE64 as KIND,
+    structs::x86_thread_state64_t as Registers, thread_status::x86_THREAD_STATE64 as STATE_FLAVOR,
 };
 use mach2::{task::task_threads, thread_act::thread_get_state, traps::mach_task_self};
 
@@ -24,8 +24,7 @@ impl OsThread {
         OsThread(unsafe { libc::pthread_mach_thread_np(libc::pthread_self()) })
     }
 
-    /// The list and the references to the ports are never released: only the report about a
-    /// hanging test asks for them.
+    /// Leaks the list and the port references: only the report of a hung test calls this.
     pub(crate) fn all() -> Vec<Self> {
         let (mut ports, mut count) = (std::ptr::null_mut(), 0);
         // SAFETY: if the call succeeds, `ports` points to `count` ports.
@@ -61,11 +60,10 @@ impl OsThread {
             return false;
         }
         let (mut registers, mut count) = (Registers::new(), Registers::count());
-        // SAFETY: both calls have room for what they write. If `dladdr` sets a name, the name
-        // ends with a zero.
+        // SAFETY: both output buffers are large enough. A name from `dladdr` is NUL-terminated.
         unsafe {
             let mut symbol = MaybeUninit::<libc::Dl_info>::zeroed().assume_init();
-            thread_get_state(self.0, KIND, (&raw mut registers).cast(), &mut count);
+            thread_get_state(self.0, STATE_FLAVOR, (&raw mut registers).cast(), &mut count);
             #[cfg(target_arch = "aarch64")]
             let instruction = registers.__pc;
             #[cfg(target_arch = "x86_64")]
@@ -96,7 +94,7 @@ impl OsThread {
 /// Names the calling thread.
 pub(crate) fn name_this_thread(name: &str) {
     if let Ok(name) = CString::new(name) {
-        // SAFETY: the call only reads the text, which ends with a zero.
+        // SAFETY: the call only reads the NUL-terminated string.
         unsafe { libc::pthread_setname_np(name.as_ptr()) };
     }
 }
@@ -129,6 +127,6 @@ pub(super) fn is_in_program(context: &libc::ucontext_t) -> bool {
 pub(super) fn interrupted_frame(context: &libc::ucontext_t) -> String {
     // SAFETY: the kernel passes valid registers.
     let instruction = unsafe { (*context.uc_mcontext).__ss.__pc };
-    // A return address stands for the byte before it.
-    super::symbols::frames(&[instruction + 1])
+    // The resolver expects a return address, and looks up the byte before it.
+    super::symbols::format_frames(&[instruction + 1])
 }

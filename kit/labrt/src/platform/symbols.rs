@@ -1,9 +1,9 @@
-//! Resolves addresses that are not in a backtrace of std.
+//! Resolves raw code addresses to function names and source lines.
 
 use std::fmt::Write;
 
-/// Returns the calls with these return addresses, in the format of std's backtraces.
-pub(super) fn frames(calls: &[u64]) -> String {
+/// Formats the frames with these return addresses like a backtrace from std.
+pub(super) fn format_frames(calls: &[u64]) -> String {
     let mut text = String::new();
     for &call in calls {
         ::backtrace::resolve(call as *mut _, |symbol| {

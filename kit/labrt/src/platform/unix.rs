@@ -1,18 +1,18 @@
-//! CPU time, stacks and faults on Linux and macOS.
+//! Measures CPU time and handles stack overflow signals on Linux and macOS.
 
 use std::mem::MaybeUninit;
 use std::sync::OnceLock;
 use std::time::Duration;
 
 /// Linux reports an access to a guard page as SIGSEGV, macOS as SIGBUS.
-const FAULTS: [libc::c_int; 2] = [libc::SIGSEGV, libc::SIGBUS];
+const FAULT_SIGNALS: [libc::c_int; 2] = [libc::SIGSEGV, libc::SIGBUS];
 
 /// The size of the stack on which the handler of faults runs. std's stack may have only 8 KiB,
 /// and the registers that the kernel saves there take up to half of it. Without optimisation
 /// the handler needs more than the rest.
 const SIGNAL_STACK_SIZE: usize = 96 * 1024;
 
-/// The argument of [`on_fault`], and the handlers of [`FAULTS`] that it has replaced.
+/// The argument of [`on_fault`], and the handlers of [`FAULT_SIGNALS`] that it has replaced.
 static HANDLERS: OnceLock<Handlers> = OnceLock::new();
 
 type Handlers = (fn(usize), [libc::sigaction; 2]);
@@ -33,7 +33,7 @@ fn cpu_clock(clock: libc::clockid_t) -> Duration {
     Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
 }
 
-/// Returns in how many of the lowest bytes of a stack an overflow is a fault.
+/// Returns the size of the guard region at the bottom of a stack.
 pub(crate) fn guard_size() -> usize {
     // SAFETY: sysconf only reads a constant of the system.
     let size = unsafe { libc::sysconf(libc::_SC_PAGESIZE) };
@@ -48,13 +48,13 @@ pub(crate) fn on_fault(handle: fn(usize)) {
         // SAFETY: these signals have an address.
         handle(unsafe { info.si_addr() }.addr());
         // The fault happens again after the return, and the previous handler gets it.
-        let previous = &previous[usize::from(signal == FAULTS[1])];
+        let previous = &previous[usize::from(signal == FAULT_SIGNALS[1])];
         // SAFETY: this was the handler of the signal before.
         unsafe { libc::sigaction(signal, previous, std::ptr::null_mut()) };
     }
     // SAFETY: the handler has the required signature.
     let set = |signal| unsafe { set_handler(signal, handler as *const (), libc::SA_ONSTACK) };
-    HANDLERS.get_or_init(|| (handle, FAULTS.map(set)));
+    HANDLERS.get_or_init(|| (handle, FAULT_SIGNALS.map(set)));
 }
 
 /// Sets the handler of a signal, and returns the previous one.
@@ -78,13 +78,12 @@ pub(super) unsafe fn set_handler(
     }
 }
 
-/// Runs `work` while the calling OS thread has a signal stack that is large enough for the
-/// handler of faults.
+/// Runs `work` with a signal stack that is large enough for the fault handler.
 pub(crate) fn with_signal_stack<R>(work: impl FnOnce() -> R) -> R {
     /// Restores the previous signal stack, even if the work unwinds.
-    struct Restore(libc::stack_t);
+    struct RestoreSignalStack(libc::stack_t);
 
-    impl Drop for Restore {
+    impl Drop for RestoreSignalStack {
         fn drop(&mut self) {
             // macOS checks the size even of a stack that is switched off.
             self.0.ss_size = self.0.ss_size.max(libc::MINSIGSTKSZ);
@@ -100,6 +99,6 @@ pub(crate) fn with_signal_stack<R>(work: impl FnOnce() -> R) -> R {
     let mut previous = libc::stack_t { ss_flags: libc::SS_DISABLE, ..stack };
     // SAFETY: `_restore` is dropped before `memory`.
     unsafe { libc::sigaltstack(&stack, &mut previous) };
-    let _restore = Restore(previous);
+    let _restore = RestoreSignalStack(previous);
     work()
 }

@@ -1,4 +1,4 @@
-//! CPU time, stacks and faults on Windows.
+//! Measures CPU time and handles stack overflow exceptions on Windows.
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -42,8 +42,8 @@ fn cpu_time(read: impl FnOnce([&mut FILETIME; 4]) -> i32) -> Duration {
     Duration::from_nanos(100 * (units(times[2]) + units(times[3])))
 }
 
-/// Returns in how many of the lowest bytes of a stack an overflow is a fault. These bytes are
-/// some guard pages, and the room that std reserves for handlers of faults.
+/// Returns the size of the guard region at the bottom of a stack: some guard pages, plus the space
+/// that std reserves for fault handlers.
 pub(crate) fn guard_size() -> usize {
     64 * 1024
 }
@@ -68,7 +68,7 @@ pub(crate) fn on_fault(handle: fn(usize)) {
     }
 }
 
-/// Only runs `work`: on Windows, each stack has its own room for the handler of faults.
+/// Just runs `work`: on Windows, each stack reserves space for the fault handler.
 pub(crate) fn with_signal_stack<R>(work: impl FnOnce() -> R) -> R {
     work()
 }
@@ -76,6 +76,6 @@ pub(crate) fn with_signal_stack<R>(work: impl FnOnce() -> R) -> R {
 /// Names the calling thread.
 pub(crate) fn name_this_thread(name: &str) {
     let name: Vec<u16> = name.encode_utf16().chain([0]).collect();
-    // SAFETY: the call only reads the text, which ends with a zero.
+    // SAFETY: the call only reads the NUL-terminated string.
     unsafe { SetThreadDescription(GetCurrentThread(), name.as_ptr()) };
 }

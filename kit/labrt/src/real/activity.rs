@@ -1,14 +1,14 @@
-//! What a thread does in real mode, for the report of a run that hangs.
+//! Tracks what each thread is waiting for in real mode, for the report of a hung run.
 //!
-//! Each thread keeps these facts for itself, so they need no lock. The watchdog
-//! interrupts a thread with a signal, and the thread then describes itself.
+//! The data is thread-local, so it needs no lock. The watchdog interrupts a thread with a signal,
+//! and the handler reads the data.
 
 use std::cell::{Cell, RefCell};
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::thread::LocalKey;
 use std::time::{Duration, Instant};
 
-use crate::sim::{Awaited, CallSite, LastUser, OngoingCall, ThreadOperation};
+use crate::sim::{CallSite, LastUser, OngoingCall, ThreadOperation, WaitTarget};
 use crate::thread::name::ThreadName;
 
 static NEXT_SERIAL: AtomicU32 = AtomicU32::new(0);
@@ -17,13 +17,13 @@ thread_local! {
     static SERIAL: u32 = NEXT_SERIAL.fetch_add(1, Relaxed);
 
     /// The name of the latest job, in a thread of the pool.
-    static JOB: RefCell<Option<ThreadName>> = const { RefCell::new(None) };
+    static JOB_NAME: RefCell<Option<ThreadName>> = const { RefCell::new(None) };
 
     /// The remote call that the thread is in.
-    static CALL: Cell<Option<OngoingCall>> = const { Cell::new(None) };
+    static ONGOING_CALL: Cell<Option<OngoingCall>> = const { Cell::new(None) };
 
     /// The lock that the thread waits for, and since when.
-    static LOCK: Cell<Option<(Awaited, Instant)>> = const { Cell::new(None) };
+    static LOCK_WAIT: Cell<Option<(WaitTarget, Instant)>> = const { Cell::new(None) };
 }
 
 /// What a thread does at one instant.
@@ -53,11 +53,11 @@ impl Activity {
     #[cfg_attr(windows, expect(dead_code, reason = "Windows has no signals"))]
     pub(crate) fn current() -> Self {
         let server = super::server().map_or_else(String::new, |server| format!(" of S{server}"));
-        let lock = LOCK.get().and_then(|(awaited, since)| {
+        let lock = LOCK_WAIT.get().and_then(|(awaited, since)| {
             let (holder, taken_at) = awaited.holder()?;
             Some(LockWait { holder, taken_at, waited: since.elapsed() })
         });
-        let method = CALL.get().map(|call| call.method().to_owned());
+        let method = ONGOING_CALL.get().map(|call| call.method().to_owned());
         Activity { serial: serial(), label: format!("'{}'{server}", name()), method, lock }
     }
 }
@@ -70,30 +70,34 @@ pub(crate) fn serial() -> u32 {
 
 /// Returns the name of the calling thread, or of its job.
 pub(crate) fn name() -> String {
-    let job = JOB.try_with(|job| Some(job.try_borrow().ok()?.as_ref()?.as_str().to_owned()));
+    let job = JOB_NAME.try_with(|job| Some(job.try_borrow().ok()?.as_ref()?.as_str().to_owned()));
     let thread = || std::thread::current().name().unwrap_or("without a name").to_owned();
     job.ok().flatten().unwrap_or_else(thread)
 }
 
 /// Gives a thread of the pool the name of its next job.
 pub(super) fn begin_job(name: ThreadName) {
-    JOB.set(Some(name));
+    JOB_NAME.set(Some(name));
 }
 
 /// Runs `wait`, which waits for the reply to a call.
 pub(crate) fn in_call<R>(call: OngoingCall, wait: impl FnOnce() -> R) -> R {
-    during(&CALL, call, wait)
+    with_value(&ONGOING_CALL, call, wait)
 }
 
 /// Runs `wait`, which waits for the lock with this holder.
 #[cold]
 pub(crate) fn waiting_for_lock<R>(holder: &LastUser, wait: impl FnOnce() -> R) -> R {
-    during(&LOCK, (Awaited::new(holder, ThreadOperation::Lock), Instant::now()), wait)
+    with_value(&LOCK_WAIT, (WaitTarget::new(holder, ThreadOperation::Lock), Instant::now()), wait)
 }
 
-/// Sets a fact until `wait` returns or unwinds. The fact points to borrowed data, so it
-/// must not stay longer.
-fn during<T, R>(key: &'static LocalKey<Cell<Option<T>>>, fact: T, wait: impl FnOnce() -> R) -> R {
+/// Sets a thread-local until `wait` returns or unwinds. The value points to borrowed data, so it
+/// must not outlive the call.
+fn with_value<T, R>(
+    key: &'static LocalKey<Cell<Option<T>>>,
+    value: T,
+    wait: impl FnOnce() -> R,
+) -> R {
     struct Restore<T: 'static>(&'static LocalKey<Cell<Option<T>>>, Option<T>);
 
     impl<T> Drop for Restore<T> {
@@ -102,6 +106,6 @@ fn during<T, R>(key: &'static LocalKey<Cell<Option<T>>>, fact: T, wait: impl FnO
         }
     }
 
-    let _restore = Restore(key, key.replace(Some(fact)));
+    let _restore = Restore(key, key.replace(Some(value)));
     wait()
 }

@@ -39,14 +39,14 @@ impl Pool {
     /// Runs a job on an idle worker or on a new one. Returns an error if the
     /// system cannot start a new thread.
     pub(super) fn go(&self, run: &Arc<RealRun>, job: Job) -> io::Result<()> {
-        if claim(&self.idle) {
+        if claim_idle_worker(&self.idle) {
             self.jobs.send(job).expect("the pool has its own receiver");
             return Ok(());
         }
         let (run, idle, queue) = (Arc::clone(run), Arc::clone(&self.idle), self.queue.clone());
         let worker = std::thread::Builder::new().name("pool".into()).spawn(move || {
             RUN.set(Some(run));
-            work(job, &idle, &queue);
+            run_worker(job, &idle, &queue);
         });
         worker.map(drop)
     }
@@ -56,12 +56,12 @@ impl Pool {
 /// to end must first claim itself in the same way. So a worker that is claimed
 /// for a job cannot end before it gets the job.
 #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
-fn claim(idle: &AtomicUsize) -> bool {
+fn claim_idle_worker(idle: &AtomicUsize) -> bool {
     idle.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |count| count.checked_sub(1)).is_ok()
 }
 
 /// Runs jobs until none arrives for [`IDLE_TIMEOUT`].
-fn work(first: Job, idle: &AtomicUsize, queue: &Receiver<Job>) {
+fn run_worker(first: Job, idle: &AtomicUsize, queue: &Receiver<Job>) {
     let mut job = first;
     loop {
         // Ignore an error: after a panic the hook has already recorded the
@@ -70,7 +70,7 @@ fn work(first: Job, idle: &AtomicUsize, queue: &Receiver<Job>) {
         idle.fetch_add(1, Ordering::SeqCst);
         job = match queue.recv_timeout(IDLE_TIMEOUT) {
             Ok(next) => next,
-            Err(_) if claim(idle) => return,
+            Err(_) if claim_idle_worker(idle) => return,
             Err(_) => queue.recv().expect("a claimed worker gets its job"),
         };
     }

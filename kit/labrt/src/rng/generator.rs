@@ -1,4 +1,4 @@
-//! The random number generator, and the streams that a simulation draws from.
+//! The random number generator, and the independent random streams of a simulation.
 
 /// A generator of random numbers: xoshiro256++ 1.0 (Blackman and Vigna, 2019),
 /// seeded through SplitMix64. A test pins its outputs.
@@ -60,8 +60,7 @@ impl Generator {
         )
     }
 
-    /// Picks one of `count` items and returns its index. Does not draw if there
-    /// is only one item.
+    /// Returns a random index below `count`. Consumes no randomness if `count` is 1.
     #[inline]
     pub(crate) fn pick(&mut self, count: usize) -> usize {
         match count {
@@ -99,11 +98,11 @@ pub(crate) struct Streams {
     pub(crate) user: Generator,
     /// Keys of the hash maps in [`crate::collections`].
     pub(crate) hash_keys: Generator,
-    /// Preemptions in gaps, and spurious wakeups.
-    pub(crate) gaps: Generator,
+    /// Preemptions other than before locks and sends, and spurious wakeups.
+    pub(crate) preemption: Generator,
     /// The bytes that other crates ask the operating system for.
     #[allow(dead_code, reason = "only the hooks use it")]
-    pub(crate) foreign: Generator,
+    pub(crate) getrandom: Generator,
 }
 
 impl Streams {
@@ -115,8 +114,8 @@ impl Streams {
             network: stream(),
             user: stream(),
             hash_keys: stream(),
-            gaps: stream(),
-            foreign: stream(),
+            preemption: stream(),
+            getrandom: stream(),
         }
     }
 }
@@ -144,10 +143,10 @@ mod tests {
     #[test]
     fn ranges_include_both_ends() {
         let mut generator = Generator::from_seed(1);
-        let draws: Vec<u64> = (0..1000).map(|_| generator.between(3, 5)).collect();
-        assert!(draws.iter().all(|draw| (3..=5).contains(draw)));
+        let samples: Vec<u64> = (0..1000).map(|_| generator.between(3, 5)).collect();
+        assert!(samples.iter().all(|sample| (3..=5).contains(sample)));
         for wanted in 3..=5 {
-            assert!(draws.contains(&wanted), "{wanted} was never drawn");
+            assert!(samples.contains(&wanted), "{wanted} was never drawn");
         }
     }
 }

@@ -17,7 +17,7 @@ use crate::failure::payload_text;
 use crate::thread::exit::Exit;
 use crate::thread::locals::DropLocals;
 
-/// The least size of a simulated thread's stack: as in std, 2 MiB unless `RUST_MIN_STACK` asks for
+/// The minimum stack size of a simulated thread: as in std, 2 MiB unless `RUST_MIN_STACK` asks for
 /// more. Only touched pages use memory.
 static STACK_SIZE: LazyLock<usize> = LazyLock::new(|| {
     let wanted = std::env::var("RUST_MIN_STACK").ok().and_then(|bytes| bytes.parse().ok());
@@ -87,10 +87,10 @@ impl ThreadEngine {
     }
 
     /// Releases the stacks or OS threads that this simulation no longer needs.
-    pub(crate) fn retire(&self) {
+    pub(crate) fn release_resources(&self) {
         match self {
-            ThreadEngine::Coro(engine) => engine.retire(),
-            ThreadEngine::Os(engine) => engine.retire(),
+            ThreadEngine::Coro(engine) => engine.release_resources(),
+            ThreadEngine::Os(engine) => engine.release_resources(),
         }
     }
 
@@ -98,9 +98,9 @@ impl ThreadEngine {
     /// thread, returns the thread's number and spawn site. The OS-thread engine
     /// always returns `None`, because it does not allocate the stacks. Takes no
     /// lock and borrows nothing, because a signal handler calls this.
-    pub(crate) fn overflowed(&self, address: usize) -> Option<(u32, CallSite)> {
+    pub(crate) fn detect_overflow(&self, address: usize) -> Option<(u32, CallSite)> {
         match self {
-            ThreadEngine::Coro(engine) => engine.overflowed(address),
+            ThreadEngine::Coro(engine) => engine.detect_overflow(address),
             ThreadEngine::Os(_) => None,
         }
     }
@@ -108,7 +108,7 @@ impl ThreadEngine {
 
 /// Runs a thread from its first resume to its end.
 fn thread_body(sim: &Sim, job: Job, first: Command) {
-    crate::hooks::draw_hash_keys();
+    crate::interpose::init_hash_keys();
     let end = catch_unwind(AssertUnwindSafe(|| {
         let _locals = DropLocals(|take| sim.with_locals(take).flatten());
         match first {

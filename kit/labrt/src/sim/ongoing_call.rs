@@ -1,11 +1,11 @@
-//! The remote call that a thread waits for, for reports.
+//! Tracks the RPC that a thread is waiting for, so that failure reports can name it.
 
 use super::operation::CallSite;
 
 /// A remote call in progress.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OngoingCall {
-    /// The caller's text, which it borrows until the call has returned.
+    /// The method name, which the caller borrows until the call returns.
     method: *const str,
     /// The line of the call.
     pub(crate) site: CallSite,

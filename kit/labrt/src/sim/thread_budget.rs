@@ -1,4 +1,4 @@
-//! How many threads all simulations of the process may have together.
+//! Limits the total number of threads across all simulations in the process.
 //!
 //! Every simulated thread has a stack, and every stack needs two memory
 //! mappings. The kernel limits the mappings of a process (`vm.max_map_count`).
@@ -23,31 +23,29 @@ use crate::watchdog::heartbeat::Heartbeat;
 /// more probably leaks threads.
 pub(crate) const MAX_THREADS: usize = 20_000;
 
-/// How many threads a simulation asks for at a time.
-const BATCH: usize = 64;
+/// The number of threads that a simulation reserves at a time.
+const GRANT_BATCH_SIZE: usize = 64;
 
 /// The kernel's usual limit on the mappings of a process.
-const USUAL_MAPPINGS: usize = 65_530;
+const DEFAULT_MAX_MAPPINGS: usize = 65_530;
 
-/// How many mappings are left for stacks that no simulation uses, and for the
-/// rest of the process.
-const OTHER_MAPPINGS: usize = 5_530;
+/// The mappings set aside for unused stacks and for the rest of the process.
+const RESERVED_MAPPINGS: usize = 5_530;
 
 /// How often a waiting simulation shows the watchdog that it is not stuck.
-const BEAT_INTERVAL: Duration = Duration::from_millis(100);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How many threads each running simulation may have.
-static GRANTED: Mutex<Vec<(Arc<Heartbeat>, usize)>> = Mutex::new(Vec::new());
+static GRANTS: Mutex<Vec<(Arc<Heartbeat>, usize)>> = Mutex::new(Vec::new());
 
 /// Notified when a simulation ends.
-static ENDED: Condvar = Condvar::new();
+static SIMULATION_ENDED: Condvar = Condvar::new();
 
 lazy_static! {
-    /// The number of threads that all simulations but the largest may have
-    /// together.
-    static ref SHARED: usize = {
-        let mappings = crate::platform::mapping_limit().unwrap_or(USUAL_MAPPINGS);
-        (mappings.saturating_sub(OTHER_MAPPINGS) / 2).saturating_sub(MAX_THREADS)
+    /// The combined thread limit of all simulations except the largest.
+    static ref MAX_SHARED_THREADS: usize = {
+        let mappings = crate::platform::mapping_limit().unwrap_or(DEFAULT_MAX_MAPPINGS);
+        (mappings.saturating_sub(RESERVED_MAPPINGS) / 2).saturating_sub(MAX_THREADS)
     };
 }
 
@@ -63,38 +61,36 @@ impl ThreadGrant {
         ThreadGrant { threads: 0, heartbeat }
     }
 
-    /// Makes sure that the simulation may have this many threads. Waits for the
-    /// end of other simulations if necessary.
+    /// Reserves capacity for this many threads. Waits for other simulations to end if necessary.
     #[inline]
-    pub(crate) fn cover(&mut self, threads: usize) {
+    pub(crate) fn reserve(&mut self, threads: usize) {
         if threads > self.threads {
-            self.extend(threads.next_multiple_of(BATCH));
+            self.extend(threads.next_multiple_of(GRANT_BATCH_SIZE));
         }
     }
 
     #[cold]
     fn extend(&mut self, threads: usize) {
-        let mut granted = GRANTED.lock();
+        let mut grants = GRANTS.lock();
         loop {
             // A stuck simulation never ends, so do not wait for it: the tester
             // repeats its run to record it.
-            granted.retain(|(run, _)| !Arc::ptr_eq(run, &self.heartbeat) && !run.is_over());
-            if fits(threads, granted.iter().map(|&(_, threads)| threads), *SHARED) {
+            grants.retain(|(run, _)| !Arc::ptr_eq(run, &self.heartbeat) && !run.is_over());
+            if fits(threads, grants.iter().map(|&(_, threads)| threads), *MAX_SHARED_THREADS) {
                 break;
             }
-            granted.push((Arc::clone(&self.heartbeat), self.threads));
-            ENDED.wait_for(&mut granted, BEAT_INTERVAL);
+            grants.push((Arc::clone(&self.heartbeat), self.threads));
+            SIMULATION_ENDED.wait_for(&mut grants, HEARTBEAT_INTERVAL);
             self.heartbeat.beat();
         }
-        granted.push((Arc::clone(&self.heartbeat), threads));
+        grants.push((Arc::clone(&self.heartbeat), threads));
         self.threads = threads;
     }
 
-    /// Lets other simulations have the threads. Call this when the simulation
-    /// has ended and has released its stacks.
-    pub(crate) fn give_back(&mut self) {
-        GRANTED.lock().retain(|(run, _)| !Arc::ptr_eq(run, &self.heartbeat));
-        ENDED.notify_all();
+    /// Returns the threads to the budget. Call this after the simulation has released its stacks.
+    pub(crate) fn release(&mut self) {
+        GRANTS.lock().retain(|(run, _)| !Arc::ptr_eq(run, &self.heartbeat));
+        SIMULATION_ENDED.notify_all();
     }
 }
 

@@ -1,21 +1,19 @@
-//! The waits of the current thread at an address: for a lock, for a condition
-//! variable or for the end of a thread. Also records which thread can end a wait.
+//! Blocks and wakes simulated threads at locks, condition variables and joins. Also records who
+//! waits for whom, to detect deadlocks.
 
 use std::panic::Location;
 
 use super::scheduler::{Phase, Scheduler, report};
-use super::{Awaited, Sim, Slot, ThreadOperation, Wake};
+use super::{Sim, Slot, ThreadOperation, WaitTarget, Wake};
 
 impl Sim {
-    /// Records the lock that the current thread is about to wait for, or the thread
-    /// whose end it awaits.
+    /// Records the lock or the join that the current thread is about to wait for.
     ///
     /// # Panics
     ///
-    /// If the other thread waits for a lock or the end of the current thread, directly
-    /// or through other threads.
+    /// If this wait closes a deadlock cycle of mutexes and joins.
     #[track_caller]
-    pub(crate) fn record_wait(&self, awaited: Awaited) {
+    pub(crate) fn record_wait(&self, awaited: WaitTarget) {
         let site = Location::caller();
         let mut scheduler = self.scheduler.borrow_mut();
         let slot = scheduler.current();
@@ -23,8 +21,8 @@ impl Sim {
         scheduler.threads.wait_for(slot, awaited);
         // After the end, destructors may wait for each other. The simulator leaks them.
         let is_running = scheduler.phase() == Phase::Running;
-        let cycle = scheduler.threads.certain_cycle(slot).filter(|_| is_running);
-        let deadlock = cycle.map(|cycle| report::certain_cycle(&cycle));
+        let cycle = scheduler.threads.mutex_or_join_cycle(slot).filter(|_| is_running);
+        let deadlock = cycle.map(|cycle| report::mutex_or_join_cycle(&cycle));
         drop(scheduler);
         if let Some(deadlock) = deadlock {
             deadlock.cause.raise(deadlock.message);
@@ -33,7 +31,7 @@ impl Sim {
 
     /// Records that the current thread is about to wait until another thread
     /// receives from a channel.
-    pub(crate) fn record_wait_for_receiver(&self, receiver: Awaited) {
+    pub(crate) fn record_wait_for_receiver(&self, receiver: WaitTarget) {
         let mut scheduler = self.scheduler.borrow_mut();
         if scheduler.phase() == Phase::Running {
             let slot = scheduler.current();
@@ -89,16 +87,16 @@ impl Sim {
     pub(crate) fn pass_lock_to_one(&self, address: usize) {
         let mut scheduler = self.scheduler.borrow_mut();
         let Scheduler { wait_lists, streams, .. } = &mut *scheduler;
-        if let Some(turn) = wait_lists.next_for_lock(address, &mut streams.schedule) {
-            scheduler.give_turn(&turn);
+        if let Some(wakeup) = wait_lists.next_for_lock(address, &mut streams.schedule) {
+            scheduler.wake_for_lock(&wakeup);
         }
     }
 
     /// Wakes all threads that wait for a lock, after the lock was released.
     pub(crate) fn pass_lock_to_all(&self, address: usize) {
         let mut scheduler = self.scheduler.borrow_mut();
-        for turn in scheduler.wait_lists.all_for_lock(address) {
-            scheduler.give_turn(&turn);
+        for wakeup in scheduler.wait_lists.all_for_lock(address) {
+            scheduler.wake_for_lock(&wakeup);
         }
     }
 

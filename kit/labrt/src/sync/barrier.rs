@@ -6,7 +6,7 @@ use crate::monitor::Monitor;
 use crate::sim::ThreadOperation;
 use crate::thread::process::stop_if_crashed;
 
-/// Lets a number of threads wait for each other, again and again.
+/// A reusable barrier at which a fixed number of threads wait for each other.
 #[derive(Debug)]
 pub struct Barrier {
     threads: usize,

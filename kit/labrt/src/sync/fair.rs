@@ -1,4 +1,4 @@
-//! A mutex that threads get in the order in which they have asked for it.
+//! A FIFO mutex: threads acquire it in the order of their requests.
 
 use std::fmt;
 
@@ -16,9 +16,9 @@ pub struct FairMutex<T: ?Sized> {
 }
 
 /// Removes a ticket from the queue, even if its thread unwinds.
-struct Queued<'a>(&'a Monitor<Vec<u64>>, u64);
+struct TicketGuard<'a>(&'a Monitor<Vec<u64>>, u64);
 
-impl Drop for Queued<'_> {
+impl Drop for TicketGuard<'_> {
     fn drop(&mut self) {
         self.0.update(|queue| queue.retain(|ticket| *ticket != self.1));
     }
@@ -43,13 +43,13 @@ impl<T: ?Sized> FairMutex<T> {
         if beside::view_time().is_some() {
             return self.mutex.lock(); // A report must not wait.
         }
-        sim::point(ThreadOperation::Lock);
+        sim::scheduling_point(ThreadOperation::Lock);
         let ticket = self.queue.with(|queue| {
             let ticket = queue.last().map_or(0, |last| last + 1);
             queue.push(ticket);
             ticket
         });
-        let _queued = Queued(&self.queue, ticket);
+        let _queued = TicketGuard(&self.queue, ticket);
         self.queue.wait(ThreadOperation::Lock, None, |queue| queue[0] == ticket);
         self.mutex.lock()
     }
@@ -58,7 +58,7 @@ impl<T: ?Sized> FairMutex<T> {
     #[track_caller]
     pub fn try_lock(&self) -> Option<MutexGuard<'_, T>> {
         let is_first = self.queue.with(|queue| queue.is_empty());
-        peeking::noted(self.mutex.try_lock().filter(|_| is_first))
+        peeking::record_attempt(self.mutex.try_lock().filter(|_| is_first))
     }
 
     /// Returns the value without locking.

@@ -1,4 +1,4 @@
-//! A value that each simulation makes at its first use.
+//! A lazily initialized value, with a separate instance for each simulation.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,22 +16,22 @@ use crate::sim::{self, Sim, ThreadOperation};
 /// All values live as long as the `LazyLock`, because references to them may outlive their run.
 /// So a `static` grows by one value for each run.
 pub struct LazyLock<T, F = fn() -> T> {
-    make: F,
-    outside: OnceLock<T>,
+    init: F,
+    real_value: OnceLock<T>,
     /// By the id of the simulation. No entry is ever removed or replaced.
-    simulated: Mutex<BTreeMap<u32, Arc<OnceLock<T>>>>,
+    sim_values: Mutex<BTreeMap<u32, Arc<OnceLock<T>>>>,
 }
 
 impl<T, F: Fn() -> T> LazyLock<T, F> {
-    /// Creates a value that `make` makes when it is first used.
-    pub const fn new(make: F) -> Self {
-        LazyLock { make, outside: OnceLock::new(), simulated: Mutex::new(BTreeMap::new()) }
+    /// Creates a value that `init` initializes on first use.
+    pub const fn new(init: F) -> Self {
+        LazyLock { init, real_value: OnceLock::new(), sim_values: Mutex::new(BTreeMap::new()) }
     }
 
-    /// Returns the value, and makes it if necessary.
+    /// Returns the value, and initializes it if necessary.
     #[track_caller]
     pub fn force(this: &Self) -> &T {
-        this.cell().get_or_make(ThreadOperation::Force, &this.make)
+        this.cell().initialize(ThreadOperation::Force, &this.init)
     }
 
     /// Like [`force`](Self::force), for changing the value.
@@ -43,29 +43,29 @@ impl<T, F: Fn() -> T> LazyLock<T, F> {
 }
 
 impl<T, F> LazyLock<T, F> {
-    /// Returns the value if it is made.
+    /// Returns the value if it is initialized.
     #[track_caller]
     pub fn get(this: &Self) -> Option<&T> {
         this.cell().get()
     }
 
-    /// Returns the value if it is made.
+    /// Returns the value if it is initialized.
     pub fn get_mut(this: &mut Self) -> Option<&mut T> {
-        let Some(sim) = sim::current() else { return this.outside.get_mut() };
-        let simulated = this.simulated.get_mut().unwrap_or_else(PoisonError::into_inner);
-        Arc::get_mut(simulated.get_mut(&sim.id())?).expect("only the map owns a cell").get_mut()
+        let Some(sim) = sim::current() else { return this.real_value.get_mut() };
+        let sim_values = this.sim_values.get_mut().unwrap_or_else(PoisonError::into_inner);
+        Arc::get_mut(sim_values.get_mut(&sim.id())?).expect("only the map owns a cell").get_mut()
     }
 
     /// Returns the cell for the caller's simulation.
     fn cell(&self) -> &OnceLock<T> {
         let Some(run) = sim::current().map(Sim::id).or(beside::viewed_run()) else {
-            return &self.outside;
+            return &self.real_value;
         };
-        let mut simulated = self.simulated.lock().unwrap_or_else(PoisonError::into_inner);
-        let cell = simulated.entry(run).or_default();
-        // A view sees the value of its run, but must not be the one that makes it.
+        let mut sim_values = self.sim_values.lock().unwrap_or_else(PoisonError::into_inner);
+        let cell = sim_values.entry(run).or_default();
+        // A view sees the value of its run, but must not initialize it.
         if sim::current().is_none() && cell.peek().is_none() {
-            return &self.outside;
+            return &self.real_value;
         }
         let cell = Arc::as_ptr(cell);
         // SAFETY: the `Arc` keeps the cell in its place when the map grows, and stays in the map

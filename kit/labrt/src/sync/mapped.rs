@@ -1,25 +1,25 @@
-//! Guards for a part of a locked value.
+//! Mapped lock guards, which give access to a part of the locked value.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 
 use parking_lot::lock_api::RawRwLock as _;
 
-use super::{HELD, LockState, MutexGuard, RwLockReadGuard, RwLockWriteGuard};
+use super::{LOCK_HELD, LockState, MutexGuard, RwLockReadGuard, RwLockWriteGuard};
 
 /// Wakes the simulated threads that wait for a lock when it is dropped.
-pub(super) enum Release<'a> {
+pub(super) enum WakeOnDrop<'a> {
     Mutex(&'a LockState),
     Reader(&'a LockState, &'a parking_lot::RawRwLock),
     Writer(&'a LockState),
 }
 
-impl Drop for Release<'_> {
+impl Drop for WakeOnDrop<'_> {
     fn drop(&mut self) {
         match self {
-            Release::Mutex(state) => state.release(true, LockState::wake_one),
-            Release::Reader(state, lock) => state.release_shared(lock.is_locked()),
-            Release::Writer(state) => state.release(true, LockState::wake_all),
+            WakeOnDrop::Mutex(state) => state.release(true, LockState::wake_one),
+            WakeOnDrop::Reader(state, lock) => state.release_shared(lock.is_locked()),
+            WakeOnDrop::Writer(state) => state.release(true, LockState::wake_all),
         }
     }
 }
@@ -30,9 +30,9 @@ macro_rules! mapped {
         #[doc = concat!("A [`", stringify!($guard), "`] for a part of the value.")]
         #[must_use = "the lock is released immediately if the guard is not kept"]
         pub struct $mapped<'a, T: ?Sized> {
-            /// Is dropped first, so the lock is free when other threads wake.
+            /// Dropped first, so that the lock is free when other threads wake.
             inner: parking_lot::$mapped<'a, T>,
-            release: Release<'a>,
+            release: WakeOnDrop<'a>,
         }
 
         impl<'a, T: ?Sized> $guard<'a, T> {
@@ -41,8 +41,8 @@ macro_rules! mapped {
             where
                 F: FnOnce(&$($mut)? T) -> &$($mut)? U,
             {
-                let release = Self::release(&guard);
-                let inner = parking_lot::$guard::map(guard.inner.take().expect(HELD), select);
+                let release = Self::wake_on_drop(&guard);
+                let inner = parking_lot::$guard::map(guard.inner.take().expect(LOCK_HELD), select);
                 $mapped { inner, release }
             }
 
@@ -51,8 +51,8 @@ macro_rules! mapped {
             where
                 F: FnOnce(&$($mut)? T) -> Option<&$($mut)? U>,
             {
-                let release = Self::release(&guard);
-                match parking_lot::$guard::try_map(guard.inner.take().expect(HELD), select) {
+                let release = Self::wake_on_drop(&guard);
+                match parking_lot::$guard::try_map(guard.inner.take().expect(LOCK_HELD), select) {
                     Ok(inner) => Ok($mapped { inner, release }),
                     Err(inner) => {
                         std::mem::forget(release);

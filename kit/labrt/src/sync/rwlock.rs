@@ -8,7 +8,7 @@ use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
-use super::{HELD, LockState, OUTSIDE_TIMEOUT};
+use super::{LOCK_HELD, LockState, SIM_HOLDER_TIMEOUT};
 use crate::sim::{self, Sim, ThreadOperation};
 use crate::time::Instant;
 pub use upgradable::RwLockUpgradableReadGuard;
@@ -50,13 +50,13 @@ impl<T: ?Sized> RwLock<T> {
     #[track_caller]
     pub fn read(&self) -> RwLockReadGuard<'_, T> {
         let guard = match sim::current() {
-            None => self.state.acquire_outside(
+            None => self.state.acquire_real(
                 || self.inner.try_read(),
                 || self.inner.read(),
-                || self.inner.try_read_for(OUTSIDE_TIMEOUT),
+                || self.inner.try_read_for(SIM_HOLDER_TIMEOUT),
             ),
             Some(sim) => {
-                sim.point(ThreadOperation::Read);
+                sim.scheduling_point(ThreadOperation::Read);
                 self.state.acquire(sim, ThreadOperation::Read, || self.try_read_after_writers())
             }
         };
@@ -67,13 +67,13 @@ impl<T: ?Sized> RwLock<T> {
     #[track_caller]
     pub fn write(&self) -> RwLockWriteGuard<'_, T> {
         let guard = match sim::current() {
-            None => self.state.acquire_outside(
+            None => self.state.acquire_real(
                 || self.inner.try_write(),
                 || self.inner.write(),
-                || self.inner.try_write_for(OUTSIDE_TIMEOUT),
+                || self.inner.try_write_for(SIM_HOLDER_TIMEOUT),
             ),
             Some(sim) => {
-                sim.point(ThreadOperation::Write);
+                sim.scheduling_point(ThreadOperation::Write);
                 self.state.acquire(sim, ThreadOperation::Write, || self.try_write_or_register(sim))
             }
         };
@@ -97,7 +97,7 @@ impl<T: ?Sized> RwLock<T> {
     /// writer waits for them.
     fn try_write_or_register(&self, sim: &Sim) -> Option<parking_lot::RwLockWriteGuard<'_, T>> {
         let guard = self.inner.try_write();
-        if guard.is_some() && sim.is_beside(true) {
+        if guard.is_some() && sim.is_unobserved(true) {
             return guard; // A writer that was woken, and has not run yet, still waits.
         }
         let readers_inside = guard.is_none() && !self.inner.is_locked_exclusive();
@@ -169,14 +169,14 @@ impl<T: ?Sized> RwLock<T> {
     /// Whether a reader or a writer holds the lock.
     #[track_caller]
     pub fn is_locked(&self) -> bool {
-        sim::point(ThreadOperation::IsLocked);
+        sim::scheduling_point(ThreadOperation::IsLocked);
         self.inner.is_locked()
     }
 
     /// Whether a writer holds the lock, or waits for the readers to leave.
     #[track_caller]
     pub fn is_locked_exclusive(&self) -> bool {
-        sim::point(ThreadOperation::IsLocked);
+        sim::scheduling_point(ThreadOperation::IsLocked);
         self.inner.is_locked_exclusive() || self.writer_waits()
     }
 
@@ -184,13 +184,13 @@ impl<T: ?Sized> RwLock<T> {
     #[track_caller]
     pub fn read_recursive(&self) -> RwLockReadGuard<'_, T> {
         let guard = match sim::current() {
-            None => self.state.acquire_outside(
+            None => self.state.acquire_real(
                 || self.inner.try_read_recursive(),
                 || self.inner.read_recursive(),
-                || self.inner.try_read_recursive_for(OUTSIDE_TIMEOUT),
+                || self.inner.try_read_recursive_for(SIM_HOLDER_TIMEOUT),
             ),
             Some(sim) => {
-                sim.point(ThreadOperation::Read);
+                sim.scheduling_point(ThreadOperation::Read);
                 self.state.acquire(sim, ThreadOperation::Read, || self.inner.try_read_recursive())
             }
         };
@@ -207,7 +207,7 @@ impl<T: ?Sized> RwLock<T> {
     /// Reads the value like [`Mutex::peek`](super::Mutex::peek). Returns `None`
     /// if a writer holds the lock.
     pub fn peek<R>(&self, read: impl FnOnce(&T) -> R) -> Option<R> {
-        self.state.noted(self.inner.try_read()).map(|value| read(&value))
+        self.state.record_attempt(self.inner.try_read()).map(|value| read(&value))
     }
 
     /// Returns the value without locking, because the caller has exclusive
@@ -225,7 +225,7 @@ impl<T> From<T> for RwLock<T> {
 
 impl<T: ?Sized + fmt::Debug> fmt::Debug for RwLock<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.peek(|_| ()); // Tells `if_unlocked` if the text lacks the value.
+        self.peek(|_| ()); // Lets `if_unlocked` detect that the output omits the value.
         self.inner.fmt(f)
     }
 }
@@ -252,7 +252,7 @@ impl<T: ?Sized> Deref for RwLockReadGuard<'_, T> {
     type Target = T;
 
     fn deref(&self) -> &T {
-        self.inner.as_ref().expect(HELD)
+        self.inner.as_ref().expect(LOCK_HELD)
     }
 }
 
@@ -260,14 +260,14 @@ impl<T: ?Sized> Deref for RwLockWriteGuard<'_, T> {
     type Target = T;
 
     fn deref(&self) -> &T {
-        self.inner.as_ref().expect(HELD)
+        self.inner.as_ref().expect(LOCK_HELD)
     }
 }
 
 impl<T: ?Sized> DerefMut for RwLockWriteGuard<'_, T> {
     fn deref_mut(&mut self) -> &mut T {
         crate::beside::note_change();
-        self.inner.as_mut().expect(HELD)
+        self.inner.as_mut().expect(LOCK_HELD)
     }
 }
 
@@ -282,7 +282,7 @@ impl<T: ?Sized> Drop for RwLockReadGuard<'_, T> {
 impl<T: ?Sized> Drop for RwLockWriteGuard<'_, T> {
     fn drop(&mut self) {
         if self.inner.take().is_some() {
-            self.lock.state.release_with_gap(true, LockState::wake_all);
+            self.lock.state.release_and_preempt(true, LockState::wake_all);
         }
     }
 }

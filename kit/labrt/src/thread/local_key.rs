@@ -110,7 +110,7 @@ impl<T: 'static> LocalKey<T> {
         Ok(body(value.downcast_ref().expect("a key has values of one type")))
     }
 
-    /// Makes `value` the first value of the calling thread. Returns it if the thread has had one.
+    /// Initializes the calling thread's value. Returns `value` if it was already initialized.
     fn initialize(&'static self, value: T) -> Option<T> {
         let key = std::ptr::from_ref(self).addr();
         if with_locals(|locals| locals.get(key).is_none()) != Some(true) {

@@ -1,4 +1,4 @@
-//! Names of threads.
+//! Thread names for reports, and the default name of an unnamed thread.
 
 use std::fmt;
 use std::panic::Location;
@@ -35,17 +35,17 @@ impl From<String> for ThreadName {
     }
 }
 
-/// Returns what reports call a thread without a name: the file and the line that have started
-/// it, such as `raft.rs:120`. Does not allocate, because a signal handler uses this.
-pub(crate) fn after_place(site: &'static Location<'static>) -> impl fmt::Display {
-    struct Place(&'static Location<'static>);
+/// Names an unnamed thread after its spawn site, such as `raft.rs:120`. Does not allocate, because
+/// a signal handler uses this.
+pub(crate) fn default_name(site: &'static Location<'static>) -> impl fmt::Display {
+    struct SpawnSite(&'static Location<'static>);
 
-    impl fmt::Display for Place {
+    impl fmt::Display for SpawnSite {
         fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
             let file = self.0.file().rsplit(['/', '\\']).next().unwrap_or_default();
             write!(f, "{file}:{}", self.0.line())
         }
     }
 
-    Place(site)
+    SpawnSite(site)
 }

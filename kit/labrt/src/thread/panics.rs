@@ -1,4 +1,4 @@
-//! Catches and resumes panics, and tells the simulator whether the thread unwinds.
+//! Wraps `catch_unwind` and `resume_unwind`, so that the simulator knows which threads unwind.
 
 use std::any::Any;
 use std::panic::{self, UnwindSafe};
@@ -30,8 +30,8 @@ pub fn catch_unwind<F: FnOnce() -> R + UnwindSafe, R>(body: F) -> std::thread::R
     Err(payload)
 }
 
-/// Like [`std::panic::resume_unwind`], which calls no panic hook. So the simulator would take the
-/// thread for one that runs, and the end of the run would unwind it a second time.
+/// Like [`std::panic::resume_unwind`], but marks the thread as unwinding. std's function skips the
+/// panic hook, so teardown would unwind the thread a second time.
 #[doc(hidden)]
 pub fn resume_unwind(payload: Box<dyn Any + Send>) -> ! {
     if let Some(sim) = sim::current() {

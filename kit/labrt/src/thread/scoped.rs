@@ -1,4 +1,4 @@
-//! Threads that may borrow from the stack of their starter, with the API of std.
+//! Scoped threads, which may borrow from their parent's stack, with the API of std.
 
 use std::marker::PhantomData;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -9,11 +9,11 @@ use parking_lot::Mutex;
 
 use super::exit::Exit;
 use super::process::stop_if_crashed;
-use super::{Builder, JoinHandle, STARTS, Thread, left_over};
+use super::{Builder, JoinHandle, SPAWN_EXPECTATION, Thread, teardown};
 use crate::monitor::Monitor;
 use crate::sim::ThreadOperation;
 
-/// What a scope knows about its threads.
+/// The thread counts of a scope.
 #[derive(Debug, Default)]
 struct Threads {
     /// The threads that can still use what they have borrowed.
@@ -68,7 +68,7 @@ impl<'scope> Scope<'scope, '_> {
         F: FnOnce() -> T + Send + 'scope,
         T: Send + 'scope,
     {
-        Builder::new().pooled().spawn_scoped(self, body).expect(STARTS)
+        Builder::new().pooled().spawn_scoped(self, body).expect(SPAWN_EXPECTATION)
     }
 }
 
@@ -89,17 +89,17 @@ impl Builder {
         T: Send + 'scope,
     {
         let value = Arc::new(Mutex::new(None));
-        let place = Arc::clone(&value);
+        let slot = Arc::clone(&value);
         let body: Body<'scope> = Box::new(move || {
             let value = body();
-            *place.lock() = Some(value);
+            *slot.lock() = Some(value);
         });
         // SAFETY: only the lifetime changes. `body` owns all that the thread has of `'scope`, also
-        // its share of the result, and is consumed or dropped before the `Loan`. `scope` neither
-        // returns nor unwinds while a `Loan` exists. If the simulator leaks the thread with the
-        // `Loan`, it also leaks the thread that waits in `scope`, and that thread's stack.
+        // its share of the result, and is consumed or dropped before the `BorrowGuard`. `scope`
+        // neither returns nor unwinds while such a guard exists. If the simulator leaks the thread
+        // with the guard, it also leaks the thread that waits in `scope`, and that thread's stack.
         let body = unsafe { mem::transmute::<Body<'scope>, Body<'static>>(body) };
-        let job = Job { body: Some(body), loan: Loan::new(&scope.threads) };
+        let job = Job { body: Some(body), guard: BorrowGuard::new(&scope.threads) };
         let handle = self.spawn(move || job.run())?;
         Ok(ScopedJoinHandle { handle, value, threads: &scope.threads })
     }
@@ -110,30 +110,30 @@ type Body<'scope> = Box<dyn FnOnce() + Send + 'scope>;
 /// What a scoped thread owns. The fields are dropped in this order, even if it never starts.
 struct Job {
     body: Option<Body<'static>>,
-    loan: Loan,
+    guard: BorrowGuard,
 }
 
 impl Job {
     fn run(mut self) {
         let body = self.body.take().expect("a job runs once");
         if let Err(payload) = catch_unwind(AssertUnwindSafe(body)) {
-            self.loan.0.with(|threads| threads.panicked += usize::from(!payload.is::<Exit>()));
+            self.guard.0.with(|threads| threads.panicked += usize::from(!payload.is::<Exit>()));
             resume_unwind(payload);
         }
     }
 }
 
 /// Counts as one of [`Threads::borrowing`].
-struct Loan(Arc<Monitor<Threads>>);
+struct BorrowGuard(Arc<Monitor<Threads>>);
 
-impl Loan {
+impl BorrowGuard {
     fn new(threads: &Arc<Monitor<Threads>>) -> Self {
         threads.with(|threads| threads.borrowing += 1);
-        Loan(Arc::clone(threads))
+        BorrowGuard(Arc::clone(threads))
     }
 }
 
-impl Drop for Loan {
+impl Drop for BorrowGuard {
     fn drop(&mut self) {
         self.0.update(|threads| threads.borrowing -= 1);
     }
@@ -157,9 +157,9 @@ impl<T> ScopedJoinHandle<'_, T> {
         self.handle.join().inspect_err(|payload| {
             self.threads.with(|threads| threads.panicked -= usize::from(!payload.is::<Exit>()));
         })?;
-        // A destructor may be told that a thread has ended, although it was unwound.
+        // During teardown, the join may succeed although the thread was unwound.
         let value = self.value.lock().take();
-        value.map_or_else(|| left_over::join(Box::new(Exit::new()), || None), Ok)
+        value.map_or_else(|| teardown::recover_join(Box::new(Exit::new()), || None), Ok)
     }
 
     /// Whether the thread has ended.

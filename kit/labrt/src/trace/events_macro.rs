@@ -1,4 +1,4 @@
-//! The macro that declares events.
+//! The `trace_events!` macro, which declares types of trace events.
 
 /// Declares trace events. Each declaration defines a type with the fields of
 /// the event, and the name of the event in reports and bundles.

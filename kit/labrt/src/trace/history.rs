@@ -1,13 +1,12 @@
-//! The trace of one simulation: the hash of all events, and the events that the
-//! trace keeps.
+//! Hashes the events of a simulation, and stores the latest ones, or optionally all.
 
 use std::panic::Location;
 
 use super::kind::Kind;
-use super::moment::Event;
+use super::recorder::Event;
 
 /// The number of latest events that a trace keeps for reports.
-const RING: usize = 10_000;
+const RING_CAPACITY: usize = 10_000;
 
 /// The trace of one simulation.
 #[derive(Debug)]
@@ -18,17 +17,17 @@ pub(crate) struct Trace {
     events: Option<Vec<Event>>,
     /// The latest events, for reports. This is a ring buffer. Its entries are
     /// small, because most of the cost of a trace is writing to memory.
-    latest: Vec<Latest>,
+    latest: Vec<EventSummary>,
     /// The index of the oldest event in `latest`.
     oldest: usize,
 }
 
 /// The kind and the source line of an event.
-pub(crate) type Latest = (&'static Kind, &'static Location<'static>);
+pub(crate) type EventSummary = (&'static Kind, &'static Location<'static>);
 
 impl Trace {
     pub(crate) fn new(keep_all: bool) -> Self {
-        let (events, latest) = (keep_all.then(Vec::new), Vec::with_capacity(RING));
+        let (events, latest) = (keep_all.then(Vec::new), Vec::with_capacity(RING_CAPACITY));
         Trace { hash: 0, count: 0, events, latest, oldest: 0 }
     }
 
@@ -46,7 +45,7 @@ impl Trace {
         self.mix(nanos);
         self.mix(kind.hash());
         numbers.iter().for_each(|&number| self.mix(number));
-        self.remember((kind, site));
+        self.push_to_ring((kind, site));
         self.count += 1;
     }
 
@@ -66,13 +65,13 @@ impl Trace {
     }
 
     #[inline]
-    fn remember(&mut self, latest: Latest) {
-        if self.latest.len() < RING {
+    fn push_to_ring(&mut self, latest: EventSummary) {
+        if self.latest.len() < RING_CAPACITY {
             self.latest.push(latest);
             return;
         }
         self.latest[self.oldest] = latest;
-        self.oldest = if self.oldest + 1 == RING { 0 } else { self.oldest + 1 };
+        self.oldest = if self.oldest + 1 == RING_CAPACITY { 0 } else { self.oldest + 1 };
     }
 
     /// Mixes a word into the hash by one step of FxHash, which is cheap and
@@ -91,7 +90,7 @@ impl Trace {
     }
 
     /// The latest events, in no particular order.
-    pub(crate) fn latest(&self) -> &[Latest] {
+    pub(crate) fn latest(&self) -> &[EventSummary] {
         &self.latest
     }
 
@@ -132,7 +131,7 @@ mod tests {
             trace
         });
         assert_eq!((ring.hash(), ring.count()), (all.hash(), all.count()));
-        assert_eq!(ring.latest(), vec![(Late::KIND, site); RING]);
+        assert_eq!(ring.latest(), vec![(Late::KIND, site); RING_CAPACITY]);
         assert!(ring.into_events().is_empty());
         let events = all.into_events();
         assert!(events.len() == 25_000 && events[9].same(&event(9)));

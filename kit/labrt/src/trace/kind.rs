@@ -1,5 +1,4 @@
-//! Kinds of events: the name of an event, and the names and forms of its
-//! fields.
+//! The schema of trace events: their names, and the names and encodings of their fields.
 
 use std::fmt;
 
@@ -25,8 +24,9 @@ pub struct Field {
     pub form: Form,
 }
 
-/// How to read the number of a field.
+/// The encoding of a field's value as a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(alias = "Encoding")]
 pub enum Form {
     /// The number itself.
     Number,
@@ -57,7 +57,7 @@ impl Kind {
     #[doc(hidden)]
     pub const fn new(name: &'static str, fields: &'static [Field]) -> Self {
         assert!(fields.len() <= FIELDS, "an event has at most 5 fields");
-        Kind { name, fields, hash: hash_of(name) }
+        Kind { name, fields, hash: fnv1a_hash(name) }
     }
 
     /// Returns the name in reports and bundles.
@@ -76,12 +76,11 @@ impl Kind {
     }
 }
 
-/// Returns the FNV-1a hash of a name.
-const fn hash_of(name: &str) -> u64 {
-    let (bytes, mut hash, mut at) = (name.as_bytes(), 0xcbf2_9ce4_8422_2325, 0);
-    while at < bytes.len() {
-        hash = (hash ^ bytes[at] as u64).wrapping_mul(0x100_0000_01b3);
-        at += 1;
+const fn fnv1a_hash(name: &str) -> u64 {
+    let (bytes, mut hash, mut index) = (name.as_bytes(), 0xcbf2_9ce4_8422_2325, 0);
+    while index < bytes.len() {
+        hash = (hash ^ bytes[index] as u64).wrapping_mul(0x100_0000_01b3);
+        index += 1;
     }
     hash
 }

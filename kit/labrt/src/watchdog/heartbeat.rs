@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 
 use crate::config::Config;
 use crate::observer::OnStuck;
-use crate::overflow::facts::Overflow;
+use crate::overflow::report::Overflow;
 use crate::platform::OsThread;
 
 /// The state that a simulation shares with the watchdog.
@@ -17,7 +17,7 @@ pub(crate) struct Heartbeat {
     pub(super) beats: AtomicU64,
     /// The [`OsThread`] that runs the simulation now.
     thread: AtomicU32,
-    pub(super) over: AtomicBool,
+    pub(super) is_over: AtomicBool,
     pub(super) test: String,
     pub(super) seed: u64,
     /// The variables that replay the run.
@@ -47,7 +47,7 @@ impl Heartbeat {
         Heartbeat {
             beats: AtomicU64::new(0),
             thread: AtomicU32::new(OsThread::current().0),
-            over: AtomicBool::new(false),
+            is_over: AtomicBool::new(false),
             test: test.into(),
             seed: config.seed,
             replay_vars: config.replay_vars(),
@@ -75,9 +75,8 @@ impl Heartbeat {
         self.observed
     }
 
-    /// Tells the watchdog that the calling OS thread runs the simulation from
-    /// now on.
-    pub(crate) fn runs_on_this_thread(&self) {
+    /// Records that the simulation now runs on the calling OS thread.
+    pub(crate) fn bind_to_current_thread(&self) {
         self.thread.store(OsThread::current().0, Relaxed);
     }
 
@@ -88,7 +87,7 @@ impl Heartbeat {
 
     /// Whether the simulation is over, or the watchdog has found it stuck.
     pub(crate) fn is_over(&self) -> bool {
-        self.over.load(Relaxed)
+        self.is_over.load(Relaxed)
     }
 
     /// Asks the watchdog to report a stack overflow and to end the process.
@@ -100,10 +99,9 @@ impl Heartbeat {
         will_report && self.overflow.set(overflow).is_ok()
     }
 
-    /// Tells the watchdog that the simulation is over, and drops the observer's
-    /// callback.
+    /// Marks the simulation as finished, and drops the observer's callback.
     pub(crate) fn stop(&self) {
-        self.over.store(true, Relaxed);
+        self.is_over.store(true, Relaxed);
         drop(self.on_stuck.lock().take());
     }
 }

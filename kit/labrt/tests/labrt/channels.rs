@@ -214,14 +214,14 @@ fn unread_messages_are_dropped_with_the_last_receiver() {
 #[test]
 fn a_message_may_hold_a_handle_of_its_channel() {
     in_all_modes(|| {
-        struct Note(labrt::channel::Sender<Option<Note>>);
-        impl Drop for Note {
+        struct SendsOnDrop(labrt::channel::Sender<Option<SendsOnDrop>>);
+        impl Drop for SendsOnDrop {
             fn drop(&mut self) {
                 let _ = self.0.try_send(None);
             }
         }
         let (tx, rx) = unbounded();
-        tx.send(Some(Note(tx.clone()))).unwrap();
+        tx.send(Some(SendsOnDrop(tx.clone()))).unwrap();
         drop(rx);
         assert!(tx.send(None).is_err());
     });

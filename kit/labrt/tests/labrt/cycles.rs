@@ -1,4 +1,4 @@
-//! Threads that wait for each other are reported long before the time limit.
+//! Tests that deadlock cycles are reported long before the time limit.
 
 use std::sync::Arc;
 
@@ -7,11 +7,11 @@ use labrt::sync::Mutex;
 use labrt::time::Duration;
 use labrt::{Config, Failure, run, select, thread};
 
-use crate::reports::{assert_message_contains, assert_notes_contain, report};
+use crate::reports::{assert_message_contains, assert_notes_contain, expect_failure};
 
 const SECOND: Duration = Duration::from_secs(1);
 
-fn named(name: &str, body: impl FnOnce() + Send + 'static) {
+fn spawn_named(name: &str, body: impl FnOnce() + Send + 'static) {
     thread::Builder::new().name(name).spawn(body).unwrap();
 }
 
@@ -25,11 +25,11 @@ fn lock_both(one: &Mutex<()>, two: &Mutex<()>) {
 /// waits, although the body would go on.
 #[test]
 fn a_cycle_of_mutexes_is_reported_when_it_closes() {
-    let failure = report(&Config::default(), || {
+    let failure = expect_failure(&Config::default(), || {
         let (one, two) = (Arc::new(Mutex::new(())), Arc::new(Mutex::new(())));
         let (first, second) = (Arc::clone(&one), Arc::clone(&two));
-        named("left", move || lock_both(&first, &second));
-        named("right", move || lock_both(&two, &one));
+        spawn_named("left", move || lock_both(&first, &second));
+        spawn_named("right", move || lock_both(&two, &one));
         thread::sleep(100 * SECOND);
     });
     assert!(failure.time < 2 * SECOND, "{failure}");
@@ -48,7 +48,7 @@ fn a_cycle_of_mutexes_is_reported_when_it_closes() {
 /// While a lock passes from one thread to the next, nobody holds it. So the thread that
 /// released it last may wait for one of the other waiting threads.
 #[test]
-fn a_lock_that_changes_hands_closes_no_cycle() {
+fn a_lock_hand_over_is_not_a_deadlock() {
     for seed in 0..100 {
         let outcome = run(&Config { seed, ..Config::default() }, || {
             let [one, two] = [(); 2].map(|()| Arc::new(Mutex::new(())));
@@ -73,10 +73,10 @@ fn a_lock_that_changes_hands_closes_no_cycle() {
 /// A thread that holds a lock while it waits for the end of a thread that needs the lock.
 #[test]
 fn a_cycle_through_a_join_is_reported_when_it_closes() {
-    let failure = report(&Config::default(), || {
+    let failure = expect_failure(&Config::default(), || {
         let lock = Arc::new(Mutex::new(()));
         let state = Arc::clone(&lock);
-        named("closer", move || {
+        spawn_named("closer", move || {
             let _state = state.lock();
             let worker = thread::Builder::new().name("worker").spawn(move || drop(lock.lock()));
             let _ = worker.unwrap().join();
@@ -101,13 +101,13 @@ fn apply_with_lock(capacity: usize, receive: fn(&Receiver<u32>) -> Option<u32>) 
     let lock = Arc::new(Mutex::new(()));
     let (tx, rx) = bounded(capacity);
     let state = Arc::clone(&lock);
-    named("applier", move || {
+    spawn_named("applier", move || {
         for message in 0.. {
             let _state = state.lock();
             tx.send(message).unwrap();
         }
     });
-    named("service", move || {
+    spawn_named("service", move || {
         while receive(&rx).is_some() {
             drop(lock.lock());
         }
@@ -150,7 +150,7 @@ fn a_cycle_through_a_channel_is_reported_after_five_seconds() {
 /// If no thread can run and no timer is set, the simulator need not wait.
 #[test]
 fn a_cycle_through_a_channel_is_reported_at_once_if_all_threads_wait() {
-    let failure = report(&Config::default(), || {
+    let failure = expect_failure(&Config::default(), || {
         apply_with_lock(0, |rx| rx.recv().ok());
         let (_tx, rx) = bounded::<()>(0);
         let _ = rx.recv();
@@ -161,7 +161,7 @@ fn a_cycle_through_a_channel_is_reported_at_once_if_all_threads_wait() {
 
 /// A thread that holds a lock while it waits for a reply with a timeout. The thread that
 /// must reply needs the lock.
-fn asks_with_lock() {
+fn wait_with_lock() {
     let lock = Arc::new(Mutex::new(()));
     let (tx, rx) = bounded(1);
     let state = Arc::clone(&lock);
@@ -172,7 +172,7 @@ fn asks_with_lock() {
             let _ = tx.try_send(());
         }
     });
-    // The simulator looks at the threads only when a thread is due to run.
+    // The simulator samples the threads only when one of them is due to run.
     thread::spawn(|| {
         loop {
             thread::sleep(SECOND / 100);
@@ -190,11 +190,11 @@ fn asks_with_lock() {
 #[test]
 fn a_lock_that_is_often_held_for_a_while_is_reported() {
     let config = Config { limit: 20 * SECOND, ..Config::default() };
-    let message = report(&config, asks_with_lock).message;
+    let message = expect_failure(&config, wait_with_lock).message;
     assert!(message.starts_with("the virtual time limit"), "{message}");
     assert_notes_contain(
         &config,
-        asks_with_lock,
+        wait_with_lock,
         &[
             " % of the time, threads wait for the lock taken at kit/labrt/tests/labrt/cycles.rs:",
             ", while its holder waits in Receiver::recv at kit/labrt/tests/labrt/cycles.rs:",
@@ -203,17 +203,17 @@ fn a_lock_that_is_often_held_for_a_while_is_reported() {
 }
 
 #[test]
-fn a_lock_of_clients_gets_no_blame_if_the_run_has_servers() {
+fn a_client_lock_is_not_reported_if_the_run_has_servers() {
     let config = Config { limit: 20 * SECOND, ..Config::default() };
     let body = || {
         thread::on_behalf_of(Some(0), || thread::spawn(|| thread::sleep(60 * SECOND)));
-        asks_with_lock();
+        wait_with_lock();
     };
     assert_eq!(run(&config, body).notes, [""; 0]);
 }
 
 #[test]
-fn the_lock_of_an_idle_pool_gets_no_blame() {
+fn the_lock_of_an_idle_pool_is_not_reported() {
     let body = || {
         let (_tx, rx) = bounded::<()>(0);
         for jobs in std::iter::repeat_n(Arc::new(Mutex::new(rx)), 3) {
@@ -228,13 +228,13 @@ fn the_lock_of_an_idle_pool_gets_no_blame() {
 
 /// Runs a thread that holds a lock while it sends, for ten seconds. The thread that received
 /// last waits for the lock. But `receive_later` ends the wait.
-fn is_no_deadlock(send: fn(&Sender<u32>), receive_later: fn(Arc<Receiver<u32>>)) {
+fn assert_no_deadlock(send: fn(&Sender<u32>), receive_later: fn(Arc<Receiver<u32>>)) {
     let outcome = run(&Config::default(), move || {
         let lock = Arc::new(Mutex::new(()));
         let (tx, rx) = bounded(0);
         let rx = Arc::new(rx);
         let (state, other) = (Arc::clone(&lock), Arc::clone(&rx));
-        named("other", move || receive_later(other));
+        spawn_named("other", move || receive_later(other));
         let sender = thread::spawn(move || {
             thread::sleep(SECOND);
             tx.send(1).unwrap();
@@ -251,9 +251,9 @@ fn is_no_deadlock(send: fn(&Sender<u32>), receive_later: fn(Arc<Receiver<u32>>))
 }
 
 #[test]
-fn a_send_that_can_still_end_is_no_deadlock() {
+fn a_send_that_can_still_finish_is_not_a_deadlock() {
     // Another thread receives from the same receiver.
-    is_no_deadlock(
+    assert_no_deadlock(
         |tx| tx.send(2).unwrap(),
         |rx| {
             assert!(rx.try_recv().is_err());
@@ -262,7 +262,7 @@ fn a_send_that_can_still_end_is_no_deadlock() {
         },
     );
     // Another thread has its own receiver.
-    is_no_deadlock(
+    assert_no_deadlock(
         |tx| tx.send(2).unwrap(),
         |rx| {
             let rx = Receiver::clone(&rx);
@@ -270,12 +270,12 @@ fn a_send_that_can_still_end_is_no_deadlock() {
             assert_eq!(rx.recv(), Ok(2));
         },
     );
-    is_no_deadlock(|tx| assert!(tx.send_timeout(2, 10 * SECOND).is_err()), drop);
+    assert_no_deadlock(|tx| assert!(tx.send_timeout(2, 10 * SECOND).is_err()), drop);
 }
 
 /// The body receives once, and hands the receiver to a thread that begins later.
 #[test]
-fn a_receiver_that_changes_hands_is_no_deadlock() {
+fn a_moved_receiver_is_not_a_deadlock() {
     let outcome = run(&Config::default(), || {
         let lock = Arc::new(Mutex::new(()));
         let (tx, rx) = bounded(0);
@@ -298,7 +298,7 @@ fn a_receiver_that_changes_hands_is_no_deadlock() {
 }
 
 /// Holds a lock during a call whose handler needs this lock. Gives up after `seconds`.
-fn calls_with_lock(seconds: u32) {
+fn call_with_lock(seconds: u32) {
     let state = Arc::new(Mutex::new(()));
     let (shared, (tx, rx)) = (Arc::clone(&state), bounded(1));
     let _state = state.lock();
@@ -313,8 +313,8 @@ fn calls_with_lock(seconds: u32) {
 
 #[test]
 fn a_cycle_through_a_call_is_reported_unless_the_call_ends() {
-    assert_eq!(run(&Config::default(), || calls_with_lock(4)).result, Ok(()));
-    let failure = report(&Config::default(), || calls_with_lock(100));
+    assert_eq!(run(&Config::default(), || call_with_lock(4)).result, Ok(()));
+    let failure = expect_failure(&Config::default(), || call_with_lock(100));
     assert!(failure.time < 7 * SECOND, "{failure}");
     assert_message_contains(
         &failure,
@@ -324,14 +324,14 @@ fn a_cycle_through_a_call_is_reported_unless_the_call_ends() {
         ],
     );
     let advice = ["release the lock before a call"];
-    assert_notes_contain(&Config::default(), || calls_with_lock(100), &advice);
+    assert_notes_contain(&Config::default(), || call_with_lock(100), &advice);
 }
 
 #[test]
 fn slow_locks_of_several_servers_count_once() {
     let run = run(&Config { limit: 20 * SECOND, ..Config::default() }, || {
-        (0..4).for_each(|_| named("server", asks_with_lock));
-        asks_with_lock();
+        (0..4).for_each(|_| spawn_named("server", wait_with_lock));
+        wait_with_lock();
     });
     let notes = run.notes.concat();
     let share = notes.split(' ').find_map(|word| word.parse::<u32>().ok());

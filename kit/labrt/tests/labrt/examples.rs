@@ -1,4 +1,4 @@
-//! The programs in `examples/` do what they say.
+//! Tests that the programs in `examples/` behave as documented.
 
 #[path = "../../examples/deadlock.rs"]
 mod deadlock;

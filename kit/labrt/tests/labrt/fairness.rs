@@ -1,7 +1,6 @@
-//! Who gets a lock or a message when several threads want it. The table on the
-//! front page of labrt has a row for each of these rules. A program that
-//! deadlocks with the locks of parking_lot or the channels of crossbeam-channel
-//! must also deadlock in virtual mode.
+//! Tests which thread gets a contended lock or message, following the table in the crate
+//! documentation. A program that can deadlock with parking_lot or crossbeam-channel must also
+//! deadlock in virtual mode.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
@@ -14,13 +13,13 @@ use labrt::{Clock, Config, run, select, thread};
 use crate::modes::{MS, in_all_modes, in_real_mode, simulate};
 
 /// The maximum number of hand-overs while one thread waits.
-const HAND_OVERS: u32 = 64;
+const MAX_HAND_OVERS: u32 = 64;
 
 /// The number of seeds within which a possible deadlock must happen.
-const SEEDS: u64 = 1000;
+const MAX_SEEDS: u64 = 1000;
 
-/// Asserts that a program deadlocks with one of the first [`SEEDS`] seeds.
-fn deadlocks(program: fn()) {
+/// Asserts that a program deadlocks with one of the first [`MAX_SEEDS`] seeds.
+fn assert_can_deadlock(program: fn()) {
     let deadlock = |seed| match simulate(seed, program).result {
         Ok(()) => false,
         Err(failure) => {
@@ -28,23 +27,23 @@ fn deadlocks(program: fn()) {
             true
         }
     };
-    assert!((0..SEEDS).any(deadlock), "no seed leads to the deadlock");
+    assert!((0..MAX_SEEDS).any(deadlock), "no seed leads to the deadlock");
 }
 
-/// Asserts that no waiting thread sees more than [`HAND_OVERS`] hand-overs of a
+/// Asserts that no waiting thread sees more than [`MAX_HAND_OVERS`] hand-overs of a
 /// resource. `hold` takes the resource, calls its argument and releases the
-/// resource. `crowds` has the numbers of threads for [`longest_wait`].
-fn nobody_starves<R: Clone + Send + 'static>(
-    crowds: &[u32],
+/// resource. `thread_counts` has the numbers of threads for [`longest_wait`].
+fn assert_no_starvation<R: Clone + Send + 'static>(
+    thread_counts: &[u32],
     make: fn() -> R,
     hold: fn(&R, &mut dyn FnMut()),
 ) {
     for seed in 0..200 {
         let config = Config { seed: seed / 2, preempt: 4 * (seed % 2) as u32, ..Config::default() };
-        for &threads in crowds {
+        for &threads in thread_counts {
             let outcome = run(&config, move || longest_wait(&make(), threads, hold));
-            let most = outcome.result.unwrap_or_else(|failure| panic!("{config:?}: {failure}"));
-            assert!(most <= HAND_OVERS, "{config:?}: a thread waited for {most} hand-overs");
+            let max = outcome.result.unwrap_or_else(|failure| panic!("{config:?}: {failure}"));
+            assert!(max <= MAX_HAND_OVERS, "{config:?}: a thread waited for {max} hand-overs");
         }
     }
 }
@@ -81,7 +80,7 @@ fn longest_wait<R: Clone + Send + 'static>(
 
 #[test]
 fn a_mutex_starves_nobody() {
-    nobody_starves(&[8, 30], Arc::<Mutex<()>>::default, |mutex, body| {
+    assert_no_starvation(&[8, 30], Arc::<Mutex<()>>::default, |mutex, body| {
         let _guard = mutex.lock();
         body();
     });
@@ -91,7 +90,7 @@ fn a_mutex_starves_nobody() {
 /// the second.
 #[test]
 fn reading_twice_can_deadlock() {
-    deadlocks(|| {
+    assert_can_deadlock(|| {
         let lock = Arc::new(RwLock::new(()));
         let other = Arc::clone(&lock);
         let writer = thread::spawn(move || drop(other.write()));
@@ -173,7 +172,7 @@ fn a_destructor_can_read_after_the_end() {
 
 #[test]
 fn a_reader_writer_lock_starves_nobody() {
-    nobody_starves(&[8, 30], Arc::<RwLock<()>>::default, |lock, body| {
+    assert_no_starvation(&[8, 30], Arc::<RwLock<()>>::default, |lock, body| {
         if labrt::rng().chance(1, 2) {
             let _guard = lock.read();
             body();
@@ -205,7 +204,7 @@ fn a_condition_variable_belongs_to_one_mutex_at_a_time() {
     }
 }
 
-/// Each of 8 threads is notified at least once in [`HAND_OVERS`] notifications.
+/// Each of 8 threads is notified at least once in [`MAX_HAND_OVERS`] notifications.
 #[test]
 fn notifications_starve_nobody() {
     let body = || {
@@ -218,7 +217,11 @@ fn notifications_starve_nobody() {
                     let before = *count;
                     shared.1.wait(&mut count);
                     *count += 1;
-                    assert!(*count - before <= HAND_OVERS, "missed {} of them", *count - before);
+                    assert!(
+                        *count - before <= MAX_HAND_OVERS,
+                        "missed {} of them",
+                        *count - before
+                    );
                 }
             });
         }
@@ -233,31 +236,31 @@ fn notifications_starve_nobody() {
 
 /// The channels that exchange one token.
 #[derive(Clone)]
-struct Token {
+struct TokenChannels {
     take: Receiver<()>,
     give: Sender<()>,
 }
 
 /// Starts a thread that gives away the token when somebody waits for it.
-fn token_by_rendezvous() -> Token {
+fn token_by_rendezvous() -> TokenChannels {
     let ((offer, take), (give, back)) = (bounded(0), bounded(0));
     thread::spawn(move || while offer.send(()).is_ok() && back.recv().is_ok() {});
-    Token { take, give }
+    TokenChannels { take, give }
 }
 
-fn token_in_a_buffer() -> Token {
+fn token_in_a_buffer() -> TokenChannels {
     let (give, take) = unbounded();
     give.send(()).unwrap();
-    Token { take, give }
+    TokenChannels { take, give }
 }
 
-fn hold_token(token: &Token, body: &mut dyn FnMut()) {
+fn hold_token(token: &TokenChannels, body: &mut dyn FnMut()) {
     token.take.recv().unwrap();
     body();
     token.give.send(()).unwrap();
 }
 
-fn hold_selected_token(token: &Token, body: &mut dyn FnMut()) {
+fn hold_selected_token(token: &TokenChannels, body: &mut dyn FnMut()) {
     let nothing = never::<()>();
     select! { recv(token.take) -> got => got.unwrap(), recv(nothing) -> _ => unreachable!() }
     body();
@@ -281,17 +284,17 @@ fn hold_selected_slot((lock, unlock): &(Sender<()>, Receiver<()>), body: &mut dy
 #[test]
 fn channels_starve_nobody() {
     for hold in [hold_token, hold_selected_token] {
-        nobody_starves(&[8], token_by_rendezvous, hold);
-        nobody_starves(&[8], token_in_a_buffer, hold);
+        assert_no_starvation(&[8], token_by_rendezvous, hold);
+        assert_no_starvation(&[8], token_in_a_buffer, hold);
     }
     for hold in [hold_slot, hold_selected_slot] {
-        nobody_starves(&[8], || bounded(1), hold);
+        assert_no_starvation(&[8], || bounded(1), hold);
     }
 }
 
 #[test]
-fn a_thread_does_not_meet_itself_at_an_unbuffered_channel() {
-    deadlocks(|| {
+fn a_rendezvous_with_oneself_deadlocks() {
+    assert_can_deadlock(|| {
         let (tx, rx) = bounded(0);
         select! { send(tx, ()) -> _ => {}, recv(rx) -> _ => {} }
     });
@@ -299,7 +302,7 @@ fn a_thread_does_not_meet_itself_at_an_unbuffered_channel() {
 
 /// Gives the resource to a waiting thread and takes it back. If this thread is
 /// faster than the waiting thread, it never gives the resource away again.
-fn takes_back<R: Clone + Send + 'static>(resource: &R, hold: fn(&R, &mut dyn FnMut())) {
+fn release_and_retake<R: Clone + Send + 'static>(resource: &R, hold: fn(&R, &mut dyn FnMut())) {
     let mut waiting = None;
     hold(resource, &mut || {
         let resource = resource.clone();
@@ -311,14 +314,14 @@ fn takes_back<R: Clone + Send + 'static>(resource: &R, hold: fn(&R, &mut dyn FnM
 
 #[test]
 fn a_message_can_be_taken_from_a_woken_receiver() {
-    deadlocks(|| takes_back(&token_in_a_buffer(), hold_token));
-    deadlocks(|| takes_back(&token_in_a_buffer(), hold_selected_token));
+    assert_can_deadlock(|| release_and_retake(&token_in_a_buffer(), hold_token));
+    assert_can_deadlock(|| release_and_retake(&token_in_a_buffer(), hold_selected_token));
 }
 
 #[test]
 fn a_slot_can_be_taken_from_a_woken_sender() {
-    deadlocks(|| takes_back(&bounded(1), hold_slot));
-    deadlocks(|| takes_back(&bounded(1), hold_selected_slot));
+    assert_can_deadlock(|| release_and_retake(&bounded(1), hold_slot));
+    assert_can_deadlock(|| release_and_retake(&bounded(1), hold_selected_slot));
 }
 
 /// The ready arms have equal chances, whatever their order.

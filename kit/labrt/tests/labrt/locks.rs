@@ -1,4 +1,4 @@
-//! Mutex, RwLock and Condvar.
+//! Tests `Mutex`, `RwLock` and `Condvar`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
@@ -11,7 +11,7 @@ use labrt::{Config, run, thread};
 use crate::modes::{MS, in_all_modes};
 
 /// Starts some threads with the same body and joins them.
-fn together(threads: usize, body: impl Fn(usize) + Clone + Send + 'static) {
+fn run_concurrently(threads: usize, body: impl Fn(usize) + Clone + Send + 'static) {
     let start = |n| {
         let body = body.clone();
         thread::spawn(move || body(n))
@@ -25,7 +25,7 @@ fn a_mutex_excludes_other_threads() {
     in_all_modes(|| {
         let shared = Arc::new((Mutex::new(0), AtomicUsize::new(0)));
         let counter = Arc::clone(&shared);
-        together(5, move |_| {
+        run_concurrently(5, move |_| {
             for _ in 0..20 {
                 let mut count = counter.0.lock();
                 assert_eq!(counter.1.fetch_add(1, SeqCst), 0);
@@ -96,7 +96,7 @@ fn readers_share_and_writers_exclude() {
     in_all_modes(|| {
         let lock = Arc::new(RwLock::new((0, 0)));
         let other = Arc::clone(&lock);
-        together(6, move |n| {
+        run_concurrently(6, move |n| {
             for _ in 0..10 {
                 if n % 2 == 0 {
                     let mut pair = other.write();
@@ -121,7 +121,7 @@ fn readers_hold_the_lock_together() {
     in_all_modes(|| {
         let lock = Arc::new(RwLock::new(()));
         let inside = Arc::new(AtomicUsize::new(0));
-        together(3, move |_| {
+        run_concurrently(3, move |_| {
             let _guard = lock.read();
             inside.fetch_add(1, SeqCst);
             while inside.load(SeqCst) < 3 {
@@ -151,11 +151,11 @@ fn try_read_and_try_write_do_not_wait() {
 fn a_notification_wakes_the_consumer() {
     in_all_modes(|| {
         let shared = Arc::new((Mutex::new(Vec::new()), Condvar::new()));
-        let maker = Arc::clone(&shared);
+        let producer = Arc::clone(&shared);
         let handle = thread::spawn(move || {
             for n in 0..20 {
-                maker.0.lock().push(n);
-                maker.1.notify_one();
+                producer.0.lock().push(n);
+                producer.1.notify_one();
             }
         });
         let mut got = Vec::new();

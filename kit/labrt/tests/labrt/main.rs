@@ -8,7 +8,7 @@ extern crate real_crossbeam_channel as crossbeam_channel;
 extern crate real_parking_lot as parking_lot;
 
 mod channels;
-mod child;
+mod child_process;
 mod cycles;
 mod determinism;
 mod examples;
@@ -20,7 +20,7 @@ mod modes;
 mod oneshots;
 mod panics;
 mod processes;
-mod programs;
+mod random_programs;
 mod randomness;
 mod reports;
 mod selects;

@@ -5,10 +5,10 @@
 use labrt::channel::{bounded, unbounded};
 use labrt::{Config, Engine, run, select, thread};
 
-use crate::child::in_child;
+use crate::child_process::in_child;
 
 /// Returns the resident memory of this process in bytes.
-fn resident() -> usize {
+fn resident_bytes() -> usize {
     let text = std::fs::read_to_string("/proc/self/statm").expect("Linux has this file");
     let pages = text.split(' ').nth(1).and_then(|field| field.parse::<usize>().ok());
     pages.expect("the second field is a number") * 4096
@@ -16,7 +16,7 @@ fn resident() -> usize {
 
 /// Starts many short jobs, as a simulated network does. Also starts some
 /// threads that outlive the body.
-fn body(jobs: u64) -> u64 {
+fn run_jobs(jobs: u64) -> u64 {
     let (tx, rx) = unbounded();
     let (_stop, stopped) = bounded::<()>(0);
     for _ in 0..5 {
@@ -38,16 +38,16 @@ fn body(jobs: u64) -> u64 {
 #[test]
 fn many_simulations_need_no_more_memory_than_one() {
     let simulate = |seed| {
-        let run = run(&Config { seed, ..Config::default() }, || body(2_000));
+        let run = run(&Config { seed, ..Config::default() }, || run_jobs(2_000));
         assert_eq!(run.result, Ok(1_999_000));
         assert_eq!(run.stats.leaked, 0);
     };
     let name = "many_simulations_need_no_more_memory_than_one";
     let output = in_child(module_path!(), name, &[], || {
         (0..50).for_each(simulate);
-        let before = resident();
+        let before = resident_bytes();
         (50..1050).for_each(simulate);
-        let growth = resident().saturating_sub(before);
+        let growth = resident_bytes().saturating_sub(before);
         assert!(growth < 2 << 20, "{} KiB more after 1,000 simulations", growth >> 10);
     });
     if let Some(output) = output {
@@ -60,7 +60,7 @@ fn many_simulations_need_no_more_memory_than_one() {
 #[test]
 fn an_idle_arm_needs_no_memory() {
     /// Returns the resident memory at the end, while the channels still exist.
-    fn rounds(count: u64) -> usize {
+    fn run_selects(count: u64) -> usize {
         let (_stop, stopped) = bounded::<()>(0);
         let (tx, rx) = bounded(0);
         let sender = thread::spawn(move || (0..count).for_each(|n| tx.send(n).unwrap()));
@@ -71,12 +71,12 @@ fn an_idle_arm_needs_no_memory() {
             }
         }
         sender.join().unwrap();
-        resident()
+        resident_bytes()
     }
     let output = in_child(module_path!(), "an_idle_arm_needs_no_memory", &[], || {
         let run = run(&Config::default(), || {
-            let before = rounds(20_000);
-            rounds(500_000).saturating_sub(before)
+            let before = run_selects(20_000);
+            run_selects(500_000).saturating_sub(before)
         });
         let growth = run.result.unwrap();
         assert!(growth < 1 << 20, "{} KiB more after 500,000 rounds", growth >> 10);
@@ -106,7 +106,7 @@ fn os_threads_end_with_their_simulation() {
 fn leaked_stacks_keep_few_mappings_and_pages() {
     let mappings = || std::fs::read_to_string("/proc/self/maps").unwrap().lines().count();
     let output = in_child(module_path!(), "leaked_stacks_keep_few_mappings_and_pages", &[], || {
-        let (mappings_before, resident_before) = (mappings(), resident());
+        let (mappings_before, resident_before) = (mappings(), resident_bytes());
         let wait = || labrt::channel::never::<()>().recv();
         let deadlock = run(&Config::default(), move || {
             for _ in 1..2_000 {
@@ -116,7 +116,7 @@ fn leaked_stacks_keep_few_mappings_and_pages() {
         });
         assert_eq!(deadlock.stats.leaked, 2_000);
         assert!(mappings() < mappings_before + 200, "{} mappings", mappings());
-        assert!(resident() < resident_before + (64 << 20), "{} KiB", resident() >> 10);
+        assert!(resident_bytes() < resident_before + (64 << 20), "{} KiB", resident_bytes() >> 10);
     });
     if let Some(output) = output {
         assert_eq!(output.code(), Some(0), "{}", output.stdout());

@@ -1,4 +1,4 @@
-//! Objects that are used in another mode or simulation, and bad settings.
+//! Tests the errors for invalid settings, and for objects used in the wrong mode or simulation.
 
 #![expect(
     clippy::print_stderr,
@@ -12,7 +12,7 @@ use labrt::channel::{Receiver, Sender, after, bounded, unbounded};
 use labrt::sync::{Mutex, RwLock};
 use labrt::{Config, Engine, run, select, thread};
 
-use crate::child::in_child;
+use crate::child_process::in_child;
 use crate::modes::{MS, simulate};
 
 /// Runs a body that panics in a simulation, and returns the panic message.
@@ -40,17 +40,17 @@ fn channel_of_a_simulation() -> (Sender<u32>, Receiver<u32>) {
 
 #[test]
 fn a_real_channel_panics_in_a_simulation() {
-    const TEXT: &str = "a channel created outside simulations was used inside one: create the \
+    const EXPECTED: &str = "a channel created outside simulations was used inside one: create the \
                         channel inside the simulation";
     let (tx, rx) = bounded::<u32>(1);
     let (keep_tx, keep_rx) = (tx.clone(), rx.clone());
     let (other_tx, other_rx) = (tx.clone(), rx.clone());
-    assert_eq!(panic_message(move || tx.send(1)), TEXT);
-    assert_eq!(panic_message(move || rx.recv()), TEXT);
-    assert_eq!(panic_message(move || other_tx.try_send(1)), TEXT);
-    assert_eq!(panic_message(move || select! { recv(other_rx) -> _ => {} }), TEXT);
+    assert_eq!(panic_message(move || tx.send(1)), EXPECTED);
+    assert_eq!(panic_message(move || rx.recv()), EXPECTED);
+    assert_eq!(panic_message(move || other_tx.try_send(1)), EXPECTED);
+    assert_eq!(panic_message(move || select! { recv(other_rx) -> _ => {} }), EXPECTED);
     let timer = after(MS);
-    assert_eq!(panic_message(move || timer.recv()), TEXT);
+    assert_eq!(panic_message(move || timer.recv()), EXPECTED);
     // The channel still works outside.
     keep_tx.send(2).unwrap();
     assert_eq!(keep_rx.recv(), Ok(2));
@@ -58,11 +58,11 @@ fn a_real_channel_panics_in_a_simulation() {
 
 #[test]
 fn a_simulated_channel_panics_outside() {
-    const TEXT: &str = "a channel created in a simulation was used outside it";
+    const EXPECTED: &str = "a channel created in a simulation was used outside it";
     let (tx, rx) = channel_of_a_simulation();
-    assert_eq!(panic_message_outside(|| _ = tx.send(1)), TEXT);
-    assert_eq!(panic_message_outside(|| _ = rx.recv_timeout(MS)), TEXT);
-    assert_eq!(panic_message_outside(|| select! { recv(rx) -> _ => {}, default => {} }), TEXT);
+    assert_eq!(panic_message_outside(|| _ = tx.send(1)), EXPECTED);
+    assert_eq!(panic_message_outside(|| _ = rx.recv_timeout(MS)), EXPECTED);
+    assert_eq!(panic_message_outside(|| select! { recv(rx) -> _ => {}, default => {} }), EXPECTED);
     let timer = simulate(0, || after(MS)).result.unwrap();
     assert_eq!(
         panic_message_outside(|| _ = timer.recv()),
@@ -72,10 +72,10 @@ fn a_simulated_channel_panics_outside() {
 
 #[test]
 fn a_simulated_channel_panics_in_another_simulation() {
-    const TEXT: &str = "a channel of one simulation was used in another";
+    const EXPECTED: &str = "a channel of one simulation was used in another";
     let (tx, rx) = channel_of_a_simulation();
-    assert_eq!(panic_message(move || tx.send(1)), TEXT);
-    assert_eq!(panic_message(move || rx.try_recv()), TEXT);
+    assert_eq!(panic_message(move || tx.send(1)), EXPECTED);
+    assert_eq!(panic_message(move || rx.try_recv()), EXPECTED);
     let timer = simulate(0, || after(MS)).result.unwrap();
     assert!(panic_message(move || timer.recv()).contains("a timer of one simulation"));
 }
@@ -212,13 +212,13 @@ fn settings_are_read() {
 
 #[test]
 fn the_default_seed_is_random() {
-    let draw = || {
+    let run_child = || {
         in_child(module_path!(), "the_default_seed_is_random", &[], || {
             eprintln!("{:?}", Config::from_env().seed);
             panic!("only a failing test shows its output");
         })
     };
-    if let (Some(one), Some(two)) = (draw(), draw()) {
+    if let (Some(one), Some(two)) = (run_child(), run_child()) {
         assert_ne!(one.stdout(), two.stdout());
     }
 }
@@ -233,7 +233,7 @@ fn a_real_unbounded_channel_panics_in_a_simulation() {
 #[test]
 fn a_program_that_locks_twice_exits_if_its_test_asks_for_that() {
     let name = "a_program_that_locks_twice_exits_if_its_test_asks_for_that";
-    // What libtest has captured is lost in an exit.
+    // Output that libtest has captured is lost on exit.
     let variables = [("LABRT_DEADLOCK_STATUS", "7"), ("RUST_TEST_NOCAPTURE", "1")];
     let Some(child) = in_child(module_path!(), name, &variables, || {
         let lock = Mutex::new(());

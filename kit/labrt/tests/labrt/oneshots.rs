@@ -1,4 +1,4 @@
-//! Messages and threads with a delay.
+//! Tests oneshot channels with delayed delivery, and jobs with a delayed start.
 
 use labrt::channel::{RecvTimeoutError, bounded, oneshot};
 use labrt::thread;
@@ -7,7 +7,7 @@ use labrt::time::{Duration, Instant};
 use crate::modes::{MS, in_all_modes, simulate};
 
 /// A timeout that no test reaches.
-const LONG: Duration = Duration::from_secs(60);
+const LONG_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
 fn a_message_arrives_after_its_delay() {
@@ -16,7 +16,7 @@ fn a_message_arrives_after_its_delay() {
             let (tx, rx) = oneshot();
             let start = Instant::now();
             thread::go("sender", move || tx.send_after(delay, 7));
-            assert_eq!(rx.recv_timeout(LONG), Ok(7));
+            assert_eq!(rx.recv_timeout(LONG_TIMEOUT), Ok(7));
             assert!(start.elapsed() >= delay);
         }
     });
@@ -44,7 +44,7 @@ fn dropping_the_sender_disconnects_the_receiver() {
             thread::sleep(MS);
             thread::exit();
         });
-        assert_eq!(rx.recv_timeout(LONG), Err(RecvTimeoutError::Disconnected));
+        assert_eq!(rx.recv_timeout(LONG_TIMEOUT), Err(RecvTimeoutError::Disconnected));
         let (tx, rx) = oneshot();
         drop(rx);
         tx.send_after(MS, "dropped");
@@ -59,7 +59,7 @@ fn a_receiver_wakes_once() {
         let run = simulate(1, move || {
             let (tx, rx) = oneshot();
             thread::go_after(MS, "sender", move || tx.send_after(delay, ()));
-            assert_eq!(rx.recv_timeout(LONG), Ok(()));
+            assert_eq!(rx.recv_timeout(LONG_TIMEOUT), Ok(()));
         });
         assert_eq!(run.result, Ok(()));
         run.stats.decisions
@@ -90,7 +90,7 @@ fn a_job_starts_after_its_delay() {
 fn a_job_that_has_not_started_is_dropped_at_the_end() {
     let (tx, rx) = std::sync::mpsc::channel::<()>();
     let run = simulate(1, move || {
-        thread::go_after(LONG, "late", move || tx.send(()).expect("the job does not run"));
+        thread::go_after(LONG_TIMEOUT, "late", move || tx.send(()).expect("the job does not run"));
     });
     assert_eq!((run.result, run.stats.leaked), (Ok(()), 0));
     assert_eq!(rx.recv(), Err(std::sync::mpsc::RecvError));

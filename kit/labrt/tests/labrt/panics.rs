@@ -14,7 +14,7 @@ use labrt::channel::bounded;
 use labrt::time::Duration;
 use labrt::{Clock, Config, Engine, Failure, catch_panic, run, thread};
 
-use crate::child::in_child;
+use crate::child_process::in_child;
 use crate::modes::MS;
 
 /// Returns the failures of a body in real mode and under both engines.
@@ -81,8 +81,8 @@ fn no_other_thread_runs_after_a_panic() {
             let steps = Arc::new(AtomicU32::new(0));
             let counter = Arc::clone(&steps);
             let failed = run(&Config { seed, engine, ..Config::default() }, move || {
-                struct Note(Arc<AtomicU32>);
-                impl Drop for Note {
+                struct CountsOnDrop(Arc<AtomicU32>);
+                impl Drop for CountsOnDrop {
                     fn drop(&mut self) {
                         self.0.fetch_add(1000, SeqCst);
                         // This destructor of the failed thread waits. The
@@ -91,7 +91,7 @@ fn no_other_thread_runs_after_a_panic() {
                         self.0.fetch_add(1000, SeqCst);
                     }
                 }
-                let note = Note(Arc::clone(&counter));
+                let guard = CountsOnDrop(Arc::clone(&counter));
                 for _ in 0..3 {
                     let counter = Arc::clone(&counter);
                     thread::spawn(move || {
@@ -102,7 +102,7 @@ fn no_other_thread_runs_after_a_panic() {
                     });
                 }
                 thread::sleep(MS / 10);
-                let _note = note;
+                let _guard = guard;
                 panic!("stop");
             });
             assert_eq!(failed.result.unwrap_err().message, "stop");
@@ -281,15 +281,15 @@ fn a_panic_records_a_backtrace() {
 /// destructors that remove files.
 #[test]
 fn a_failed_run_waits_for_the_destructors_of_its_body() {
-    struct Slow(Arc<AtomicU32>);
-    impl Drop for Slow {
+    struct SlowDrop(Arc<AtomicU32>);
+    impl Drop for SlowDrop {
         fn drop(&mut self) {
             thread::sleep(200 * MS);
             self.0.store(1, SeqCst);
         }
     }
     let dropped = Arc::new(AtomicU32::new(0));
-    let slow = Slow(Arc::clone(&dropped));
+    let slow = SlowDrop(Arc::clone(&dropped));
     let run = run(&Config { clock: Clock::Real, ..Config::default() }, move || {
         let _slow = slow;
         panic!("the body fails");

@@ -1,4 +1,4 @@
-//! Threads that end together.
+//! Tests crashes and shutdowns of simulated processes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
@@ -11,8 +11,8 @@ use labrt::{Config, run, select};
 use crate::modes::{MS, in_all_modes};
 use crate::panics::failures;
 
-/// Ways in which a thread waits for a moment.
-const WAITS: [fn(); 7] = [
+/// Operations that block briefly.
+const SHORT_WAITS: [fn(); 7] = [
     || thread::sleep(MS),
     || (0..100).for_each(|_| thread::yield_now()),
     || _ = tick(MS).recv(),
@@ -28,7 +28,7 @@ fn a_crash_stops_each_thread_at_its_next_wait() {
         let (process, after_crash) = (Process::new(), Arc::new(AtomicU32::new(0)));
         let (crashed, on_crash) = unbounded();
         let call: fn() = || thread::in_remote_call("A.B", || panic!("a call after the crash"));
-        for wait in WAITS.into_iter().chain([call]) {
+        for wait in SHORT_WAITS.into_iter().chain([call]) {
             let (own, crashed, after_crash) =
                 (Process::new(), crashed.clone(), Arc::clone(&after_crash));
             let grandchild = {
@@ -103,7 +103,7 @@ fn a_report_does_not_blame_a_crashed_process() {
 }
 
 /// Starts a thread that is shut down, and two threads that do not expect this.
-fn surprises_its_relatives(alive: Sender<()>) {
+fn shut_down_one_thread(alive: Sender<()>) {
     let (tx, rx) = unbounded::<()>();
     let child = thread::spawn(move || {
         let _tx = tx;
@@ -120,22 +120,22 @@ fn surprises_its_relatives(alive: Sender<()>) {
 fn after_a_shutdown_a_panic_only_ends_its_thread() {
     in_all_modes(|| {
         let (alive, ended) = unbounded();
-        assert!(thread::spawn(|| surprises_its_relatives(alive)).join().is_err());
+        assert!(thread::spawn(|| shut_down_one_thread(alive)).join().is_err());
         assert!(ended.recv().is_err());
     });
 }
 
 #[test]
 fn after_a_shutdown_a_destructor_may_join_its_worker() {
-    struct Joins(Option<thread::JoinHandle<()>>);
-    impl Drop for Joins {
+    struct JoinsOnDrop(Option<thread::JoinHandle<()>>);
+    impl Drop for JoinsOnDrop {
         fn drop(&mut self) {
             self.0.take().unwrap().join().unwrap();
         }
     }
     in_all_modes(|| {
         let owner = thread::spawn(|| {
-            let _joins = Joins(Some(thread::spawn(|| thread::shut_down())));
+            let _joins = JoinsOnDrop(Some(thread::spawn(|| thread::shut_down())));
             thread::shut_down()
         });
         assert!(owner.join().is_err());
@@ -143,7 +143,7 @@ fn after_a_shutdown_a_destructor_may_join_its_worker() {
 }
 
 #[test]
-fn a_shutdown_does_not_excuse_other_processes() {
+fn after_a_shutdown_a_panic_in_a_different_process_fails_the_run() {
     fn after_shutdown(then: fn()) {
         assert!(thread::spawn(|| thread::shut_down()).join().is_err());
         then();

@@ -11,7 +11,7 @@ labrt::trace_events! {
 }
 
 #[test]
-fn draws_are_in_range() {
+fn samples_are_in_range() {
     in_all_modes(|| {
         for _ in 0..100 {
             assert!(rng().below(3) < 3);
@@ -43,8 +43,8 @@ fn chance_and_shuffle_are_fair() {
 }
 
 #[test]
-fn the_seed_decides_all_draws() {
-    let draws = |seed| {
+fn the_seed_determines_all_random_values() {
+    let samples = |seed| {
         let run = simulate(seed, || {
             let set: HashSet<u32> = (0..20).collect();
             let order: Vec<u32> = set.into_iter().collect();
@@ -52,28 +52,28 @@ fn the_seed_decides_all_draws() {
         });
         run.result.unwrap()
     };
-    assert_eq!(draws(1), draws(1));
-    let (one, two) = (draws(1), draws(2));
+    assert_eq!(samples(1), samples(1));
+    let (one, two) = (samples(1), samples(2));
     assert!(one.0 != two.0 && one.1 != two.1 && one.2 != two.2);
 }
 
-/// One more draw in a student's code must not change everything else.
+/// Generating an extra random number in a student's code must not affect the other streams.
 #[test]
 fn streams_are_independent() {
     #[derive(Clone, Copy, PartialEq)]
-    enum Extra {
+    enum ExtraSample {
         Nothing,
         User,
         Network,
         Map,
     }
-    let outcome = |extra: Extra| {
+    let outcome = |extra: ExtraSample| {
         let run = simulate(3, move || {
             match extra {
-                Extra::Nothing => {}
-                Extra::User => _ = rng().next_u64(),
-                Extra::Network => _ = network_rng(),
-                Extra::Map => drop(HashMap::<u32, u32>::default()),
+                ExtraSample::Nothing => {}
+                ExtraSample::User => _ = rng().next_u64(),
+                ExtraSample::Network => _ = network_rng(),
+                ExtraSample::Map => drop(HashMap::<u32, u32>::default()),
             }
             let jobs: Vec<_> = (0..10)
                 .map(|n| labrt::thread::spawn(move || labrt::trace::event(Job { n })))
@@ -84,22 +84,22 @@ fn streams_are_independent() {
         });
         (run.stats.hash, run.result.unwrap())
     };
-    let (hash, (user, network, order)) = outcome(Extra::Nothing);
-    for extra in [Extra::User, Extra::Network, Extra::Map] {
+    let (hash, (user, network, order)) = outcome(ExtraSample::Nothing);
+    for extra in [ExtraSample::User, ExtraSample::Network, ExtraSample::Map] {
         let (other_hash, (other_user, other_network, other_order)) = outcome(extra);
         assert_eq!(hash, other_hash, "the schedule is the same");
-        assert_eq!(user == other_user, extra != Extra::User);
-        assert_eq!(network == other_network, extra != Extra::Network);
-        assert_eq!(order == other_order, extra != Extra::Map);
+        assert_eq!(user == other_user, extra != ExtraSample::User);
+        assert_eq!(network == other_network, extra != ExtraSample::Network);
+        assert_eq!(order == other_order, extra != ExtraSample::Map);
     }
 }
 
-/// A draw from an empty range must not panic while the simulator is borrowed.
+/// Sampling an empty range must not panic while the simulator is borrowed.
 #[test]
 fn an_empty_range_fails_the_run() {
-    let draws: [fn(); 3] =
+    let samples: [fn(); 3] =
         [|| _ = rng().below(0), || _ = rng().between(2, 1), || _ = rng().chance(1, 0)];
-    for body in draws {
+    for body in samples {
         let failure = run(&Config::default(), body).result.unwrap_err();
         assert!(failure.message.contains("is empty"), "{failure}");
         assert_eq!(failure.thread, "'main' #0");

@@ -1,4 +1,4 @@
-//! The reports of a simulation that cannot continue.
+//! Tests the reports for deadlocks, time limits, thread limits and stack overflows.
 
 use std::sync::Arc;
 
@@ -7,12 +7,12 @@ use labrt::sync::{Condvar, Mutex, RwLock};
 use labrt::time::{Duration, Instant};
 use labrt::{Config, Engine, Failure, run, select, thread};
 
-use crate::child::in_child;
+use crate::child_process::in_child;
 
 const SECOND: Duration = Duration::from_secs(1);
 
 /// Returns the failure of a body. Both engines must report the same failure.
-pub(crate) fn report(config: &Config, body: fn()) -> Failure {
+pub(crate) fn expect_failure(config: &Config, body: fn()) -> Failure {
     let [coro, os] = [Engine::Coro, Engine::Os].map(|engine| {
         let config = Config { engine, ..config.clone() };
         run(&config, body).result.expect_err("the body should fail")
@@ -21,7 +21,7 @@ pub(crate) fn report(config: &Config, body: fn()) -> Failure {
     coro
 }
 
-/// Checks the possible causes that a run names beside its failure.
+/// Checks the notes that suggest possible causes of a failure.
 pub(crate) fn assert_notes_contain(config: &Config, body: fn(), parts: &[&str]) {
     let notes = run(config, body).notes.concat();
     for part in parts {
@@ -40,31 +40,31 @@ pub(crate) fn assert_message_contains(failure: &Failure, parts: &[&str]) {
 /// waits in it.
 fn all_threads_wait() {
     let one = Arc::new(Mutex::new(()));
-    let named = |name: &str, body: Box<dyn FnOnce() + Send>| {
+    let spawn_named = |name: &str, body: Box<dyn FnOnce() + Send>| {
         thread::Builder::new().name(name).spawn(body).unwrap()
     };
     let [first, second] = [(); 2].map(|()| Arc::clone(&one));
-    named("left", Box::new(move || receive_with_lock(&one)));
-    let right = named("right", Box::new(move || lock_later(&first)));
-    named("right", Box::new(move || lock_later(&second)));
+    spawn_named("left", Box::new(move || receive_with_lock(&one)));
+    let right = spawn_named("right", Box::new(move || lock_later(&first)));
+    spawn_named("right", Box::new(move || lock_later(&second)));
     let (tx, rx) = bounded::<()>(0);
     let (keep_tx, keep_rx) = (tx.clone(), rx.clone());
-    named("receiver", Box::new(move || _ = bounded::<()>(0).1.recv().and(rx.recv())));
-    named(
+    spawn_named("receiver", Box::new(move || _ = bounded::<()>(0).1.recv().and(rx.recv())));
+    spawn_named(
         "selector",
         Box::new(move || {
             let (other_tx, _rx) = bounded(0);
             select! { recv(keep_rx) -> _ => {}, send(other_tx, 1) -> _ => {} }
         }),
     );
-    named(
+    spawn_named(
         "waiter",
         Box::new(|| {
             let mutex = Mutex::new(());
             Condvar::new().wait(&mut mutex.lock());
         }),
     );
-    named(
+    spawn_named(
         "writer",
         Box::new(|| {
             let lock = RwLock::new(());
@@ -93,7 +93,7 @@ fn lock_later(mutex: &Mutex<()>) {
 
 #[test]
 fn a_deadlock_names_every_thread() {
-    let failure = report(&Config { seed: 5, ..Config::default() }, all_threads_wait);
+    let failure = expect_failure(&Config { seed: 5, ..Config::default() }, all_threads_wait);
     assert_eq!((failure.thread.as_str(), &failure.location), ("scheduler", &None));
     assert!(failure.time >= SECOND);
     assert_message_contains(
@@ -115,7 +115,7 @@ fn a_deadlock_names_every_thread() {
 
 #[test]
 fn a_mutex_locked_twice_is_a_deadlock() {
-    let failure = report(&Config::default(), || {
+    let failure = expect_failure(&Config::default(), || {
         let mutex = Mutex::new(());
         let _first = mutex.lock();
         let _second = mutex.lock();
@@ -134,7 +134,7 @@ fn a_report_names_the_holder_of_a_lock() {
         "\n2 threads wait for this lock, the first for 0.0 s",
     ];
     assert_notes_contain(&Config::default(), all_threads_wait, &lock);
-    let failure = report(&Config::default(), all_threads_wait);
+    let failure = expect_failure(&Config::default(), all_threads_wait);
     assert_message_contains(
         &failure,
         &["held by #1 since kit/labrt/tests/labrt/reports.rs:", "(and 1 more like this)"],
@@ -161,7 +161,7 @@ fn deadlock_backtraces_show_the_calls() {
     }
 }
 
-fn polls() {
+fn poll_forever() {
     loop {
         thread::yield_now();
     }
@@ -170,8 +170,8 @@ fn polls() {
 #[test]
 fn a_livelock_ends_at_the_limit() {
     let config = Config { limit: SECOND / 10, ..Config::default() };
-    let failure = report(&config, || {
-        thread::Builder::new().name("poller").spawn(polls).unwrap();
+    let failure = expect_failure(&config, || {
+        thread::Builder::new().name("poller").spawn(poll_forever).unwrap();
         thread::sleep(600 * SECOND);
     });
     assert!(failure.time > SECOND / 10 && failure.time < SECOND);
@@ -216,7 +216,7 @@ fn spinning_on_an_operation_reaches_the_limit() {
     ];
     for spin in spins {
         let config = Config { limit: SECOND / 20, ..Config::default() };
-        let failure = report(&config, spin);
+        let failure = expect_failure(&config, spin);
         assert_message_contains(&failure, &["time limit", "'main' #0"]);
     }
     let run = run(&Config::default(), || {
@@ -254,7 +254,7 @@ fn too_many_threads_fail_the_run() {
 /// count.
 #[test]
 fn simulations_with_many_threads_wait_for_each_other() {
-    let crowd = |fails: bool| {
+    let run_many = |fails: bool| {
         let outcome = run(&Config::default(), move || {
             for _ in 0..17_000 {
                 thread::spawn(|| thread::sleep(SECOND));
@@ -266,9 +266,9 @@ fn simulations_with_many_threads_wait_for_each_other() {
         assert_eq!(message.as_deref(), fails.then_some("on purpose"));
         assert_eq!(outcome.stats.peak_threads, 17_001);
     };
-    let runs = [true, false, true, false].map(|fails| std::thread::spawn(move || crowd(fails)));
+    let runs = [true, false, true, false].map(|fails| std::thread::spawn(move || run_many(fails)));
     runs.into_iter().for_each(|run| run.join().unwrap());
-    crowd(false);
+    run_many(false);
 }
 
 #[expect(unconditional_recursion, reason = "the test needs an endless recursion")]
@@ -292,7 +292,7 @@ fn recurses_with_memory(bytes: usize) -> usize {
 }
 
 /// Runs a body that overflows the stack of a thread named `deep`.
-fn overflows(name: &str, body: fn()) {
+fn assert_overflows(name: &str, body: fn()) {
     let output = in_child(module_path!(), name, &[("LAB_SEED", "9")], || {
         let _ = run(Config::from_env(), move || {
             thread::Builder::new().name("deep").spawn(body).unwrap().join()
@@ -308,12 +308,12 @@ fn overflows(name: &str, body: fn()) {
 
 #[test]
 fn a_stack_overflow_is_reported() {
-    overflows("a_stack_overflow_is_reported", || _ = recurses(0));
+    assert_overflows("a_stack_overflow_is_reported", || _ = recurses(0));
 }
 
 #[test]
 fn a_stack_overflow_with_operations_is_reported() {
-    overflows("a_stack_overflow_with_operations_is_reported", || {
+    assert_overflows("a_stack_overflow_with_operations_is_reported", || {
         recurses_with_operations(&Mutex::new(0));
     });
 }
@@ -321,7 +321,9 @@ fn a_stack_overflow_with_operations_is_reported() {
 /// After an overflow inside the allocator, the allocator's lock stays locked.
 #[test]
 fn a_stack_overflow_in_the_allocator_is_reported() {
-    overflows("a_stack_overflow_in_the_allocator_is_reported", || _ = recurses_with_memory(0));
+    assert_overflows("a_stack_overflow_in_the_allocator_is_reported", || {
+        _ = recurses_with_memory(0);
+    });
 }
 
 /// Without optimisation, the handler that reports an overflow has large stack frames. This

@@ -1,4 +1,4 @@
-//! The `select!` macro.
+//! Tests the `select!` macro.
 
 use labrt::channel::{
     Receiver, RecvError, RecvTimeoutError, SendError, Sender, after, bounded, never, unbounded,
@@ -82,12 +82,12 @@ fn defaults_run_when_nothing_is_ready() {
 /// channel.
 #[test]
 fn a_selecting_sender_meets_every_receiver() {
-    type Take = fn(&Receiver<u32>) -> u32;
+    type RecvFn = fn(&Receiver<u32>) -> u32;
     fn by_select(rx: &Receiver<u32>) -> u32 {
         let nothing = never::<u32>();
         select! { recv(rx) -> got => got.unwrap(), recv(nothing) -> _ => unreachable!() }
     }
-    fn by_trying(rx: &Receiver<u32>) -> u32 {
+    fn by_polling(rx: &Receiver<u32>) -> u32 {
         loop {
             if let Ok(got) = rx.try_recv() {
                 return got;
@@ -96,9 +96,9 @@ fn a_selecting_sender_meets_every_receiver() {
         }
     }
     in_all_modes(|| {
-        let takes: [Take; 4] =
-            [|rx| rx.recv().unwrap(), |rx| rx.recv_timeout(MINUTE).unwrap(), by_trying, by_select];
-        for take in takes {
+        let receivers: [RecvFn; 4] =
+            [|rx| rx.recv().unwrap(), |rx| rx.recv_timeout(MINUTE).unwrap(), by_polling, by_select];
+        for recv in receivers {
             let (tx, rx) = bounded(0);
             let handle = thread::spawn(move || {
                 for n in 0..10 {
@@ -111,7 +111,7 @@ fn a_selecting_sender_meets_every_receiver() {
                     }
                 }
             });
-            assert_eq!((0..10).map(|_| take(&rx)).collect::<Vec<_>>(), (0..10).collect::<Vec<_>>());
+            assert_eq!((0..10).map(|_| recv(&rx)).collect::<Vec<_>>(), (0..10).collect::<Vec<_>>());
             handle.join().unwrap();
         }
     });
@@ -120,23 +120,23 @@ fn a_selecting_sender_meets_every_receiver() {
 /// A receiver in a `select!` meets every kind of sender.
 #[test]
 fn a_selecting_receiver_meets_every_sender() {
-    type Give = fn(&Sender<u32>, u32);
-    fn by_trying(tx: &Sender<u32>, n: u32) {
+    type SendFn = fn(&Sender<u32>, u32);
+    fn by_polling(tx: &Sender<u32>, n: u32) {
         while tx.try_send(n).is_err() {
             thread::sleep(MS / 4);
         }
     }
     in_all_modes(|| {
-        let gives: [Give; 4] = [
+        let senders: [SendFn; 4] = [
             |tx, n| tx.send(n).unwrap(),
             |tx, n| tx.send_timeout(n, MINUTE).unwrap(),
-            by_trying,
+            by_polling,
             |tx, n| select! { send(tx, n) -> sent => sent.unwrap() },
         ];
-        for give in gives {
+        for send_with in senders {
             for capacity in [0, 1] {
                 let (tx, rx) = bounded(capacity);
-                let handle = thread::spawn(move || (0..10).for_each(|n| give(&tx, n)));
+                let handle = thread::spawn(move || (0..10).for_each(|n| send_with(&tx, n)));
                 let (_keep, idle) = unbounded::<()>();
                 for n in 0..10 {
                     select! {
@@ -153,7 +153,7 @@ fn a_selecting_receiver_meets_every_sender() {
 /// A `select!` with the sender and the receiver of one channel does not send to
 /// itself.
 #[test]
-fn a_thread_does_not_meet_itself() {
+fn a_select_does_not_send_to_itself() {
     in_all_modes(|| {
         let (tx, rx) = bounded(0);
         select! {
@@ -340,18 +340,18 @@ fn a_timeout_and_a_send_at_the_same_time_agree() {
 /// even if no other receive follows.
 #[test]
 fn a_free_slot_goes_to_a_waiting_sender() {
-    type Give = fn(&Sender<u32>);
+    type SendFn = fn(&Sender<u32>);
     in_all_modes(|| {
-        let gives: [Give; 3] = [
+        let senders: [SendFn; 3] = [
             |tx| tx.send(2).unwrap(),
             |tx| tx.send_timeout(2, MINUTE).unwrap(),
             |tx| select! { send(tx, 2) -> sent => sent.unwrap() },
         ];
-        for give in gives {
+        for send_with in senders {
             let (tx, rx) = bounded(2);
             tx.send(0).unwrap();
             tx.send(1).unwrap();
-            let handle = thread::spawn(move || give(&tx));
+            let handle = thread::spawn(move || send_with(&tx));
             thread::sleep(2 * MS);
             assert!(!handle.is_finished());
             assert_eq!(rx.recv(), Ok(0));
@@ -363,14 +363,14 @@ fn a_free_slot_goes_to_a_waiting_sender() {
 
 #[test]
 fn leaving_select_inside_a_message_panics() {
-    fn leave(tx: &Sender<u32>) -> Option<()> {
+    fn return_from_send_arm(tx: &Sender<u32>) -> Option<()> {
         select! { send(tx, None?) -> _ => {} }
         Some(())
     }
     let left = run(&Config::default(), || {
         let (tx, rx) = bounded(0);
         let _receiver = thread::spawn(move || rx.recv());
-        leave(&tx)
+        return_from_send_arm(&tx)
     });
     let failure = left.result.unwrap_err();
     assert!(failure.message.contains("the message of a send arm left its select!"), "{failure}");
@@ -380,7 +380,7 @@ fn leaving_select_inside_a_message_panics() {
 /// for this message can receive from another sender.
 #[test]
 fn an_exit_inside_a_message_frees_the_partner() {
-    fn ends() -> u32 {
+    fn sleep_and_exit() -> u32 {
         thread::sleep(MS);
         thread::exit()
     }
@@ -390,7 +390,7 @@ fn an_exit_inside_a_message_frees_the_partner() {
             let other = tx.clone();
             thread::spawn(move || {
                 thread::sleep(sender * MS);
-                select! { send(tx, ends()) -> _ => {} }
+                select! { send(tx, sleep_and_exit()) -> _ => {} }
             });
             thread::spawn(move || {
                 thread::sleep(5 * MS);

@@ -1,4 +1,4 @@
-//! Stalls that a test imposes on threads.
+//! Tests stalls: delays that a test injects into threads.
 
 use std::sync::Arc;
 
@@ -9,17 +9,17 @@ use labrt::{channel, thread};
 
 use crate::modes::{MS, simulate};
 
-/// Stalls threads for a second at the place with this number.
-fn stall_at(place: usize) {
-    let decide = move |stop: &Stop| 1000 * MS * u32::from(stop.place == Some(place));
+/// Stalls threads for a second at the call site with this index.
+fn stall_at(site_index: usize) {
+    let decide = move |stop: &Stop| 1000 * MS * u32::from(stop.place == Some(site_index));
     stall::set(Some(Arc::new(decide)));
 }
 
 #[test]
-fn places_are_numbered_in_the_order_of_the_run() {
-    let seconds = |place| {
+fn call_sites_are_numbered_in_execution_order() {
+    let seconds = |site_index| {
         let run = simulate(1, move || {
-            stall_at(place);
+            stall_at(site_index);
             let work = || {
                 let (mutex, (sender, _receiver)) = (Mutex::new(()), channel::unbounded());
                 let started = peek().as_secs();

@@ -1,4 +1,4 @@
-//! Stable storage.
+//! Tests that `Persister` saves atomically, and that its copies are independent.
 
 use std::sync::Arc;
 

@@ -9,11 +9,11 @@ use std::time::Duration as StdDuration;
 use labrt::time::Duration;
 use labrt::{Config, Engine, outside, run, thread};
 
-use crate::child::in_child;
+use crate::child_process::in_child;
 
 /// Runs `action` on a simulated thread in a child process and checks the report
 /// of the watchdog.
-fn is_reported(name: &str, action_name: &str, action: fn(), how: &str) {
+fn assert_reported(name: &str, action_name: &str, action: fn(), expected: &str) {
     for engine in ["coro", "os"] {
         let variables = [("LAB_WATCHDOG", "1"), ("LAB_SEED", "0x77"), ("LAB_ENGINE", engine)];
         let output = in_child(module_path!(), name, &variables, || {
@@ -31,7 +31,7 @@ fn is_reported(name: &str, action_name: &str, action: fn(), how: &str) {
             "seed 0x77; to run it again:\n    ",
             if cfg!(windows) { "$env:LAB_SEED=\"0x77\"; " } else { "\n    LAB_SEED=0x77 " },
             &format!(" cargo test stuck::{name} "),
-            how,
+            expected,
             "the stuck thread is 'culprit' #1 spawned at kit/labrt/tests/labrt/stuck.rs:",
             action_name,
             "at kit/labrt/tests/labrt/stuck.rs:",
@@ -39,10 +39,10 @@ fn is_reported(name: &str, action_name: &str, action: fn(), how: &str) {
     }
 }
 
-const SLEEPS: &str =
+const SLEEP_REPORT: &str =
     "sleeps in real time, which stops all simulated threads: its crate needs the line";
 
-fn blocked_in(library: &str) -> String {
+fn blocked_report(library: &str) -> String {
     format!(
         "has been blocked in the kernel for 1s by a real sleep, lock, receive or read, which stops \
          all simulated threads: it must not wait in the crate {library}, which"
@@ -57,7 +57,7 @@ fn sleeps_for_real() {
 
 #[test]
 fn a_real_sleep_is_reported() {
-    is_reported("a_real_sleep_is_reported", "sleeps_for_real", sleeps_for_real, SLEEPS);
+    assert_reported("a_real_sleep_is_reported", "sleeps_for_real", sleeps_for_real, SLEEP_REPORT);
 }
 
 /// Each sleep is short, so the simulation continues all the time.
@@ -70,11 +70,11 @@ fn ticks_for_real() {
 
 #[test]
 fn a_loop_of_short_real_sleeps_is_reported() {
-    is_reported(
+    assert_reported(
         "a_loop_of_short_real_sleeps_is_reported",
         "ticks_for_real",
         ticks_for_real,
-        SLEEPS,
+        SLEEP_REPORT,
     );
 }
 
@@ -97,7 +97,12 @@ fn naps_and_works() {
 
 #[test]
 fn a_report_between_sleeps_shows_the_sleep() {
-    is_reported("a_report_between_sleeps_shows_the_sleep", "naps_for_real", naps_and_works, SLEEPS);
+    assert_reported(
+        "a_report_between_sleeps_shows_the_sleep",
+        "naps_for_real",
+        naps_and_works,
+        SLEEP_REPORT,
+    );
 }
 
 #[inline(never)]
@@ -109,11 +114,11 @@ fn locks_for_real() {
 
 #[test]
 fn a_parking_lot_lock_is_reported() {
-    is_reported(
+    assert_reported(
         "a_parking_lot_lock_is_reported",
         "locks_for_real",
         locks_for_real,
-        &blocked_in("parking_lot"),
+        &blocked_report("parking_lot"),
     );
 }
 
@@ -124,11 +129,11 @@ fn receives_for_real() {
 
 #[test]
 fn a_crossbeam_receive_is_reported() {
-    is_reported(
+    assert_reported(
         "a_crossbeam_receive_is_reported",
         "receives_for_real",
         receives_for_real,
-        &blocked_in("crossbeam_channel"),
+        &blocked_report("crossbeam_channel"),
     );
 }
 
@@ -142,7 +147,7 @@ fn allocates() {
 
 #[test]
 fn a_loop_that_allocates_is_reported() {
-    is_reported("a_loop_that_allocates_is_reported", "allocates", allocates, "is computing");
+    assert_reported("a_loop_that_allocates_is_reported", "allocates", allocates, "is computing");
 }
 
 fn computes() {
@@ -154,7 +159,7 @@ fn computes() {
 
 #[test]
 fn a_loop_without_operations_is_reported() {
-    is_reported(
+    assert_reported(
         "a_loop_without_operations_is_reported",
         "computes",
         computes,

@@ -1,4 +1,4 @@
-//! The end of a simulation: the threads that outlive the body are unwound.
+//! Tests the teardown of a simulation, which unwinds the threads that outlive the body.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use labrt::sync::Mutex;
 use labrt::time::{Duration, Instant};
 use labrt::{Config, Engine, Run, run, thread};
 
-use crate::child::in_child;
+use crate::child_process::in_child;
 use crate::modes::{MS, in_real_mode};
 
 /// When dropped, calls a function and increments a counter.
@@ -24,7 +24,7 @@ impl<F: FnMut()> Drop for OnDrop<F> {
 
 /// Runs a body under both engines with some seeds, and passes a counter to the
 /// body. Then checks the value of the counter and the number of leaked threads.
-fn ends_with(dropped: u32, leaked: usize, body: fn(Arc<AtomicU32>)) {
+fn assert_teardown(dropped: u32, leaked: usize, body: fn(Arc<AtomicU32>)) {
     for seed in 0..20 {
         for engine in [Engine::Coro, Engine::Os] {
             let counter = Arc::new(AtomicU32::new(0));
@@ -39,7 +39,7 @@ fn ends_with(dropped: u32, leaked: usize, body: fn(Arc<AtomicU32>)) {
 
 /// Starts a thread that owns a value and still sleeps at the end of the
 /// simulation. The destructor of the value runs at the end of the simulation.
-fn leave_behind(value: impl Send + 'static) {
+fn drop_at_teardown(value: impl Send + 'static) {
     thread::spawn(move || {
         let _value = value;
         thread::sleep(Duration::from_secs(300));
@@ -48,7 +48,7 @@ fn leave_behind(value: impl Send + 'static) {
 
 #[test]
 fn destructors_of_left_over_threads_run() {
-    ends_with(20, 0, |counter| {
+    assert_teardown(20, 0, |counter| {
         let (tx, rx) = bounded::<()>(0);
         let mutex = Arc::new(Mutex::new(()));
         let guard = mutex.lock();
@@ -78,7 +78,7 @@ fn destructors_of_left_over_threads_run() {
 
 #[test]
 fn threads_that_never_started_drop_their_closures() {
-    ends_with(2, 0, |counter| {
+    assert_teardown(2, 0, |counter| {
         let (tx, rx) = bounded::<()>(0);
         let wait = OnDrop(Arc::clone(&counter), move || _ = rx.recv());
         let send = OnDrop(counter, move || _ = tx.send(()));
@@ -91,12 +91,12 @@ fn threads_that_never_started_drop_their_closures() {
 
 #[test]
 fn a_destructor_may_need_a_lock_that_another_thread_holds() {
-    ends_with(2, 0, |counter| {
+    assert_teardown(2, 0, |counter| {
         let mutex = Arc::new(Mutex::new(0));
         let (holder, wanter) = (Arc::clone(&mutex), mutex);
         let other = Arc::clone(&counter);
         let wants = OnDrop(counter, move || *wanter.lock() += 1);
-        leave_behind(wants);
+        drop_at_teardown(wants);
         thread::spawn(move || {
             let _on_drop = OnDrop(other, || ());
             let _guard = holder.lock();
@@ -108,7 +108,7 @@ fn a_destructor_may_need_a_lock_that_another_thread_holds() {
 
 #[test]
 fn destructors_may_exchange_messages() {
-    ends_with(4, 0, |counter| {
+    assert_teardown(4, 0, |counter| {
         for capacity in [0, 1] {
             let (tx, rx) = bounded(capacity);
             let (answer_tx, answer_rx) = bounded(capacity);
@@ -119,8 +119,8 @@ fn destructors_may_exchange_messages() {
             let answers = OnDrop(Arc::clone(&counter), move || {
                 answer_tx.send(rx.recv().unwrap() + 1).unwrap();
             });
-            leave_behind(asks);
-            leave_behind(answers);
+            drop_at_teardown(asks);
+            drop_at_teardown(answers);
         }
         thread::sleep(MS);
     });
@@ -128,9 +128,9 @@ fn destructors_may_exchange_messages() {
 
 #[test]
 fn destructors_may_sleep_and_time_out() {
-    ends_with(2, 0, |counter| {
+    assert_teardown(2, 0, |counter| {
         let sleeps = OnDrop(Arc::clone(&counter), || (0..3).for_each(|_| thread::sleep(MS)));
-        leave_behind(sleeps);
+        drop_at_teardown(sleeps);
         let (tx, rx) = bounded::<()>(0);
         let times_out = OnDrop(counter, move || {
             let start = Instant::now();
@@ -138,14 +138,14 @@ fn destructors_may_sleep_and_time_out() {
             assert!(tx.send_timeout((), 5 * MS).is_err());
             assert!(start.elapsed() >= 10 * MS);
         });
-        leave_behind(times_out);
+        drop_at_teardown(times_out);
         thread::sleep(MS);
     });
 }
 
 #[test]
 fn destructors_that_wait_for_each_other_are_leaked() {
-    ends_with(0, 2, |counter| {
+    assert_teardown(0, 2, |counter| {
         let (one, two) = (Arc::new(Mutex::new(())), Arc::new(Mutex::new(())));
         let cross = |held: Arc<Mutex<()>>, wanted: Arc<Mutex<()>>| {
             let counter = Arc::clone(&counter);
@@ -163,7 +163,7 @@ fn destructors_that_wait_for_each_other_are_leaked() {
 
 #[test]
 fn a_destructor_that_polls_forever_is_leaked() {
-    ends_with(0, 2, |counter| {
+    assert_teardown(0, 2, |counter| {
         let clock = OnDrop(Arc::clone(&counter), || {
             let start = Instant::now();
             while start.elapsed() < Duration::from_secs(1) {}
@@ -173,8 +173,8 @@ fn a_destructor_that_polls_forever_is_leaked() {
                 thread::yield_now();
             }
         });
-        leave_behind(clock);
-        leave_behind(yields);
+        drop_at_teardown(clock);
+        drop_at_teardown(yields);
         thread::sleep(MS);
     });
 }
@@ -182,7 +182,7 @@ fn a_destructor_that_polls_forever_is_leaked() {
 /// A destructor polls a flag that another thread's destructor sets.
 #[test]
 fn a_destructor_may_poll_until_another_runs() {
-    ends_with(2, 0, |counter| {
+    assert_teardown(2, 0, |counter| {
         let done = Arc::new(AtomicBool::new(false));
         let flag = Arc::clone(&done);
         let polls = OnDrop(Arc::clone(&counter), move || {
@@ -191,15 +191,15 @@ fn a_destructor_may_poll_until_another_runs() {
             }
         });
         let sets = OnDrop(counter, move || done.store(true, SeqCst));
-        leave_behind(polls);
-        leave_behind(sets);
+        drop_at_teardown(polls);
+        drop_at_teardown(sets);
         thread::sleep(MS);
     });
 }
 
 #[test]
 fn a_thread_that_catches_its_unwind_is_leaked() {
-    ends_with(0, 1, |counter| {
+    assert_teardown(0, 1, |counter| {
         let on_drop = OnDrop(counter, || ());
         thread::spawn(move || {
             let _on_drop = on_drop;
@@ -213,14 +213,14 @@ fn a_thread_that_catches_its_unwind_is_leaked() {
 
 #[test]
 fn threads_spawned_by_destructors_after_the_end_do_not_run() {
-    ends_with(1, 0, |counter| {
+    assert_teardown(1, 0, |counter| {
         let inner = Arc::clone(&counter);
         let spawns = OnDrop(counter, move || {
             let inner = Arc::clone(&inner);
             let late = thread::spawn(move || _ = inner.fetch_add(100, SeqCst));
             late.join().unwrap();
         });
-        leave_behind(spawns);
+        drop_at_teardown(spawns);
         thread::sleep(MS);
     });
 }
@@ -283,7 +283,7 @@ fn a_panic_in_the_destructor_of_an_unused_closure_fails_the_run() {
 
 /// Leaves a thread behind that owns a worker, and runs `stop` in a destructor. The worker is
 /// older, so the simulator unwinds it first.
-fn leave_owner_behind<T: Default + Send + 'static>(
+fn spawn_worker_owner<T: Default + Send + 'static>(
     counter: Arc<AtomicU32>,
     stop: fn(Sender<()>, Receiver<()>, thread::JoinHandle<T>),
 ) {
@@ -322,10 +322,10 @@ fn stop_and_join(stops: Sender<()>, _: Receiver<()>, worker: thread::JoinHandle<
 
 #[test]
 fn a_destructor_may_stop_and_join_a_thread_that_was_unwound() {
-    ends_with(1, 0, |counter| leave_owner_behind(counter, stop_and_join));
+    assert_teardown(1, 0, |counter| spawn_worker_owner(counter, stop_and_join));
     let counter = Arc::new(AtomicU32::new(0));
     let inner = Arc::clone(&counter);
-    in_real_mode(move || leave_owner_behind(inner, stop_and_join));
+    in_real_mode(move || spawn_worker_owner(inner, stop_and_join));
     let begin = Instant::now();
     while counter.load(SeqCst) == 0 && begin.elapsed() < Duration::from_secs(60) {
         thread::sleep(MS);
@@ -335,11 +335,11 @@ fn a_destructor_may_stop_and_join_a_thread_that_was_unwound() {
 
 #[test]
 fn a_destructor_that_needs_a_value_of_an_unwound_thread_is_leaked() {
-    ends_with(0, 3, |counter| {
+    assert_teardown(0, 3, |counter| {
         let joins = |_, _, worker: thread::JoinHandle<u8>| _ = worker.join().unwrap();
-        leave_owner_behind(Arc::clone(&counter), joins);
-        leave_owner_behind::<()>(Arc::clone(&counter), |_, done, _| done.recv().unwrap());
-        leave_owner_behind::<()>(counter, |_, done, _| done.recv_timeout(MS).unwrap());
+        spawn_worker_owner(Arc::clone(&counter), joins);
+        spawn_worker_owner::<()>(Arc::clone(&counter), |_, done, _| done.recv().unwrap());
+        spawn_worker_owner::<()>(counter, |_, done, _| done.recv_timeout(MS).unwrap());
     });
 }
 
@@ -379,7 +379,7 @@ fn real_threads_end_at_their_next_sleep() {
 /// Unwinding the thread again inside the destructor would abort the process.
 #[test]
 fn a_destructor_of_an_exiting_thread_outlives_the_body() {
-    ends_with(2, 0, |counter| {
+    assert_teardown(2, 0, |counter| {
         let mutex = Arc::new(Mutex::new(()));
         let wants = Arc::clone(&mutex);
         let sleeper = OnDrop(Arc::clone(&counter), || thread::sleep(5 * MS));
@@ -402,7 +402,7 @@ fn a_destructor_of_an_exiting_thread_outlives_the_body() {
 /// `panicking` flag.
 #[test]
 fn panicking_is_false_in_other_threads() {
-    ends_with(1, 0, |counter| {
+    assert_teardown(1, 0, |counter| {
         let slow = OnDrop(counter, || {
             assert!(thread::panicking());
             thread::sleep(5 * MS);

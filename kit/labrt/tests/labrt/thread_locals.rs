@@ -1,4 +1,4 @@
-//! Values that every thread has for itself.
+//! Tests `labrt::thread_local!`.
 
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
@@ -75,12 +75,12 @@ impl Drop for ReportsOnDrop {
         self.0.fetch_add(1, SeqCst);
         // This key was used first, so it still has its value. The value of the
         // key under destruction is gone.
-        self.1.send(COUNT.get() == 8 && LAST.try_with(|_| ()).is_err()).unwrap();
+        self.1.send(COUNT.get() == 8 && DROP_REPORTER.try_with(|_| ()).is_err()).unwrap();
     }
 }
 
 labrt::thread_local! {
-    static LAST: RefCell<Option<ReportsOnDrop>> = const { RefCell::new(None) }
+    static DROP_REPORTER: RefCell<Option<ReportsOnDrop>> = const { RefCell::new(None) }
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn a_thread_drops_its_values_when_it_ends() {
             let counter = Arc::clone(&drops);
             let thread = thread::spawn(move || {
                 COUNT.set(8);
-                LAST.set(Some(ReportsOnDrop(counter, tx)));
+                DROP_REPORTER.set(Some(ReportsOnDrop(counter, tx)));
                 end();
             });
             assert_eq!(rx.recv(), Ok(true));

@@ -1,4 +1,4 @@
-//! Threads.
+//! Tests spawning, joining, sleeping and exiting, in real and virtual mode.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};

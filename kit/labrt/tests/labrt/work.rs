@@ -1,4 +1,4 @@
-//! The cost of work in virtual time.
+//! Tests the virtual-time cost and the throttling of saved and sent bytes.
 
 use bytes::Bytes;
 use labrt::storage::Persister;
@@ -10,7 +10,7 @@ use crate::modes::{MS, in_real_mode, simulate};
 const MIB: usize = 1 << 20;
 
 /// Returns the microseconds that `save` takes beyond the operation of its lock.
-fn micros(save: impl FnOnce()) -> u128 {
+fn cost_micros(save: impl FnOnce()) -> u128 {
     let before = peek();
     save();
     (peek() - before).as_micros() - 1
@@ -22,13 +22,13 @@ fn a_save_costs_a_microsecond_for_every_4_kib_that_it_writes() {
         let (disk, snapshot) = (Persister::new(), Bytes::from(vec![0; 2 * MIB]));
         let append = |kept, bytes| _ = disk.save_delta(b"", kept, None, |log| log.resize(bytes, 0));
         [
-            micros(|| disk.save(vec![0; 4095], Bytes::new())),
-            micros(|| disk.save(vec![0; MIB], snapshot.clone())),
-            micros(|| disk.save(vec![0; MIB], snapshot.clone())),
-            micros(|| disk.save(Bytes::new(), snapshot.to_vec())),
-            micros(|| disk.save(Bytes::new(), vec![1; 2 * MIB])),
-            micros(|| append(0, MIB)),
-            micros(|| append(MIB, 4096)),
+            cost_micros(|| disk.save(vec![0; 4095], Bytes::new())),
+            cost_micros(|| disk.save(vec![0; MIB], snapshot.clone())),
+            cost_micros(|| disk.save(vec![0; MIB], snapshot.clone())),
+            cost_micros(|| disk.save(Bytes::new(), snapshot.to_vec())),
+            cost_micros(|| disk.save(Bytes::new(), vec![1; 2 * MIB])),
+            cost_micros(|| append(0, MIB)),
+            cost_micros(|| append(MIB, 4096)),
         ]
     });
     assert_eq!(run.result, Ok([0, 768, 256, 0, 512, 256, 1]));

@@ -1,20 +1,22 @@
-//! Waits until one of several channels is ready, in either mode.
+//! Implements `select`: waits until one of several channels is ready, in real or virtual mode.
 
-use super::{Arm, Choice, ChoiceOf, Chosen, Order, SelectedOperation, SimOf, TicketOf, WaitLimit};
+use super::{
+    Arm, ArmChoice, ChoiceOf, ChosenArm, Order, SelectedOperation, SimOf, TicketOf, WaitLimit,
+};
 use crate::channel::panic_wrong_mode;
 use crate::sim::{self, Sim, ThreadOperation, Ticket, Wake};
 use crate::thread::process::stop_if_crashed;
 
 /// A wait for several channels.
-pub(in crate::channel) struct Wait<'list, 'a> {
+pub(in crate::channel) struct SelectWait<'list, 'a> {
     pub(in crate::channel) arms: &'list [&'a dyn Arm],
     pub(in crate::channel) limit: WaitLimit,
     pub(in crate::channel) order: Order,
-    /// The name in reports.
+    /// The operation that reports show for this wait.
     pub(in crate::channel) operation: ThreadOperation,
 }
 
-impl<'a> Wait<'_, 'a> {
+impl<'a> SelectWait<'_, 'a> {
     /// Chooses an arm, which the caller must complete.
     #[track_caller]
     pub(in crate::channel) fn select(&self) -> Option<SelectedOperation<'a>> {
@@ -34,9 +36,9 @@ impl<'a> Wait<'_, 'a> {
     pub(in crate::channel) fn ready(&self) -> Option<usize> {
         let ready = match (self.simulation(), self.limit) {
             (Some(sim), _) => self.ready_simulated(sim),
-            (None, WaitLimit::Forever) => Some(self.real().ready()),
-            (None, WaitLimit::None) => self.real().try_ready().ok(),
-            (None, WaitLimit::For(timeout)) => self.real().ready_timeout(timeout).ok(),
+            (None, WaitLimit::Forever) => Some(self.crossbeam_select().ready()),
+            (None, WaitLimit::None) => self.crossbeam_select().try_ready().ok(),
+            (None, WaitLimit::For(timeout)) => self.crossbeam_select().ready_timeout(timeout).ok(),
         };
         stop_if_crashed();
         ready
@@ -54,7 +56,7 @@ impl<'a> Wait<'_, 'a> {
         sim
     }
 
-    fn real(&self) -> crossbeam_channel::Select<'a> {
+    fn crossbeam_select(&self) -> crossbeam_channel::Select<'a> {
         let mut select = match self.order {
             Order::Random => crossbeam_channel::Select::new(),
             Order::Biased => crossbeam_channel::Select::new_biased(),
@@ -65,23 +67,23 @@ impl<'a> Wait<'_, 'a> {
 
     fn select_real(&self) -> Option<SelectedOperation<'a>> {
         let operation = match self.limit {
-            WaitLimit::Forever => self.real().select(),
-            WaitLimit::None => self.real().try_select().ok()?,
-            WaitLimit::For(timeout) => self.real().select_timeout(timeout).ok()?,
+            WaitLimit::Forever => self.crossbeam_select().select(),
+            WaitLimit::None => self.crossbeam_select().try_select().ok()?,
+            WaitLimit::For(timeout) => self.crossbeam_select().select_timeout(timeout).ok()?,
         };
-        Some(SelectedOperation { arm: operation.index(), chosen: Some(Chosen::Real(operation)) })
+        Some(SelectedOperation { arm: operation.index(), chosen: Some(ChosenArm::Real(operation)) })
     }
 
     #[track_caller]
     fn select_simulated(&self, sim: &Sim) -> Option<SelectedOperation<'a>> {
-        let give_up = self.begin(sim);
+        let timeout_at = self.begin(sim);
         loop {
             if let Some(arm) = self.choose_ready(sim) {
-                return chosen(self.arms, arm, Choice::Ready(sim));
+                return reserve_arm(self.arms, arm, ArmChoice::Ready(sim));
             }
-            let (ticket, wake) = self.block(sim, give_up, Arm::register)?;
+            let (ticket, wake) = self.block(sim, timeout_at, Arm::register)?;
             if let Wake::Claimed(arm) = wake
-                && let Some(operation) = chosen(self.arms, arm, Choice::Claimed(ticket))
+                && let Some(operation) = reserve_arm(self.arms, arm, ArmChoice::Claimed(ticket))
             {
                 return Some(operation);
             }
@@ -90,23 +92,23 @@ impl<'a> Wait<'_, 'a> {
 
     #[track_caller]
     fn ready_simulated(&self, sim: &Sim) -> Option<usize> {
-        let give_up = self.begin(sim);
+        let timeout_at = self.begin(sim);
         loop {
             if let Some(arm) = self.choose_ready(sim) {
                 return Some(arm);
             }
-            self.block(sim, give_up, |arm, ticket, _| arm.watch(ticket))?;
+            self.block(sim, timeout_at, |arm, ticket, _| arm.watch(ticket))?;
         }
     }
 
-    /// Marks the scheduling point, and returns the time at which the wait gives up.
+    /// Marks the scheduling point, and returns the time at which the wait times out.
     #[track_caller]
     fn begin(&self, sim: &Sim) -> Option<u64> {
-        sim.point(self.operation);
+        sim.scheduling_point(self.operation);
         match self.limit {
             WaitLimit::Forever => None,
             WaitLimit::None => Some(sim.now()),
-            WaitLimit::For(timeout) => Some(sim.after(timeout)),
+            WaitLimit::For(timeout) => Some(sim.time_after(timeout)),
         }
     }
 
@@ -116,24 +118,23 @@ impl<'a> Wait<'_, 'a> {
             return ready.next();
         }
         let ready: Vec<usize> = ready.collect();
-        (!ready.is_empty()).then(|| ready[sim.draw(ready.len())])
+        (!ready.is_empty()).then(|| ready[sim.random_index(ready.len())])
     }
 
-    /// Waits at all channels, to which `join` adds the wait. Returns `None` if it is time to
-    /// give up.
+    /// Calls `register` for each channel, then blocks. Returns `None` if already timed out.
     #[track_caller]
     fn block(
         &self,
         sim: &Sim,
-        give_up: Option<u64>,
-        join: fn(&(dyn Arm + 'a), TicketOf, usize),
+        timeout_at: Option<u64>,
+        register: fn(&(dyn Arm + 'a), TicketOf, usize),
     ) -> Option<(Ticket, Wake)> {
-        if give_up.is_some_and(|moment| sim.now() >= moment) {
+        if timeout_at.is_some_and(|moment| sim.now() >= moment) {
             return None;
         }
         let ticket = sim.open_wait();
-        self.arms.iter().enumerate().for_each(|(arm, &on)| join(on, TicketOf(ticket), arm));
-        let deadline = self.arms.iter().filter_map(|arm| arm.due()).chain(give_up).min();
+        self.arms.iter().enumerate().for_each(|(i, &arm)| register(arm, TicketOf(ticket), i));
+        let deadline = self.arms.iter().filter_map(|arm| arm.due()).chain(timeout_at).min();
         let wake = sim.block(ticket, self.operation, deadline);
         // Unregister from all arms. Otherwise the wait list of a channel that
         // nobody uses would grow with every `select!`.
@@ -143,11 +144,11 @@ impl<'a> Wait<'_, 'a> {
 }
 
 #[track_caller]
-fn chosen<'a>(
+fn reserve_arm<'a>(
     arms: &[&'a dyn Arm],
     arm: usize,
-    choice: Choice<'_>,
+    choice: ArmChoice<'_>,
 ) -> Option<SelectedOperation<'a>> {
     let reservation = arms[arm].reserve(ChoiceOf(choice))?.0;
-    Some(SelectedOperation { arm, chosen: Some(Chosen::Sim(reservation, arms[arm])) })
+    Some(SelectedOperation { arm, chosen: Some(ChosenArm::Sim(reservation, arms[arm])) })
 }

@@ -1,4 +1,4 @@
-//! Threads that overtake a woken thread at a channel with a buffer.
+//! Simulates barging on buffered channels: a running thread may overtake one that was just woken.
 //!
 //! When a message arrives, crossbeam-channel wakes a waiting receiver. Before
 //! this receiver runs, another one may take the message. Then the woken receiver
@@ -15,7 +15,7 @@ use super::{ChannelState, Waiter};
 use crate::sim::{Sim, Ticket, find_starving, is_starving};
 
 /// A sender that was woken because its message has a slot in the buffer.
-pub(super) struct Admitted {
+pub(super) struct AdmittedSender {
     waiter: Waiter,
     /// Whether the message is in the buffer, as the last one. The slot of a
     /// `select!` sender is only reserved.
@@ -31,43 +31,45 @@ pub(super) enum Admission<T> {
 }
 
 impl<T> ChannelState<T> {
-    /// Returns the entry of a thread that starts to wait. A thread that was
-    /// overtaken keeps its place in the order of arrival.
-    pub(super) fn waiter(&mut self, ticket: Ticket, arm: usize) -> Waiter {
-        let place = self.overtaken.iter().position(|&(slot, _)| slot == ticket.slot);
-        let since = place.map_or(self.served, |place| self.overtaken.swap_remove(place).1);
+    /// Creates the entry for a thread that starts to wait. An overtaken thread keeps its position
+    /// in the order of arrival.
+    pub(super) fn new_waiter(&mut self, ticket: Ticket, arm: usize) -> Waiter {
+        let position = self.overtaken.iter().position(|&(slot, _)| slot == ticket.slot);
+        let since =
+            position.map_or(self.hand_overs, |position| self.overtaken.swap_remove(position).1);
         Waiter { ticket, arm, since }
     }
 
     fn record_overtaken(&mut self, waiter: Waiter) {
-        self.served += 1;
+        self.hand_overs += 1;
         self.overtaken.push((waiter.ticket.slot, waiter.since));
     }
 
     /// Lets a thread run next if it was overtaken too often. Call this when the
     /// buffer gets a message or a free slot.
-    pub(super) fn hurry_overtaken(&mut self, sim: &Sim) {
+    pub(super) fn prioritize_starving(&mut self, sim: &Sim) {
         if self.overtaken.is_empty() {
             return;
         }
-        self.served += 1;
+        self.hand_overs += 1;
         let since = self.overtaken.iter().map(|&(_, since)| since);
-        if let Some(place) = find_starving(self.served, since) {
-            sim.run_next(self.overtaken.swap_remove(place).0);
+        if let Some(position) = find_starving(self.hand_overs, since) {
+            sim.run_next(self.overtaken.swap_remove(position).0);
         }
     }
 
     /// Whether the calling receiver overtakes a receiver that was woken.
     pub(super) fn overtakes_receiver(&self, sim: &Sim) -> bool {
         self.capacity != Some(0)
-            && self.delivered.iter().any(|(to, _)| !is_starving(self.served, to.since))
-            && sim.draw(2) == 0
+            && self.delivered.iter().any(|(to, _)| !is_starving(self.hand_overs, to.since))
+            && sim.random_index(2) == 0
     }
 
     /// Takes the message of a receiver that was woken and has not run yet.
     pub(super) fn overtake_receiver(&mut self) -> Option<T> {
-        let served = self.served;
-        let victim = self.delivered.iter().position(|(to, _)| !is_starving(served, to.since))?;
+        let hand_overs = self.hand_overs;
+        let victim =
+            self.delivered.iter().position(|(to, _)| !is_starving(hand_overs, to.since))?;
         let (to, value) = self.delivered.swap_remove(victim);
         self.record_overtaken(to);
         Some(value)
@@ -78,40 +80,40 @@ impl<T> ChannelState<T> {
         let buffered = value.is_some();
         match value {
             Some(value) => self.buffer.push_back(value),
-            None => self.reserved += 1,
+            None => self.reserved_slots += 1,
         }
-        self.admitted = Some(Admitted { waiter, buffered });
+        self.admitted = Some(AdmittedSender { waiter, buffered });
     }
 
     /// Whether the calling sender overtakes a sender that was woken.
     pub(super) fn overtakes_sender(&self, sim: &Sim) -> bool {
         self.admitted
             .as_ref()
-            .is_some_and(|admitted| !is_starving(self.served, admitted.waiter.since))
-            && sim.draw(2) == 0
+            .is_some_and(|admitted| !is_starving(self.hand_overs, admitted.waiter.since))
+            && sim.random_index(2) == 0
     }
 
     /// Frees the slot of a sender that was woken and has not run yet.
     pub(super) fn overtake_sender(&mut self) {
-        let Some(Admitted { waiter, buffered }) = self.admitted.take() else { return };
+        let Some(AdmittedSender { waiter, buffered }) = self.admitted.take() else { return };
         let value = match buffered {
             true => self.buffer.pop_back(),
             false => {
-                self.reserved -= 1;
+                self.reserved_slots -= 1;
                 None
             }
         };
         self.record_overtaken(waiter);
-        self.refused.push((waiter.ticket, value));
+        self.evicted_senders.push((waiter.ticket, value));
     }
 
-    /// Tells a woken sender whether it still has its slot.
-    pub(super) fn admission(&mut self, ticket: Ticket) -> Admission<T> {
+    /// Returns whether a woken sender still has its slot.
+    pub(super) fn take_admission(&mut self, ticket: Ticket) -> Admission<T> {
         if self.admitted.as_ref().is_some_and(|admitted| admitted.waiter.ticket == ticket) {
             self.admitted = None;
         }
-        match self.refused.iter().position(|(refused, _)| *refused == ticket) {
-            Some(place) => Admission::Overtaken(self.refused.swap_remove(place).1),
+        match self.evicted_senders.iter().position(|(sender, _)| *sender == ticket) {
+            Some(position) => Admission::Overtaken(self.evicted_senders.swap_remove(position).1),
             None => Admission::Granted,
         }
     }

@@ -14,21 +14,21 @@ use super::{Command, Job, Next, STACK_SIZE, Sim, Slot, ThreadEngine, enter, thre
 /// Where one OS thread, the owner, waits for the baton. Only the thread that
 /// holds the baton runs.
 struct Baton {
-    handed: Mutex<Option<Command>>,
+    command: Mutex<Option<Command>>,
     owner: Mutex<Option<Thread>>,
 }
 
 impl Baton {
     fn new() -> Arc<Self> {
-        Arc::new(Baton { handed: Mutex::new(None), owner: Mutex::new(None) })
+        Arc::new(Baton { command: Mutex::new(None), owner: Mutex::new(None) })
     }
 
     /// Waits until another thread hands over the baton.
     fn wait(&self) -> Command {
         *self.owner.lock() = Some(thread::current());
         loop {
-            if let Some(command) = self.handed.lock().take() {
-                crate::hooks::set_turn(true);
+            if let Some(command) = self.command.lock().take() {
+                crate::interpose::set_turn(true);
                 return command;
             }
             thread::park();
@@ -37,9 +37,9 @@ impl Baton {
 
     /// Hands the baton to the owner. Afterwards the caller must not touch the
     /// simulation.
-    fn hand(&self, command: Command) {
-        crate::hooks::set_turn(false);
-        *self.handed.lock() = Some(command);
+    fn hand_over(&self, command: Command) {
+        crate::interpose::set_turn(false);
+        *self.command.lock() = Some(command);
         // If the owner is not waiting yet, the owner finds the command when it
         // starts to wait.
         if let Some(owner) = &*self.owner.lock() {
@@ -49,7 +49,7 @@ impl Baton {
 }
 
 /// An OS thread that runs one simulated thread after another.
-struct OsCarrier {
+struct CarrierThread {
     baton: Arc<Baton>,
     /// The slot and the closure of the next thread to run. `None` ends the
     /// carrier.
@@ -59,8 +59,8 @@ struct OsCarrier {
 /// The OS-thread engine; see the module documentation.
 pub(crate) struct OsEngine {
     /// Indexed by the thread's slot; `None` before the thread starts.
-    carriers: RefCell<Vec<Option<OsCarrier>>>,
-    idle: RefCell<Vec<OsCarrier>>,
+    carriers: RefCell<Vec<Option<CarrierThread>>>,
+    idle: RefCell<Vec<CarrierThread>>,
     root: Arc<Baton>,
 }
 
@@ -79,7 +79,7 @@ impl OsEngine {
         enter(sim);
         let first = sim.scheduler.borrow_mut().pick();
         if let Next::Thread(slot) = first {
-            self.pass(sim, slot, Command::Run);
+            self.pass_baton(sim, slot, Command::Run);
             self.root.wait();
         }
     }
@@ -90,22 +90,22 @@ impl OsEngine {
             Arc::clone(&carriers[me].as_ref().expect("a running thread has a carrier").baton);
         drop(carriers);
         match next {
-            Next::Thread(slot) => self.pass(sim, slot, Command::Run),
+            Next::Thread(slot) => self.pass_baton(sim, slot, Command::Run),
             Next::End => self.pass_to_root(),
         }
         let command = mine.wait();
-        sim.heartbeat.runs_on_this_thread();
+        sim.heartbeat.bind_to_current_thread();
         command
     }
 
     pub(crate) fn resume_and_finish(&self, sim: &Sim, slot: Slot, command: Command) -> bool {
-        self.pass(sim, slot, command);
+        self.pass_baton(sim, slot, command);
         self.root.wait();
         sim.scheduler.borrow_mut().threads.find(slot).is_none()
     }
 
     /// Hands the baton to a thread, and starts the thread if it is new.
-    fn pass(&self, sim: &Sim, slot: Slot, command: Command) {
+    fn pass_baton(&self, sim: &Sim, slot: Slot, command: Command) {
         let job = sim.scheduler.borrow_mut().threads.get(slot).job.take();
         if let Some(job) = job {
             let size = sim.scheduler.borrow_mut().threads.get(slot).stack_size.max(*STACK_SIZE);
@@ -122,7 +122,7 @@ impl OsEngine {
         let baton =
             Arc::clone(&carriers[slot].as_ref().expect("the thread was started above").baton);
         drop(carriers);
-        baton.hand(command);
+        baton.hand_over(command);
     }
 
     /// Ends a simulated thread whose closure has returned: frees its OS thread
@@ -138,7 +138,7 @@ impl OsEngine {
             scheduler.pick()
         };
         match next {
-            Next::Thread(next) => self.pass(sim, next, Command::Run),
+            Next::Thread(next) => self.pass_baton(sim, next, Command::Run),
             Next::End => self.pass_to_root(),
         }
     }
@@ -148,21 +148,21 @@ impl OsEngine {
     /// baton.
     fn pass_to_root(&self) {
         let root = Arc::clone(&self.root);
-        root.hand(Command::Run);
+        root.hand_over(Command::Run);
     }
 
     /// Ends the idle OS threads.
-    pub(crate) fn retire(&self) {
+    pub(crate) fn release_resources(&self) {
         for carrier in self.idle.take() {
-            carrier.baton.hand(Command::Run); // Without a task the carrier ends.
+            carrier.baton.hand_over(Command::Run); // Without a task the carrier ends.
         }
     }
 }
 
-fn start_carrier(sim: &Sim, stack_size: usize) -> OsCarrier {
+fn start_carrier(sim: &Sim, stack_size: usize) -> CarrierThread {
     let baton = Baton::new();
     let task = Arc::new(Mutex::new(None));
-    let carrier = OsCarrier { baton: Arc::clone(&baton), task: Arc::clone(&task) };
+    let carrier = CarrierThread { baton: Arc::clone(&baton), task: Arc::clone(&task) };
     let sim = SimPointer(sim);
     thread::Builder::new()
         .name("simulated".into())
@@ -177,7 +177,7 @@ fn start_carrier(sim: &Sim, stack_size: usize) -> OsCarrier {
                 // free it, and the root thread cannot continue while this
                 // thread holds the baton.
                 let sim = unsafe { &*sim.0 };
-                sim.heartbeat.runs_on_this_thread();
+                sim.heartbeat.bind_to_current_thread();
                 crate::platform::name_this_thread(&sim.label());
                 thread_body(sim, job, first);
                 let ThreadEngine::Os(engine) = &sim.engine else {

@@ -1,22 +1,20 @@
-//! Says in words what a thread does, for reports.
+//! Describes what a simulated thread is doing, for failure reports.
 
 use crate::sim::operation::{CallSite, ThreadOperation};
 use crate::sim::thread_table::{Thread, ThreadState};
 
-/// Returns the file and the line of a call, without the column.
-pub(super) fn line_of(site: CallSite) -> String {
+pub(super) fn file_and_line(site: CallSite) -> String {
     format!("{}:{}", printing::with_slashes(site.file()), site.line())
 }
 
-/// Says what a thread does, and where. If the thread is in a remote call, the
-/// text names the method and the line of the call.
+/// Describes what a thread is doing, and where. For an RPC, names the method and its call site.
 pub(super) fn describe_activity(thread: &Thread) -> String {
-    let (operation, site) = (thread.operation, line_of(thread.site));
+    let (operation, site) = (thread.operation, file_and_line(thread.site));
     if let Some(call) = &thread.call {
         return format!(
             "waits for the reply to {}, called at {}",
             call.method(),
-            line_of(call.site)
+            file_and_line(call.site)
         );
     }
     match thread.state {

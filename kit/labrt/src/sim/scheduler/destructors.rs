@@ -1,5 +1,4 @@
-//! Destructors that wait after the end of a simulation, while their threads are
-//! unwound.
+//! Schedules destructors that block while their threads unwind at the end of a simulation.
 
 use super::{Phase, Scheduler};
 use crate::sim::operation::{CallSite, ThreadOperation};

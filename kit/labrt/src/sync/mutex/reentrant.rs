@@ -11,7 +11,7 @@ use crate::thread::{self, ThreadId};
 /// A mutex that its holder can lock again. So its guards give only shared access.
 #[derive(Default)]
 pub struct ReentrantMutex<T: ?Sized> {
-    /// The thread that has guards, and their number. That thread has forgotten a guard of `mutex`.
+    /// The owning thread and its number of guards. That thread has leaked a guard of `mutex`.
     holder: parking_lot::Mutex<Option<(Caller, usize)>>,
     mutex: Mutex<T>,
 }
@@ -66,7 +66,7 @@ impl<T: ?Sized> ReentrantMutex<T> {
 
     fn add_guard(&self) -> ReentrantMutexGuard<'_, T> {
         self.holder.lock().get_or_insert((caller(), 0)).1 += 1;
-        ReentrantMutexGuard { lock: self, stays_on_thread: PhantomData }
+        ReentrantMutexGuard { lock: self, not_send: PhantomData }
     }
 }
 
@@ -81,7 +81,7 @@ impl<T: ?Sized + fmt::Debug> fmt::Debug for ReentrantMutex<T> {
 #[must_use = "the lock is released immediately if the guard is not kept"]
 pub struct ReentrantMutexGuard<'a, T: ?Sized> {
     lock: &'a ReentrantMutex<T>,
-    stays_on_thread: PhantomData<parking_lot::MutexGuard<'a, T>>,
+    not_send: PhantomData<parking_lot::MutexGuard<'a, T>>,
 }
 
 impl<T: ?Sized> Deref for ReentrantMutexGuard<'_, T> {

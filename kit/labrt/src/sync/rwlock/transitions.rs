@@ -1,12 +1,12 @@
-//! How a guard of a reader-writer lock becomes another one.
+//! Downgrades and temporarily unlocks the guards of a reader-writer lock.
 
-use super::{HELD, RwLock, RwLockReadGuard, RwLockUpgradableReadGuard, RwLockWriteGuard};
+use super::{LOCK_HELD, RwLock, RwLockReadGuard, RwLockUpgradableReadGuard, RwLockWriteGuard};
 use crate::sim;
 use crate::sync::LockState;
-use crate::sync::mapped::Release;
+use crate::sync::mapped::WakeOnDrop;
 
 /// Defines what the guards have in common. `$lock` is the method that returns such a guard.
-macro_rules! unlockable {
+macro_rules! impl_unlock_methods {
     ($guard:ident, $lock:ident) => {
         impl<'a, T: ?Sized> $guard<'a, T> {
             /// Returns the lock of a guard.
@@ -28,28 +28,28 @@ macro_rules! unlockable {
             pub fn bump(guard: &mut Self) {
                 match sim::current() {
                     Some(_) => Self::unlocked(guard, crate::thread::yield_now),
-                    None => parking_lot::$guard::bump(guard.inner.as_mut().expect(HELD)),
+                    None => parking_lot::$guard::bump(guard.inner.as_mut().expect(LOCK_HELD)),
                 }
             }
         }
     };
 }
 
-unlockable!(RwLockReadGuard, read);
-unlockable!(RwLockUpgradableReadGuard, upgradable_read);
-unlockable!(RwLockWriteGuard, write);
+impl_unlock_methods!(RwLockReadGuard, read);
+impl_unlock_methods!(RwLockUpgradableReadGuard, upgradable_read);
+impl_unlock_methods!(RwLockWriteGuard, write);
 
 impl<'a, T: ?Sized> RwLockReadGuard<'a, T> {
-    pub(in crate::sync) fn release(guard: &Self) -> Release<'a> {
-        // SAFETY: `Release` only asks whether the lock is held.
-        Release::Reader(&guard.lock.state, unsafe { guard.lock.inner.raw() })
+    pub(in crate::sync) fn wake_on_drop(guard: &Self) -> WakeOnDrop<'a> {
+        // SAFETY: `WakeOnDrop` only asks whether the lock is held.
+        WakeOnDrop::Reader(&guard.lock.state, unsafe { guard.lock.inner.raw() })
     }
 }
 
 impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
     /// Makes the writer a reader. No other writer gets the lock in between.
     pub fn downgrade(mut guard: Self) -> RwLockReadGuard<'a, T> {
-        let inner = parking_lot::RwLockWriteGuard::downgrade(guard.inner.take().expect(HELD));
+        let inner = parking_lot::RwLockWriteGuard::downgrade(guard.inner.take().expect(LOCK_HELD));
         let reader = RwLockReadGuard { lock: guard.lock, inner: Some(inner) };
         guard.lock.state.release(true, LockState::retry_all);
         reader
@@ -63,7 +63,7 @@ impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
         reader
     }
 
-    pub(in crate::sync) fn release(guard: &Self) -> Release<'a> {
-        Release::Writer(&guard.lock.state)
+    pub(in crate::sync) fn wake_on_drop(guard: &Self) -> WakeOnDrop<'a> {
+        WakeOnDrop::Writer(&guard.lock.state)
     }
 }

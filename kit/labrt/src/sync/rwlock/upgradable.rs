@@ -1,4 +1,4 @@
-//! A reader that can become the writer.
+//! Upgradable read guards for the reader-writer lock.
 
 use std::fmt;
 use std::ops::Deref;
@@ -6,11 +6,11 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use parking_lot::RwLockUpgradableReadGuard as Inner;
 
-use super::{HELD, OUTSIDE_TIMEOUT, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use super::{LOCK_HELD, RwLock, RwLockReadGuard, RwLockWriteGuard, SIM_HOLDER_TIMEOUT};
 use crate::sim::{self, ThreadOperation};
 
 /// Shared access to the value of a [`RwLock`] that can become exclusive. A lock has at most one
-/// such guard, beside any number of other readers.
+/// such guard, alongside any number of ordinary readers.
 #[must_use = "the lock is released immediately if the guard is not kept"]
 pub struct RwLockUpgradableReadGuard<'a, T: ?Sized> {
     pub(super) lock: &'a RwLock<T>,
@@ -23,13 +23,13 @@ impl<T: ?Sized> RwLock<T> {
     #[track_caller]
     pub fn upgradable_read(&self) -> RwLockUpgradableReadGuard<'_, T> {
         let guard = match sim::current() {
-            None => self.state.acquire_outside(
+            None => self.state.acquire_real(
                 || self.inner.try_upgradable_read(),
                 || self.inner.upgradable_read(),
-                || self.inner.try_upgradable_read_for(OUTSIDE_TIMEOUT),
+                || self.inner.try_upgradable_read_for(SIM_HOLDER_TIMEOUT),
             ),
             Some(sim) => {
-                sim.point(ThreadOperation::Read);
+                sim.scheduling_point(ThreadOperation::Read);
                 self.state.acquire(sim, ThreadOperation::Read, || self.try_upgradable())
             }
         };
@@ -56,7 +56,7 @@ impl<'a, T: ?Sized> RwLockUpgradableReadGuard<'a, T> {
         let Some(sim) = sim::current() else {
             return RwLockWriteGuard { lock, inner: guard.inner.take().map(Inner::upgrade) };
         };
-        sim.point(ThreadOperation::Write);
+        sim.scheduling_point(ThreadOperation::Write);
         let guard = std::cell::RefCell::new(guard);
         lock.state.acquire(sim, ThreadOperation::Write, || {
             let writer = Self::upgrade_if_alone(&mut guard.borrow_mut());
@@ -72,7 +72,7 @@ impl<'a, T: ?Sized> RwLockUpgradableReadGuard<'a, T> {
     }
 
     fn upgrade_if_alone(guard: &mut Self) -> Option<RwLockWriteGuard<'a, T>> {
-        match Inner::try_upgrade(guard.inner.take().expect(HELD)) {
+        match Inner::try_upgrade(guard.inner.take().expect(LOCK_HELD)) {
             Ok(writer) => Some(RwLockWriteGuard { lock: guard.lock, inner: Some(writer) }),
             Err(reader) => {
                 guard.inner = Some(reader);
@@ -102,7 +102,7 @@ impl<T: ?Sized> Deref for RwLockUpgradableReadGuard<'_, T> {
     type Target = T;
 
     fn deref(&self) -> &T {
-        self.inner.as_ref().expect(HELD)
+        self.inner.as_ref().expect(LOCK_HELD)
     }
 }
 

@@ -1,7 +1,7 @@
-//! The feature `hooks`: other crates get the run's random bytes and clocks.
+//! Interposes on libc, so that third-party crates get simulated clocks and random bytes.
 //!
-//! `glibc.rs` replaces the functions of the C library. This file exists without the feature too.
-//! No hook switches threads, because its caller may hold a real lock.
+//! With the `hooks` feature, `glibc.rs` replaces the C functions; this file is always compiled. No
+//! hook switches threads, because its caller may hold a real lock.
 
 #[cfg(all(
     feature = "hooks",
@@ -24,34 +24,34 @@ thread_local! {
     static HAS_TURN: Cell<bool> = const { Cell::new(true) };
 
     /// The virtual time that a hook has last returned on this OS thread.
-    static LAST_READ: Cell<Option<Duration>> = const { Cell::new(None) };
+    static LAST_CLOCK_READING: Cell<Option<Duration>> = const { Cell::new(None) };
 }
 
 /// Calls `work` as if the thread belonged to no simulation, so that it has the machine's clocks
 /// and random bytes even with the feature `hooks`. Use this for a real deadline or a temporary
 /// name. No other simulated thread runs meanwhile, so `work` must not use the run's locks or channels.
 pub fn outside<R>(work: impl FnOnce() -> R) -> R {
-    struct Return(*const Sim);
+    struct RestoreSim(*const Sim);
 
-    impl Drop for Return {
+    impl Drop for RestoreSim {
         fn drop(&mut self) {
             sim::CURRENT.set(self.0);
         }
     }
 
-    let _return = Return(sim::CURRENT.replace(std::ptr::null()));
+    let _restore = RestoreSim(sim::CURRENT.replace(std::ptr::null()));
     work()
 }
 
-/// Tells whether the calling OS thread may touch its simulation. Locks and allocators also read
-/// the clock while their thread waits for its turn.
+/// Sets whether the calling OS thread may access its simulation. This is needed because locks and
+/// allocators read the clock even while their thread waits for its turn.
 pub(crate) fn set_turn(has_turn: bool) {
     HAS_TURN.set(has_turn);
 }
 
-/// Makes std draw the hash keys of this OS thread now. It does so only once, and a view or a
-/// call of [`outside`] would give it the machine's bytes.
-pub(crate) fn draw_hash_keys() {
+/// Makes std generate this OS thread's hash keys now. It does so only once, and would get the
+/// host's random bytes inside a view or [`outside`].
+pub(crate) fn init_hash_keys() {
     if cfg!(feature = "hooks") {
         let _ = RandomState::new();
     }
@@ -62,7 +62,7 @@ pub(crate) fn start_of_run() -> Option<std::time::Instant> {
     if !cfg!(feature = "hooks") || (sim::current().is_none() && beside::view_time().is_none()) {
         return None;
     }
-    LAST_READ.set(None);
+    LAST_CLOCK_READING.set(None);
     let now = std::time::Instant::now();
-    Some(now - LAST_READ.get()?)
+    Some(now - LAST_CLOCK_READING.get()?)
 }

@@ -1,4 +1,4 @@
-//! A channel of virtual mode as an arm of `select!`.
+//! Lets a simulated channel serve as an arm of `select!`.
 //!
 //! If some arms are ready, the macro chooses one of them. Otherwise the thread
 //! waits at the channels of all arms. If another thread then claims the waiting
@@ -11,7 +11,7 @@
 use crossbeam_channel::SendError;
 
 use super::overtaking::Admission;
-use super::{Found, SimChannel, Waiter, WaitingSender};
+use super::{RecvPoll, SimChannel, Waiter, WaitingSender};
 use crate::sim::{Sim, Ticket};
 
 /// Where the value of a chosen send arm goes.
@@ -33,7 +33,7 @@ impl<T> SimChannel<T> {
         let state = self.state.lock();
         !state.buffer.is_empty()
             || state.senders == 0
-            || state.sending.iter().any(|sender| sim.is_waiting(sender.waiter.ticket))
+            || state.send_waiters.iter().any(|sender| sim.is_waiting(sender.waiter.ticket))
             || state.overtakes_receiver(sim)
     }
 
@@ -41,29 +41,29 @@ impl<T> SimChannel<T> {
         let state = self.state.lock();
         state.receivers == 0
             || state.has_room()
-            || state.receiving.iter().any(|waiter| sim.is_waiting(waiter.ticket))
+            || state.recv_waiters.iter().any(|waiter| sim.is_waiting(waiter.ticket))
             || state.overtakes_sender(sim)
     }
 
     pub(in crate::channel) fn register_receiver(&self, ticket: Ticket, arm: usize) {
-        let mut state = self.change();
-        let waiter = state.waiter(ticket, arm);
-        state.receiving.push(waiter);
+        let mut state = self.lock_for_update();
+        let waiter = state.new_waiter(ticket, arm);
+        state.recv_waiters.push(waiter);
     }
 
     pub(in crate::channel) fn register_sender(&self, ticket: Ticket, arm: usize) {
-        let mut state = self.change();
-        let waiter = state.waiter(ticket, arm);
-        state.sending.push(WaitingSender { waiter, value: None });
+        let mut state = self.lock_for_update();
+        let waiter = state.new_waiter(ticket, arm);
+        state.send_waiters.push(WaitingSender { waiter, value: None });
     }
 
     pub(in crate::channel) fn watch(&self, ticket: Ticket) {
-        self.state.lock().watching.push(ticket);
+        self.state.lock().watchers.push(ticket);
     }
 
     pub(in crate::channel) fn unregister(&self, ticket: Ticket) {
         let mut state = self.state.lock();
-        state.watching.retain(|&watcher| watcher != ticket);
+        state.watchers.retain(|&watcher| watcher != ticket);
         state.forget_waiter(ticket);
     }
 
@@ -87,8 +87,8 @@ impl<T> SimChannel<T> {
     /// Completes a receive arm. Returns `None` if all senders were gone.
     pub(in crate::channel) fn complete_receive(&self) -> Option<T> {
         let (mut state, own) = (self.state.lock(), self.sim().current_serial());
-        let place = state.selected.iter().rposition(|(thread, _)| *thread == own);
-        state.selected.remove(place.expect("the arm was chosen")).1
+        let position = state.selected.iter().rposition(|(thread, _)| *thread == own);
+        state.selected.remove(position.expect("the arm was chosen")).1
     }
 
     /// Takes a value from a channel that is ready.
@@ -96,14 +96,14 @@ impl<T> SimChannel<T> {
     fn take_ready(&self) -> Option<T> {
         let sim = self.sim();
         self.record_receiver(sim);
-        let found = self.change().take(sim);
+        let found = self.lock_for_update().try_take(sim);
         match found {
-            Found::Value(value) => Some(value),
+            RecvPoll::Value(value) => Some(value),
             // If the sender unwinds before it has sent the value, wait for
             // another value.
-            Found::Promise(own) => self.await_promise(sim, own).or_else(|| self.recv(None).ok()),
-            Found::Disconnected => None,
-            Found::Nothing => {
+            RecvPoll::Promise(own) => self.await_promise(sim, own).or_else(|| self.recv(None).ok()),
+            RecvPoll::Disconnected => None,
+            RecvPoll::Nothing => {
                 let value = self.state.lock().overtake_receiver();
                 Some(value.expect("no other thread has run since the channel was ready"))
             }
@@ -123,7 +123,7 @@ impl<T> SimChannel<T> {
             state.overtake_sender();
         }
         assert!(state.has_room(), "no other thread has run since the channel was ready");
-        state.reserved += 1;
+        state.reserved_slots += 1;
         SendTarget::Buffer
     }
 
@@ -134,7 +134,7 @@ impl<T> SimChannel<T> {
         if state.promised.iter().any(|(sender, _)| *sender == own) {
             return Some(SendTarget::Claimant { own });
         }
-        match state.admission(own) {
+        match state.take_admission(own) {
             Admission::Granted => Some(SendTarget::Buffer),
             Admission::Overtaken(_) => None,
         }
@@ -147,7 +147,7 @@ impl<T> SimChannel<T> {
         value: T,
     ) -> Result<(), SendError<T>> {
         let sim = self.sim();
-        let mut state = self.change();
+        let mut state = self.lock_for_update();
         match target {
             SendTarget::Disconnected => return Err(SendError(value)),
             SendTarget::Receiver(receiver) => state.deliver(sim, receiver, value),
@@ -155,12 +155,12 @@ impl<T> SimChannel<T> {
                 let index = state.promised.iter().position(|(sender, _)| *sender == own);
                 let index = index.expect("a claimed sender has promised its value");
                 let (_, receiver) = state.promised.swap_remove(index);
-                let waiter = state.waiter(receiver, 0);
+                let waiter = state.new_waiter(receiver, 0);
                 state.delivered.push((waiter, value));
                 sim.wake(receiver);
             }
             SendTarget::Buffer => {
-                state.reserved -= 1;
+                state.reserved_slots -= 1;
                 if state.receivers == 0 {
                     return Err(SendError(value));
                 }
@@ -179,10 +179,10 @@ impl<T> SimChannel<T> {
     /// that waits for the value.
     pub(in crate::channel) fn cancel_send(&self, target: SendTarget) {
         let Some(sim) = self.sim_if_current() else { return };
-        let mut state = self.change();
+        let mut state = self.lock_for_update();
         match target {
             SendTarget::Disconnected => {}
-            SendTarget::Receiver(receiver) => sim.disclaim(receiver.ticket, receiver.arm),
+            SendTarget::Receiver(receiver) => sim.cancel_claim(receiver.ticket, receiver.arm),
             SendTarget::Claimant { own } => {
                 if let Some(index) = state.promised.iter().position(|(sender, _)| *sender == own) {
                     let (_, receiver) = state.promised.swap_remove(index);
@@ -190,7 +190,7 @@ impl<T> SimChannel<T> {
                 }
             }
             SendTarget::Buffer => {
-                state.reserved -= 1;
+                state.reserved_slots -= 1;
                 state.refill(sim);
             }
         }

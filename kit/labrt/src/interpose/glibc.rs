@@ -1,5 +1,5 @@
-//! Functions that the linker prefers to those of glibc. Outside a simulation, and for the
-//! scheduler's own code, they call the originals.
+//! Overrides glibc's `clock_gettime`, `getrandom` and `syscall` at link time. Outside a simulation,
+//! and inside the scheduler, the overrides call the originals.
 
 use std::ffi::{CStr, c_int, c_long, c_uint, c_void};
 use std::mem::transmute;
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use libc::{clockid_t, timespec};
 
-use super::{HAS_TURN, LAST_READ};
+use super::{HAS_TURN, LAST_CLOCK_READING};
 use crate::sim::{self, Sim};
 use crate::time::START_DATE;
 
@@ -18,13 +18,13 @@ fn simulation() -> Option<&'static Sim> {
 
 fn virtual_time() -> Option<Duration> {
     let Some(sim) = simulation() else { return crate::time::reading_in_view() };
-    // Locks and allocators read the clock at times that no seed fixes, so this takes no reading.
+    // Locks and allocators read the clock nondeterministically, so do not count this as a reading.
     sim.read_clock(false);
     Some(Duration::from_nanos(sim.latest_reading()))
 }
 
-/// Returns `None` if the caller gets the machine's value of this clock.
-fn read(clock: clockid_t) -> Option<Duration> {
+/// Returns `None` if the caller should get the host's value of this clock.
+fn read_virtual_clock(clock: clockid_t) -> Option<Duration> {
     let start = match clock {
         libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => START_DATE,
         // parking_lot keeps instants in a global table. One in the machine's future would make the
@@ -36,7 +36,7 @@ fn read(clock: clockid_t) -> Option<Duration> {
         _ => return None,
     };
     let time = virtual_time()?;
-    LAST_READ.set(Some(time));
+    LAST_CLOCK_READING.set(Some(time));
     Some(start + time)
 }
 
@@ -44,13 +44,15 @@ fn read(clock: clockid_t) -> Option<Duration> {
 unsafe extern "C" fn clock_gettime(clock: clockid_t, to: *mut timespec) -> c_int {
     type Original = unsafe extern "C" fn(clockid_t, *mut timespec) -> c_int;
     static ORIGINAL: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());
-    if let Some(time) = read(clock) {
+    if let Some(time) = read_virtual_clock(clock) {
         // SAFETY: the caller has room for the result.
         unsafe { to.write(to_timespec(time)) };
         return 0;
     }
-    // SAFETY: this is the function that the caller has meant, with its signature.
-    unsafe { transmute::<*mut c_void, Original>(original(c"clock_gettime", &ORIGINAL))(clock, to) }
+    // SAFETY: this is glibc's function of the same name and signature.
+    unsafe {
+        transmute::<*mut c_void, Original>(dlsym_next(c"clock_gettime", &ORIGINAL))(clock, to)
+    }
 }
 
 #[unsafe(no_mangle)]
@@ -77,7 +79,7 @@ unsafe extern "C" fn syscall(
         && let Some(sim) = simulation()
     {
         for index in 0..b {
-            let byte = sim.with_streams(|streams| streams.foreign.next_u64()) as u8;
+            let byte = sim.with_streams(|streams| streams.getrandom.next_u64()) as u8;
             // SAFETY: the caller has room for `b` bytes at `a`.
             unsafe { (a as *mut u8).add(index).write(byte) };
         }
@@ -87,24 +89,24 @@ unsafe extern "C" fn syscall(
         && b as c_int & !libc::FUTEX_PRIVATE_FLAG == libc::FUTEX_WAIT_BITSET
         && d != 0;
     // SAFETY: for this operation, `d` points to the deadline.
-    let deadline = if has_deadline { to_machine(unsafe { *(d as *const timespec) }) } else { None };
+    let deadline = if has_deadline { to_host(unsafe { *(d as *const timespec) }) } else { None };
     let d = deadline.as_ref().map_or(d, |deadline| std::ptr::from_ref(deadline) as usize);
-    // SAFETY: this is the function that the caller has meant, with its signature.
+    // SAFETY: this is glibc's function of the same name and signature.
     unsafe {
-        transmute::<*mut c_void, Original>(original(c"syscall", &ORIGINAL))(
+        transmute::<*mut c_void, Original>(dlsym_next(c"syscall", &ORIGINAL))(
             number, a, b, c, d, e, f,
         )
     }
 }
 
-/// Moves a deadline from the run's clock to the machine's. The timed waits of std give the kernel
-/// a deadline, and would otherwise end at once.
-fn to_machine(deadline: timespec) -> Option<timespec> {
-    let left = to_duration(deadline).saturating_sub(Duration::from_nanos(simulation()?.now()));
+/// Converts a deadline from virtual time to host time. std's timed waits pass an absolute deadline
+/// to the kernel, and would otherwise expire immediately.
+fn to_host(deadline: timespec) -> Option<timespec> {
+    let remaining = to_duration(deadline).saturating_sub(Duration::from_nanos(simulation()?.now()));
     let mut now = to_timespec(Duration::ZERO);
     // SAFETY: the pointer points to our own timespec.
     super::outside(|| unsafe { clock_gettime(libc::CLOCK_MONOTONIC, &mut now) });
-    Some(to_timespec(to_duration(now).saturating_add(left)))
+    Some(to_timespec(to_duration(now).saturating_add(remaining)))
 }
 
 fn to_duration(time: timespec) -> Duration {
@@ -116,8 +118,8 @@ fn to_timespec(time: Duration) -> timespec {
     timespec { tv_sec, tv_nsec: time.subsec_nanos().into() }
 }
 
-/// Returns the address of glibc's function. The cache is no `OnceLock`, which would call `syscall`.
-fn original(name: &CStr, cache: &AtomicPtr<c_void>) -> *mut c_void {
+/// Returns the address of glibc's function. A `OnceLock` cannot cache it, as it calls `syscall`.
+fn dlsym_next(name: &CStr, cache: &AtomicPtr<c_void>) -> *mut c_void {
     if cache.load(Relaxed).is_null() {
         // SAFETY: dlsym only reads the name.
         cache.store(unsafe { libc::dlsym(libc::RTLD_NEXT, name.as_ptr()) }, Relaxed);

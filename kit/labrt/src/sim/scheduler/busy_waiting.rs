@@ -1,16 +1,15 @@
-//! Busy waiting: threads that check something again and again, without a pause.
+//! Detects busy waiting: threads that poll in a loop without blocking.
 
-use super::activity::line_of;
-use super::report::busiest;
+use super::activity::file_and_line;
+use super::report::most_frequent;
 use super::{OPERATION_COST, Scheduler};
 use crate::sim::operation::ThreadOperation;
 
 /// The shortest run for which a warning makes sense, in virtual nanoseconds.
-const SHORTEST_RUN: u64 = 1_000_000_000;
+const MIN_RUN_NANOS: u64 = 1_000_000_000;
 
-/// The operations that wait until something happens. A thread that performs them again
-/// and again is not waiting in a loop, but has much to do.
-const WAITS: [ThreadOperation; 11] = [
+/// A thread that repeats these operations is not polling; it just has a lot of work.
+const BLOCKING_OPERATIONS: [ThreadOperation; 11] = [
     ThreadOperation::Start,
     ThreadOperation::Sleep,
     ThreadOperation::Join,
@@ -31,19 +30,19 @@ const WAITS: [ThreadOperation; 11] = [
 pub(super) fn warning(scheduler: &Scheduler) -> Option<String> {
     let time = scheduler.now();
     let busy = (scheduler.operations + scheduler.decisions) * OPERATION_COST;
-    if time < SHORTEST_RUN || busy <= time / 2 {
+    if time < MIN_RUN_NANOS || busy <= time / 2 {
         return None;
     }
     let latest = scheduler.trace.latest();
-    let places = latest.iter().map(|(kind, site)| (*site, kind.name()));
-    let ((site, operation), count) = *busiest(places).first()?;
-    let waits = WAITS.iter().any(|waits| waits.name() == operation);
+    let sites = latest.iter().map(|(kind, site)| (*site, kind.name()));
+    let ((site, operation), count) = *most_frequent(sites).first()?;
+    let waits = BLOCKING_OPERATIONS.iter().any(|waits| waits.name() == operation);
     if waits || count * 3 < latest.len() as u64 {
         return None;
     }
     Some(format!(
         "busy waiting: {operation} at {} runs again and again without a pause; wait with a \
          sleep, a condition variable or a channel",
-        line_of(site)
+        file_and_line(site)
     ))
 }

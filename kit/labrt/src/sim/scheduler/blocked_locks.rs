@@ -1,21 +1,19 @@
-//! Locks that a thread holds while it waits for something else, and other
-//! threads wait for the lock. Such a lock may explain a run that hangs.
+//! Finds contended locks whose holder is blocked on something else, which may explain a hung run.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Scheduler;
-use super::activity::{describe_activity, line_of};
+use super::activity::{describe_activity, file_and_line};
 use crate::sim::operation::{CallSite, ThreadOperation};
 use crate::sim::thread_table::{Thread, ThreadTable, by_serial, cycle_from};
 
-/// How many locks a report follows from holder to holder. Only reader-writer
-/// locks can lead in a circle, because the simulator reports circles of mutexes
-/// immediately.
-const STEPS: usize = 100;
+/// The maximum number of locks that a report follows from holder to holder. Only reader-writer
+/// locks can form a cycle here, because the simulator reports mutex cycles immediately.
+const MAX_CHAIN_LENGTH: usize = 100;
 
 /// A lock whose holder does not itself wait for a lock.
-struct Jam<'a> {
+struct BlockedLock<'a> {
     holder: u32,
     taken_at: CallSite,
     /// The threads that wait for the lock, or for a lock of such a thread.
@@ -23,34 +21,35 @@ struct Jam<'a> {
 }
 
 /// Describes the lock with the most waiting threads, among those for which a thread has waited at
-/// least `shortest` nanoseconds.
-pub(super) fn describe(scheduler: &Scheduler, shortest: u64) -> Option<String> {
+/// least `min_wait` nanoseconds.
+pub(super) fn describe(scheduler: &Scheduler, min_wait: u64) -> Option<String> {
     let threads = by_serial(scheduler.threads.iter());
-    let mut jams: BTreeMap<u32, Jam<'_>> = BTreeMap::new();
+    let mut locks: BTreeMap<u32, BlockedLock<'_>> = BTreeMap::new();
     for &thread in threads.values() {
         if let Some((holder, taken_at)) = last_holder(thread, &threads) {
-            let new = || Jam { holder, taken_at, waiting: Vec::new() };
-            jams.entry(holder).or_insert_with(new).waiting.push(thread);
+            let new = || BlockedLock { holder, taken_at, waiting: Vec::new() };
+            locks.entry(holder).or_insert_with(new).waiting.push(thread);
         }
     }
-    jams.retain(|holder, jam| {
+    locks.retain(|holder, lock| {
         let Some(holder) = threads.get(holder) else { return true };
-        !jam.waiting.iter().all(|waiter| are_idle_workers(waiter, holder, jam.taken_at))
+        !lock.waiting.iter().all(|waiter| are_idle_workers(waiter, holder, lock.taken_at))
     });
     // Without any timer, even a clerk's lock is a part of the deadlock.
-    if shortest > 0 {
-        let is_clerk = |holder: &&Thread| is_of_client(holder, &scheduler.threads);
-        jams.retain(|holder, _| !threads.get(holder).is_some_and(is_clerk));
+    if min_wait > 0 {
+        let is_clerk = |holder: &&Thread| is_client_thread(holder, &scheduler.threads);
+        locks.retain(|holder, _| !threads.get(holder).is_some_and(is_clerk));
     }
-    let mut jams: Vec<(Jam<'_>, u64)> =
-        jams.into_values().map(|jam| with_wait(scheduler, jam)).collect();
-    jams.retain(|&(_, longest)| longest >= shortest);
-    let (jam, longest) = jams.iter().min_by_key(|(jam, _)| std::cmp::Reverse(jam.waiting.len()))?;
-    Some(jam.text(&threads, *longest))
+    let mut locks: Vec<(BlockedLock<'_>, u64)> =
+        locks.into_values().map(|lock| with_longest_wait(scheduler, lock)).collect();
+    locks.retain(|&(_, longest)| longest >= min_wait);
+    let (lock, longest) =
+        locks.iter().min_by_key(|(lock, _)| std::cmp::Reverse(lock.waiting.len()))?;
+    Some(lock.describe(&threads, *longest))
 }
 
-/// Returns whether two threads belong to a pool that shares a receiver under a mutex, and wait for
-/// work. The lock's line alone does not show this, because all threads may lock through one helper.
+/// Whether two threads are idle workers of a pool that shares a receiver under a mutex. The lock's
+/// call site alone does not show this, because all threads may lock through one helper.
 pub(super) fn are_idle_workers(waiter: &Thread, holder: &Thread, taken_at: CallSite) -> bool {
     use ThreadOperation::{Receive, Select, SelectFromList};
     matches!(holder.operation, Receive | Select | SelectFromList)
@@ -61,21 +60,21 @@ pub(super) fn are_idle_workers(waiter: &Thread, holder: &Thread, taken_at: CallS
 
 /// Returns whether a run has servers, and a thread works for none of them. A clerk may well hold
 /// its lock while it retries. Others then wait for this lock because the servers make no progress.
-pub(super) fn is_of_client(thread: &Thread, all: &ThreadTable) -> bool {
+pub(super) fn is_client_thread(thread: &Thread, all: &ThreadTable) -> bool {
     thread.server.is_none() && all.iter().any(|other| other.server.is_some())
 }
 
-/// Adds how long a thread has waited for the lock.
-fn with_wait<'a>(scheduler: &Scheduler, jam: Jam<'a>) -> (Jam<'a>, u64) {
-    let first = jam.waiting.iter().map(|thread| thread.blocked_since).min();
-    (jam, scheduler.now().saturating_sub(first.unwrap_or(u64::MAX)))
+/// Pairs a lock with the longest time that a thread has waited for it.
+fn with_longest_wait<'a>(scheduler: &Scheduler, lock: BlockedLock<'a>) -> (BlockedLock<'a>, u64) {
+    let first = lock.waiting.iter().map(|thread| thread.blocked_since).min();
+    (lock, scheduler.now().saturating_sub(first.unwrap_or(u64::MAX)))
 }
 
 /// Follows the locks from a waiting thread to the last holder. Returns this
 /// holder, and where it took the lock.
 fn last_holder(thread: &Thread, threads: &BTreeMap<u32, &Thread>) -> Option<(u32, CallSite)> {
     let mut last = thread.waits_for?.holder()?;
-    for _ in 0..STEPS {
+    for _ in 0..MAX_CHAIN_LENGTH {
         let next = threads.get(&last.0).and_then(|holder| holder.waits_for?.holder());
         let Some(next) = next else { return Some(last) };
         last = next;
@@ -83,9 +82,9 @@ fn last_holder(thread: &Thread, threads: &BTreeMap<u32, &Thread>) -> Option<(u32
     None
 }
 
-impl Jam<'_> {
-    fn text(&self, threads: &BTreeMap<u32, &Thread>, longest: u64) -> String {
-        let (taken_at, count) = (line_of(self.taken_at), self.waiting.len());
+impl BlockedLock<'_> {
+    fn describe(&self, threads: &BTreeMap<u32, &Thread>, longest: u64) -> String {
+        let (taken_at, count) = (file_and_line(self.taken_at), self.waiting.len());
         let (holder, advice) = match threads.get(&self.holder) {
             Some(holder) => (
                 format!(
@@ -93,7 +92,7 @@ impl Jam<'_> {
                     holder.label(),
                     describe_activity(holder)
                 ),
-                advice(holder, &|serial| threads.get(&serial).copied()),
+                suggest_fix(holder, &|serial| threads.get(&serial).copied()),
             ),
             None => (
                 format!(
@@ -113,9 +112,9 @@ impl Jam<'_> {
     }
 }
 
-/// Says what the holder of a lock should do, if it only sleeps, or if the thread for which it waits
-/// wants the lock. `find` returns the thread with a number.
-pub(super) fn advice<'a>(
+/// Suggests a fix if a lock's holder sleeps, or waits for a thread that needs the lock. `find`
+/// looks up a thread by its number.
+pub(super) fn suggest_fix<'a>(
     holder: &'a Thread,
     find: &dyn Fn(u32) -> Option<&'a Thread>,
 ) -> Option<&'static str> {

@@ -9,23 +9,23 @@ use std::time::Duration;
 
 use crate::stall::Stop;
 
-/// What the operating system would be to a [`Process`](super::Process): it knows the id, and gets
-/// the output and the end. A test implements this. No method may switch threads.
+/// Stands in for the operating system of a simulated [`Process`](super::Process): supplies its id,
+/// and receives its output and exit status. Tests implement this. No method may switch threads.
 #[doc(hidden)]
 pub trait Program: Any + Send + Sync {
     /// Returns the result of `std::process::id`.
     fn id(&self) -> u32;
 
-    /// Takes a text that the program prints.
+    /// Receives text that the process prints.
     fn prints(&self, text: &str);
 
-    /// Notes a call of `std::process::exit`, or of `abort` if there is no status.
+    /// Called on `std::process::exit`, or on `abort` if there is no status.
     fn exits(&self, status: Option<i32>, at: &'static Location<'static>);
 
-    /// Notes a panic. It fails the run, unless the process is [killed](super::Process::kill) by then.
+    /// Called on a panic, which fails the run unless the process is [killed](super::Process::kill).
     fn panics(&self);
 
-    /// Notes that the test stalls a thread outside the kit, for up to this time.
+    /// Called when the test stalls a thread outside framework code, for up to this time.
     fn stalls(&self, _stop: &Stop, _time: Duration) {}
 }
 
@@ -35,7 +35,7 @@ impl fmt::Debug for dyn Program {
     }
 }
 
-/// What has happened to a [`Process`](super::Process). Reading it is no operation.
+/// The lifecycle state of a [`Process`](super::Process). Reading it is not a scheduling point.
 #[derive(Debug, Default)]
 pub(crate) struct Life {
     crashed: AtomicBool,
@@ -44,7 +44,7 @@ pub(crate) struct Life {
 }
 
 impl Life {
-    pub(crate) fn of(program: Arc<dyn Program>) -> Self {
+    pub(crate) fn with_program(program: Arc<dyn Program>) -> Self {
         Life { program: Some(program), ..Life::default() }
     }
 

@@ -39,8 +39,8 @@ pub(crate) fn install() {
     ONCE.call_once(|| {
         let print = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
-            let cause = Cause::of_panic();
-            if !IS_CATCHING.get() && record(info, cause) {
+            let cause = Cause::take_raised();
+            if !IS_CATCHING.get() && record_panic(info, cause) {
                 print(info);
             }
         }));
@@ -55,7 +55,7 @@ pub(crate) fn install() {
 /// Returns whether to print the panic itself. A panic is not printed if an
 /// observer reports the run's failure, unless `RUST_BACKTRACE` asks for std's
 /// report and the panic is not a failed check. A `todo!` in a run is never printed.
-fn record(info: &PanicHookInfo<'_>, cause: Cause) -> bool {
+fn record_panic(info: &PanicHookInfo<'_>, cause: Cause) -> bool {
     if let Some(program) = process::program() {
         program.panics();
     }
@@ -73,7 +73,7 @@ fn record(info: &PanicHookInfo<'_>, cause: Cause) -> bool {
     let message = payload_text(info.payload());
     let is_todo = todo_text(&message).is_some();
     let location: Option<String> =
-        info.location().map(|place| printing::with_slashes(&place.to_string()).into());
+        info.location().map(|location| printing::with_slashes(&location.to_string()).into());
     let callers =
         location.as_deref().filter(|_| !is_todo).map_or_else(Vec::new, backtrace::callers);
     let wants_backtrace = std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0");

@@ -1,4 +1,4 @@
-//! The account of a simulation's work; [`crate::work`] explains the rules.
+//! Charges virtual time for saved and sent bytes, and limits their rate; see [`crate::work`].
 
 use super::{OPERATION_COST, Phase, Scheduler};
 use crate::sim::Sim;
@@ -6,45 +6,44 @@ use crate::sim::Sim;
 /// This many bytes advance the clock as much as one operation.
 const BYTES_PER_OPERATION: u64 = 4096;
 
-/// The virtual nanoseconds in which a run earns one byte of work: 10 MB per second.
-const BYTE_PRICE: u64 = 100;
+/// The rate limit: 10 MB per virtual second.
+const NANOS_PER_BYTE: u64 = 100;
 
 /// How far the work may be ahead of the clock without a delay, in virtual nanoseconds.
-const CREDIT: u64 = 3_000_000_000;
+const BURST_NANOS: u64 = 3_000_000_000;
 
-/// The longest delay, in virtual nanoseconds.
-const LONGEST_DELAY: u64 = 26_000_000;
+const MAX_DELAY_NANOS: u64 = 26_000_000;
 
-/// How far a simulation is ahead with its work.
+/// A leaky-bucket rate limiter for the bytes that a simulation saves and sends.
 #[derive(Default)]
-pub(super) struct Account {
-    /// The time at which the run has earned all its work so far.
-    paid_at: u64,
-    is_throttled: bool,
+pub(super) struct Throttle {
+    /// The time at which all work so far would be complete at the rate limit.
+    drained_at: u64,
+    is_enabled: bool,
 }
 
 impl Sim {
     /// See [`crate::work::charge`].
     pub(crate) fn charge_work(&self, bytes: u64) {
-        let Scheduler { now, work, phase, .. } = &mut *self.scheduler.borrow_mut();
+        let Scheduler { now, throttle, phase, .. } = &mut *self.scheduler.borrow_mut();
         if *phase == Phase::Running {
             *now += bytes / BYTES_PER_OPERATION * OPERATION_COST;
-            // Forgive the debt beyond the longest delay, so that delays end when the work ends.
-            let paid_at = work.paid_at.max(*now) + bytes * BYTE_PRICE;
-            work.paid_at = paid_at.min(*now + CREDIT + LONGEST_DELAY);
+            // Cap the backlog at the maximum delay, so that delays end when the work ends.
+            let drained_at = throttle.drained_at.max(*now) + bytes * NANOS_PER_BYTE;
+            throttle.drained_at = drained_at.min(*now + BURST_NANOS + MAX_DELAY_NANOS);
         }
     }
 
     /// See [`crate::work::delay`].
     #[inline]
     pub(crate) fn work_delay(&self) -> u64 {
-        let Scheduler { now, work, .. } = &*self.scheduler.borrow();
-        if work.is_throttled { work.paid_at.saturating_sub(now + CREDIT) } else { 0 }
+        let Scheduler { now, throttle, .. } = &*self.scheduler.borrow();
+        if throttle.is_enabled { throttle.drained_at.saturating_sub(now + BURST_NANOS) } else { 0 }
     }
 
     /// See [`crate::work::set_throttling`].
     pub(crate) fn set_throttling(&self, on: bool) -> bool {
-        std::mem::replace(&mut self.scheduler.borrow_mut().work.is_throttled, on)
+        std::mem::replace(&mut self.scheduler.borrow_mut().throttle.is_enabled, on)
     }
 }
 

@@ -1,4 +1,4 @@
-//! What a thread waits for, and which other thread can end the wait, for reports.
+//! Tracks what a blocked thread waits for and who can wake it, to detect and report deadlocks.
 
 use std::panic::Location;
 use std::sync::atomic::{AtomicPtr, AtomicU32, Ordering::Relaxed};
@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicPtr, AtomicU32, Ordering::Relaxed};
 use super::operation::CallSite;
 use super::operation::ThreadOperation;
 
-/// The thread that last took a lock or received from a channel, and the line
-/// where it did this. Or a thread that others can join, and the line that spawned it.
+/// The thread that last took a lock or received from a channel, with the call site. For a join, it
+/// is the joined thread with its spawn site.
 ///
 /// Relaxed ordering is enough: only one thread of a simulation runs at a time,
 /// and each switch between two threads orders their memory accesses. In real mode,
@@ -49,31 +49,29 @@ impl LastUser {
 /// thread. The lock or the channel itself records its user, so a report names the user
 /// at the time of the report, not at the start of the wait.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Awaited {
+pub(crate) struct WaitTarget {
     user: *const LastUser,
     operation: ThreadOperation,
 }
 
-impl Awaited {
+impl WaitTarget {
     /// Refers to the last user of a lock or a channel, or to a thread. The caller must
     /// keep `user` borrowed until its wait is over.
     pub(crate) fn new(user: &LastUser, operation: ThreadOperation) -> Self {
-        Awaited { user, operation }
+        WaitTarget { user, operation }
     }
 
-    /// Whether only one thread can end the wait: the holder of a mutex, or the thread
-    /// whose end is awaited.
-    pub(crate) fn is_certain(self) -> bool {
+    /// Whether only one thread can end the wait: the holder of a mutex, or the joined thread.
+    pub(crate) fn is_mutex_or_join(self) -> bool {
         matches!(self.operation, ThreadOperation::Lock | ThreadOperation::Join)
     }
 
-    /// Whether the thread waits for the end of another thread.
-    pub(crate) fn is_end(self) -> bool {
+    pub(crate) fn is_join(self) -> bool {
         self.operation == ThreadOperation::Join
     }
 
     /// Whether the thread waits for the receiver of a channel.
-    pub(crate) fn is_receiver(self) -> bool {
+    pub(crate) fn is_send(self) -> bool {
         self.operation == ThreadOperation::Send
     }
 
@@ -87,6 +85,6 @@ impl Awaited {
 
     /// Returns the same as [`user`](Self::user) if the thread waits for a lock.
     pub(crate) fn holder(self) -> Option<(u32, CallSite)> {
-        self.user().filter(|_| !self.is_receiver() && !self.is_end())
+        self.user().filter(|_| !self.is_send() && !self.is_join())
     }
 }

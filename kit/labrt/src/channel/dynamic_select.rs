@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::select::{Arm, Order, SelectedOperation, Wait, WaitLimit};
+use super::select::{Arm, Order, SelectWait, SelectedOperation, WaitLimit};
 use super::{
     ReadyTimeoutError, Receiver, SelectTimeoutError, Sender, TryReadyError, TrySelectError,
 };
@@ -66,9 +66,9 @@ impl<'a> Select<'a> {
     /// If no operation has this index.
     #[track_caller]
     pub fn remove(&mut self, index: usize) {
-        let place = self.indexes.binary_search(&index).expect("no operation with this index");
-        self.arms.remove(place);
-        self.indexes.remove(place);
+        let position = self.indexes.binary_search(&index).expect("no operation with this index");
+        self.arms.remove(position);
+        self.indexes.remove(position);
     }
 
     /// Waits until an operation is ready, and chooses it.
@@ -146,10 +146,10 @@ impl<'a> Select<'a> {
     }
 
     #[track_caller]
-    fn wait(&self, operation: ThreadOperation, limit: WaitLimit) -> Wait<'_, 'a> {
+    fn wait(&self, operation: ThreadOperation, limit: WaitLimit) -> SelectWait<'_, 'a> {
         let is_endless = self.arms.is_empty() && matches!(limit, WaitLimit::Forever);
         assert!(!is_endless, "no operations have been added to `Select`");
-        Wait { arms: &self.arms, limit, order: self.order, operation }
+        SelectWait { arms: &self.arms, limit, order: self.order, operation }
     }
 }
 

@@ -1,5 +1,4 @@
-//! The data of a stack overflow report. The signal handler creates it without
-//! allocating.
+//! The report of a stack overflow, which the signal handler builds without allocating.
 
 use std::fmt;
 use std::panic::Location;
@@ -38,8 +37,7 @@ impl fmt::Display for Overflow {
     }
 }
 
-/// A text buffer of a fixed size. It never allocates. A text that does not fit
-/// is truncated.
+/// A fixed-size text buffer that never allocates. It truncates text that does not fit.
 pub(crate) struct LineBuffer {
     bytes: [u8; 512],
     len: usize,

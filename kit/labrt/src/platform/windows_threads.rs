@@ -1,4 +1,4 @@
-//! The threads of this process on Windows.
+//! Inspects this process's threads on Windows.
 //!
 //! Windows has no signal that would make a blocked thread describe itself. So the watchdog
 //! suspends the thread, and reads its registers and its stack. Meanwhile it must not
@@ -25,22 +25,21 @@ use windows_sys::Win32::System::Threading::{
 };
 
 use super::{Snapshot, windows};
-use crate::overflow::facts::LineBuffer;
+use crate::overflow::report::LineBuffer;
 use crate::real::activity::Activity;
 use crate::sim::{self, Sim};
 
 /// The library through which a thread enters the kernel.
-const SYSTEM_CALLS: &CStr = c"ntdll.dll";
+const NTDLL: &CStr = c"ntdll.dll";
 
-/// The system calls behind std's `sleep`. Its locks and channels use another one.
-const SLEEPS: [&CStr; 3] =
+/// The system calls behind std's `sleep`. Its locks and channels use a different one.
+const SLEEP_SYSCALLS: [&CStr; 3] =
     [c"NtDelayExecution", c"NtWaitForSingleObject", c"NtWaitForMultipleObjects"];
 
-/// The size of the code that makes a system call.
-const CALL_SIZE: usize = 32;
+/// The size of a system call stub, in bytes.
+const SYSCALL_STUB_SIZE: usize = 32;
 
-/// How many calls a snapshot has at most.
-const DEPTH: usize = 128;
+const MAX_FRAMES: usize = 128;
 
 /// For each thread that has run a simulation, the address of its [`sim::CURRENT`].
 static SIMULATIONS: Mutex<BTreeMap<u32, usize>> = Mutex::new(BTreeMap::new());
@@ -50,9 +49,9 @@ static SIMULATIONS: Mutex<BTreeMap<u32, usize>> = Mutex::new(BTreeMap::new());
 pub(crate) struct OsThread(pub(crate) u32);
 
 /// The entry of a thread in [`SIMULATIONS`].
-struct Entry(u32);
+struct Registration(u32);
 
-impl Drop for Entry {
+impl Drop for Registration {
     fn drop(&mut self) {
         SIMULATIONS.lock().remove(&self.0);
     }
@@ -61,15 +60,15 @@ impl Drop for Entry {
 impl OsThread {
     pub(crate) fn current() -> Self {
         thread_local! {
-            static ENTRY: Entry = {
+            static REGISTRATION: Registration = {
                 // SAFETY: the call only returns the caller's own id.
                 let id = unsafe { GetCurrentThreadId() };
                 let current = sim::CURRENT.with(|current| current.as_ptr().expose_provenance());
                 SIMULATIONS.lock().insert(id, current);
-                Entry(id)
+                Registration(id)
             };
         }
-        OsThread(ENTRY.with(|entry| entry.0))
+        OsThread(REGISTRATION.with(|entry| entry.0))
     }
 
     pub(crate) fn all() -> Vec<Self> {
@@ -97,25 +96,25 @@ impl OsThread {
         self.open().map(|thread| windows::cpu_of_thread(thread.as_raw_handle())).unwrap_or_default()
     }
 
-    /// Returns whether the thread is in a call to the system, or `None` if it has ended.
+    /// Returns whether the thread is in a system call, or `None` if it has exited.
     pub(crate) fn is_waiting(self) -> Option<bool> {
         let instruction = self.while_suspended(|registers| registers.Rip)?;
         // SAFETY: the calls only look up addresses.
         Some(unsafe {
             RtlPcToFileHeader(instruction as *const _, &mut null_mut())
-                == GetModuleHandleA(SYSTEM_CALLS.as_ptr().cast())
+                == GetModuleHandleA(NTDLL.as_ptr().cast())
         })
     }
 
     /// Whether the thread is in a system call that only sleeps.
     pub(crate) fn is_in_sleep(self) -> bool {
         let instruction = self.while_suspended(|registers| registers.Rip as usize).unwrap_or(0);
-        // SAFETY: the calls only look up addresses, and the names end with a zero.
+        // SAFETY: the calls only look up addresses, and the names are NUL-terminated.
         let address = |name: &&CStr| unsafe {
-            GetProcAddress(GetModuleHandleA(SYSTEM_CALLS.as_ptr().cast()), name.as_ptr().cast())
+            GetProcAddress(GetModuleHandleA(NTDLL.as_ptr().cast()), name.as_ptr().cast())
         };
-        let mut calls = SLEEPS.iter().filter_map(address).map(|call| call as usize);
-        calls.any(|call| (call..call + CALL_SIZE).contains(&instruction))
+        let mut calls = SLEEP_SYSCALLS.iter().filter_map(address).map(|call| call as usize);
+        calls.any(|call| (call..call + SYSCALL_STUB_SIZE).contains(&instruction))
     }
 
     fn open(self) -> Option<OwnedHandle> {
@@ -125,31 +124,30 @@ impl OsThread {
         thread.try_into().ok()
     }
 
-    /// Calls `look` with the registers of the thread, which must not be the caller.
-    fn while_suspended<R>(self, look: impl FnOnce(&mut CONTEXT) -> R) -> Option<R> {
+    /// Calls `inspect` with the registers of the thread, which must not be the caller.
+    fn while_suspended<R>(self, inspect: impl FnOnce(&mut CONTEXT) -> R) -> Option<R> {
         #[repr(C, align(16))]
-        struct Aligned(CONTEXT);
+        struct AlignedContext(CONTEXT);
 
         // Two threads must not suspend each other.
-        static TURN: Mutex<()> = Mutex::new(());
-        let (_turn, thread) = (TURN.lock(), self.open()?);
+        static SUSPEND_LOCK: Mutex<()> = Mutex::new(());
+        let (_guard, thread) = (SUSPEND_LOCK.lock(), self.open()?);
         let mut registers =
-            Aligned(CONTEXT { ContextFlags: CONTEXT_FULL_AMD64, ..CONTEXT::default() });
+            AlignedContext(CONTEXT { ContextFlags: CONTEXT_FULL_AMD64, ..CONTEXT::default() });
         // SAFETY: the handle is valid, and `registers` has room for what the call writes.
         unsafe {
             SuspendThread(thread.as_raw_handle());
             let is_known = GetThreadContext(thread.as_raw_handle(), &mut registers.0) != 0;
-            let seen = is_known.then(|| look(&mut registers.0));
+            let result = is_known.then(|| inspect(&mut registers.0));
             ResumeThread(thread.as_raw_handle());
-            seen
+            result
         }
     }
 }
 
-/// Returns what a thread does. Only a thread itself knows its [`Activity`], so the snapshot
-/// has just a number in its place.
+/// Takes a snapshot of a thread. Its [`Activity`] is thread-local, so only the id is filled in.
 pub(crate) fn snapshot(thread: OsThread, _is_computing: bool) -> Snapshot {
-    let (mut calls, mut label) = (Vec::with_capacity(DEPTH), LineBuffer::default());
+    let (mut calls, mut label) = (Vec::with_capacity(MAX_FRAMES), LineBuffer::default());
     // The lock keeps the thread from ending.
     let simulations = SIMULATIONS.lock();
     let simulated = thread.while_suspended(|registers| {
@@ -158,12 +156,12 @@ pub(crate) fn snapshot(thread: OsThread, _is_computing: bool) -> Snapshot {
         // SAFETY: the thread is alive and suspended, so this is what `sim::current` would
         // return in a signal handler.
         let sim = unsafe { (*current(*simulations.get(&thread.0)?)).get().as_ref() }?;
-        Some((sim.write_current(&mut label)?, sim.try_now()?))
+        Some((sim.write_current_label(&mut label)?, sim.try_now()?))
     });
     drop(simulations);
     let activity = Activity { label: format!("thread {}", thread.0), ..Activity::default() };
     let mut snapshot =
-        Snapshot { frames: super::symbols::frames(&calls), activity, ..Snapshot::default() };
+        Snapshot { frames: super::symbols::format_frames(&calls), activity, ..Snapshot::default() };
     if let Some((site, nanos)) = simulated.flatten() {
         snapshot.description = format!("{} spawned at {site}", label.text());
         snapshot.thread = label.text().to_owned();
@@ -174,7 +172,7 @@ pub(crate) fn snapshot(thread: OsThread, _is_computing: bool) -> Snapshot {
 
 /// Adds the return addresses of a suspended thread to `calls`, until it is full.
 fn walk_stack(registers: &mut CONTEXT, calls: &mut Vec<u64>) {
-    // The innermost address is no return address, so it does not follow its instruction.
+    // The innermost address is not a return address, so it does not point past its instruction.
     calls.push(registers.Rip + 1);
     while calls.len() < calls.capacity() {
         let (instruction, mut image) = (registers.Rip, 0);
@@ -194,7 +192,7 @@ fn walk_stack(registers: &mut CONTEXT, calls: &mut Vec<u64>) {
                     null_mut(),
                 );
             } else if calls.len() == 1 {
-                // A function without a table has put nothing on the stack, and calls no other.
+                // A function without unwind information is a leaf that has pushed nothing.
                 registers.Rip = *(registers.Rsp as *const u64);
                 registers.Rsp += 8;
             }

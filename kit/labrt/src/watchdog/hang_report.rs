@@ -1,4 +1,4 @@
-//! The report about the waiting threads of a run in real time.
+//! Formats the report of a hung real-time run: where its threads wait, and who holds their locks.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,10 +7,9 @@ use std::time::Duration;
 use crate::real::activity::{Activity, LockWait};
 
 /// How long a thread waits for a lock before the report mentions the lock.
-const LONG_WAIT: Duration = Duration::from_secs(1);
+const MIN_REPORTED_WAIT: Duration = Duration::from_secs(1);
 
-/// How many names of threads a line lists.
-const NAMES: usize = 5;
+const MAX_NAMES_PER_LINE: usize = 5;
 
 /// A thread that waits in the program's code.
 pub(super) struct WaitingThread {
@@ -20,8 +19,8 @@ pub(super) struct WaitingThread {
 }
 
 impl WaitingThread {
-    /// Returns the words after "waits".
-    fn place(&self) -> String {
+    /// Returns the part of the description that follows "waits".
+    fn wait_site(&self) -> String {
         match &self.activity.method {
             Some(method) => format!("for the reply to {method} at {}", self.line),
             None => format!("at {}", self.line),
@@ -29,19 +28,18 @@ impl WaitingThread {
     }
 }
 
-/// Returns a line for each lock that threads have long waited for, and then a line for
-/// each place where threads wait.
+/// Returns a line for each lock with long waits, then one for each call site where threads wait.
 pub(super) fn describe(threads: &[WaitingThread]) -> Vec<String> {
     let waits = threads.iter().filter_map(|thread| thread.activity.lock);
-    let long = waits.filter(|wait| wait.waited >= LONG_WAIT);
-    let locks = grouped(long, |wait| (wait.holder, wait.taken_at));
-    let places = grouped(threads, |thread| thread.place());
+    let long = waits.filter(|wait| wait.waited >= MIN_REPORTED_WAIT);
+    let locks = group_by(long, |wait| (wait.holder, wait.taken_at));
+    let sites = group_by(threads, |thread| thread.wait_site());
     let locks = locks.iter().map(|waits| describe_lock(waits, threads));
-    locks.chain(places.iter().map(|threads| describe_place(threads))).collect()
+    locks.chain(sites.iter().map(|threads| describe_site(threads))).collect()
 }
 
 /// Returns the groups of items with equal keys, the largest group first.
-fn grouped<T, K: Ord>(items: impl IntoIterator<Item = T>, key: impl Fn(&T) -> K) -> Vec<Vec<T>> {
+fn group_by<T, K: Ord>(items: impl IntoIterator<Item = T>, key: impl Fn(&T) -> K) -> Vec<Vec<T>> {
     let mut groups: BTreeMap<K, Vec<T>> = BTreeMap::new();
     items.into_iter().for_each(|item| groups.entry(key(&item)).or_default().push(item));
     let mut groups = Vec::from_iter(groups.into_values());
@@ -58,19 +56,19 @@ fn describe_lock(waits: &[LockWait], threads: &[WaitingThread]) -> String {
     );
     match threads.iter().find(|thread| thread.activity.serial == longest.holder) {
         Some(holder) => {
-            format!("{} holds {lock}, while it waits {}", holder.activity.label, holder.place())
+            format!("{} holds {lock}, while it waits {}", holder.activity.label, holder.wait_site())
         }
         None => format!("a thread that computes or has ended holds {lock}"),
     }
 }
 
-fn describe_place(threads: &[&WaitingThread]) -> String {
+fn describe_site(threads: &[&WaitingThread]) -> String {
     let mut labels = BTreeSet::new();
     labels.extend(threads.iter().map(|thread| &*thread.activity.label));
-    let more = (labels.len() > NAMES).then_some("...");
-    let names = Vec::from_iter(labels.into_iter().take(NAMES).chain(more)).join(", ");
+    let more = (labels.len() > MAX_NAMES_PER_LINE).then_some("...");
+    let names = Vec::from_iter(labels.into_iter().take(MAX_NAMES_PER_LINE).chain(more)).join(", ");
     match threads.len() {
-        1 => format!("{names} waits {}", threads[0].place()),
-        count => format!("{count} threads ({names}) wait {}", threads[0].place()),
+        1 => format!("{names} waits {}", threads[0].wait_site()),
+        count => format!("{count} threads ({names}) wait {}", threads[0].wait_site()),
     }
 }

@@ -1,5 +1,4 @@
-//! One step of a simulation, and the information about the step that a recorder
-//! gets.
+//! Trace events, and the recorder callback that receives each event with its context.
 
 use std::fmt;
 use std::panic::Location;
@@ -69,8 +68,9 @@ pub enum Origin {
     Timer,
 }
 
-/// One step of a simulation, with information about its thread.
+/// An event with its context: its origin, and information about its thread.
 #[derive(Debug)]
+#[doc(alias = "EventContext")]
 pub struct Moment<'a> {
     /// The step.
     pub event: &'a Event,

@@ -13,28 +13,28 @@ use labrt::{Config, Engine, Generator, Run, run, select, thread};
 /// The messages of one program: those that it sent, those that it received, and
 /// those that it could not send.
 #[derive(Debug, Default, PartialEq)]
-struct Ledger {
+struct MessageLog {
     sent: BTreeSet<u64>,
     received: BTreeSet<u64>,
     unsent: BTreeSet<u64>,
 }
 
-/// One thread of a program. The generator `plan` chooses its operations.
+/// One thread of a program. The generator `rng` chooses its operations.
 struct Actor {
-    plan: Generator,
+    rng: Generator,
     next_message: u64,
     channels: Vec<(Sender<u64>, Receiver<u64>)>,
-    ledger: Arc<Mutex<Ledger>>,
+    log: Arc<Mutex<MessageLog>>,
 }
 
 impl Actor {
     fn run(mut self) {
         for _ in 0..30 {
             self.step();
-            if self.plan.chance(1, 4) {
+            if self.rng.chance(1, 4) {
                 self.pause();
             }
-            if self.channels.len() > 1 && self.plan.chance(1, 20) {
+            if self.channels.len() > 1 && self.rng.chance(1, 20) {
                 self.channels.pop(); // Drops handles while other threads wait.
             }
         }
@@ -42,17 +42,17 @@ impl Actor {
 
     /// Returns the length of a pause or timeout. All lengths are multiples of 5
     /// us, so that many pauses and timeouts end at the same time.
-    fn some_time(&mut self) -> Duration {
-        Duration::from_micros(self.plan.below(4) * 5)
+    fn random_duration(&mut self) -> Duration {
+        Duration::from_micros(self.rng.below(4) * 5)
     }
 
     fn pause(&mut self) {
-        let time = self.some_time();
+        let time = self.random_duration();
         thread::sleep(time);
     }
 
-    fn pick(&mut self) -> (Sender<u64>, Receiver<u64>) {
-        self.channels[self.plan.below(self.channels.len() as u64) as usize].clone()
+    fn pick_channel(&mut self) -> (Sender<u64>, Receiver<u64>) {
+        self.channels[self.rng.below(self.channels.len() as u64) as usize].clone()
     }
 
     fn message(&mut self) -> u64 {
@@ -61,67 +61,67 @@ impl Actor {
     }
 
     /// Records the result of a send immediately, before any other operation.
-    fn sent<E>(&self, message: u64, end: Result<(), E>) {
-        let mut ledger = self.ledger.lock();
-        let list = if end.is_ok() { &mut ledger.sent } else { &mut ledger.unsent };
+    fn record_send<E>(&self, message: u64, result: Result<(), E>) {
+        let mut log = self.log.lock();
+        let list = if result.is_ok() { &mut log.sent } else { &mut log.unsent };
         assert!(list.insert(message), "{message} was recorded twice");
     }
 
-    fn received<E>(&self, end: Result<u64, E>) {
-        if let Ok(message) = end {
-            assert!(self.ledger.lock().received.insert(message), "{message} was received twice");
+    fn record_receive<E>(&self, result: Result<u64, E>) {
+        if let Ok(message) = result {
+            assert!(self.log.lock().received.insert(message), "{message} was received twice");
         }
     }
 
     fn step(&mut self) {
-        let (tx, rx) = self.pick();
-        let time = self.some_time();
-        match self.plan.below(10) {
+        let (tx, rx) = self.pick_channel();
+        let time = self.random_duration();
+        match self.rng.below(10) {
             0 => {
                 let message = self.message();
-                self.sent(message, tx.try_send(message));
+                self.record_send(message, tx.try_send(message));
             }
             1 | 2 => {
                 let message = self.message();
-                self.sent(message, tx.send_timeout(message, time));
+                self.record_send(message, tx.send_timeout(message, time));
             }
-            3 => self.received(rx.try_recv()),
-            4 | 5 => self.received(rx.recv_timeout(time)),
+            3 => self.record_receive(rx.try_recv()),
+            4 | 5 => self.record_receive(rx.recv_timeout(time)),
             _ => self.select(time),
         }
     }
 
     fn select(&mut self, time: Duration) {
-        let ((tx, rx), (other_tx, other_rx)) = (self.pick(), self.pick());
+        let ((tx, rx), (other_tx, other_rx)) = (self.pick_channel(), self.pick_channel());
         let (one, two) = (self.message(), self.message());
         // In half of the cases the evaluation of the message sleeps, so that
         // other threads can run.
-        let slow = self.plan.chance(1, 2);
+        let slow = self.rng.chance(1, 2);
         let make = |message| {
             if slow {
                 thread::sleep(Duration::from_micros(5));
             }
             message
         };
-        match self.plan.below(4) {
+        match self.rng.below(4) {
             0 => select! {
-                send(tx, make(one)) -> end => self.sent(one, end),
-                recv(rx) -> end => self.received(end),
+                send(tx, make(one)) -> result => self.record_send(one, result),
+                recv(rx) -> result => self.record_receive(result),
                 default(time) => {}
             },
             1 => select! {
-                send(tx, make(one)) -> end => self.sent(one, end),
-                send(other_tx, make(two)) -> end => self.sent(two, end),
+                send(tx, make(one)) -> result => self.record_send(one, result),
+                send(other_tx, make(two)) -> result => self.record_send(two, result),
                 default(time) => {}
             },
             2 => select! {
-                recv(rx) -> end => self.received(end),
-                recv(other_rx) -> end => self.received(end),
+                recv(rx) -> result => self.record_receive(result),
+                recv(other_rx) -> result => self.record_receive(result),
                 default(time) => {}
             },
             _ => select! {
-                send(tx, make(one)) -> end => self.sent(one, end),
-                recv(other_rx) -> end => self.received(end),
+                send(tx, make(one)) -> result => self.record_send(one, result),
+                recv(other_rx) -> result => self.record_receive(result),
                 default => {}
             },
         }
@@ -130,36 +130,36 @@ impl Actor {
 
 /// Runs the program of a seed: five threads, and channels of different
 /// capacities.
-fn program(seed: u64, engine: Engine) -> Run<Ledger> {
+fn run_program(seed: u64, engine: Engine) -> Run<MessageLog> {
     run(&Config { seed, engine, ..Config::default() }, move || {
-        let mut plan = Generator::from_seed(seed ^ 0xabcd);
-        let rendezvous = plan.chance(1, 2);
-        let channel = |plan: &mut Generator| match plan.below(4) {
+        let mut rng = Generator::from_seed(seed ^ 0xabcd);
+        let rendezvous = rng.chance(1, 2);
+        let channel = |rng: &mut Generator| match rng.below(4) {
             _ if rendezvous => bounded(0),
             3 => unbounded(),
             capacity => bounded(capacity as usize),
         };
-        let channels: Vec<_> = (0..plan.between(1, 3)).map(|_| channel(&mut plan)).collect();
-        let ledger = Arc::new(Mutex::new(Ledger::default()));
+        let channels: Vec<_> = (0..rng.between(1, 3)).map(|_| channel(&mut rng)).collect();
+        let log = Arc::new(Mutex::new(MessageLog::default()));
         let mut start = |n: u64| {
             let actor = Actor {
-                plan: Generator::from_seed(plan.next_u64()),
+                rng: Generator::from_seed(rng.next_u64()),
                 next_message: n * 1000,
                 channels: channels.clone(),
-                ledger: Arc::clone(&ledger),
+                log: Arc::clone(&log),
             };
             thread::spawn(move || actor.run())
         };
         let actors: Vec<_> = (0..5).map(&mut start).collect();
         actors.into_iter().for_each(|actor| actor.join().unwrap());
-        let mut ledger = std::mem::take(&mut *ledger.lock());
+        let mut log = std::mem::take(&mut *log.lock());
         for (_, rx) in &channels {
             for rest in rx.try_iter() {
                 assert!(!rendezvous, "{rest} was sent without a receive");
-                assert!(ledger.received.insert(rest), "{rest} was received twice");
+                assert!(log.received.insert(rest), "{rest} was received twice");
             }
         }
-        ledger
+        log
     })
 }
 
@@ -167,11 +167,11 @@ fn program(seed: u64, engine: Engine) -> Run<Ledger> {
 fn no_message_is_lost_duplicated_or_invented() {
     let mut messages = 0;
     for seed in 0..1500 {
-        let outcome = program(seed, Engine::Coro);
-        let ledger = outcome.result.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
-        assert_eq!(ledger.sent, ledger.received, "seed {seed}");
-        assert!(ledger.unsent.is_disjoint(&ledger.received), "seed {seed}");
-        messages += ledger.sent.len();
+        let outcome = run_program(seed, Engine::Coro);
+        let log = outcome.result.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
+        assert_eq!(log.sent, log.received, "seed {seed}");
+        assert!(log.unsent.is_disjoint(&log.received), "seed {seed}");
+        messages += log.sent.len();
     }
     assert!(messages > 20_000, "the programs exchanged only {messages} messages");
 }
@@ -179,7 +179,7 @@ fn no_message_is_lost_duplicated_or_invented() {
 #[test]
 fn the_engines_agree_on_random_programs() {
     for seed in 0..60 {
-        let (coro, os) = (program(seed, Engine::Coro), program(seed, Engine::Os));
+        let (coro, os) = (run_program(seed, Engine::Coro), run_program(seed, Engine::Os));
         assert_eq!(coro.result, os.result, "seed {seed}");
         assert_eq!(coro.stats.hash, os.stats.hash, "seed {seed}");
     }
