@@ -5,8 +5,8 @@
 //! heartbeat interval. Its `prev_log` is the last entry of the previous
 //! message, so the peer's reply shows whether the entries have arrived. A peer
 //! that has the entry `prev_log` also has all entries before it, even if some
-//! replies were lost. A peer that lacks the entry refuses the message, and the
-//! leader goes back to an earlier entry. So a peer that does not answer gets
+//! replies were lost. A peer that lacks the entry rejects the message, and the
+//! leader backtracks to an earlier entry. So a peer that does not answer gets
 //! every entry once, and after that only heartbeats.
 
 use std::time::Instant;
@@ -97,20 +97,19 @@ impl Progress {
         }
     }
 
-    /// Returns whether the refusal of this call says anything new.
+    /// Returns whether the rejection of this call carries new information.
     ///
-    /// The refusal is outdated if the peer has the entry at `call.prev` by now,
-    /// or if the leader has since gone back to an earlier entry. So the refusal
-    /// is new only if the latest call requires the same entry as this call, or
-    /// a later entry. The latest call can require a later entry if the reply
-    /// took longer than a heartbeat interval. The refusal is still new then,
+    /// The rejection is outdated if the peer has the entry at `call.prev` by now, or if the leader
+    /// has since backtracked to an earlier entry. So the rejection is new only if the latest call
+    /// requires the same entry as this call, or a later entry. The latest call can require a later
+    /// entry if the reply took longer than a heartbeat interval. The rejection is still new then,
     /// because a peer that lacks an entry also lacks all entries after it.
     pub(crate) fn is_new(&self, call: &Call) -> bool {
         let asks_no_earlier = self.in_flight.is_some_and(|latest| latest.prev >= call.prev);
         call.prev > self.match_index && asks_no_earlier
     }
 
-    /// Goes back to `next_index`, but never to an entry that the peer is known
+    /// Backtracks to `next_index`, but never to an entry that the peer is known
     /// to have. The next message is due immediately.
     pub(crate) fn step_back(&mut self, mut next_index: u64, now: Instant) {
         if let Mode::Probing { earliest } = &mut self.mode {

@@ -24,7 +24,7 @@ use crate::messages::{
 use crate::persist::Durable;
 use crate::state::State;
 
-/// One server of a Raft cluster. See the [crate's front page](crate).
+/// One server of a Raft cluster. See the [crate documentation](crate).
 pub struct Raft {
     /// The client ends to all servers of the cluster, including this server.
     peers: Vec<ClientEnd>,
@@ -132,7 +132,7 @@ impl Raft {
     }
 }
 
-/// The RPC handlers for the peers. A killed server refuses every request. Its
+/// The RPC handlers for the peers. A killed server rejects every request. Its
 /// replies have term 0, so callers ignore them.
 impl RaftService for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {

@@ -14,7 +14,7 @@
 //! while the first peers reply. Entries that arrive during a call are sent
 //! together when the call ends. A call to a dead peer can take seconds, so the
 //! leader sends the next message after one heartbeat interval, even if the call
-//! has not ended. After a refusal it sends the next message immediately.
+//! has not ended. After a rejection it sends the next message immediately.
 //!
 //! One mechanism does all of this. The rules only set the time at which a
 //! peer's next message is due. Every step ends with [`State::send_due`], which
@@ -114,8 +114,7 @@ impl State {
             match reply.hint {
                 _ if reply.success => self.accepted(call),
                 Some(hint) => self.refused(call, hint),
-                // A peer refuses without a hint if it has been killed, or is in a later
-                // term.
+                // A rejection has no hint if the peer has been killed, or is in a later term.
                 None => {}
             }
         }
@@ -143,8 +142,8 @@ impl State {
         }
     }
 
-    /// Handles a refusal: the peer lacks the entry at the call's `prev`. The
-    /// leader goes back to the last entry that both logs can have, see
+    /// Handles a rejection: the peer lacks the entry at the call's `prev`. The leader backtracks to
+    /// the last entry that both logs can have, see
     /// [`Log::last_at_most`](crate::log::Log::last_at_most).
     fn refused(&mut self, call: &Call, hint: Position) {
         // If the search finds no entry in the leader's log, the snapshot covers the

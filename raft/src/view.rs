@@ -1,4 +1,4 @@
-//! What a server shows to the tests.
+//! A read-only copy of a server's state, on which the tests check Raft's invariants.
 
 use crate::raft::Raft;
 

@@ -1,4 +1,4 @@
-//! Rafts with a planted mistake, to check that the tests catch them.
+//! Rafts with a seeded bug, to check that the tests catch it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

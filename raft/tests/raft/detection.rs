@@ -167,7 +167,7 @@ fn a_filter_without_tests_is_explained() {
     for (filter, hint) in [
         ("2a", "no test matches 2a; did you mean 2A? Filters are case-sensitive\n"),
         ("3B", "no test matches 3B; the years of the course number the labs differently"),
-        // In two parts, because the test program also searches its sources for the name.
+        // In two parts, because the test binary also searches its sources for the name.
         (concat!("inital", "_election"), "did you mean election::initial_election_2A?\n"),
         ("TestFigure83C", "did you mean persistence::figure_8_2C?\n"),
         ("2A --list", ""),

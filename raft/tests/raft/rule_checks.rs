@@ -1,4 +1,4 @@
-//! Each rule names the step that breaks it, and leaves unusual but safe steps alone.
+//! Tests that each invariant check blames the right step, and accepts unusual but safe steps.
 //!
 //! A script has steps of three servers. A step is the server and its new view: term, vote, `L` for a
 //! leader, the snapshot as `INDEX@TERM`, the terms of the log, and the commit index. Each step is a

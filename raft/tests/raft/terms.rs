@@ -1,5 +1,5 @@
-//! A reply reaches its sender: each of Raft's three calls, with each order of three terms. These
-//! are the term of the request, the term of the reply, and the sender's present term.
+//! Tests how a server handles a reply to each of Raft's three RPCs, for every ordering of three
+//! terms: the request's term, the reply's term, and the sender's current term.
 
 use std::cmp::Ordering;
 
@@ -14,7 +14,7 @@ const RECEIVER: usize = 1;
 /// The server that begins the later terms.
 const THIRD: usize = 2;
 
-/// For the reply's term and the sender's present term: how many steps it is after the request's.
+/// How many steps the reply's term and the sender's current term are ahead of the request's.
 const ORDERS: [(u64, u64); 6] = [(0, 0), (1, 0), (0, 1), (1, 1), (1, 2), (2, 1)];
 
 /// The sender's role in a later term. Code often checks the role before it looks at a reply.
@@ -80,7 +80,7 @@ fn receiver_lacks_a_command(ctx: &Context) -> Play {
     play
 }
 
-/// Lets the reply to the waiting request arrive, and checks what the sender makes of it.
+/// Delivers the reply to the pending request, and checks the sender's term and role.
 fn check_reply(ctx: &Context, play: &Play, call: &str, case: Case) {
     let request = term(play, SENDER);
     let reply = hold_reply(play, case);

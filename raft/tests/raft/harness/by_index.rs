@@ -1,8 +1,8 @@
-//! A value for each index of the log.
+//! A map keyed by log index, with fast lookups for small indexes.
 
 use std::collections::BTreeMap;
 
-/// No test has a longer log.
+/// Indexes below this limit are stored in a vector. No test has a longer log.
 const DENSE: usize = 1 << 20;
 
 /// A map from indexes to values. The harness looks up every applied command, so the

@@ -1,4 +1,4 @@
-//! What a failure report says about the cause.
+//! Formats the possible causes of a failure for its report.
 //!
 //! The harness sees a Raft only from outside, where different mistakes often look the same.
 //! So a report first says what the harness saw. A hint then names one cause only if the harness

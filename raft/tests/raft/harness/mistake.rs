@@ -1,8 +1,8 @@
-//! A mistake of a Raft, which the harness reports when it holds no lock.
+//! The error type of the harness's checks, which it reports after releasing its locks.
 
 use tester::Finding;
 
-/// What the harness has seen, for tools and for people.
+/// A failed check: a structured finding for tools, and a message for people.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Mistake {
     pub(super) finding: Box<Finding>,

@@ -41,7 +41,7 @@ tester::program! {
     }
 }
 
-/// The Raft in the child.
+/// The Raft in the child process.
 struct Hosted(RaftUnderTest);
 
 impl Node for Hosted {
@@ -62,7 +62,7 @@ impl Node for Hosted {
     }
 }
 
-/// The stand-in for that Raft in the test.
+/// The proxy for that Raft in the test process.
 pub(super) struct RaftProcess {
     process: Arc<Process>,
     /// The latest term that the Raft has reported, and whether it has led then. The test must

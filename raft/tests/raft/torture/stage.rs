@@ -1,4 +1,4 @@
-//! A cluster of Rafts on machines that can fail: the stage of walks and scenes.
+//! A Raft cluster with fault injection, which the torture tests share.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! Random walks: faults of all kinds, while clients offer commands to every server that
-//! believes it leads.
+//! Randomized fault tests: they inject faults of all kinds, while clients offer commands to every
+//! server that believes it leads.
 
 use tester::faults::{Kind, one_of};
 use tester::{Amount, Context};
@@ -7,13 +7,13 @@ use tester::{Amount, Context};
 use super::stage::Stage;
 use crate::harness::{MakeRaft, Proposal, Snapshots, ms, random};
 
-/// Draws one of these numbers of servers. Most mistakes need three, so `lab explain` leaves these.
+/// Samples a cluster size. Most bugs need three servers, so `lab explain` shrinks it no further.
 fn servers(usual: &[usize]) -> usize {
     let drawn = one_of(usual);
     Amount::Servers.up_to(drawn).max(drawn.min(3))
 }
 
-/// Walks with a random number of servers.
+/// Runs a randomized fault test on a cluster of random size.
 pub(crate) fn walk(ctx: &Context, make: MakeRaft, snapshots: Snapshots) {
     let stage = Stage::new(ctx, make, servers(&[2, 3, 3, 3, 4, 5, 5, 6, 7]), snapshots);
     // If commands are equal, only their terms tell the entries of two leaders apart.
@@ -22,15 +22,15 @@ pub(crate) fn walk(ctx: &Context, make: MakeRaft, snapshots: Snapshots) {
     rounds(&stage, 8, one_of(&[100, 300, 1000]), command);
 }
 
-/// Threads stall at a few places while leaders change. So messages of other terms arrive between
-/// an unlock and the next lock.
+/// Threads stall at a few call sites while leaders change. So messages of other terms arrive
+/// between an unlock and the next lock.
 pub(crate) fn stalls(ctx: &Context, make: MakeRaft) {
     let snapshots = one_of(&[Snapshots::Off, Snapshots::Eager]);
     let stage = Stage::new(ctx, make, servers(&[3, 3, 3, 5]), snapshots);
     rounds(&stage.favouring(&[Kind::Stall, Kind::Freeze]), 8, 100, random);
 }
 
-/// Makes rounds of faults. Clients pause for less than `pause` ms.
+/// Runs rounds of random faults. Clients pause for less than `pause` ms.
 fn rounds(stage: &Stage, rounds: u64, pause: u64, command: fn() -> Proposal) {
     let cluster = stage.h.cluster();
     for _ in stage.walk.rounds(rounds) {

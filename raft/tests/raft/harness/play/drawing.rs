@@ -6,7 +6,7 @@ use tester::scenario::States;
 
 use crate::harness::view::{Entry, View};
 
-/// The drawing has this many indexes, the latest ones.
+/// The maximum number of log indexes in a drawing. It shows the latest ones.
 const INDEXES: u64 = 12;
 
 /// The number of characters in a box.

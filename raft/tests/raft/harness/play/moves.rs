@@ -1,4 +1,4 @@
-//! The lines from which `lab search` makes scenarios. They depend on no view.
+//! Generates the commands from which `lab search` builds scenarios. They do not need `Raft::view`.
 
 use tester::scenario::{Lab, Moves};
 

@@ -1,4 +1,4 @@
-//! The command `expect progress`.
+//! The scenario command `expect progress`, which checks that the cluster can still commit.
 
 use tester::scenario::Lab;
 

@@ -1,4 +1,4 @@
-//! The rules about the commit index.
+//! Checks Raft's invariants about the commit index at each step.
 
 use tester::rules::Kind;
 

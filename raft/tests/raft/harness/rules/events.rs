@@ -1,4 +1,4 @@
-//! Records how a view changes, so that the timeline can draw any Raft.
+//! Traces the changes of a server's `View`, so that the timeline can draw any Raft.
 
 use labrt::trace::{self, Declared};
 use tester::rules::Kind;

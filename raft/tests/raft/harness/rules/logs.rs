@@ -1,4 +1,4 @@
-//! The rules about entries and snapshots.
+//! Checks Raft's invariants about log entries and snapshots at each step.
 
 use tester::rules::Kind;
 

@@ -1,4 +1,4 @@
-//! The rules about terms, votes and elections.
+//! Checks Raft's invariants about terms, votes and elections at each step.
 
 use tester::rules::Kind;
 
@@ -21,7 +21,7 @@ pub(super) fn a_vote_survives_a_restart(memory: &Memory, step: &Step, _: &Server
         return Ok(());
     };
     let after = step.after();
-    // The crash may hide a step that has put the leader in the place of the vote.
+    // The crash may hide a step that has set `voted_for` to the term's leader.
     let is_right = |server| server == *candidate || memory.has_led(server, *term);
     if after.term > *term || after.term == *term && after.voted_for.is_some_and(is_right) {
         return Ok(());
