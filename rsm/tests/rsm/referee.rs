@@ -113,14 +113,14 @@ impl Referee {
         });
     }
 
-    /// Returns what the operation at this position has seen.
+    /// Returns the value that the operation at this position has read.
     fn seen_at(&self, position: usize) -> String {
         let notes = self.notes.lock();
         notes.seen[&notes.order[position].1.id].clone()
     }
 }
 
-/// The line from one server to the referee.
+/// The connection from one server to the referee.
 #[derive(Clone)]
 enum Line {
     /// The server runs on this machine, in the test's process.

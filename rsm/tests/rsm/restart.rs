@@ -1,4 +1,4 @@
-//! All servers crash, and start again.
+//! Tests in which all servers crash and restart.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Operations and their replies.
+//! Tests that `submit` executes operations, and returns each reply to its caller.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! Short scenes, which [`tester::faults::sweep`] repeats with one fault after the other. The
-//! key/value labs give the same scenes more runs.
+//! Systematic fault injection: [`tester::faults::sweep`] repeats short workloads, fault by fault.
+//! The key/value labs give the same workloads more runs.
 
 use crate::torture::three_servers;
 

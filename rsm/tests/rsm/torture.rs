@@ -10,11 +10,11 @@ use tester::{Cluster, Context, Net, Node};
 use crate::referee::{Caller, Referee, WitnessNode};
 use crate::snapshots::MAX_RAFT_STATE;
 
-/// The number of rounds of faults. The walks are short, like the course's tests of this
-/// lab, so run them with many seeds. The key/value labs have longer walks.
+/// The number of rounds in a randomized fault test. These tests are short, like the course's tests
+/// of this lab, so run them with many seeds. The key/value labs have longer ones.
 const ROUNDS: usize = 4;
 
-/// All kinds of faults, and a random limit for Raft's log.
+/// Runs a randomized fault test, with one of `limits` as the limit for Raft's log.
 fn walk(ctx: &Context, limits: &[Option<usize>]) {
     let limit = limits[labrt::rng().below(limits.len() as u64) as usize];
     let referee = Arc::<Referee>::default();
@@ -22,7 +22,7 @@ fn walk(ctx: &Context, limits: &[Option<usize>]) {
     random_walk(ctx, ROUNDS, make, Caller::new);
 }
 
-/// Starts the servers of a scene.
+/// Starts three servers with fault injection.
 pub(crate) fn three_servers(ctx: &Context, limit: Option<usize>) -> Harness<Box<dyn Node>, Caller> {
     let (faults, referee) = (Faults::new(ctx), Arc::<Referee>::default());
     let cluster = Cluster::new(ctx, 3, Net::Reliable, move |setup| {
