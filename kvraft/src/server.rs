@@ -11,7 +11,7 @@ use rsm::Rsm;
 use crate::messages::{self, GetArgs, KvError, KvService, PutAppendArgs, WriteArgs, WriteKind};
 use crate::store::{Op, Store};
 
-/// A key/value server. See the [crate's front page](crate).
+/// A key/value server. See the [crate documentation](crate).
 #[derive(Debug)]
 pub struct KvServer {
     pub(crate) rsm: Rsm<Store>,

@@ -1,4 +1,4 @@
-//! Servers with a planted mistake, to check that the tests catch them.
+//! Servers with a seeded bug, to check that the tests catch it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The key/value service in [scenarios](tester::scenario). Each command is a method.
+//! Runs [scenarios](tester::scenario) against the key/value service. Each command is a method.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ const SEARCH: Limit = Limit::Time(ms(10_000));
 /// The result of an operation that has not returned. A value is one word, so it is not this text.
 const WAITING: &str = "no result yet";
 
-/// Servers and clients on a stage. The methods take a client as `client(0)`.
+/// The servers and clients of a scenario. The methods take a client as `client(0)`.
 pub(crate) struct Play {
     stage: Stage,
     h: Harness,
@@ -150,7 +150,7 @@ impl Play {
         });
     }
 
-    /// Loses a client's calls until it calls this server, and delivers that request.
+    /// Drops a client's calls until it calls this server, and delivers that request.
     pub(crate) fn send(&self, client: usize, server: usize) {
         self.stage.check_up(server);
         let fate = Fate::of_calls(client, &[], Fate::Waits);
