@@ -31,7 +31,7 @@ fn shared_keys_X() {
     });
 }
 
-/// Clients use the same few keys, while messages and threads have all kinds of faults.
+/// Clients share a few keys, while the test injects random message and thread faults.
 #[test]
 fn walk_X() {
     tester::test("Test: random faults", |ctx| {
