@@ -24,7 +24,7 @@ pub struct Config {
     pub groups: Groups,
 }
 
-/// Why the controller refuses a change. A refused change has no effect.
+/// Why the controller rejects a change. A rejected change has no effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Refusal {
     /// The request names no group.

@@ -13,7 +13,7 @@ use crate::messages::{
     self, JoinArgs, KvError, LeaveArgs, MoveArgs, PeekArgs, QueryArgs, ShardCtrlerService,
 };
 
-/// A server of the shard controller. See the [crate's front page](crate).
+/// A server of the shard controller. See the [crate documentation](crate).
 #[derive(Debug)]
 pub struct ShardCtrler {
     pub(crate) rsm: Rsm<Controller>,

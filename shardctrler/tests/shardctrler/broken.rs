@@ -1,4 +1,4 @@
-//! Checks that the tests detect controllers with a planted mistake.
+//! Checks that the tests detect controllers with a seeded bug.
 
 use std::sync::Arc;
 

@@ -208,7 +208,7 @@ pub(crate) fn check(clerk: &Clerk, gids: &[Gid]) {
 /// configuration `since`.
 #[track_caller]
 pub(crate) fn blame(clerk: &Clerk, since: u64, last: &Config, symptom: &str) -> ! {
-    // A wrong number must not make the test ask for ever.
+    // Limit the number of queries, because `last.num` may be wrong and huge.
     let nums = since.max(last.num.saturating_sub(100))..last.num;
     let list = Vec::from_iter(nums.map(|num| clerk.query(Some(num))).chain([last.clone()]));
     check_changes(&list, &format!("{symptom}\n"));

@@ -1,4 +1,4 @@
-//! The history of the clients' calls, and its check.
+//! Records the clients' calls, and checks that their history is linearizable.
 
 use porcupine::{Limits, Nondeterministic, Operation, Verdict, check_operations_verbose};
 use shardctrler::Config;
@@ -116,7 +116,7 @@ fn verdict(list: Vec<Config>, history: &History) -> (CheckResult, Finding) {
             let open = (0..history.len()).filter(|call| !explained.contains(call));
             let first = open.map(|call| &history[call]).min_by_key(|call| call.ret);
             let first = first.expect("a call fits no order");
-            // The story ends with this call.
+            // The report's trace summary ends with this call.
             finding.operations.push(Default::default());
             let misfit = &mut finding.operations[0];
             misfit.client = first.client;

@@ -1,12 +1,11 @@
-//! Requests that this crate's controller refuses. The course does not say what
-//! happens to them.
+//! Tests the requests that this crate's controller rejects. The course leaves them unspecified.
 
 use shardctrler::{Clerk, N_SHARDS, NO_GROUP, Refusal};
 use tester::{Net, ensure_eq, fail};
 
 use crate::harness::{Groups, controller, groups, reference};
 
-/// Each bad request gets its own refusal and changes nothing.
+/// Each bad request is rejected with its own error, and changes nothing.
 #[test]
 fn bad_requests_are_refused() {
     tester::test("Test: Bad requests", |ctx| {

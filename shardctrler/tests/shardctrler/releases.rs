@@ -1,4 +1,4 @@
-//! The commands in the bundles of earlier releases still run a test.
+//! Tests that the commands in the failure bundles of earlier releases still run a test.
 
 use std::process::Command;
 

@@ -1,4 +1,4 @@
-//! A leader that has lost its majority must not answer from memory, or for another command.
+//! Tests that a deposed leader returns neither stale state nor a different command's result.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

@@ -1,4 +1,4 @@
-//! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
+//! Systematic fault injection: [`tester::faults::sweep`] repeats a short workload, fault by fault.
 
 use labrt::time::Duration;
 use tester::faults::{Crashes, Faults, Walk, one_of};
@@ -8,7 +8,7 @@ use crate::harness::{Clerk, SERVERS, controller, groups, reference};
 use crate::history::{Client, check_history};
 use crate::model::Call;
 
-/// How long the scene waits for a client. Then it goes on without it.
+/// How long the workload waits for a client before it continues without the client.
 const PATIENCE: Duration = ms(2000);
 
 /// The leader is cut off with a change that it cannot commit. The next leader executes changes,

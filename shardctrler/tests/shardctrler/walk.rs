@@ -93,7 +93,7 @@ fn first_joins(client: &mut Client) {
     }
 }
 
-/// Tries the small cases. They are too many for a history, so each has its own check.
+/// Tries all small cases. There are too many for one history, so each is checked separately.
 fn small_cases(clerk: &Clerk) {
     let mut config = clerk.query(None);
     shares::try_all(4, |change| {
