@@ -1,4 +1,4 @@
-//! `lab cluster kvraft`. It needs only what the lab's tests need.
+//! The binary behind `lab cluster kvraft`. It uses only the API that the lab's tests use.
 
 use cluster::{Lab, Setup};
 use kvraft::{Clerk, KvServer};

@@ -1,4 +1,4 @@
-//! `lab cluster kvraft1`. It needs only what the lab's tests need.
+//! The binary behind `lab cluster kvraft1`. It uses only the API that the lab's tests use.
 
 use cluster::{Lab, Reply, Request, Setup};
 use kvraft1::{Clerk, KvServer};

@@ -1,11 +1,11 @@
-//! `lab cluster shardkv`. It needs only what the lab's tests need.
+//! The binary behind `lab cluster shardkv`. It uses only the API that the lab's tests use.
 
 use std::collections::BTreeMap;
 
 use cluster::{Config, Controller, Lab, Setup, Sharding};
 use shardkv::{Clerk, ShardKv};
 
-// Apart from the others, because its name in other years would come at another place.
+// A separate import group, because the crate's name in other years sorts differently.
 use shardctrler::ShardCtrler;
 
 static LAB: Lab = Lab {

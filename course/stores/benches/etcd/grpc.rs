@@ -74,7 +74,7 @@ impl Connection {
         }
     }
 
-    /// The first call enters the headers into the server's table. The others name them there.
+    /// The first call adds the headers to the server's HPACK table. Later calls send their indexes.
     fn headers(&self) -> Vec<u8> {
         let headers = [
             (":method", "POST"),

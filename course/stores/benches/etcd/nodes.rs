@@ -19,7 +19,7 @@ pub(crate) enum Store {
     Etcd,
 }
 
-/// Puts a value, however long that takes.
+/// Puts a value, and retries until the put succeeds.
 pub(crate) type Put = Box<dyn FnMut(&str, &str) + Send>;
 
 /// Running nodes with a new folder. Dropping them kills them.
@@ -121,7 +121,7 @@ impl Nodes {
         (0..count).map(client).collect()
     }
 
-    /// Returns when the leader was killed.
+    /// Kills the leader, and returns the time of the kill.
     pub(crate) fn kill_leader(&mut self) -> Instant {
         let leader = self.leader();
         let now = Instant::now();

@@ -1,4 +1,4 @@
-//! The commands, at the command line and in scripts.
+//! Tests the commands of `lab cluster`, at the command line and in scripts.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
@@ -127,7 +127,7 @@ fn a_request_has_a_limit() {
     assert!(store.ok("get k").trim_end() == most);
 }
 
-/// Checks the folders and the logs of the nodes.
+/// Checks that only the owner can access the nodes' folders and logs.
 #[cfg(unix)]
 pub(crate) fn assert_nodes_are_private(store: &Store) {
     for path in fs::read_dir(store.path("")).unwrap().map(|entry| entry.unwrap().path()) {

@@ -1,4 +1,4 @@
-//! Power cuts and failures of the disk. `power_cut.rs` makes them.
+//! Tests a cluster under power cuts and disk failures, which `power_cut.rs` injects.
 
 use std::fs;
 use std::path::Path;

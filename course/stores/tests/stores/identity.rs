@@ -1,4 +1,4 @@
-//! Nodes whose folders are lost, foreign, swapped or old.
+//! Tests that a node detects a data folder that is lost, foreign, swapped or outdated.
 
 use std::fs;
 
@@ -187,7 +187,7 @@ fn random_kills_with_lost_and_swapped_folders_lose_no_write() {
         if let Ok(value) = machines.client().script("get k --timeout 1.5", "") {
             assert_eq!(value.trim(), expected, "{case}");
         }
-        // The kills also hit starts, at which a node writes its stamp and its witness.
+        // Also kill nodes during startup, when they write their stamp and their marker file.
         for _ in 0..3 {
             machines.start(&[rng.below(3) as usize]);
             labrt::thread::sleep(labrt::time::Duration::from_millis(rng.below(30)));

@@ -13,7 +13,7 @@ pub(crate) struct Machines {
     pub(crate) stores: Vec<Store>,
     pub(crate) addresses: Vec<String>,
     children: Vec<Option<Child>>,
-    /// The errors of each node. A pipe would fill up, and block the node.
+    /// The stderr file of each node. A pipe would fill up, and block the node.
     logs: TempDir,
 }
 
@@ -25,7 +25,7 @@ impl Machines {
         let free = ports.filter(|it| TcpListener::bind(it).is_ok());
         let addresses = Vec::from_iter(free.take(names.len()));
         let servers = names.iter().filter(|name| name[..1] == names[0][..1]).count();
-        // Without its own token, a node could meet one of another test.
+        // A unique token keeps these nodes from connecting to those of a different test.
         let token = labrt::rng().next_u64().to_string();
         let store = |_| {
             let mut store = Store::new(program);
@@ -38,7 +38,7 @@ impl Machines {
         Machines { names, stores, addresses, children, logs: tempfile::tempdir().unwrap() }
     }
 
-    /// Starts nodes, after it has killed them if they run.
+    /// Starts these nodes. Kills any of them that are running first.
     pub(crate) fn start(&mut self, nodes: &[usize]) {
         self.kill(nodes);
         for &node in nodes {
@@ -90,7 +90,7 @@ impl Machines {
         &self.stores[0]
     }
 
-    /// Waits until `status` has a text so many times.
+    /// Waits until the output of `status` contains `text` exactly `count` times.
     #[track_caller]
     pub(crate) fn await_status(&self, text: &str, count: usize) {
         eventually(text, || self.client().ok("status --timeout 0").matches(text).count() == count);

@@ -1,4 +1,4 @@
-//! Starts the binaries as a user does. `.ci/store` has the slow checks.
+//! End-to-end tests of the `lab cluster` binaries. `.ci/store` has the slow checks.
 
 #[cfg(unix)]
 mod chapter;

@@ -1,4 +1,4 @@
-//! New clusters from one intact disk.
+//! Tests `recover`, which creates a new cluster from one intact disk.
 
 use std::fs;
 
@@ -6,7 +6,7 @@ use crate::machines::Machines;
 use crate::repairs::copy_node;
 use crate::support::{KVRAFT, KVRAFT1, SHARDKV, Store, copy, remove};
 
-/// Runs `recover` on folders of `old`. The text has no paths.
+/// Runs `recover` on node folders of `old`. Strips the path of `old` from the output.
 pub(crate) fn recover(new: &Store, old: &Store, nodes: &str) -> Result<String, String> {
     let folders = nodes.split(' ').map(|node| old.path(node));
     let output = new.command("recover").args(folders).output().unwrap();

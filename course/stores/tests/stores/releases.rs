@@ -1,4 +1,4 @@
-//! The data and the command lines of the releases keep working. Never change a sample or a line.
+//! Tests that released data and command lines keep working. Never change a sample or a line.
 //!
 //! `--servers 1 --max-raft-state 800` wrote most samples, so no peer can make up for a journal that
 //! is misread. Each server with keys has a snapshot, and a log after it. In shardkv, g2 has joined
@@ -65,7 +65,7 @@ fn a_cluster_of_a_release_migrates_without_a_node_that_has_lost_its_disk() {
     assert!(store.error("restart s2").contains("so the node has lost its data"));
     store.ok("replace s2");
     assert!(store.script("", "kill s0\nget k").unwrap().ends_with("\n250\n"));
-    // From now on, a folder of the release is as wrong as any other.
+    // After the migration, a node rejects a legacy folder like any other foreign disk.
     copy(&with_sample(KVRAFT, "5b7197e4/kvraft-3").path("s0"), &store.path("s0"));
     assert!(store.error("restart s0").contains("s0 is not the disk that this node had"));
 }
@@ -160,7 +160,7 @@ recover old/s0 old/g1-0";
 
 #[test]
 fn the_command_lines_of_the_releases_are_accepted() {
-    // With `--help` at the end, the program reads the words before it, and does nothing else.
+    // With `--help` at the end, the binary only parses the arguments before it.
     let store = Store::new(SHARDKV);
     for line in LINES.lines() {
         assert!(store.ok(&format!("{line} --help")).contains("Usage:"), "{line}");

@@ -1,9 +1,9 @@
-//! Replaced disks that return, restores that miss a machine, and other repairs.
+//! Tests cluster repairs, such as replaced disks that return and restores that miss a machine.
 
 use crate::machines::Machines;
 use crate::support::{KVRAFT, KVRAFT1, SHARDKV, Store, copy, remove};
 
-/// Copies the folder and the witness of a node.
+/// Copies a node's data folder and its marker file.
 pub(crate) fn copy_node(from: &Store, to: &Store, node: &str) {
     for name in [node, &format!("disk-of-{node}")] {
         copy(&from.path(name), &to.path(name));
@@ -41,7 +41,7 @@ fn a_machine_that_has_missed_a_restore_stops_and_can_be_replaced() {
     machines.kill(&[1, 2]);
     copy_node(&backup, &machines.stores[0], "s0");
     copy_node(&backup, &machines.stores[1], "s1");
-    // The restored nodes get more starts than they have lost, so counts would not tell.
+    // Restart more often than the restore has undone, so that start counts cannot reveal it.
     for _ in 0..2 {
         machines.start(&[0, 1]);
         machines.client().ok("put k after");

@@ -1,4 +1,4 @@
-//! A program and the folder of its cluster.
+//! Test helpers that run a cluster binary on a temporary data folder.
 
 use std::fs;
 use std::io::{Seek, Write};
@@ -13,10 +13,10 @@ pub(crate) const KVRAFT: &str = env!("CARGO_BIN_EXE_kvraft-cluster");
 pub(crate) const KVRAFT1: &str = env!("CARGO_BIN_EXE_kvraft1-cluster");
 pub(crate) const SHARDKV: &str = env!("CARGO_BIN_EXE_shardkv-cluster");
 
-/// A program with a new folder. Dropping it stops its cluster.
+/// A cluster binary with a temporary data folder. Dropping it stops the cluster.
 pub(crate) struct Store {
     pub(crate) program: &'static str,
-    /// The library that replaces the system's calls.
+    /// The `LD_PRELOAD` library that intercepts system calls.
     pub(crate) preload: Option<PathBuf>,
     /// The options of each command.
     pub(crate) options: String,
@@ -40,14 +40,14 @@ impl Store {
         fs::create_dir(self.folder.path()).unwrap();
     }
 
-    /// Returns a text without the path of the folder.
+    /// Strips the data folder's path from `text`.
     pub(crate) fn shortened(&self, text: &str) -> String {
         text.replace(&format!("{}{}", self.folder.path().display(), std::path::MAIN_SEPARATOR), "")
     }
 
     pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = Command::new(self.program);
-        // The machine may be busy. Only a test that fails waits so long.
+        // The timeout is generous for busy machines. Only a failing test reaches it.
         command.args(["--timeout", "60", "--data"]).arg(self.folder.path());
         command.args(self.options.split_whitespace()).args(line.split_whitespace());
         command.env("CLUSTER_TOKEN", self.token.as_deref().unwrap_or_default());
@@ -56,7 +56,7 @@ impl Store {
         command
     }
 
-    /// Runs the program with a script as its input. Returns its output, or its errors if it fails.
+    /// Runs the binary with `script` on stdin. Returns its stdout, or its stderr if it fails.
     pub(crate) fn script(&self, line: &str, script: &str) -> Result<String, String> {
         // With a pipe, a long script and a long output would wait for each other.
         let mut input = tempfile::tempfile().unwrap();
