@@ -1,16 +1,16 @@
-//! The client of the register.
+//! A client that reads and writes the replicated register.
 
 use labrpc::ClientEnd;
 use labrt::time::Duration;
 use serde::{Deserialize, Serialize};
 use tester::register::Register;
 
-use crate::links::TIMEOUT;
-use crate::server::TICK;
+use crate::links::RPC_TIMEOUT;
+use crate::server::TICK_INTERVAL;
 
-/// How long a library may take to decide a command. A client waits so long only now and then,
-/// because it should not miss much while it waits at a server that is cut off.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(1);
+/// How long a library may take to decide a command. Only some retries wait this long, so that a
+/// client does not spend much of the run waiting at a partitioned server.
+pub(crate) const DECISION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The argument of a read. A report would show `()` as `null`.
 #[derive(Serialize, Deserialize)]
@@ -34,20 +34,19 @@ impl Clerk {
         Clerk { servers }
     }
 
-    /// Tries until a leader answers. It does not remember the leader, so that a deposed one gets
-    /// requests too.
+    /// Retries until a leader replies. Caches no leader, so that a deposed one gets requests too.
     fn call(&self, method: &str, argument: &impl Serialize) -> Option<i64> {
         let mut tries = 0;
         loop {
             tries += 1;
-            let timeout = if tries % 5 == 0 { PATIENCE } else { TIMEOUT };
+            let timeout = if tries % 5 == 0 { DECISION_TIMEOUT } else { RPC_TIMEOUT };
             for end in &self.servers {
                 if let Some(Reply::Value(value)) = end.with_timeout(timeout).call(method, argument)
                 {
                     return value;
                 }
             }
-            labrt::thread::sleep(TICK);
+            labrt::thread::sleep(TICK_INTERVAL);
         }
     }
 }

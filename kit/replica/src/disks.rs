@@ -1,10 +1,10 @@
-//! The saved records. They stay in memory, so they need no encoding. A server's storage gets one
-//! byte for each, and so decides how many survive a crash.
+//! Simulates each server's disk. Records stay in memory, so they need no encoding. The server's
+//! `Persister` stores one byte per record, and thus determines how many survive a crash.
 
 use labrt::storage::Persister;
 use real_parking_lot::Mutex;
 
-use crate::ledger::Clue;
+use crate::decision_log::CrashHint;
 
 pub(crate) struct Disks<T>(Mutex<Vec<Disk<T>>>);
 
@@ -12,25 +12,24 @@ struct Disk<T> {
     /// Only this incarnation of the server may append.
     incarnation: u64,
     records: Vec<T>,
-    /// What it means if a crash undoes the latest save.
-    if_undone: Option<Clue>,
+    /// What to report if a crash undoes the latest save.
+    loss_hint: Option<CrashHint>,
 }
 
 impl<T: Clone> Disks<T> {
     pub(crate) fn new(nodes: usize) -> Self {
-        let empty = |_| Disk { incarnation: 0, records: Vec::new(), if_undone: None };
+        let empty = |_| Disk { incarnation: 0, records: Vec::new(), loss_hint: None };
         Disks(Mutex::new((0..nodes).map(empty).collect()))
     }
 
-    /// Gives the disk to a new incarnation. Returns the records that have survived, and the clue of
-    /// one that has not.
-    pub(crate) fn load(&self, setup: &tester::Setup) -> (Vec<T>, Option<Clue>) {
+    /// Hands the disk to a new incarnation. Returns its records, and a hint if one was lost.
+    pub(crate) fn load(&self, setup: &tester::Setup) -> (Vec<T>, Option<CrashHint>) {
         let survivors = setup.persister.log_size();
         let disk = &mut self.0.lock()[setup.me];
-        let clue = disk.if_undone.take().filter(|_| survivors < disk.records.len());
+        let hint = disk.loss_hint.take().filter(|_| survivors < disk.records.len());
         disk.incarnation = setup.incarnation;
         disk.records.truncate(survivors);
-        (disk.records.clone(), clue)
+        (disk.records.clone(), hint)
     }
 
     /// Saves a record, unless the server crashes.
@@ -39,7 +38,7 @@ impl<T: Clone> Disks<T> {
         (server, incarnation): (usize, u64),
         storage: &Persister,
         record: T,
-        if_undone: Option<Clue>,
+        loss_hint: Option<CrashHint>,
     ) {
         let mut disks = self.0.lock();
         let disk = &mut disks[server];
@@ -48,7 +47,7 @@ impl<T: Clone> Disks<T> {
         }
         let kept = disk.records.len();
         disk.records.push(record);
-        disk.if_undone = if_undone;
+        disk.loss_hint = loss_hint;
         // The save may let other threads run.
         drop(disks);
         storage.save_delta(&[], kept, None, |log| log.push(0));

@@ -1,4 +1,4 @@
-//! The effects that an adapter asks for.
+//! Queues the effects that a library's adapter requests: saves, messages and decisions.
 
 use std::fmt;
 use std::panic::Location;
@@ -9,7 +9,7 @@ use real_parking_lot::Mutex;
 use crate::{Command, Replica};
 
 /// A step with more effects is in an endless loop, which would fill the memory.
-const MOST_EFFECTS: usize = 100_000;
+const MAX_EFFECTS: usize = 100_000;
 
 /// A node's disk, network and state machine. Clones belong to the same node.
 ///
@@ -24,7 +24,7 @@ pub struct Io<R: Replica> {
     effects: Arc<Mutex<Effects<R>>>,
 }
 
-type Effects<R> = Vec<(Effect<R>, Site)>;
+type Effects<R> = Vec<(Effect<R>, CallSite)>;
 
 pub(crate) enum Effect<R: Replica> {
     Save(R::Record),
@@ -34,9 +34,9 @@ pub(crate) enum Effect<R: Replica> {
     AllowRead(u64),
 }
 
-/// The line of the adapter that has asked for an effect.
+/// The source location at which the adapter requested an effect.
 #[derive(Clone, Copy)]
-pub(crate) struct Site(pub(crate) &'static Location<'static>);
+pub(crate) struct CallSite(pub(crate) &'static Location<'static>);
 
 impl<R: Replica> Io<R> {
     pub(crate) fn new(me: usize, nodes: usize) -> Self {
@@ -80,7 +80,7 @@ impl<R: Replica> Io<R> {
         self.push(Effect::AllowRead(read));
     }
 
-    /// Draws a number below this one from the run's seed, for a timeout or the library's own seed.
+    /// Returns a seeded random number in `0..below`, for a timeout or the library's own seed.
     ///
     /// # Panics
     ///
@@ -94,8 +94,8 @@ impl<R: Replica> Io<R> {
     #[track_caller]
     fn push(&self, effect: Effect<R>) {
         let mut effects = self.effects.lock();
-        assert!(effects.len() < MOST_EFFECTS, "one step has {MOST_EFFECTS} effects, and goes on");
-        effects.push((effect, Site(Location::caller())));
+        assert!(effects.len() < MAX_EFFECTS, "one step has {MAX_EFFECTS} effects, and goes on");
+        effects.push((effect, CallSite(Location::caller())));
     }
 
     pub(crate) fn take(&self) -> Effects<R> {
@@ -115,14 +115,14 @@ impl<R: Replica> fmt::Debug for Io<R> {
     }
 }
 
-impl Site {
+impl CallSite {
     /// Fails the test, and blames this line.
     pub(crate) fn fail(self, finding: tester::Finding, message: String) -> ! {
         tester::raise(finding.check(self.0.file(), self.0.line()), message)
     }
 }
 
-impl fmt::Display for Site {
+impl fmt::Display for CallSite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", printing::with_slashes(self.0.file()), self.0.line())
     }

@@ -39,33 +39,33 @@
 //! | file | contents |
 //! |---|---|
 //! | `io` | the effects that an adapter asks for |
-//! | `run` | the rounds of faults, and the checks of progress |
-//! | `ambush` | crashes that are timed to hit an election, a save or a decision |
+//! | `fault_rounds` | the rounds of faults, and the checks of progress |
+//! | `targeted_crashes` | crashes that are timed to hit an election, a save or a decision |
 //! | `server` | calls a node, and carries out its effects |
 //! | `clerk` | the client of the register |
-//! | `ledger` | the decided commands, and the checks of safety |
+//! | `decision_log` | the decided commands, and the checks of safety |
 //! | `disks` | the saved records |
 //! | `links` | messages, sessions and the limit on message storms |
-//! | `text` | the name and the fields of a message, for reports |
+//! | `message_format` | the name and the fields of a message, for reports |
 
 // Clippy accepts this only for a whole crate.
 #![expect(clippy::disallowed_types, reason = "an adapter may hold real locks when it calls `Io`")]
 
-mod ambush;
 mod clerk;
+mod decision_log;
 mod disks;
+mod fault_rounds;
 mod io;
-mod ledger;
 mod links;
-mod run;
+mod message_format;
 mod server;
-mod text;
+mod targeted_crashes;
 
 use std::fmt::Debug;
 
+pub use fault_rounds::test;
 pub use io::Io;
 pub use links::Links;
-pub use run::test;
 
 /// What the nodes agree on. Each proposal has a new number, which is never 0.
 pub type Command = u64;
@@ -96,7 +96,7 @@ pub trait Replica: Send + Sized + 'static {
     /// the oldest first.
     fn start(io: Io<Self>, saved: Vec<Self::Record>) -> Self;
 
-    /// Says that 20 ms have passed. An election timeout should have 10 to 50 ticks.
+    /// Advances the node's clock by 20 ms. An election timeout should be 10 to 50 ticks.
     fn tick(&mut self);
 
     /// Delivers a message.
@@ -119,7 +119,7 @@ pub trait Replica: Send + Sized + 'static {
         false
     }
 
-    /// With [`Links::Sessions`], says that a new session with this peer has begun. The last
+    /// With [`Links::Sessions`], reports that a new session with this peer has begun. The last
     /// messages of the old one may be lost, in both directions.
     fn reconnected(&mut self, _peer: usize) {}
 

@@ -1,5 +1,5 @@
-//! Messages between servers. They stay in memory, so they need no encoding, and only their numbers
-//! go through the network and its faults.
+//! Delivers messages between servers, as datagrams or in ordered sessions. Messages stay in memory,
+//! so they need no encoding; only their indices pass through the simulated network.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
@@ -12,18 +12,17 @@ use labrt::time::{self, Duration};
 use real_parking_lot::Mutex;
 use tester::{FailureKind, Finding, ms};
 
-use crate::io::Site;
-use crate::text::Ticket;
+use crate::io::CallSite;
+use crate::message_format::MessageId;
 
-/// How long a call waits for its reply.
-pub(crate) const TIMEOUT: Duration = ms(200);
+pub(crate) const RPC_TIMEOUT: Duration = ms(200);
 
-/// A link carries one message in this time on average, which is about a round trip.
-const PACE: Duration = ms(1);
+/// The average time per message that a link sustains, which is about a round trip.
+const SEND_INTERVAL: Duration = ms(1);
 
-/// So many more messages are a storm. A run has fewer commands, so a server may catch up with one
-/// message for each.
-const BURST: u32 = 10_000;
+/// A link that exceeds its rate by this many messages has a message storm. A run has fewer
+/// commands, so a server may catch up with one message per command.
+const MAX_BURST: u32 = 10_000;
 
 /// What the library expects of the network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,14 +36,14 @@ pub enum Links {
 }
 
 /// The messages and sessions of a run.
-pub(crate) struct Post<M> {
+pub(crate) struct Transport<M> {
     links: Links,
     kinds: &'static [&'static str],
-    /// A copy of a message may arrive at any later time, so all are kept.
-    letters: Mutex<Vec<Letter<M>>>,
+    /// A duplicate may arrive at any later time, so all messages are kept.
+    envelopes: Mutex<Vec<Envelope<M>>>,
     sessions: Mutex<BTreeMap<Pair, Session>>,
-    /// When the newest of the messages that have arrived twice was sent.
-    newest_copy: Mutex<Option<Duration>>,
+    /// The send time of the newest message that has arrived twice.
+    newest_duplicate: Mutex<Option<Duration>>,
 }
 
 /// Two servers, the lower one first.
@@ -63,73 +62,73 @@ struct Session {
 }
 
 #[derive(Clone)]
-struct Letter<M> {
+struct Envelope<M> {
     from: usize,
     session: Session,
     message: M,
-    sent: Duration,
+    sent_at: Duration,
     has_arrived: bool,
 }
 
 /// The work for the thread of an ordered link.
-enum Job<M> {
+enum LinkJob<M> {
     Connect(Session),
-    Deliver(Letter<M>),
+    Deliver(Envelope<M>),
 }
 
 /// The links of one incarnation of a server.
-pub(crate) struct Port<M> {
+pub(crate) struct Endpoint<M> {
     me: usize,
-    post: Arc<Post<M>>,
+    transport: Arc<Transport<M>>,
     peers: Vec<Peer<M>>,
     /// The node's messages to itself, which need no network.
-    own: VecDeque<M>,
+    loopback: VecDeque<M>,
 }
 
 struct Peer<M> {
     end: ClientEnd,
-    /// Only ordered links have a queue. Its thread ends with the port.
-    queue: Option<Sender<Job<M>>>,
+    /// Only ordered links have a queue. Its thread exits when the endpoint is dropped.
+    queue: Option<Sender<LinkJob<M>>>,
     /// The latest session that the node knows of.
     session: Session,
-    /// The number of the latest letter from the peer.
-    heard: Option<usize>,
-    /// When the link would be free, if each message took [`PACE`].
+    /// The index of the latest message from the peer.
+    last_seq: Option<usize>,
+    /// When the link would be free, if each message took [`SEND_INTERVAL`].
     busy_until: Duration,
 }
 
-impl<M: Clone + Debug + Send + 'static> Post<M> {
+impl<M: Clone + Debug + Send + 'static> Transport<M> {
     pub(crate) fn new(links: Links, kinds: &'static [&'static str]) -> Self {
-        Post {
+        Transport {
             links,
             kinds,
-            letters: Mutex::default(),
+            envelopes: Mutex::default(),
             sessions: Mutex::default(),
-            newest_copy: Mutex::default(),
+            newest_duplicate: Mutex::default(),
         }
     }
 
-    pub(crate) fn newest_copy(&self) -> Option<Duration> {
-        *self.newest_copy.lock()
+    pub(crate) fn newest_duplicate(&self) -> Option<Duration> {
+        *self.newest_duplicate.lock()
     }
 
-    /// Returns a letter that arrives, and notes if it is a copy.
-    fn take(&self, ticket: &Ticket) -> Letter<M> {
-        let letter = &mut self.letters.lock()[ticket.number];
-        if letter.has_arrived && self.links == Links::Datagrams {
-            let mut newest = self.newest_copy.lock();
-            *newest = newest.max(Some(letter.sent));
+    /// Looks up an arriving message, and records whether it is a duplicate.
+    fn receive(&self, id: &MessageId) -> Envelope<M> {
+        let envelope = &mut self.envelopes.lock()[id.number];
+        if envelope.has_arrived && self.links == Links::Datagrams {
+            let mut newest = self.newest_duplicate.lock();
+            *newest = newest.max(Some(envelope.sent_at));
         }
-        letter.has_arrived = true;
-        letter.clone()
+        envelope.has_arrived = true;
+        envelope.clone()
     }
 
     fn session(&self, pair: Pair) -> Session {
         self.sessions.lock().get(&pair).copied().unwrap_or_default()
     }
 
-    /// Changes the session of a pair, unless another one has begun meanwhile.
-    fn replace(&self, pair: Pair, old: Session, new: Session) {
+    /// Replaces the session of a pair only if it still equals `old`.
+    fn set_session(&self, pair: Pair, old: Session, new: Session) {
         let mut sessions = self.sessions.lock();
         let session = sessions.entry(pair).or_default();
         if *session == old {
@@ -137,122 +136,127 @@ impl<M: Clone + Debug + Send + 'static> Post<M> {
         }
     }
 
-    fn end(&self, pair: Pair, session: Session) {
-        self.replace(pair, session, Session { number: session.number + 1, is_pending: true });
+    fn end_session(&self, pair: Pair, session: Session) {
+        self.set_session(pair, session, Session { number: session.number + 1, is_pending: true });
     }
 
-    /// Returns whether the letter has certainly arrived.
-    fn deliver(&self, end: &ClientEnd, letter: Letter<M>) -> bool {
+    /// Sends a message, and returns whether the peer acknowledged it.
+    fn deliver(&self, end: &ClientEnd, envelope: Envelope<M>) -> bool {
         let mut text = String::new();
         if labrt::trace::is_recorded() {
-            let shown = labrt::sync::peek_at(time::peek(), || format!("{:?}", letter.message));
+            let shown = labrt::sync::peek_at(time::peek(), || format!("{:?}", envelope.message));
             text = shown.unwrap_or_default();
         }
-        let mut letters = self.letters.lock();
-        let ticket = Ticket::new(letters.len(), text, self.kinds);
-        letters.push(letter);
-        drop(letters);
-        end.call::<_, ()>("Peer.Send", &ticket).is_some()
+        let mut envelopes = self.envelopes.lock();
+        let id = MessageId::new(envelopes.len(), text, self.kinds);
+        envelopes.push(envelope);
+        drop(envelopes);
+        end.call::<_, ()>("Peer.Send", &id).is_some()
     }
 
-    /// Runs one direction of an ordered link. A letter leaves when the one before has arrived.
-    fn serve(&self, pair: Pair, end: &ClientEnd, jobs: &Receiver<Job<M>>) {
+    /// Runs one direction of an ordered link, with one message in flight at a time.
+    fn run_link(&self, pair: Pair, end: &ClientEnd, jobs: &Receiver<LinkJob<M>>) {
         for job in jobs {
             match job {
-                Job::Connect(session) if session == self.session(pair) => {
+                LinkJob::Connect(session) if session == self.session(pair) => {
                     if end.call::<_, ()>("Peer.Connect", &()).is_some() {
-                        self.replace(pair, session, Session { is_pending: false, ..session });
+                        self.set_session(pair, session, Session { is_pending: false, ..session });
                     }
                 }
-                Job::Deliver(letter) if letter.session == self.session(pair) => {
-                    let session = letter.session;
-                    if !self.deliver(end, letter) {
-                        self.end(pair, session);
+                LinkJob::Deliver(envelope) if envelope.session == self.session(pair) => {
+                    let session = envelope.session;
+                    if !self.deliver(end, envelope) {
+                        self.end_session(pair, session);
                     }
                 }
-                Job::Connect(_) | Job::Deliver(_) => {}
+                LinkJob::Connect(_) | LinkJob::Deliver(_) => {}
             }
         }
     }
 }
 
-impl<M: Clone + Debug + Send + 'static> Port<M> {
-    pub(crate) fn open(post: &Arc<Post<M>>, setup: &tester::Setup) -> Self {
+impl<M: Clone + Debug + Send + 'static> Endpoint<M> {
+    pub(crate) fn open(transport: &Arc<Transport<M>>, setup: &tester::Setup) -> Self {
         let mut peers = Vec::new();
         for (to, end) in setup.ends.iter().enumerate() {
-            let end = end.with_timeout(TIMEOUT);
+            let end = end.with_timeout(RPC_TIMEOUT);
             let mut queue = None;
-            if post.links == Links::Sessions && to != setup.me {
+            if transport.links == Links::Sessions && to != setup.me {
                 let pair = pair(setup.me, to);
                 if setup.incarnation > 1 {
-                    post.end(pair, post.session(pair));
+                    transport.end_session(pair, transport.session(pair));
                 }
                 let (sender, jobs) = channel::unbounded();
-                let post = Arc::clone(post);
+                let transport = Arc::clone(transport);
                 let end = end.clone();
-                thread::go(format!("link to S{to}"), move || post.serve(pair, &end, &jobs));
+                thread::go(format!("link to S{to}"), move || transport.run_link(pair, &end, &jobs));
                 queue = Some(sender);
             }
             let session = Session::default();
-            peers.push(Peer { end, queue, session, heard: None, busy_until: Duration::ZERO });
+            peers.push(Peer { end, queue, session, last_seq: None, busy_until: Duration::ZERO });
         }
-        Port { me: setup.me, post: Arc::clone(post), peers, own: VecDeque::new() }
+        Endpoint {
+            me: setup.me,
+            transport: Arc::clone(transport),
+            peers,
+            loopback: VecDeque::new(),
+        }
     }
 
-    pub(crate) fn send(&mut self, to: usize, message: &M, site: Site) {
+    pub(crate) fn send(&mut self, to: usize, message: &M, site: CallSite) {
         let me = self.me;
         let peer = &mut self.peers[to];
         let now = time::peek();
-        peer.busy_until = peer.busy_until.max(now) + PACE;
-        if peer.busy_until > now + BURST * PACE {
+        peer.busy_until = peer.busy_until.max(now) + SEND_INTERVAL;
+        if peer.busy_until > now + MAX_BURST * SEND_INTERVAL {
             let message = format!(
-                "a storm of messages: S{me} sends to S{to} at {site}, and is {BURST} messages ahead \
-                 of one per {PACE:?}"
+                "a storm of messages: S{me} sends to S{to} at {site}, and is {MAX_BURST} messages ahead \
+                 of one per {SEND_INTERVAL:?}"
             );
             site.fail(Finding::new(FailureKind::TooCostly).servers([me, to]), message);
         }
-        // A list in the message may have far more room than items, and we keep all messages.
+        // Cloning drops the spare capacity of vectors, which matters because all messages are kept.
         let message = message.clone();
         if to == me {
-            return self.own.push_back(message);
+            return self.loopback.push_back(message);
         }
-        let letter =
-            Letter { from: me, session: peer.session, message, sent: now, has_arrived: false };
+        let envelope =
+            Envelope { from: me, session: peer.session, message, sent_at: now, has_arrived: false };
         if let Some(queue) = &peer.queue {
             // The thread of the link ends early only with the run.
-            let _ = queue.send(Job::Deliver(letter));
+            let _ = queue.send(LinkJob::Deliver(envelope));
         } else {
-            let post = Arc::clone(&self.post);
+            let transport = Arc::clone(&self.transport);
             let end = peer.end.clone();
-            thread::go("send", move || _ = post.deliver(&end, letter));
+            thread::go("send", move || _ = transport.deliver(&end, envelope));
         }
     }
 
-    /// Returns the sender and the message of a ticket, unless its session must not deliver it.
-    pub(crate) fn accept(&mut self, ticket: &Ticket) -> Option<(usize, M)> {
-        let Letter { from, session, message, .. } = self.post.take(ticket);
-        if self.post.links == Links::Sessions {
+    /// Returns the sender and the message, unless its session is over or it is out of order.
+    pub(crate) fn accept(&mut self, id: &MessageId) -> Option<(usize, M)> {
+        let Envelope { from, session, message, .. } = self.transport.receive(id);
+        if self.transport.links == Links::Sessions {
             let peer = &mut self.peers[from];
-            let is_current = session == self.post.session(pair(self.me, from));
-            if !is_current || Some(ticket.number) <= peer.heard {
+            let is_current = session == self.transport.session(pair(self.me, from));
+            if !is_current || Some(id.number) <= peer.last_seq {
                 return None;
             }
-            peer.heard = Some(ticket.number);
+            peer.last_seq = Some(id.number);
         }
         Some((from, message))
     }
 
-    pub(crate) fn next_own(&mut self) -> Option<M> {
-        self.own.pop_front()
+    pub(crate) fn next_loopback(&mut self) -> Option<M> {
+        self.loopback.pop_front()
     }
 
     /// Tries to connect the pending sessions. The lower server of a pair does that.
     pub(crate) fn connect(&self) {
         for (to, peer) in self.peers.iter().enumerate().skip(self.me) {
             let Some(queue) = &peer.queue else { continue };
-            let session = self.post.session(pair(self.me, to));
+            let session = self.transport.session(pair(self.me, to));
             if session.is_pending && queue.is_empty() {
-                let _ = queue.send(Job::Connect(session));
+                let _ = queue.send(LinkJob::Connect(session));
             }
         }
     }
@@ -260,7 +264,7 @@ impl<M: Clone + Debug + Send + 'static> Port<M> {
     /// Returns a peer with a session that the node does not know of yet.
     pub(crate) fn next_reconnected(&mut self) -> Option<usize> {
         for (to, peer) in self.peers.iter_mut().enumerate() {
-            let session = self.post.session(pair(self.me, to));
+            let session = self.transport.session(pair(self.me, to));
             if !session.is_pending && session != peer.session {
                 peer.session = session;
                 return Some(to);

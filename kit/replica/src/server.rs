@@ -1,4 +1,4 @@
-//! A server: calls its node, and carries out the node's effects.
+//! Wraps a library's node in a simulated server, which drives it and performs its effects.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,26 +13,26 @@ use labrt::time::{self, Duration};
 use tester::faults::{Faults, Machine};
 use tester::{Setup, ms};
 
-use crate::ambush::{Ambush, Moment};
-use crate::clerk::{PATIENCE, Read, Reply};
+use crate::clerk::{DECISION_TIMEOUT, Read, Reply};
+use crate::decision_log::{CrashHint, DecisionLog, Origin, VisibleWrite};
 use crate::disks::Disks;
-use crate::io::{Effect, Site};
-use crate::ledger::{Clue, Decider, Ledger, Shown};
-use crate::links::{Port, Post};
-use crate::text::Ticket;
+use crate::io::{CallSite, Effect};
+use crate::links::{Endpoint, Transport};
+use crate::message_format::MessageId;
+use crate::targeted_crashes::{CrashInjector, Trigger};
 use crate::{Command, Io, Links, Replica};
 
-pub(crate) const TICK: Duration = ms(20);
+pub(crate) const TICK_INTERVAL: Duration = ms(20);
 
-/// A message has left its server after this time.
-const DEPARTURE: Duration = ms(1);
+/// How long a message takes to leave its server.
+const SEND_DELAY: Duration = ms(1);
 
-/// What outlives the servers of a run.
-pub(crate) struct World<R: Replica> {
-    pub(crate) ledger: real_parking_lot::Mutex<Ledger>,
-    pub(crate) ambush: Ambush,
+/// The state that all servers of a run share. It survives their crashes.
+pub(crate) struct RunState<R: Replica> {
+    pub(crate) log: real_parking_lot::Mutex<DecisionLog>,
+    pub(crate) crashes: CrashInjector,
     faults: Faults,
-    post: Arc<Post<R::Message>>,
+    transport: Arc<Transport<R::Message>>,
     disks: Disks<R::Record>,
 }
 
@@ -42,7 +42,7 @@ pub(crate) struct Node<R: Replica>(Arc<Server<R>>);
 struct Server<R: Replica> {
     state: Mutex<State<R>>,
     io: Io<R>,
-    world: Arc<World<R>>,
+    run: Arc<RunState<R>>,
     machine: Arc<Machine>,
     storage: Arc<Persister>,
     incarnation: u64,
@@ -54,35 +54,35 @@ struct Server<R: Replica> {
 
 struct State<R: Replica> {
     replica: R,
-    port: Port<R::Message>,
-    /// The line that has restored a snapshot, if no command has followed it yet.
-    snapshot: Option<Site>,
+    endpoint: Endpoint<R::Message>,
+    /// The call site that restored a snapshot, if no command has followed it yet.
+    snapshot: Option<CallSite>,
     /// The handlers that wait for a command.
     proposals: BTreeMap<Command, Sender<Reply>>,
     /// The handlers that wait for a read, each with the write that it must see.
-    reads: BTreeMap<u64, (Sender<Reply>, Option<Shown>)>,
+    reads: BTreeMap<u64, (Sender<Reply>, Option<VisibleWrite>)>,
 }
 
-impl<R: Replica> World<R> {
+impl<R: Replica> RunState<R> {
     pub(crate) fn new(faults: Faults, nodes: usize, links: Links) -> Self {
-        World {
-            ledger: Default::default(),
-            ambush: Ambush::new(faults.clone()),
+        RunState {
+            log: Default::default(),
+            crashes: CrashInjector::new(faults.clone()),
             faults,
-            post: Arc::new(Post::new(links, R::KINDS)),
+            transport: Arc::new(Transport::new(links, R::KINDS)),
             disks: Disks::new(nodes),
         }
     }
 }
 
 impl<R: Replica> Node<R> {
-    pub(crate) fn start(setup: Setup, world: &Arc<World<R>>) -> Self {
+    pub(crate) fn start(setup: Setup, run: &Arc<RunState<R>>) -> Self {
         let io = Io::new(setup.me, setup.ends.len());
-        let (saved, clue) = world.disks.load(&setup);
-        world.ledger.lock().clues.extend(clue);
+        let (saved, hint) = run.disks.load(&setup);
+        run.log.lock().crash_hints.extend(hint);
         let state = Mutex::new(State {
             replica: R::start(io.clone(), saved),
-            port: Port::open(&world.post, &setup),
+            endpoint: Endpoint::open(&run.transport, &setup),
             snapshot: None,
             proposals: BTreeMap::new(),
             reads: BTreeMap::new(),
@@ -90,8 +90,8 @@ impl<R: Replica> Node<R> {
         let server = Arc::new(Server {
             state,
             io,
-            world: Arc::clone(world),
-            machine: world.faults.booting().expect("the cluster has made a machine"),
+            run: Arc::clone(run),
+            machine: run.faults.booting().expect("the cluster has made a machine"),
             storage: setup.persister,
             incarnation: setup.incarnation,
             is_killed: AtomicBool::new(false),
@@ -116,7 +116,7 @@ impl<R: Replica> tester::Node for Node<R> {
         let [receiver, reader, writer] = [(); 3].map(|()| Arc::clone(&self.0));
         vec![
             Service::new("Peer")
-                .method("Send", move |ticket| receiver.receive(&ticket))
+                .method("Send", move |id| receiver.receive(&id))
                 .method("Connect", |(): ()| ()),
             Service::new("Register")
                 .method("Read", move |Read {}| reader.submit(None))
@@ -145,17 +145,17 @@ impl<R: Replica> Server<R> {
 
     fn tick_until_down(&self) {
         while !self.is_down() {
-            thread::sleep(TICK);
+            thread::sleep(TICK_INTERVAL);
             self.step(|state| {
-                state.port.connect();
+                state.endpoint.connect();
                 state.replica.tick();
             });
         }
     }
 
-    fn receive(&self, ticket: &Ticket) {
+    fn receive(&self, id: &MessageId) {
         self.step(|state| {
-            if let Some((from, message)) = state.port.accept(ticket) {
+            if let Some((from, message)) = state.endpoint.accept(id) {
                 state.replica.receive(from, message);
             }
         });
@@ -166,29 +166,29 @@ impl<R: Replica> Server<R> {
         let (handler, reply) = channel::bounded(1);
         self.step(|state| {
             if !state.replica.is_leader() {
-                return answer(Some(handler), Reply::NotLeader);
+                return send_reply(Some(handler), Reply::NotLeader);
             }
-            let command = self.world.ledger.lock().propose(write);
+            let command = self.run.log.lock().propose(write);
             if write.is_none() && state.replica.read(command) {
-                let shown = self.world.ledger.lock().begin_read();
-                state.reads.insert(command, (handler, shown));
+                let write_to_see = self.run.log.lock().begin_read();
+                state.reads.insert(command, (handler, write_to_see));
             } else {
                 state.replica.propose(command);
                 state.proposals.insert(command, handler);
             }
         });
         // The client must still be there for the reply.
-        reply.recv_timeout(PATIENCE - TICK).unwrap_or(Reply::Timeout)
+        reply.recv_timeout(DECISION_TIMEOUT - TICK_INTERVAL).unwrap_or(Reply::Timeout)
     }
 
-    /// Makes a call of the node, and those that its port has for it.
+    /// Calls the node. Delivers reconnections before the call, and loopback messages after it.
     fn step(&self, call: impl FnOnce(&mut State<R>)) {
         let mut state = self.state.lock();
-        while let Some(peer) = state.port.next_reconnected() {
+        while let Some(peer) = state.endpoint.next_reconnected() {
             self.call(&mut state, |state| state.replica.reconnected(peer));
         }
         self.call(&mut state, call);
-        while let Some(message) = state.port.next_own() {
+        while let Some(message) = state.endpoint.next_loopback() {
             self.call(&mut state, |state| state.replica.receive(self.io.me, message));
         }
         drop(state);
@@ -203,11 +203,11 @@ impl<R: Replica> Server<R> {
         }
         call(state);
         state.replica.flush();
-        let clue = self.world.ambush.observe(me, || state.replica.describe());
-        self.world.ledger.lock().clues.extend(clue);
+        let hint = self.run.crashes.observe(me, || state.replica.describe());
+        self.run.log.lock().crash_hints.extend(hint);
         let is_leader = state.replica.is_leader();
         if !self.is_leader.swap(is_leader, Relaxed) && is_leader {
-            self.world.ambush.reach(Moment::Election, me);
+            self.run.crashes.on_event(Trigger::Election, me);
         }
         let mut sent = None;
         for (effect, site) in self.io.take() {
@@ -217,7 +217,7 @@ impl<R: Replica> Server<R> {
             match effect {
                 Effect::Save(record) => self.save(record, site, sent.take()),
                 Effect::Send(to, message) => {
-                    state.port.send(to, &message, site);
+                    state.endpoint.send(to, &message, site);
                     sent = Some(site);
                 }
                 Effect::Decide(command) => {
@@ -230,41 +230,41 @@ impl<R: Replica> Server<R> {
         }
     }
 
-    /// `sent` is the line of a message that comes before this save.
-    fn save(&self, record: R::Record, site: Site, sent: Option<Site>) {
+    /// `sent` is the call site of a message that precedes this save.
+    fn save(&self, record: R::Record, site: CallSite, sent: Option<CallSite>) {
         let me = self.io.me;
         if sent.is_some() {
-            thread::sleep(DEPARTURE);
+            thread::sleep(SEND_DELAY);
         }
-        self.world.ambush.reach(Moment::Save, me);
+        self.run.crashes.on_event(Trigger::Save, me);
         // A leader may send its entries while it saves them.
-        let if_undone = sent.filter(|_| !self.is_leader.load(Relaxed)).map(|sent| Clue {
+        let loss_hint = sent.filter(|_| !self.is_leader.load(Relaxed)).map(|sent| CrashHint {
             time: time::peek(),
             text: format!("S{me} has sent a message at {sent}, and then lost its save at {site}"),
         });
-        self.world.disks.append((me, self.incarnation), &self.storage, record, if_undone);
+        self.run.disks.append((me, self.incarnation), &self.storage, record, loss_hint);
     }
 
-    fn apply(&self, state: &mut State<R>, command: Command, site: Site) {
+    fn apply(&self, state: &mut State<R>, command: Command, site: CallSite) {
         let server = self.io.me;
         let applied = self.applied.load(Relaxed);
         let handler = state.proposals.remove(&command);
-        let mut ledger = self.world.ledger.lock();
-        let is_new = applied == ledger.len();
-        ledger.decide(Decider { server, site, snapshot: state.snapshot }, applied, command);
+        let mut log = self.run.log.lock();
+        let is_new = applied == log.len();
+        log.decide(Origin { server, site, snapshot: state.snapshot }, applied, command);
         if is_new && R::DECIDES_ONCE {
-            ledger.check_once(self.world.post.newest_copy());
+            log.check_decided_once(self.run.transport.newest_duplicate());
         }
-        let value = handler.as_ref().and_then(|_| ledger.answer(server, applied + 1));
-        drop(ledger);
+        let value = handler.as_ref().and_then(|_| log.reveal_value(server, applied + 1));
+        drop(log);
         self.applied.store(applied + 1, Relaxed);
         if is_new {
-            self.world.ambush.reach(Moment::Decision, server);
+            self.run.crashes.on_event(Trigger::Decision, server);
         }
-        answer(handler, Reply::Value(value));
+        send_reply(handler, Reply::Value(value));
     }
 
-    fn restore(&self, state: &mut State<R>, commands: Vec<Command>, site: Site) {
+    fn restore(&self, state: &mut State<R>, commands: Vec<Command>, site: CallSite) {
         // Many adapters restore an empty list at each start.
         if !commands.is_empty() {
             tester::note_action(|| format!("restores {} commands at {site}", commands.len()));
@@ -276,20 +276,20 @@ impl<R: Replica> Server<R> {
         }
     }
 
-    fn allow_read(&self, state: &mut State<R>, read: u64, site: Site) {
+    fn allow_read(&self, state: &mut State<R>, read: u64, site: CallSite) {
         // A library may confirm a read twice, or one from before a crash.
-        let Some((handler, shown)) = state.reads.remove(&read) else { return };
+        let Some((handler, write_to_see)) = state.reads.remove(&read) else { return };
         let applied = self.applied.load(Relaxed);
-        self.world.ledger.lock().has_allowed_read = true;
-        if let Some(shown) = shown {
-            shown.check_read(self.io.me, applied, site);
+        self.run.log.lock().has_allowed_read = true;
+        if let Some(write_to_see) = write_to_see {
+            write_to_see.check_read(self.io.me, applied, site);
         }
-        let value = self.world.ledger.lock().answer(self.io.me, applied);
-        answer(Some(handler), Reply::Value(value));
+        let value = self.run.log.lock().reveal_value(self.io.me, applied);
+        send_reply(Some(handler), Reply::Value(value));
     }
 }
 
-fn answer(handler: Option<Sender<Reply>>, reply: Reply) {
+fn send_reply(handler: Option<Sender<Reply>>, reply: Reply) {
     if let Some(handler) = handler {
         // The handler may have timed out.
         let _ = handler.send(reply);

@@ -1,4 +1,4 @@
-//! A correct library passes, and each seeded bug gets a report that names it.
+//! Checks that a correct consensus library passes, and that reports identify each seeded bug.
 
 mod raft;
 
@@ -9,7 +9,7 @@ use replica::{Command, Io, Links, Replica};
 use tester::{ChildOutput, ChildTest};
 
 #[test]
-fn datagrams() {
+fn correct_raft_passes_with_datagrams() {
     replica::test::<Raft<false>>(3, Links::Datagrams);
 }
 
@@ -18,14 +18,14 @@ fn sessions_keep_their_order() {
     replica::test::<Raft<true>>(4, Links::Sessions);
 }
 
-/// Returns the place of the adapter's line with this code.
+/// Returns the source location of this code in the adapter.
 fn line_of(code: &str) -> String {
     let number = include_str!("raft.rs").lines().position(|line| line.contains(code)).unwrap();
     format!("tests/mistakes/raft.rs:{}", number + 1)
 }
 
-/// Returns the seed and the text of a report, which must speak only of the user's code.
-fn report(output: &ChildOutput) -> (&str, &str) {
+/// Returns the seed and the text of a report, which must mention only the user's code.
+fn parse_report(output: &ChildOutput) -> (&str, &str) {
     let text = output.stderr.split_once("--- FAIL").expect("the test fails").1;
     let (report, rest) = text.split_once("LAB_SEED=").unwrap();
     for word in ["course", "Go", "raft_state", "saved state", "ersister", "replica/src", "tester"] {
@@ -56,7 +56,7 @@ fn each_mistake_is_found_within_20_seeds_and_replays() {
             child.run(|| replica::test::<Raft<false>>(3, Links::Datagrams))
         };
         let Some(output) = run(ChildTest::new().env("LAB_RUNS", "20")) else { return };
-        let (seed, first) = report(&output);
+        let (seed, first) = parse_report(&output);
         output.assert_contains(&parts);
         if mistake == "vote" {
             // The seed determines which of the two calls first shows the disagreement.
@@ -64,12 +64,12 @@ fn each_mistake_is_found_within_20_seeds_and_replays() {
             output.assert_contains(&[&line_of(call)]);
         }
         let again = run(ChildTest::new().env("LAB_SEED", seed)).unwrap();
-        assert_eq!(report(&again), (seed, first), "{mistake}");
+        assert_eq!(parse_report(&again), (seed, first), "{mistake}");
     }
 }
 
 #[test]
-fn a_library_need_not_keep_what_it_does_not_promise() {
+fn optional_checks_can_be_disabled() {
     for mistake in ["all", "twice"] {
         let child = ChildTest::new().env("MISTAKE", mistake);
         let test = || replica::test::<Raft<false, false>>(3, Links::Datagrams);
@@ -84,23 +84,23 @@ fn datagrams_lose_their_order() {
     let Some(output) = child.run(|| replica::test::<Raft<true>>(3, Links::Datagrams)) else {
         return;
     };
-    assert!(report(&output).1.contains(&line_of("the session is out of order")));
+    assert!(parse_report(&output).1.contains(&line_of("the session is out of order")));
 }
 
 /// One node, which decides a command through a message to itself, half a second late.
-struct Slow {
+struct SlowReplica {
     io: Io<Self>,
     ticks: u64,
     proposed: VecDeque<(u64, Command)>,
 }
 
-impl Replica for Slow {
+impl Replica for SlowReplica {
     type Message = Command;
     type Record = Command;
 
     fn start(io: Io<Self>, saved: Vec<Command>) -> Self {
         io.restore(saved);
-        Slow { io, ticks: 0, proposed: VecDeque::new() }
+        SlowReplica { io, ticks: 0, proposed: VecDeque::new() }
     }
 
     fn tick(&mut self) {
@@ -130,5 +130,5 @@ impl Replica for Slow {
 
 #[test]
 fn a_slow_library_passes() {
-    replica::test::<Slow>(1, Links::Sessions);
+    replica::test::<SlowReplica>(1, Links::Sessions);
 }

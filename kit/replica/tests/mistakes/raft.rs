@@ -1,11 +1,11 @@
-//! A small Raft. The variable `MISTAKE` plants a bug in it.
+//! A small Raft for testing this crate. The environment variable `MISTAKE` selects a seeded bug.
 
 use std::collections::BTreeSet;
 
 use replica::{Command, Io, Replica};
 
 /// A follower that lacks more committed entries gets a snapshot.
-const FAR: usize = 10;
+const MAX_LAG: usize = 10;
 
 /// A term and a command. There are no other entries, so an index counts commands.
 type Entry = (u64, Command);
@@ -39,14 +39,14 @@ struct Peer {
     next: usize,
     matched: usize,
     sent: u64,
-    heard: u64,
+    received: u64,
 }
 
 /// With `ORDERED`, it checks that no message of a session is lost, repeated or overtaken.
 /// Without `PROMISES`, it switches off the optional checks.
 pub(crate) struct Raft<const ORDERED: bool, const PROMISES: bool = true> {
     io: Io<Self>,
-    mistake: String,
+    bug: String,
     term: u64,
     vote: Option<usize>,
     log: Vec<Entry>,
@@ -80,16 +80,16 @@ impl<const ORDERED: bool, const PROMISES: bool> Raft<ORDERED, PROMISES> {
     fn set_vote(&mut self, term: u64, vote: Option<usize>) {
         self.term = term;
         self.vote = vote;
-        self.io.save(Record::Vote(term, vote.filter(|_| self.mistake != "vote")));
+        self.io.save(Record::Vote(term, vote.filter(|_| self.bug != "vote")));
     }
 
-    fn wait(&mut self) {
+    fn reset_timer(&mut self) {
         self.ticks_left = 15 + self.io.random(15);
     }
 
     fn replicate(&mut self, to: usize) {
         let after = self.peers[to].next;
-        if after + FAR < self.commit {
+        if after + MAX_LAG < self.commit {
             self.peers[to].next = self.commit;
             return self.send(to, Body::Snapshot { entries: self.log[..self.commit].to_vec() });
         }
@@ -102,7 +102,7 @@ impl<const ORDERED: bool, const PROMISES: bool> Raft<ORDERED, PROMISES> {
     /// Takes the leader's entries, and confirms them.
     fn accept(&mut self, leader: usize, after: usize, entries: &[Entry]) {
         let confirmation = Body::Has { length: after + entries.len() };
-        if self.mistake == "send" {
+        if self.bug == "send" {
             self.send(leader, confirmation.clone());
         }
         let known = self.log[after..].iter().zip(entries).take_while(|(a, b)| a.0 == b.0).count();
@@ -125,7 +125,7 @@ impl<const ORDERED: bool, const PROMISES: bool> Raft<ORDERED, PROMISES> {
         match body {
             Body::Ask { last } if last >= self.last() && self.vote.is_none_or(|it| it == from) => {
                 self.set_vote(self.term, Some(from));
-                self.wait();
+                self.reset_timer();
                 self.send(from, Body::Grant);
             }
             Body::Grant if !self.voters.is_empty() && !self.is_leader() => {
@@ -137,7 +137,7 @@ impl<const ORDERED: bool, const PROMISES: bool> Raft<ORDERED, PROMISES> {
             }
             Body::Append { after, after_term, entries, commit } => {
                 self.voters.clear();
-                self.wait();
+                self.reset_timer();
                 if self.term_at(after) != Some(after_term) {
                     return self.send(from, Body::Lacks { commit: self.commit });
                 }
@@ -148,14 +148,13 @@ impl<const ORDERED: bool, const PROMISES: bool> Raft<ORDERED, PROMISES> {
                 self.voters.clear();
                 self.accept(from, 0, &entries);
                 self.commit = entries.len();
-                let kept = entries.len() - usize::from(self.mistake == "snapshot");
+                let kept = entries.len() - usize::from(self.bug == "snapshot");
                 self.io.restore(entries[..kept].iter().map(|entry| entry.1).collect());
             }
             Body::Has { length } if self.is_leader() => {
                 self.peers[from].matched = self.peers[from].matched.max(length);
                 let holders = 1 + self.peers.iter().filter(|peer| peer.matched >= length).count();
-                let quorum =
-                    if self.mistake == "all" { self.io.nodes } else { self.io.nodes / 2 + 1 };
+                let quorum = if self.bug == "all" { self.io.nodes } else { self.io.nodes / 2 + 1 };
                 if holders >= quorum && self.term_at(length) == Some(self.term) {
                     self.commit_to(length);
                     // The reply may be older than the reads.
@@ -163,11 +162,11 @@ impl<const ORDERED: bool, const PROMISES: bool> Raft<ORDERED, PROMISES> {
                         self.io.allow_read(waiting);
                     }
                 }
-                if self.mistake == "storm" {
+                if self.bug == "storm" {
                     self.others().into_iter().for_each(|peer| self.replicate(peer));
                 }
             }
-            Body::Lacks { commit } if self.is_leader() && self.mistake != "stuck" => {
+            Body::Lacks { commit } if self.is_leader() && self.bug != "stuck" => {
                 self.peers[from].next = commit.min(self.log.len());
             }
             _ => {}
@@ -185,7 +184,7 @@ impl<const ORDERED: bool, const PROMISES: bool> Replica for Raft<ORDERED, PROMIS
 
     fn start(io: Io<Self>, saved: Vec<Record>) -> Self {
         let mut raft = Raft {
-            mistake: std::env::var("MISTAKE").unwrap_or_default(),
+            bug: std::env::var("MISTAKE").unwrap_or_default(),
             term: 0,
             vote: None,
             log: Vec::new(),
@@ -202,10 +201,10 @@ impl<const ORDERED: bool, const PROMISES: bool> Replica for Raft<ORDERED, PROMIS
                 Record::Entries(after, entries) => drop(raft.log.splice(after.., entries)),
             }
         }
-        if raft.mistake == "restart" {
+        if raft.bug == "restart" {
             raft.commit = raft.log.len().min(1);
         }
-        raft.wait();
+        raft.reset_timer();
         raft
     }
 
@@ -213,12 +212,12 @@ impl<const ORDERED: bool, const PROMISES: bool> Replica for Raft<ORDERED, PROMIS
         if self.is_leader() {
             return self.others().into_iter().for_each(|peer| self.replicate(peer));
         }
-        if self.mistake == "primary" && self.io.me != 1 {
+        if self.bug == "primary" && self.io.me != 1 {
             return;
         }
         self.ticks_left -= 1;
         if self.ticks_left == 0 {
-            self.wait();
+            self.reset_timer();
             self.set_vote(self.term + 1, Some(self.io.me));
             self.voters = BTreeSet::from([self.io.me]);
             for peer in self.others() {
@@ -228,8 +227,8 @@ impl<const ORDERED: bool, const PROMISES: bool> Replica for Raft<ORDERED, PROMIS
     }
 
     fn receive(&mut self, from: usize, Message { number, term, body }: Message) {
-        self.peers[from].heard += 1;
-        assert!(!ORDERED || number == self.peers[from].heard, "the session is out of order");
+        self.peers[from].received += 1;
+        assert!(!ORDERED || number == self.peers[from].received, "the session is out of order");
         if term > self.term {
             self.voters.clear();
             self.set_vote(term, None);
@@ -242,7 +241,7 @@ impl<const ORDERED: bool, const PROMISES: bool> Replica for Raft<ORDERED, PROMIS
     }
 
     fn propose(&mut self, command: Command) {
-        let entries = vec![(self.term, command); if self.mistake == "twice" { 2 } else { 1 }];
+        let entries = vec![(self.term, command); if self.bug == "twice" { 2 } else { 1 }];
         self.io.save(Record::Entries(self.log.len(), entries.clone()));
         self.log.extend(entries);
     }
@@ -252,18 +251,18 @@ impl<const ORDERED: bool, const PROMISES: bool> Replica for Raft<ORDERED, PROMIS
     }
 
     fn read(&mut self, read: u64) -> bool {
-        if self.mistake == "read" {
+        if self.bug == "read" {
             self.io.allow_read(read);
         }
-        if self.mistake == "copies" && self.term_at(self.commit) == Some(self.term) {
+        if self.bug == "copies" && self.term_at(self.commit) == Some(self.term) {
             self.reads.push(read);
             return true;
         }
-        self.mistake == "read" || self.mistake == "unanswered"
+        self.bug == "read" || self.bug == "unanswered"
     }
 
     fn reconnected(&mut self, peer: usize) {
-        self.peers[peer] = Peer { sent: 0, heard: 0, ..self.peers[peer] };
+        self.peers[peer] = Peer { sent: 0, received: 0, ..self.peers[peer] };
     }
 
     fn describe(&self) -> String {

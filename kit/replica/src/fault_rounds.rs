@@ -1,4 +1,4 @@
-//! The rounds of faults, and the checks of progress.
+//! Runs a consensus library through rounds of faults, and checks that it makes progress.
 
 use std::sync::Arc;
 
@@ -7,33 +7,32 @@ use tester::clients::Harness;
 use tester::faults::{Crashes, Faults, Kind, Parties, Walk};
 use tester::{Amount, Cluster, Context, Net, ms, register};
 
-use crate::ambush::Moment;
 use crate::clerk::Clerk;
-use crate::server::{Node, World};
+use crate::server::{Node, RunState};
+use crate::targeted_crashes::Trigger;
 use crate::{Links, Replica};
 
-/// The faults can tell only so many servers apart.
-const MOST_NODES: usize = 47;
+/// The most servers that a fault's `Parties` can represent.
+const MAX_NODES: usize = 47;
 
-/// The length of a round with random faults.
-const ROUND: Duration = Duration::from_secs(3);
+const ROUND_DURATION: Duration = Duration::from_secs(3);
 
 /// How long servers without faults may take to apply a new command.
-const RECOVERY: Duration = Duration::from_secs(10);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Larger clusters have too many minorities to try each.
-const FEW_NODES: usize = 6;
+const MAX_EXHAUSTIVE_NODES: usize = 6;
 
 #[derive(Clone, Copy)]
 enum Round {
     Random,
-    Aimed(Moment),
-    LateCopies,
+    Crash(Trigger),
+    LateDuplicates,
 }
 
 /// Runs three clients on this many nodes, during four rounds of random faults. With at least three
-/// nodes, further rounds aim crashes and late copies of messages, and at the end each minority is
-/// down in turn. The `LAB_` variables choose the seed and the number of runs.
+/// nodes, further rounds inject targeted crashes and late duplicates, and finally each minority
+/// crashes in turn. The `LAB_` variables choose the seed and the number of runs.
 ///
 /// # Panics
 ///
@@ -43,7 +42,7 @@ enum Round {
 /// or it panics. Also if `nodes` is not between 1 and 47.
 #[track_caller]
 pub fn test<R: Replica>(nodes: usize, links: Links) {
-    assert!((1..=MOST_NODES).contains(&nodes), "a test has 1 to {MOST_NODES} nodes, not {nodes}");
+    assert!((1..=MAX_NODES).contains(&nodes), "a test has 1 to {MAX_NODES} nodes, not {nodes}");
     tester::test("Test: the replicas survive faults", move |ctx| run::<R>(ctx, nodes, links));
 }
 
@@ -52,17 +51,17 @@ fn run<R: Replica>(ctx: &Context, nodes: usize, links: Links) {
     // `lab explain` tries fewer servers, but many libraries need three.
     Amount::Servers.need(nodes.min(3));
     let nodes = Amount::Servers.up_to(nodes);
-    let world = Arc::new(World::<R>::new(Faults::new(ctx), nodes, links));
-    let shared = Arc::clone(&world);
+    let state = Arc::new(RunState::<R>::new(Faults::new(ctx), nodes, links));
+    let shared = Arc::clone(&state);
     let cluster = Cluster::new(ctx, nodes, Net::Reliable, move |setup| Node::start(setup, &shared));
     let harness = Harness::new(cluster, Clerk::new);
     let cluster = harness.cluster();
 
     let mut rounds = vec![Round::Random; 4];
     if nodes >= 3 {
-        rounds.extend([Moment::Election, Moment::Save, Moment::Decision].map(Round::Aimed));
+        rounds.extend([Trigger::Election, Trigger::Save, Trigger::Decision].map(Round::Crash));
         if links == Links::Datagrams {
-            rounds.push(Round::LateCopies);
+            rounds.push(Round::LateDuplicates);
         }
     }
     // Each kind of round comes first with some seeds, so `lab explain` finds a short run.
@@ -70,56 +69,56 @@ fn run<R: Replica>(ctx: &Context, nodes: usize, links: Links) {
 
     register::with_clients(&harness, || {
         let walk = Walk::new(ctx).over(cluster, Crashes::Restart);
-        check_progress(cluster, &world, Parties::NONE, "without faults");
+        check_progress(cluster, &state, Parties::NONE, "without faults");
         for number in walk.rounds(rounds.len() as u64) {
             match rounds[number as usize] {
-                Round::Random => walk.round(ROUND),
-                Round::Aimed(moment) => world.ambush.round(&walk, cluster, moment),
-                Round::LateCopies => late_copies(&walk, cluster),
+                Round::Random => walk.round(ROUND_DURATION),
+                Round::Crash(trigger) => state.crashes.run_round(&walk, cluster, trigger),
+                Round::LateDuplicates => inject_late_duplicates(&walk, cluster),
             }
-            check_progress(cluster, &world, Parties::NONE, "after the faults");
+            check_progress(cluster, &state, Parties::NONE, "after the faults");
         }
         if nodes >= 3 && R::SURVIVES_MINORITY {
-            check_minorities(&walk, cluster, &world);
+            check_minorities(&walk, cluster, &state);
         }
     });
 }
 
-/// Cuts the leader off from its peers. While they go on without it, it still gets requests, and
-/// the last messages from before the cut arrive again and again.
-fn late_copies<R: Replica>(walk: &Walk<'_>, cluster: &Cluster<Node<R>>) {
+/// Partitions the leader from its peers. While they continue without it, it still receives client
+/// requests, and repeated duplicates of the last messages from before the partition.
+fn inject_late_duplicates<R: Replica>(walk: &Walk<'_>, cluster: &Cluster<Node<R>>) {
     let leader = Parties::from(cluster.leader().unwrap_or(0));
     let peers = !(leader | Parties::CLIENTS);
     walk.faults().inject(Kind::Echo.of(leader).against(peers), Duration::MAX);
     walk.run(ms(100));
     walk.faults().inject(Kind::Partition.of(leader).against(peers), Duration::MAX);
-    walk.run(ROUND);
+    walk.run(ROUND_DURATION);
     walk.heal();
 }
 
-/// Keeps each minority down until the other servers have made progress.
-fn check_minorities<R: Replica>(walk: &Walk<'_>, cluster: &Cluster<Node<R>>, world: &World<R>) {
+/// Crashes each minority in turn, and checks that the other servers make progress.
+fn check_minorities<R: Replica>(walk: &Walk<'_>, cluster: &Cluster<Node<R>>, state: &RunState<R>) {
     let mut servers = Vec::from_iter(0..cluster.n());
     servers.rotate_left(cluster.leader().unwrap_or(0));
     for down in minorities(&servers) {
         // The number of minorities must not decide whether the run has enough time.
-        cluster.context().set_limit(time::peek() + 6 * RECOVERY);
+        cluster.context().set_limit(time::peek() + 6 * RECOVERY_TIMEOUT);
         walk.faults().inject(Kind::Crash.of(down), Duration::MAX);
         // The last messages of the minority can still decide commands.
         walk.run(ms(100));
-        check_progress(cluster, world, down, &format!("with {down} down"));
+        check_progress(cluster, state, down, &format!("with {down} down"));
         walk.heal();
-        check_progress(cluster, world, Parties::NONE, &format!("after the restart of {down}"));
+        check_progress(cluster, state, Parties::NONE, &format!("after the restart of {down}"));
     }
 }
 
-/// Returns the largest minorities, beginning with one that has the first server. Of many servers,
-/// it returns only the sets of neighbours.
+/// Returns the largest minorities, starting with one that contains the first server. For large
+/// clusters, returns only sets of consecutive servers.
 fn minorities(servers: &[usize]) -> Vec<Parties> {
     let n = servers.len();
     let size = (n - 1) / 2;
     let mut sets = Vec::new();
-    if n <= FEW_NODES {
+    if n <= MAX_EXHAUSTIVE_NODES {
         for bits in (0..1_usize << n).filter(|bits| bits.count_ones() as usize == size) {
             sets.push((0..n).filter(|i| bits >> i & 1 == 1).map(|i| servers[i]).collect());
         }
@@ -134,14 +133,14 @@ fn minorities(servers: &[usize]) -> Vec<Parties> {
 /// Waits until each server that is not down has applied a command that none has now.
 fn check_progress<R: Replica>(
     cluster: &Cluster<Node<R>>,
-    world: &World<R>,
+    state: &RunState<R>,
     down: Parties,
     when: &str,
 ) {
     let begin = time::peek();
-    let decided = world.ledger.lock().len();
+    let decided = state.log.lock().len();
     let what = format!("each server to apply more than {decided} commands {when}");
-    tester::wait_for_ok(&what, RECOVERY, || {
+    tester::wait_for_ok(&what, RECOVERY_TIMEOUT, || {
         let mut behind = Vec::new();
         for i in (0..cluster.n()).filter(|&i| !down.has(Some(i))) {
             let applied = cluster.node(i).map_or(0, |node| node.applied());
@@ -154,16 +153,16 @@ fn check_progress<R: Replica>(
         }
         let mut text = behind.join(", ");
         let has_leader = cluster.leader().is_some();
-        let ledger = world.ledger.lock();
+        let log = state.log.lock();
         if !has_leader {
             text += "\n`is_leader` is false on all servers";
-        } else if ledger.reads > 0 && !ledger.has_allowed_read {
-            text += &format!("\nnone of {} reads has got its `allow_read`", ledger.reads);
+        } else if log.reads > 0 && !log.has_allowed_read {
+            text += &format!("\nnone of {} reads has got its `allow_read`", log.reads);
         }
         if down != Parties::NONE {
             text += "\nif the design needs these servers, set `SURVIVES_MINORITY` to false";
         }
-        for line in ledger.clues_before(begin) {
+        for line in log.hints_before(begin) {
             text += &format!("\n{line}");
         }
         Err(text)

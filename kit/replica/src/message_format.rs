@@ -1,4 +1,4 @@
-//! The name and the fields of a message, for reports. They come from its `Debug` text, which may be
+//! Extracts a message's name and fields for reports. Parses its `Debug` output, which may be
 //! derived or in the text format of Protocol Buffers.
 
 use std::mem::take;
@@ -6,9 +6,9 @@ use std::mem::take;
 use record::debug::{self, Group, Item, Part, Shape};
 use serde::{Deserialize, Serialize, Serializer};
 
-/// What stands for a message in the network. The trace shows it as a variant with fields.
+/// Represents a message in the network. The trace shows it as a variant with fields.
 #[derive(Deserialize)]
-pub(crate) struct Ticket {
+pub(crate) struct MessageId {
     pub(crate) number: usize,
     /// Empty unless the run is recorded.
     #[serde(skip)]
@@ -28,21 +28,22 @@ enum Value<'a> {
     Struct(&'a str, Vec<Field<'a>>),
 }
 
-impl Ticket {
+impl MessageId {
     pub(crate) fn new(number: usize, text: String, kinds: &'static [&'static str]) -> Self {
-        Ticket { number, text, kinds }
+        MessageId { number, text, kinds }
     }
 }
 
-impl Serialize for Ticket {
+impl Serialize for MessageId {
     fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
         if !out.is_human_readable() {
             return self.number.serialize(out);
         }
         let items = debug::parse(&self.text);
-        let mut fields = fields(&items);
-        let own = own_name(&fields);
-        let name = lift(&mut fields, self.kinds).or_else(|| lift(&mut fields, own.as_slice()));
+        let mut fields = parse_fields(&items);
+        let own = message_name(&fields);
+        let name =
+            flatten(&mut fields, self.kinds).or_else(|| flatten(&mut fields, own.as_slice()));
         out.collect_map([(name.unwrap_or("Message"), Value::Struct("", fields))])
     }
 }
@@ -74,7 +75,7 @@ impl Serialize for Value<'_> {
 }
 
 /// Returns the name of a message: the inner one for `Outer(Inner { .. })`, else the outer one.
-fn own_name<'a>(message: &[Field<'a>]) -> Option<&'a str> {
+fn message_name<'a>(message: &[Field<'a>]) -> Option<&'a str> {
     let name = match &message.first()?.1 {
         Value::Tuple(outer, items) => match items.first() {
             Some((_, Value::Struct(inner, _))) => inner,
@@ -88,19 +89,19 @@ fn own_name<'a>(message: &[Field<'a>]) -> Option<&'a str> {
 
 /// Finds the first value with one of these names, and returns the name. Its fields, and those of
 /// the values around it, move up into `fields`.
-fn lift<'a>(fields: &mut Vec<Field<'a>>, names: &[&str]) -> Option<&'a str> {
+fn flatten<'a>(fields: &mut Vec<Field<'a>>, names: &[&str]) -> Option<&'a str> {
     for at in 0..fields.len() {
         let (found, mut inner) = match &mut fields[at].1 {
             Value::Word(name) if names.contains(name) => (*name, Vec::new()),
             Value::Tuple(name, inner) | Value::Struct(name, inner) => {
                 let own = Some(*name).filter(|name| names.contains(name));
-                let Some(found) = own.or_else(|| lift(inner, names)) else { continue };
+                let Some(found) = own.or_else(|| flatten(inner, names)) else { continue };
                 (found, take(inner))
             }
             Value::Word(_) | Value::List(_) => continue,
         };
-        if let [("", Value::Struct(_, of_struct))] = &mut inner[..] {
-            inner = take(of_struct);
+        if let [("", Value::Struct(_, nested))] = &mut inner[..] {
+            inner = take(nested);
         }
         fields.splice(at..=at, inner);
         return Some(found);
@@ -109,11 +110,11 @@ fn lift<'a>(fields: &mut Vec<Field<'a>>, names: &[&str]) -> Option<&'a str> {
 }
 
 /// Protocol Buffers have no commas, so one item may have many fields.
-fn fields<'a>(items: &'a [Item<'a>]) -> Vec<Field<'a>> {
+fn parse_fields<'a>(items: &'a [Item<'a>]) -> Vec<Field<'a>> {
     let mut fields = Vec::new();
     for item in items {
         let mut label = "";
-        // The word before a bracket is no value of its own.
+        // The word before a bracket is not a separate value.
         let mut name = "";
         for (at, part) in item.parts.iter().enumerate() {
             match part {
@@ -135,7 +136,7 @@ fn fields<'a>(items: &'a [Item<'a>]) -> Vec<Field<'a>> {
                     if name.starts_with(char::is_lowercase) && label.is_empty() {
                         label = name;
                     }
-                    let value = value(label, take(&mut name), group);
+                    let value = parse_group(label, take(&mut name), group);
                     fields.push((take(&mut label), value));
                 }
             }
@@ -144,8 +145,8 @@ fn fields<'a>(items: &'a [Item<'a>]) -> Vec<Field<'a>> {
     fields
 }
 
-fn value<'a>(label: &str, name: &'a str, group: &'a Group<'a>) -> Value<'a> {
-    let mut inner = fields(&group.items);
+fn parse_group<'a>(label: &str, name: &'a str, group: &'a Group<'a>) -> Value<'a> {
+    let mut inner = parse_fields(&group.items);
     // In `last_term: Term(3)`, the name of the type says nothing new.
     let is_wrapper = label
         .rsplit('_')
@@ -183,8 +184,8 @@ mod tests {
                 r#"{"MsgAppend":{"to":2,"entries":{"index":5,"data":"71"},"commit":4}}"#,
             ),
         ] {
-            let ticket = Ticket::new(0, text.to_owned(), &["Sync", "MsgAppend"]);
-            assert_eq!(serde_json::to_string(&ticket).unwrap(), expected, "{text}");
+            let id = MessageId::new(0, text.to_owned(), &["Sync", "MsgAppend"]);
+            assert_eq!(serde_json::to_string(&id).unwrap(), expected, "{text}");
         }
     }
 }

@@ -1,5 +1,5 @@
-//! The commands that the servers have decided, and the checks of safety. The servers must agree, so
-//! the register needs only this one copy.
+//! Records the commands that the servers decide, and checks the safety of consensus. The servers
+//! must agree, so they all serve the register from this one log.
 
 use std::collections::BTreeSet;
 
@@ -7,33 +7,33 @@ use labrt::time::{self, Duration};
 use tester::{FailureKind, Finding};
 
 use crate::Command;
-use crate::io::Site;
+use crate::io::CallSite;
 
 /// In a report, a command must not look like an index, a term or a value.
-const FIRST: Command = 700_001;
+const FIRST_COMMAND: Command = 700_001;
 
-/// A clue can explain what happens within this time after it.
-const AFTERMATH: Duration = Duration::from_secs(2);
+/// For how long a crash can explain later failures.
+const HINT_WINDOW: Duration = Duration::from_secs(2);
 
-/// A decision can also rely on a message that has left so long before its sender's crash.
-const IN_FLIGHT: Duration = Duration::from_millis(5);
+/// A decision can also depend on a message sent this long before its sender crashed.
+const MAX_FLIGHT_TIME: Duration = Duration::from_millis(5);
 
 #[derive(Default)]
-pub(crate) struct Ledger {
+pub(crate) struct DecisionLog {
     proposed: Vec<Proposal>,
     decided: Vec<Decision>,
     /// A client may propose a write again, but only the first one counts.
     written: BTreeSet<i64>,
-    /// The latest write that some server has shown to a client.
-    shown: Option<Shown>,
-    pub(crate) clues: Vec<Clue>,
+    /// The latest write that any server has revealed to a client.
+    visible_write: Option<VisibleWrite>,
+    pub(crate) crash_hints: Vec<CrashHint>,
     /// How many reads have bypassed the log, and whether one of them has been allowed.
     pub(crate) reads: usize,
     pub(crate) has_allowed_read: bool,
 }
 
 /// What a server has lost in a crash. It may explain a failure.
-pub(crate) struct Clue {
+pub(crate) struct CrashHint {
     pub(crate) time: Duration,
     pub(crate) text: String,
 }
@@ -49,24 +49,24 @@ struct Proposal {
 /// The first decision for an index.
 struct Decision {
     command: Command,
-    by: Decider,
+    origin: Origin,
     time: Duration,
     /// The register after the command, and the number of commands up to its write.
     value: Option<(i64, usize)>,
 }
 
-/// Who applies a command.
+/// The server and call site that apply a command.
 #[derive(Clone, Copy)]
-pub(crate) struct Decider {
+pub(crate) struct Origin {
     pub(crate) server: usize,
-    pub(crate) site: Site,
-    /// The line that has restored a snapshot, if this has the command or ends right before it.
-    pub(crate) snapshot: Option<Site>,
+    pub(crate) site: CallSite,
+    /// The call site that restored a snapshot which contains the command or ends right before it.
+    pub(crate) snapshot: Option<CallSite>,
 }
 
 /// A write that no later read may miss.
 #[derive(Clone, Copy)]
-pub(crate) struct Shown {
+pub(crate) struct VisibleWrite {
     value: i64,
     /// The number of commands up to the write.
     commands: usize,
@@ -74,7 +74,7 @@ pub(crate) struct Shown {
     time: Duration,
 }
 
-impl Ledger {
+impl DecisionLog {
     /// The number of decided commands.
     pub(crate) fn len(&self) -> usize {
         self.decided.len()
@@ -83,39 +83,39 @@ impl Ledger {
     /// Returns a new command, which writes this value or else reads.
     pub(crate) fn propose(&mut self, write: Option<i64>) -> Command {
         self.proposed.push(Proposal { write, time: time::peek(), index: None });
-        FIRST + self.proposed.len() as u64 - 1
+        FIRST_COMMAND + self.proposed.len() as u64 - 1
     }
 
     /// Checks the command that a server applies after `applied` others.
-    pub(crate) fn decide(&mut self, by: Decider, applied: usize, command: Command) {
-        let place = command.checked_sub(FIRST).and_then(|place| usize::try_from(place).ok());
-        let Some(proposal) = place.and_then(|place| self.proposed.get_mut(place)) else {
-            let Decider { server, site, .. } = by;
+    pub(crate) fn decide(&mut self, origin: Origin, applied: usize, command: Command) {
+        let index = command.checked_sub(FIRST_COMMAND).and_then(|n| usize::try_from(n).ok());
+        let Some(proposal) = index.and_then(|index| self.proposed.get_mut(index)) else {
+            let Origin { server, site, .. } = origin;
             let message = format!("S{server} applies {command} at {site}, which nobody proposed");
             site.fail(Finding::new(FailureKind::Violation).servers([server]), message);
         };
         match self.decided.get(applied) {
             Some(first) if first.command == command => {}
-            Some(_) => self.disagree(by, applied, command),
+            Some(_) => self.fail_disagreement(origin, applied, command),
             None => {
                 proposal.index.get_or_insert(applied);
                 let new = proposal.write.filter(|&value| self.written.insert(value));
                 let value = new.map(|value| (value, applied + 1)).or(self.value_after(applied));
-                self.decided.push(Decision { command, by, time: time::peek(), value });
+                self.decided.push(Decision { command, origin, time: time::peek(), value });
             }
         }
     }
 
-    /// Fails if the newest decision repeats a command, unless a message that has arrived twice can
-    /// have carried it. The newest such message was sent at `newest_copy`.
-    pub(crate) fn check_once(&self, newest_copy: Option<Duration>) {
-        let Some(&Decision { command, by, .. }) = self.decided.last() else { return };
-        let proposal = &self.proposed[(command - FIRST) as usize];
+    /// Fails if the newest decision repeats a command, unless a duplicated message may have carried
+    /// it. The newest such message was sent at `newest_duplicate`.
+    pub(crate) fn check_decided_once(&self, newest_duplicate: Option<Duration>) {
+        let Some(&Decision { command, origin, .. }) = self.decided.last() else { return };
+        let proposal = &self.proposed[(command - FIRST_COMMAND) as usize];
         let first = proposal.index.expect("the command is decided") + 1;
-        if first == self.len() || newest_copy >= Some(proposal.time) {
+        if first == self.len() || newest_duplicate >= Some(proposal.time) {
             return;
         }
-        let Decider { server, site, .. } = by;
+        let Origin { server, site, .. } = origin;
         let message = format!(
             "a proposal is decided twice: S{server} applies {command} as command number {} at \
              {site}, but it is number {first} already\n\
@@ -126,26 +126,26 @@ impl Ledger {
         site.fail(Finding::new(FailureKind::Violation).servers([server]).found(command), message);
     }
 
-    /// Returns the value with which a server answers a client, after it has applied so many commands.
-    pub(crate) fn answer(&mut self, server: usize, applied: usize) -> Option<i64> {
+    /// Returns the register's value after `applied` commands, and records that a client sees it.
+    pub(crate) fn reveal_value(&mut self, server: usize, applied: usize) -> Option<i64> {
         let (value, commands) = self.value_after(applied)?;
-        if self.shown.is_none_or(|shown| shown.commands < commands) {
-            self.shown = Some(Shown { value, commands, server, time: time::peek() });
+        if self.visible_write.is_none_or(|visible_write| visible_write.commands < commands) {
+            self.visible_write = Some(VisibleWrite { value, commands, server, time: time::peek() });
         }
         Some(value)
     }
 
     /// Returns the write that a read which begins now must see.
-    pub(crate) fn begin_read(&mut self) -> Option<Shown> {
+    pub(crate) fn begin_read(&mut self) -> Option<VisibleWrite> {
         self.reads += 1;
-        self.shown
+        self.visible_write
     }
 
     /// Describes the crashes that may explain what has happened at this time.
-    pub(crate) fn clues_before(&self, at: Duration) -> Vec<String> {
+    pub(crate) fn hints_before(&self, at: Duration) -> Vec<String> {
         let mut lines = Vec::new();
-        for Clue { time, text } in &self.clues {
-            if *time <= at + IN_FLIGHT && at <= *time + AFTERMATH {
+        for CrashHint { time, text } in &self.crash_hints {
+            if *time <= at + MAX_FLIGHT_TIME && at <= *time + HINT_WINDOW {
                 lines.push(format!("at {:.3} s, {text}", time.as_secs_f64()));
             }
         }
@@ -156,36 +156,36 @@ impl Ledger {
         self.decided[..commands].last()?.value
     }
 
-    fn disagree(&self, by: Decider, applied: usize, command: Command) -> ! {
-        let Decider { server, site, .. } = by;
+    fn fail_disagreement(&self, origin: Origin, applied: usize, command: Command) -> ! {
+        let Origin { server, site, .. } = origin;
         let first = &self.decided[applied];
         let number = applied + 1;
         let mut lines = vec![format!(
             "the servers disagree about command number {number}: S{server} applies {command} at \
              {site}, but S{} applied {} at {:.3} s",
-            first.by.server,
+            first.origin.server,
             first.command,
             first.time.as_secs_f64()
         )];
-        lines.extend(self.shift(by, applied, command));
-        for Decider { server, snapshot, .. } in [by, first.by] {
+        lines.extend(self.explain_offset(origin, applied, command));
+        for Origin { server, snapshot, .. } in [origin, first.origin] {
             if let Some(site) = snapshot {
                 lines.push(format!("S{server} has got there by a snapshot, at {site}"));
             }
         }
-        lines.extend(self.clues_before(first.time));
+        lines.extend(self.hints_before(first.time));
         let finding = Finding::new(FailureKind::Disagreement)
-            .servers([server, first.by.server])
+            .servers([server, first.origin.server])
             .expected(first.command)
             .found(command);
         site.fail(finding, lines.join("\n"))
     }
 
-    /// Says so if one side of a disagreement has only repeated or left out commands.
-    fn shift(&self, by: Decider, applied: usize, command: Command) -> Option<String> {
+    /// Explains a disagreement in which one server has merely repeated or skipped commands.
+    fn explain_offset(&self, origin: Origin, applied: usize, command: Command) -> Option<String> {
         let index_of = |command| self.decided.iter().position(|it| it.command == command);
         let first = &self.decided[applied];
-        for (server, command) in [(by.server, command), (first.by.server, first.command)] {
+        for (server, command) in [(origin.server, command), (first.origin.server, first.command)] {
             if let Some(earlier) = index_of(command).filter(|&index| index < applied) {
                 return Some(format!(
                     "S{server} repeats {command}, which is number {}",
@@ -194,23 +194,23 @@ impl Ledger {
             }
         }
         let later = index_of(command)?;
-        if applied == 0 && by.snapshot.is_none() {
+        if applied == 0 && origin.snapshot.is_none() {
             return Some("after a start, a node must decide or restore all commands again".into());
         }
         let lacking = later - applied;
         Some(format!(
             "{command} is number {}, so S{} lacks {lacking} of the commands",
             later + 1,
-            by.server
+            origin.server
         ))
     }
 }
 
-impl Shown {
-    /// Checks a read that has begun after this write was shown. The check of the history would
-    /// find it too, but could not name the line.
-    pub(crate) fn check_read(self, server: usize, applied: usize, site: Site) {
-        let Shown { value, commands, .. } = self;
+impl VisibleWrite {
+    /// Checks a read that began after this write became visible. The linearizability checker would
+    /// find a stale read too, but could not name the call site.
+    pub(crate) fn check_read(self, server: usize, applied: usize, site: CallSite) {
+        let VisibleWrite { value, commands, .. } = self;
         if applied >= commands {
             return;
         }
