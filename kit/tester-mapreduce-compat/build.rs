@@ -5,12 +5,12 @@
 
 use std::fs;
 
-const TESTS: &str = "../../mapreduce/tests/mapreduce";
+const LAB_TESTS_DIR: &str = "../../mapreduce/tests/mapreduce";
 
 fn main() {
     println!("cargo::rustc-check-cfg=cfg(old_plan)");
     println!("cargo::rerun-if-changed=build.rs");
-    for entry in fs::read_dir(TESTS).into_iter().flatten().flatten() {
+    for entry in fs::read_dir(LAB_TESTS_DIR).into_iter().flatten().flatten() {
         let path = entry.path();
         let source = fs::read_to_string(&path).unwrap_or_default();
         if source.contains("app_crashes") && !source.contains("Job::start") {

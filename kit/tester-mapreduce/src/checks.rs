@@ -1,4 +1,4 @@
-//! Waits for the end of a job, and checks what it has done. These checks alone decide the verdict.
+//! Waits for a MapReduce job to end, and checks its outputs. Only these checks decide the verdict.
 
 use std::sync::Arc;
 
@@ -10,16 +10,15 @@ use crate::Coordinator;
 use crate::job::{DONE_INTERVAL, Job, Slot};
 use crate::journal::{Ending, Who};
 use crate::outputs::{Outputs, difference};
-use crate::program::Program;
+use crate::process::Program;
 use crate::reference::reference;
 
-/// The time between two looks at a job.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// How long a worker may outlive its coordinator.
-const LIMIT: Duration = Duration::from_secs(45);
+/// How long the coordinator may take to start, and how long a worker may outlive it.
+const PROCESS_TIMEOUT: Duration = Duration::from_secs(45);
 
-/// How long a job may take, by rule 12.
+/// The time limit of a job, from rule 12 of the handbook.
 pub const WITH_FAULTS: Duration = Duration::from_secs(180);
 
 /// The check that has failed. A report cites only rules that can explain it.
@@ -39,7 +38,7 @@ pub enum Check {
     Parallel,
     /// This worker has ended before the job was done.
     EarlyEnd(Who),
-    /// This program has ended with a status other than 0.
+    /// This process exited with a nonzero status.
     Status(Who),
     /// The job or a worker has not ended.
     NoEnd,
@@ -54,21 +53,21 @@ impl Job<'_> {
             threads.extend(program.threads().iter().map(|text| format!("{who} {text}")));
         }
         self.machine.outputs();
-        self.failed.with(|failed| *failed = (Some(check), threads));
+        self.failure.with(|failure| *failure = (Some(check), threads));
         self.prepare_report();
         tester::raise(finding, message)
     }
 
-    /// Makes the checks of a torture test.
+    /// Runs the checks of a torture test.
     pub fn check(&mut self) {
         self.check_after(|| true, WITH_FAULTS);
     }
 
-    /// Makes the same checks. The job's time begins when `is_calm` returns true.
+    /// Like [`check`](Self::check), but `limit` counts from the last time that `is_calm` was false.
     pub fn check_after(&mut self, is_calm: impl Fn() -> bool, limit: Duration) {
         let expected = reference(&*self.plan.app, &self.machine.folder, &self.plan.inputs);
         let first_output = self.machine.folder.join("mr-out-0");
-        let size = || first_output.metadata().ok().map(|facts| facts.len());
+        let size = || first_output.metadata().ok().map(|metadata| metadata.len());
         // An output of an earlier job may be replaced.
         let is_first_job = size().is_none();
         let mut first_size = None;
@@ -78,10 +77,10 @@ impl Job<'_> {
                 begin = Instant::now();
             }
             if is_first_job && first_size.is_none() && size().is_some() {
-                self.machine.note_reading();
+                self.machine.record_output_read();
                 first_size = size();
             }
-            self.wait_a_moment(begin, limit, "the job");
+            self.poll_once(begin, limit, "the job");
         }
         self.wait_for_late_steps();
         if first_size.is_some() && first_size != size() {
@@ -101,35 +100,35 @@ impl Job<'_> {
         if self.plan.faults == 0 && self.plan.walk.is_none() {
             self.check_ends_of_workers(&expected);
         }
-        for look in 0.. {
+        for poll in 0.. {
             let has_ended = self.have_workers_ended();
-            if has_ended || look % 10 == 0 {
+            if has_ended || poll % 10 == 0 {
                 self.check_unchanged(&expected, "the coordinator");
             }
             if has_ended {
                 break;
             }
-            self.wait_a_moment(begin, limit, "a worker");
+            self.poll_once(begin, limit, "a worker");
         }
     }
 
-    /// Makes the checks that each test of processes makes. Returns the lines of the outputs.
+    /// Runs the same checks as the tests with real processes. Returns the output lines.
     pub fn check_as_processes(&mut self) -> Vec<String> {
         // Each crash costs ten seconds, and their number has no bound.
-        let limit = if self.has_crashes() { 2 * WITH_FAULTS } else { WITH_FAULTS };
+        let limit = if self.is_crash_test() { 2 * WITH_FAULTS } else { WITH_FAULTS };
         let begin = Instant::now();
         while !self.coordinator.has_ended() {
-            self.wait_a_moment(begin, limit, "the job");
+            self.poll_once(begin, limit, "the job");
         }
-        self.machine.note_reading();
+        self.machine.record_output_read();
         self.wait_for_late_steps();
         let lines = self.lines_at_end();
         self.check_early_failures(Some(&lines));
         // Only one test of the course waits for the workers.
         let must_end = self.plan.app.name() == "early_exit";
         let begin = Instant::now();
-        while !self.have_workers_ended() && (must_end || begin.elapsed() < LIMIT / 2) {
-            self.wait_a_moment(begin, LIMIT, "a worker");
+        while !self.have_workers_ended() && (must_end || begin.elapsed() < PROCESS_TIMEOUT / 2) {
+            self.poll_once(begin, PROCESS_TIMEOUT, "a worker");
         }
         self.check_unchanged(&lines, "the coordinator");
         lines
@@ -138,7 +137,7 @@ impl Job<'_> {
     /// Checks that no worker has failed before the outputs had their final lines. With faults, a
     /// worker may fail at any time.
     fn check_early_failures(&self, lines: Option<&Vec<String>>) {
-        if !self.plan.is_twin || self.has_crashes() {
+        if !self.plan.is_twin || self.is_crash_test() {
             return;
         }
         for worker in &self.workers {
@@ -149,7 +148,7 @@ impl Job<'_> {
         }
     }
 
-    /// Checks that the outputs were final when each worker ended itself.
+    /// Checks that the outputs were final when each worker exited.
     pub fn check_ends_of_workers(&self, lines: &[String]) {
         for worker in &self.workers {
             if let Some((ending, outputs)) = worker.ending()
@@ -169,13 +168,13 @@ impl Job<'_> {
         }
     }
 
-    pub(crate) fn wait_for_make(&self) -> Option<Arc<dyn Coordinator>> {
+    pub(crate) fn wait_for_coordinator(&self) -> Option<Arc<dyn Coordinator>> {
         let begin = Instant::now();
-        while !self.coordinator.has_ended() && begin.elapsed() < LIMIT {
+        while !self.coordinator.has_ended() && begin.elapsed() < PROCESS_TIMEOUT {
             if let Some(coordinator) = self.machine.coordinator.get() {
                 return Some(coordinator);
             }
-            thread::sleep(LOOK);
+            thread::sleep(POLL_INTERVAL);
         }
         None
     }
@@ -187,7 +186,7 @@ impl Job<'_> {
         }
     }
 
-    fn wait_a_moment(&mut self, begin: Instant, limit: Duration, waiting: &str) {
+    fn poll_once(&mut self, begin: Instant, limit: Duration, waiting: &str) {
         if begin.elapsed() > limit {
             if !self.coordinator.has_ended() {
                 self.check_early_failures(None);
@@ -195,12 +194,11 @@ impl Job<'_> {
             let message = format!("{waiting} still runs after {limit:?}");
             self.fail(Check::NoEnd, finding!(NoProgress { waiting }), message);
         }
-        self.tend_workers();
-        thread::sleep(LOOK);
+        self.supervise_workers();
+        thread::sleep(POLL_INTERVAL);
     }
 
-    /// Lets the workers go on after the coordinator's end. A report can then name a step that came
-    /// too late.
+    /// Lets the workers run after the coordinator exits, so that a report can show late steps.
     fn wait_for_late_steps(&self) {
         self.check_status(&self.coordinator);
         thread::sleep(2 * DONE_INTERVAL);

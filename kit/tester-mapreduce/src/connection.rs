@@ -1,5 +1,4 @@
-//! The connection of a simulated worker to its coordinator. The connection loses,
-//! delays and repeats calls.
+//! Connects a simulated worker to its coordinator, and drops, delays and duplicates its calls.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -13,7 +12,7 @@ use labrt::time::{Duration, Instant};
 use crate::env::{Faults, LONGEST};
 use crate::job::DONE_INTERVAL;
 use crate::journal::{self, What, Who};
-use crate::program::Program;
+use crate::process::Program;
 
 type Reply = Result<Option<Payload>, CallError>;
 
@@ -24,20 +23,19 @@ pub struct Call {
     argument: Payload,
 }
 
-/// The calls that workers made right after they had worked on a task. Most of these
-/// calls report how the task ended.
-pub(crate) type Reports = Arc<Mutex<Vec<Call>>>;
+/// The calls that workers made right after working on a task. Most report the task's outcome.
+pub(crate) type TaskReports = Arc<Mutex<Vec<Call>>>;
 
-/// The coordinator of a job, as a connection sees it.
+/// Delivers one caller's RPCs to the coordinator.
 #[derive(Clone)]
-pub(crate) struct Host {
-    /// A reliable way to the coordinator. This file adds the faults.
+pub(crate) struct CoordinatorLink {
+    /// A reliable connection to the coordinator. This module adds the faults.
     pub(crate) end: ClientEnd,
     pub(crate) caller: Who,
     pub(crate) coordinator: Arc<Program>,
 }
 
-impl Host {
+impl CoordinatorLink {
     /// Delivers a call. Returns `None` if the coordinator ends before it replies.
     pub(crate) fn deliver(&self, call: Call) -> Reply {
         self.deliver_until(call, || false)
@@ -47,12 +45,12 @@ impl Host {
     /// connection breaks, returns `None` while the coordinator still handles the call.
     fn deliver_until(&self, call: Call, breaks: impl Fn() -> bool) -> Reply {
         let (sender, reply) = channel::bounded(1);
-        let host = self.clone();
-        self.go_in_network(move || {
+        let link = self.clone();
+        self.spawn_detached(move || {
             thread::sleep(Duration::from_micros(labrt::rng().below(2000)));
-            if !host.coordinator.has_ended() {
+            if !link.coordinator.has_ended() {
                 // Ignore an error: the worker may have stopped waiting for the reply.
-                let _ = sender.send(host.hand_over(call));
+                let _ = sender.send(link.dispatch(call));
             }
         });
         while !self.coordinator.has_ended() {
@@ -65,9 +63,9 @@ impl Host {
         Ok(None)
     }
 
-    /// Gives a call to the coordinator, and notes it in the journal.
-    fn hand_over(&self, Call { method, argument }: Call) -> Reply {
-        let noted = journal::Call {
+    /// Passes a call to the coordinator, and records it in the journal.
+    fn dispatch(&self, Call { method, argument }: Call) -> Reply {
+        let entry = journal::Call {
             method: short_name(&method),
             argument: argument.content().unwrap_or_default().to_owned(),
             sent: argument.message().unwrap_or_default() as f64 / 1e9,
@@ -75,10 +73,10 @@ impl Host {
             states: None,
         };
         let machine = &self.coordinator.machine;
-        let before = machine.note_state();
-        let step = machine.journal.with(|journal| journal.add(self.caller, What::Call(noted)));
+        let before = machine.record_state();
+        let step = machine.journal.with(|journal| journal.add(self.caller, What::Call(entry)));
         let reply = self.end.transport().call(MethodName::parse(&method)?, argument, None)?;
-        let states = before.zip(machine.note_state()).filter(|(before, after)| before != after);
+        let states = before.zip(machine.record_state()).filter(|(before, after)| before != after);
         machine.journal.with(|journal| {
             if let (What::Call(call), Some(reply)) = (&mut journal.steps[step].what, &reply) {
                 call.reply = Some((journal::now(), reply.content().unwrap_or_default().to_owned()));
@@ -94,15 +92,15 @@ impl Host {
     }
 
     pub(crate) fn deliver_after(&self, delay: Duration, call: Call) {
-        let host = self.clone();
-        self.go_in_network(move || {
+        let link = self.clone();
+        self.spawn_detached(move || {
             thread::sleep(delay);
-            let _ = host.deliver(call);
+            let _ = link.deliver(call);
         });
     }
 
-    /// Starts a job that goes on if the calling worker crashes.
-    fn go_in_network(&self, job: impl FnOnce() + Send + 'static) {
+    /// Spawns a thread that survives a crash of the calling worker.
+    fn spawn_detached(&self, job: impl FnOnce() + Send + 'static) {
         Process::new().run(|| thread::go(self.caller.to_string(), job));
     }
 }
@@ -114,15 +112,14 @@ fn short_name(method: &str) -> String {
 
 /// The connection of a worker.
 pub(crate) struct Connection {
-    pub(crate) host: Host,
+    pub(crate) link: CoordinatorLink,
     pub(crate) worker: Arc<Program>,
     pub(crate) faults: Arc<Faults>,
-    /// Whether the reply to a report may take until `done` has been called again.
+    /// Whether the reply to a report may be delayed until after the next call of `done`.
     pub(crate) holds_replies: bool,
-    /// Whether the worker has worked on a task since its last call. If so, its next
-    /// call is probably a report.
+    /// Whether the worker ran a task since its last call, so that the next is probably a report.
     pub(crate) worked: Arc<AtomicBool>,
-    pub(crate) reports: Reports,
+    pub(crate) reports: TaskReports,
 }
 
 impl Transport for Connection {
@@ -132,11 +129,11 @@ impl Transport for Connection {
         if is_report {
             self.reports.lock().push(call.clone());
             if let Some(stalls) = self.worker.machine.stalls.get() {
-                stalls.note_report(self.host.clone(), call.clone());
+                stalls.record_report(self.link.clone(), call.clone());
             }
         }
         if !self.faults.strike(if is_report { 3 } else { 15 }) {
-            let reply = self.host.deliver_until(call, || self.faults.strike(150));
+            let reply = self.link.deliver_until(call, || self.faults.strike(150));
             if is_report && self.holds_replies && labrt::rng().chance(1, 2) {
                 thread::sleep(DONE_INTERVAL);
             }
@@ -146,15 +143,15 @@ impl Transport for Connection {
         match labrt::rng().below(6) {
             // The call arrives twice.
             0 => {
-                self.host.deliver_late(call.clone());
-                return self.host.deliver(call);
+                self.link.deliver_late(call.clone());
+                return self.link.deliver(call);
             }
             // The call arrives when the worker has stopped waiting.
-            1 => self.host.deliver_late(call),
+            1 => self.link.deliver_late(call),
             // The reply is lost.
-            2 => _ = self.host.deliver(call)?,
+            2 => _ = self.link.deliver(call)?,
             3 => {
-                self.host.deliver(call)?;
+                self.link.deliver(call)?;
                 self.worker.crash(&format!("before it got the reply to {name}"));
             }
             4 => self.worker.crash(&format!("before it sent {name}")),
@@ -166,13 +163,13 @@ impl Transport for Connection {
     }
 }
 
-/// The end that a worker gets. It notes each call that fails, whichever fault is the reason.
-pub(crate) struct Noted {
+/// A worker's outermost transport. It records every failed call, whichever fault caused it.
+pub(crate) struct RecordingTransport {
     pub(crate) end: ClientEnd,
     pub(crate) worker: Arc<Program>,
 }
 
-impl Transport for Noted {
+impl Transport for RecordingTransport {
     fn call(&self, method: MethodName<'_>, argument: Payload, deadline: Option<Instant>) -> Reply {
         self.worker.crash_if_it_rewrote();
         let name = short_name(method.as_str());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use mrapps::App;
 
-use crate::plan::Mode;
+use crate::plan::FileMode;
 use crate::{Call, Job, Site, Solution};
 
 pub struct OldPlan {
@@ -29,7 +29,7 @@ pub fn run(
 ) -> Vec<Call> {
     let OldPlan { app, inputs, reduces, workers, faults, walk, .. } = plan;
     let plan = crate::Plan { faults, walk, ..crate::Plan::new(app, inputs, reduces, workers) };
-    let mut job = Job::start_in(Mode::SharedProcess, solution, site, folder, plan);
+    let mut job = Job::start_in(FileMode::SharedProcess, solution, site, folder, plan);
     job.receive(earlier);
     job.check();
     job.reports()

@@ -1,4 +1,4 @@
-//! The environment of a simulated worker, and its faults.
+//! Implements the application's `Env` for a simulated worker, and injects crashes and stalls.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,23 +13,20 @@ use mrapps::{Counters, Env};
 
 use crate::Program;
 
-/// The longest stall of a worker and the longest delay of a message, in
-/// milliseconds. It is longer than the ten seconds after which a coordinator
-/// assigns a task again.
+/// The maximum stall of a worker and delay of a message, in milliseconds. It exceeds the ten
+/// seconds after which a coordinator reassigns a task.
 pub const LONGEST: u64 = 15_000;
 
-/// The number of faults that may still happen in a run. The number is limited,
-/// because a coordinator may need ten seconds to notice a fault.
+/// A run's fault budget. It is limited because each fault may take ten seconds to detect.
 pub struct Faults(AtomicU64);
 
 impl Faults {
     /// Allows this many faults.
-    pub fn new(most: u64) -> Arc<Self> {
-        Arc::new(Faults(AtomicU64::new(most)))
+    pub fn new(max: u64) -> Arc<Self> {
+        Arc::new(Faults(AtomicU64::new(max)))
     }
 
-    /// Decides whether a fault happens now. On average, one of `odds` calls returns
-    /// true. When no faults are left, all calls return false.
+    /// Decides whether to inject a fault now: with probability `1 / odds`, while the budget lasts.
     #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
     pub fn strike(&self, odds: u64) -> bool {
         let take = || self.0.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1));
@@ -51,8 +48,7 @@ pub struct SimulatedEnv {
 }
 
 impl SimulatedEnv {
-    /// Returns an environment whose worker may crash or stall at each call of
-    /// `checkpoint`.
+    /// Creates an environment whose worker may crash or stall at each call of `checkpoint`.
     pub fn new(
         id: u64,
         folder: &Path,
@@ -94,7 +90,7 @@ impl Env for SimulatedEnv {
     }
 
     fn write_file(&self, name: &str, data: &[u8]) {
-        // The files of the application are no steps of the worker.
+        // The application's own file operations stay out of the journal.
         labrt::outside(|| fs::write(self.folder.join(name), data)).expect("there is room");
     }
 
@@ -119,7 +115,7 @@ impl Env for SimulatedEnv {
     }
 
     fn exit(&self, _status: i32) -> ! {
-        // Without a program, a crash ends only the calling thread, which is enough for the reference.
+        // Outside a simulated process, only this thread exits, which is enough for the reference.
         let Some(worker) = Program::current() else { thread::exit() };
         worker.crash("in its task");
         thread::crash()

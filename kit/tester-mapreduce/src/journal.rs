@@ -1,15 +1,16 @@
-//! What the harness sees of a job, step by step. The journal decides no verdict: it is read only
-//! after a check has failed. Hidden tests reach it through `Program::machine`.
+//! The event log of a MapReduce job. It does not affect the verdict, but explains a failed check.
+//! Hidden tests reach it through `Program::machine`.
 
 use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
 use std::fmt;
 
 /// A call that takes this many seconds to arrive, or to get its reply, is late.
-pub(crate) const LATE: f64 = 0.1;
+pub(crate) const LATE_SECS: f64 = 0.1;
 
-/// Who makes a step.
+/// The actor that performs a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[doc(alias = "Actor")]
 pub enum Who {
     /// The coordinator.
     Coordinator,
@@ -22,7 +23,7 @@ pub enum Who {
 }
 
 impl Who {
-    /// Returns the number of a worker, and else 0.
+    /// Returns a worker's number, or 0 for other actors.
     pub fn number(self) -> usize {
         if let Who::Worker(number) = self { number } else { 0 }
     }
@@ -39,19 +40,19 @@ impl fmt::Display for Who {
     }
 }
 
-/// How a program has ended.
+/// The exit status of a simulated process.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Ending {
     Returned,
     /// The status, or `None` for `abort`, and the line.
     Exited(Option<i32>, String),
     Panicked,
-    /// The test has crashed the program. The text says when.
+    /// The test crashed the process. The text says when.
     Crashed(String),
 }
 
 impl Ending {
-    /// Returns whether the program has ended itself, with a status other than 0.
+    /// Returns whether the process aborted or exited with a nonzero status.
     pub fn is_failure(&self) -> bool {
         matches!(self, Ending::Exited(status, _) if *status != Some(0))
     }
@@ -69,11 +70,12 @@ impl fmt::Display for Ending {
     }
 }
 
-/// What a step does to a file.
+/// A file operation.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(dead_code, reason = "not all platforms can watch files")]
+#[doc(alias = "FileOp")]
 pub enum Verb {
-    /// Creates a file, or empties one.
+    /// Creates or truncates a file.
     Creates,
     /// Opens a file for writing, and keeps its contents.
     Extends,
@@ -123,6 +125,8 @@ pub struct Call {
     pub states: Option<(usize, usize)>,
 }
 
+/// An event in a job.
+#[doc(alias = "Event")]
 pub enum What {
     /// Calls Map with this name and this number of bytes.
     Maps(String, usize),
@@ -135,19 +139,19 @@ pub enum What {
     Call(Call),
     /// A call of this method returns `None`.
     Unanswered(String),
-    /// The coordinator's program calls `done`, and gets this answer.
+    /// The coordinator's process calls `done` (`None`), or gets this result.
     Done(Option<bool>),
     /// The coordinator's state has changed to this.
     State(String),
     Prints(String),
-    /// The test injects a fault that does not end the program.
+    /// The test injects a fault that does not end the process.
     Fault(String),
     /// The test stalls a thread for up to this many seconds. The text says where.
     Stalls(f64, String),
     Ends(Ending),
 }
 
-/// Writes the whole event, to follow the name of its program.
+/// Formats the whole event, to follow the name of its actor.
 impl fmt::Display for What {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -163,7 +167,9 @@ impl fmt::Display for What {
             What::Done(Some(answer)) => write!(f, "got {answer} from `done`"),
             What::State(text) | What::Fault(text) => f.write_str(text),
             What::Prints(line) => write!(f, "printed {line}"),
-            What::Stalls(time, place) => write!(f, "was stalled for up to {time:.3} s {place}"),
+            What::Stalls(time, site) => {
+                write!(f, "was stalled for up to {time:.3} s {site}")
+            }
             What::Ends(ending) => ending.fmt(f),
         }
     }
@@ -174,17 +180,17 @@ pub struct Step {
     pub at: f64,
     pub who: Who,
     pub what: What,
-    /// The calls that have led to the step. Only a report looks up their lines.
-    callers: Option<Backtrace>,
+    /// Only reports and recorded traces resolve its source locations.
+    backtrace: Option<Backtrace>,
 }
 
 impl Step {
-    /// Returns the line of the code under test that has made the step.
+    /// Returns the step's call site in the code under test.
     pub fn line(&self) -> Option<String> {
-        labrt::callers_in(self.callers.as_ref()?).into_iter().next()
+        labrt::callers_in(self.backtrace.as_ref()?).into_iter().next()
     }
 
-    /// Returns the line in parentheses, to follow the name of the program.
+    /// Returns the call site in parentheses, to follow the name of the actor.
     pub fn in_line(&self) -> String {
         self.line().map(|line| format!(" ({line})")).unwrap_or_default()
     }
@@ -237,17 +243,17 @@ pub struct Journal {
     pub steps: Vec<Step>,
     /// The step with the latest state of the coordinator.
     pub state: Option<usize>,
-    /// The numbers of the outputs that existed at the last look.
+    /// The numbers of the outputs that existed when they were last read.
     pub outputs: Vec<usize>,
     /// The numbers of the outputs that were missing at the latest check.
     pub(crate) missing: Vec<usize>,
-    /// The inode into which each program is about to write. After a crash, the entry stays.
+    /// The inode that each process is about to write. After a crash, the entry stays.
     pub(crate) writing: BTreeMap<Who, u64>,
     /// The step at which the test has found a file that was rewritten in place, and its name.
     pub(crate) rewritten: Option<(usize, String)>,
 }
 
-/// Returns the time on the run's clock in seconds, without an effect on the run.
+/// Returns the run's time in seconds, without side effects.
 pub(crate) fn now() -> f64 {
     labrt::time::peek().as_secs_f64()
 }
@@ -264,8 +270,8 @@ impl Journal {
             }
             _ => false,
         };
-        let callers = has_line.then(|| labrt::outside(Backtrace::force_capture));
-        let step = Step { at: now(), who, what, callers };
+        let backtrace = has_line.then(|| labrt::outside(Backtrace::force_capture));
+        let step = Step { at: now(), who, what, backtrace };
         // The network, the tester and the simulator record these themselves.
         if !matches!(step.what, What::Call(_) | What::State(_) | What::Stalls(..)) {
             tester::note_action(|| {
@@ -276,7 +282,7 @@ impl Journal {
         self.steps.len() - 1
     }
 
-    /// Returns the step at which a program has ended.
+    /// Returns the step at which a process ended.
     pub fn end_of(&self, who: Who) -> Option<(usize, &Ending)> {
         self.steps.iter().enumerate().find_map(|(index, step)| match &step.what {
             What::Ends(ending) if step.who == who => Some((index, ending)),
@@ -289,7 +295,7 @@ impl Journal {
         self.steps.iter().rposition(|step| matches!(step.what, What::Done(Some(true))))
     }
 
-    /// Returns the step at which a program has panicked.
+    /// Returns the first step at which a process panicked.
     pub fn panic(&self) -> Option<usize> {
         self.next(0, |step| matches!(step.what, What::Ends(Ending::Panicked)))
     }
@@ -304,7 +310,7 @@ impl Journal {
         let follows_other =
             self.last(index, is_call).and_then(replied).is_some_and(|at| at > arrived);
         let next = self.next(index + 1, is_call).map_or(f64::MAX, |next| self.steps[next].at);
-        if follows_other || replied(index)? > next.min(arrived + LATE) {
+        if follows_other || replied(index)? > next.min(arrived + LATE_SECS) {
             return None;
         }
         self.steps[before].state().zip(self.steps[after].state())
@@ -325,13 +331,13 @@ impl Journal {
             .zip(Some(after))
     }
 
-    /// Returns the last step before the index `end` that fits.
-    pub fn last(&self, end: usize, fits: impl Fn(&Step) -> bool) -> Option<usize> {
-        self.steps[..end].iter().rposition(fits)
+    /// Returns the last matching step before the index `end`.
+    pub fn last(&self, end: usize, matches: impl Fn(&Step) -> bool) -> Option<usize> {
+        self.steps[..end].iter().rposition(matches)
     }
 
-    /// Returns the first step from the index `start` on that fits.
-    pub fn next(&self, start: usize, fits: impl Fn(&Step) -> bool) -> Option<usize> {
-        Some(start + self.steps[start..].iter().position(fits)?)
+    /// Returns the first matching step at or after the index `start`.
+    pub fn next(&self, start: usize, matches: impl Fn(&Step) -> bool) -> Option<usize> {
+        Some(start + self.steps[start..].iter().position(matches)?)
     }
 }

@@ -7,21 +7,21 @@
 //! | module | contents |
 //! |---|---|
 //! | `solution`, `plan` | the code under test, and the parameters of a job |
-//! | `job`, `program` | starts and ends the simulated processes |
-//! | `connection`, `files`, `watched`, `env` | their calls, file operations and application, with faults |
+//! | `job`, `process` | starts and ends the simulated processes |
+//! | `connection`, `file_ops`, `recording_app`, `env` | their calls, file operations and application, with faults |
 //! | `checks`, `outputs`, `reference` | the verdict |
 //! | `races`, `publishing`, `overlap`, `short_job` | systematic fault injection: stalls of the coordinator, and crashes and stalls of a writer |
 //! | `journal` | the events of a job; each is also a step of the run's trace |
-//! | `tasks`, `fact`, `rule`, `report` | after a failure: the attempts, the first broken rule, and the text |
+//! | `tasks`, `diagnosis`, `rule`, `report` | after a failure: the attempts, the first broken rule, and the text |
 
 mod checks;
 mod connection;
 #[doc(hidden)]
 pub mod deprecated;
+mod diagnosis;
 #[doc(hidden)]
 pub mod env;
-mod fact;
-mod files;
+mod file_ops;
 mod job;
 #[doc(hidden)]
 pub mod journal;
@@ -30,11 +30,12 @@ pub mod outputs;
 #[doc(hidden)]
 pub mod overlap;
 mod plan;
-mod program;
+mod process;
 #[doc(hidden)]
 pub mod publishing;
 #[doc(hidden)]
 pub mod races;
+mod recording_app;
 #[doc(hidden)]
 pub mod reference;
 mod report;
@@ -43,16 +44,15 @@ pub mod rule;
 mod short_job;
 mod solution;
 mod tasks;
-mod watched;
 
 #[doc(hidden)]
 pub use {
     checks::{Check, WITH_FAULTS},
     connection::Call,
-    files::{ARE_WATCHED, Trap, Written, are_watched},
+    file_ops::{ARE_WATCHED, Trap, Written, are_watched},
     job::Job,
     journal::Who,
     plan::{Plan, Site},
-    program::{Machine, Program},
+    process::{Machine, Program},
     solution::{Coordinator, OnClose, Solution},
 };

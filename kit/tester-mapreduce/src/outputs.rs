@@ -1,4 +1,4 @@
-//! Reads and compares the outputs of jobs.
+//! Reads and compares the output files of MapReduce jobs.
 
 use std::fs;
 use std::path::Path;
@@ -68,7 +68,7 @@ fn read_lines(folder: &Path, names: &[String]) -> Result<Vec<String>, String> {
     Ok(lines)
 }
 
-/// Writes sorted numbers as in `0-3, 7`.
+/// Formats sorted numbers as in `0-3, 7`.
 pub fn ranges(numbers: &[usize]) -> String {
     let mut parts = Vec::new();
     for range in numbers.chunk_by(|one, next| one + 1 == *next) {
@@ -85,8 +85,7 @@ pub fn read_outputs(folder: &Path, count: usize) -> Result<Vec<String>, String> 
     Outputs::read(folder, count).lines
 }
 
-/// Returns the sorted lines of the `count` outputs in a folder. Panics if
-/// `read_outputs` returns an error.
+/// Like [`read_outputs`], but fails the test on an error.
 #[track_caller]
 pub fn sorted_lines(folder: &Path, count: usize) -> Vec<String> {
     read_outputs(folder, count)

@@ -6,7 +6,7 @@
 use labrt::time::{self, Duration};
 use tester::Context;
 
-use crate::files::sleep;
+use crate::file_ops::sleep;
 use crate::publishing::note_interception;
 use crate::short_job::short_job;
 use crate::{Job, Program, Site, Solution, Who};
@@ -20,22 +20,22 @@ const MAX_STALL: Duration = Duration::from_secs(20);
 
 /// A point at which a worker can stall. Each file that it writes has one of each kind.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Point {
+pub(crate) enum StallPoint {
     BeforeOpen,
     BeforeFirstWrite,
     AfterFirstWrite,
 }
 
-/// The stalls of a job. Each ends the one before it.
+/// The stalls of a job. Starting one ends the previous one.
 #[derive(Default)]
-pub(crate) struct Schedule {
+pub(crate) struct StallSchedule {
     /// The point of each remaining stall, and how often workers pass this point first.
-    remaining: Vec<(Point, usize)>,
+    remaining: Vec<(StallPoint, usize)>,
     stalled: Option<Who>,
 }
 
-impl Schedule {
-    fn begins_stall(&mut self, who: Who, point: Point) -> bool {
+impl StallSchedule {
+    fn begins_stall(&mut self, who: Who, point: StallPoint) -> bool {
         let Some((next, skips)) = self.remaining.first_mut() else { return false };
         if *next != point || who == Who::Coordinator || self.stalled == Some(who) {
             return false;
@@ -52,15 +52,15 @@ impl Schedule {
 
 impl Program {
     /// Stalls the calling thread if the job's schedule says so.
-    pub(crate) fn stall_if_scheduled(&self, point: Point, file: &str) {
+    pub(crate) fn stall_if_scheduled(&self, point: StallPoint, file: &str) {
         let schedule = &self.machine.files.schedule;
         if labrt::thread::panicking() || !schedule.with(|it| it.begins_stall(self.who, point)) {
             return;
         }
         let when = match point {
-            Point::BeforeOpen => "before it opened",
-            Point::BeforeFirstWrite => "between opening and writing",
-            Point::AfterFirstWrite => "after it wrote to",
+            StallPoint::BeforeOpen => "before it opened",
+            StallPoint::BeforeFirstWrite => "between opening and writing",
+            StallPoint::AfterFirstWrite => "after it wrote to",
         };
         self.note_fault(format!("stalled {when} {file}"));
         let deadline = time::peek() + MAX_STALL;
@@ -75,7 +75,7 @@ impl Program {
 
 /// Runs and checks jobs for each pair of files that two workers write.
 pub fn overlap_attempts(test: &Context, solution: Solution) {
-    use Point::{AfterFirstWrite, BeforeFirstWrite, BeforeOpen};
+    use StallPoint::{AfterFirstWrite, BeforeFirstWrite, BeforeOpen};
 
     note_interception(test);
     let site = Site::new(test);
@@ -97,7 +97,7 @@ pub fn overlap_attempts(test: &Context, solution: Solution) {
 }
 
 /// Runs and checks a job with one task in each phase. Returns how many of the stalls happened.
-fn run(site: &Site, solution: Solution, stalls: &[(Point, usize)]) -> usize {
+fn run(site: &Site, solution: Solution, stalls: &[(StallPoint, usize)]) -> usize {
     let (folder, plan) = short_job(1, 2, Box::new(|_, _, _| {}));
     let mut job = Job::start_with_file_faults(solution, site, folder.path(), plan);
     job.machine.files.schedule.with(|schedule| schedule.remaining = stalls.to_vec());

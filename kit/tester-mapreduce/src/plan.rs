@@ -1,5 +1,5 @@
-//! The parameters of a job. Hidden tests write [`Site`] and [`Plan`] as literals, so these cannot
-//! get more fields.
+//! The parameters of a simulated MapReduce job. Hidden tests construct [`Site`] and [`Plan`] with
+//! struct literals, so adding a field would break them.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use tester::{Context, Net, TestNetwork};
 
 use crate::Trap;
 
-/// Where the jobs of a test run, one after the other.
+/// The test environment in which jobs run, one at a time.
 #[derive(Clone)]
 pub struct Site {
     /// The test.
@@ -31,7 +31,7 @@ impl Site {
 
 /// How a job uses the file system.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Mode {
+pub(crate) enum FileMode {
     /// File operations have no effect on the schedule, so all platforms give the same run.
     Portable,
     /// Where they are intercepted, file operations take time, and workers stall and crash there.
@@ -52,12 +52,13 @@ pub struct Plan {
     pub workers: usize,
     /// How many random faults may happen.
     pub faults: u64,
-    /// The faults of a walk, which also reach the workers' calls.
+    /// The faults of a randomized fault test, which also affect the workers' calls.
     pub walk: Option<tester::faults::Faults>,
     /// A crash of a late attempt. It needs file interception.
     pub trap: Option<Trap>,
-    /// Whether the job is like one of processes: the coordinator learns of each closed connection,
-    /// and only `crash` gets new workers.
+    /// Whether this is the simulated version of a test with real processes: the coordinator learns
+    /// of each closed connection, and only the `crash` application gets new workers.
+    #[doc(alias = "simulated version")]
     pub is_twin: bool,
 }
 

@@ -1,21 +1,21 @@
 //! Checks that workers publish their files atomically.
 
-mod marks;
+mod rewrite_detection;
 
 use labrt::thread;
 use labrt::time::Duration;
 use tester::programs::Shared;
 use tester::{CheckResult, Context};
 
-use crate::short_job::{Hook, Phase, short_job};
+use crate::short_job::{AttemptHook, Phase, short_job};
 use crate::{Job, Program, Site, Solution, Who, are_watched};
-pub(crate) use marks::Marks;
+pub(crate) use rewrite_detection::MarkedFiles;
 
 /// How long a late map attempt has the files to itself.
-const QUIET: Duration = Duration::from_secs(2);
+const EXCLUSIVE_PERIOD: Duration = Duration::from_secs(2);
 
 /// The largest number of crash points in a job. A worker that writes a log has many.
-const CRASH_POINTS: usize = 40;
+const MAX_CRASH_POINTS: usize = 40;
 
 /// Checks that a late attempt rewrites no file in place. This needs no interception.
 pub fn find_rewrites(test: &Context, solution: Solution) {
@@ -33,8 +33,8 @@ pub fn crash_everywhere(test: &Context, solution: Solution) {
     note_interception(test);
     let site = Site::new(test);
     for is_late in [false, true] {
-        if (1..=CRASH_POINTS).all(|point| crash_at(&site, solution, point, is_late)) {
-            test.print(&format!("  tried only the first {CRASH_POINTS} crash points"));
+        if (1..=MAX_CRASH_POINTS).all(|point| crash_at(&site, solution, point, is_late)) {
+            test.print(&format!("  tried only the first {MAX_CRASH_POINTS} crash points"));
         }
     }
 }
@@ -63,8 +63,8 @@ fn crash_at(site: &Site, solution: Solution, point: usize, is_late: bool) -> boo
     job.machine.files.has_crashed()
 }
 
-/// Lets the first attempt of a phase hang until the phase is over. It then calls `resume`.
-fn late_attempt(late: Phase, resume: impl Fn(&Program) + Send + Sync + 'static) -> Hook {
+/// Blocks the first attempt of a phase until the phase is over, and then calls `resume`.
+fn late_attempt(late: Phase, resume: impl Fn(&Program) + Send + Sync + 'static) -> AttemptHook {
     let has_begun = Shared::new([false; 2]);
     Box::new(move |worker, phase, _| {
         if has_begun.with(|phases| std::mem::replace(&mut phases[phase as usize], true)) {
@@ -80,7 +80,7 @@ fn late_attempt(late: Phase, resume: impl Fn(&Program) + Send + Sync + 'static) 
             resume(worker);
         } else if phase == Phase::Reduce {
             // The other reduce tasks read their files after the late attempt.
-            thread::sleep(2 * QUIET);
+            thread::sleep(2 * EXCLUSIVE_PERIOD);
         }
     })
 }

@@ -19,21 +19,21 @@ use crate::{Check, Job, Program, Site, Solution};
 pub(crate) use stalls::Stalls;
 
 /// A timer that began with the task fires just after this time.
-const NEAR_LIMIT: Duration = Duration::from_millis(9_995);
+const BEFORE_TASK_TIMEOUT: Duration = Duration::from_millis(9_995);
 
 /// A ticker that runs after this time finds that the task has expired.
-const PAST_LIMIT: Duration = Duration::from_secs(10);
+const TASK_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How often a late attempt looks for its rival.
-const POLL: Duration = Duration::from_millis(4);
+/// How often a late attempt checks for the event that it races with.
+const POLL_INTERVAL: Duration = Duration::from_millis(4);
 
 /// A late attempt ends after this time, even if no thread has stalled.
-const LATEST: Duration = Duration::from_secs(16);
+const MAX_HANG: Duration = Duration::from_secs(16);
 
-/// The first requests for tasks meet stalls for this time.
-const FIRST_REQUESTS: Duration = Duration::from_millis(500);
+/// For how long after the start the requests for tasks can be stalled.
+const STARTUP_WINDOW: Duration = Duration::from_millis(500);
 
-/// What the report of each phase's first task races with.
+/// The event that the report of each phase's first task races with.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Rival {
     /// The task ends at the first stall after ten seconds. The other worker has two long tasks, so
@@ -53,12 +53,12 @@ pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
         Rival::EndOfPhase => (2, 2, Duration::from_millis(1500)),
         Rival::OtherCalls => (2, 4, Duration::from_millis(20)),
     };
-    explore((None, NEAR_LIMIT), |(target, hang)| {
+    explore_targets((None, BEFORE_TASK_TIMEOUT), |(target, hang_time)| {
         let stalls = Stalls::new(target, length, rival == Rival::OtherCalls);
         let was_early = Arc::new(Shared::new(false));
-        let timing = Timing {
+        let timing = AttemptTiming {
             rival,
-            hang,
+            hang_time,
             was_early: Arc::clone(&was_early),
             stalls: Arc::clone(&stalls),
             attempts: Shared::default(),
@@ -66,16 +66,16 @@ pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
         let (folder, plan) = short_job(
             tasks,
             workers,
-            Box::new(move |worker, phase, task| timing.wait(worker, phase, task)),
+            Box::new(move |worker, phase, task| timing.delay_attempt(worker, phase, task)),
         );
         let mut job = Job::start(solution, &site, folder.path(), plan);
         stalls.inject(&job);
         job.check();
         let mut targets = Vec::new();
-        if was_early.get() && hang == NEAR_LIMIT {
-            targets.push((target, PAST_LIMIT));
+        if was_early.get() && hang_time == BEFORE_TASK_TIMEOUT {
+            targets.push((target, TASK_TIMEOUT));
         }
-        targets.extend(stalls.finish().into_iter().map(|point| (Some(point), NEAR_LIMIT)));
+        targets.extend(stalls.finish().into_iter().map(|point| (Some(point), BEFORE_TASK_TIMEOUT)));
         targets
     });
 }
@@ -84,16 +84,16 @@ pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
 /// and no two may get the same task.
 pub fn stall_first_requests(test: &Context, solution: Solution) {
     let site = Site::new(test);
-    explore(None, |target| {
+    explore_targets(None, |target| {
         let stalls = Stalls::new(target, Duration::from_millis(20), false);
-        let deadline = time::peek() + FIRST_REQUESTS;
+        let deadline = time::peek() + STARTUP_WINDOW;
         stalls.allow_until(deadline);
         let begun = Arc::new(Shared::new(Vec::new()));
-        let noted = Arc::clone(&begun);
+        let recorded = Arc::clone(&begun);
         let hook = move |_: &Program, _, task: &str| {
             // No task ends before the deadline, so there is no reason for a backup task.
             if let Some(rest) = deadline.checked_sub(time::peek()) {
-                noted.with(|tasks| tasks.push(task.to_owned()));
+                recorded.with(|tasks| tasks.push(task.to_owned()));
                 thread::sleep(rest);
             }
         };
@@ -112,7 +112,7 @@ pub fn stall_first_requests(test: &Context, solution: Solution) {
 }
 
 /// Runs a job without a stall, and then one for each target that any job has reached.
-fn explore<T: Copy + PartialEq>(no_stall: T, run: impl Fn(T) -> Vec<T>) {
+fn explore_targets<T: Copy + PartialEq>(no_stall: T, run: impl Fn(T) -> Vec<T>) {
     let mut targets = vec![no_stall];
     let mut tried = 0;
     while let Some(&target) = targets.get(tried) {
@@ -126,10 +126,10 @@ fn explore<T: Copy + PartialEq>(no_stall: T, run: impl Fn(T) -> Vec<T>) {
 }
 
 /// Decides when the attempts of a job end.
-struct Timing {
+struct AttemptTiming {
     rival: Rival,
     /// How long a late attempt hangs before a stall can end it.
-    hang: Duration,
+    hang_time: Duration,
     /// Whether a stall has ended such an attempt when the task may not have expired yet.
     was_early: Arc<Shared<bool>>,
     stalls: Arc<Stalls>,
@@ -137,22 +137,24 @@ struct Timing {
     attempts: Shared<[Vec<(String, Duration)>; 2]>,
 }
 
-impl Timing {
-    fn count(&self, phase: Phase, task: &str) -> usize {
+impl AttemptTiming {
+    fn attempt_count(&self, phase: Phase, task: &str) -> usize {
         self.attempts.with(|all| all[phase as usize].iter().filter(|it| it.0 == task).count())
     }
 
-    fn wait(&self, worker: &Program, phase: Phase, task: &str) {
+    fn delay_attempt(&self, worker: &Program, phase: Phase, task: &str) {
         let (first_task, begin) = self.attempts.with(|all| {
             all[phase as usize].push((task.to_owned(), time::peek()));
             all[phase as usize][0].clone()
         });
-        match (self.rival, task == first_task, self.count(phase, task)) {
+        match (self.rival, task == first_task, self.attempt_count(phase, task)) {
             (_, true, 1) => {
                 worker.note_fault("hung in its task for ten seconds".to_owned());
-                thread::sleep(self.hang);
-                self.wait_for_rival(phase, task, begin + LATEST);
-                if time::peek() < begin + PAST_LIMIT + POLL && self.count(phase, task) == 1 {
+                thread::sleep(self.hang_time);
+                self.wait_for_race(phase, task, begin + MAX_HANG);
+                if time::peek() < begin + TASK_TIMEOUT + POLL_INTERVAL
+                    && self.attempt_count(phase, task) == 1
+                {
                     self.was_early.with(|was_early| *was_early = true);
                 }
             }
@@ -164,18 +166,18 @@ impl Timing {
         }
     }
 
-    /// Waits for a second attempt of the task. If the rival is a timer, a stall ends the wait too.
-    fn wait_for_rival(&self, phase: Phase, task: &str, deadline: Duration) {
+    /// Waits for a second attempt of the task. In a race with a timer, a stall ends the wait too.
+    fn wait_for_race(&self, phase: Phase, task: &str, deadline: Duration) {
         let is_timer = self.rival != Rival::OtherCalls;
         let stalls = self.stalls.count();
         if is_timer {
             self.stalls.allow_until(deadline);
         }
-        while time::peek() < deadline && self.count(phase, task) == 1 {
+        while time::peek() < deadline && self.attempt_count(phase, task) == 1 {
             if is_timer && self.stalls.count() > stalls {
                 return;
             }
-            thread::sleep(POLL);
+            thread::sleep(POLL_INTERVAL);
         }
     }
 }

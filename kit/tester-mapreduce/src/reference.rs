@@ -1,5 +1,4 @@
-//! Computes the output of a job without the library under test: calls the
-//! application directly.
+//! Computes a MapReduce job's expected output by calling the application directly.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -10,17 +9,17 @@ use mrapps::{App, Counters, Env, Records, Sink, Values};
 
 /// The values of each key, in the order in which Map emitted them.
 #[derive(Default)]
-struct Pairs(BTreeMap<String, Vec<String>>);
+struct ValuesByKey(BTreeMap<String, Vec<String>>);
 
-impl Sink for Pairs {
+impl Sink for ValuesByKey {
     fn emit(&mut self, key: &str, value: &str) {
         self.0.entry(key.into()).or_default().push(value.into());
     }
 }
 
 /// Calls Map for all inputs. Their names are relative to `folder`.
-fn map(app: &dyn App, folder: &Path, inputs: &[String]) -> Pairs {
-    let (env, mut pairs) = (Alone::default(), Pairs::default());
+fn map(app: &dyn App, folder: &Path, inputs: &[String]) -> ValuesByKey {
+    let (env, mut pairs) = (SequentialEnv::default(), ValuesByKey::default());
     for input in inputs {
         let text = fs::read_to_string(folder.join(input)).expect("an input");
         match app.records() {
@@ -43,7 +42,7 @@ pub fn tasks_with_keys(
 
 /// Returns the lines that a job must write, sorted.
 pub fn reference(app: &dyn App, folder: &Path, inputs: &[String]) -> Vec<String> {
-    let env = Alone::default();
+    let env = SequentialEnv::default();
     let pairs = map(app, folder, inputs);
     let line = |(key, values): (&String, &Vec<String>)| {
         let values = values.iter().map(|value| (value.as_str(), 1));
@@ -54,14 +53,13 @@ pub fn reference(app: &dyn App, folder: &Path, inputs: &[String]) -> Vec<String>
     lines
 }
 
-/// The environment of an application that runs alone, without other workers.
-/// Sleeping takes no time here.
+/// The environment of an application that runs without other workers. Sleeping takes no time.
 #[derive(Default)]
-struct Alone {
+struct SequentialEnv {
     counters: Counters,
 }
 
-impl Env for Alone {
+impl Env for SequentialEnv {
     fn worker_id(&self) -> u64 {
         0
     }

@@ -1,4 +1,4 @@
-//! The sentences of the chapter's rules that a report can quote.
+//! Identifies the sentences of the handbook's MapReduce rules that a failure report can quote.
 
 use std::fmt;
 

@@ -15,9 +15,9 @@ pub(crate) enum Phase {
 }
 
 /// Runs at the start of each attempt. It gets the worker, and the task's input or key.
-pub(crate) type Hook = Box<dyn Fn(&Program, Phase, &str) + Send + Sync>;
+pub(crate) type AttemptHook = Box<dyn Fn(&Program, Phase, &str) + Send + Sync>;
 
-struct WordCount(Hook);
+struct WordCount(AttemptHook);
 
 impl WordCount {
     fn begin(&self, env: &dyn Env, phase: Phase, task: &str) {
@@ -47,9 +47,8 @@ impl App for WordCount {
     }
 }
 
-/// Returns the folder and the plan of a job with this number of tasks in each phase. Each
-/// reduce task has one key.
-pub(crate) fn short_job(tasks: usize, workers: usize, hook: Hook) -> (TempDir, Plan) {
+/// Prepares a job with this many tasks per phase. Each reduce task has one key.
+pub(crate) fn short_job(tasks: usize, workers: usize, hook: AttemptHook) -> (TempDir, Plan) {
     let folder = labrt::outside(tempfile::tempdir).expect("a folder");
     let key = |task| ('a'..='z').map(String::from).find(|key| ihash(key) as usize % tasks == task);
     let text = Vec::from_iter((0..tasks).filter_map(key)).join(" ");

@@ -1,4 +1,4 @@
-//! The tasks of a failed job and their attempts, from the calls of Map and Reduce.
+//! Reconstructs a failed job's tasks and their attempts from the recorded calls of Map and Reduce.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,20 +16,20 @@ pub(crate) struct Attempt<'a> {
     pub(crate) task: Task,
     pub(crate) worker: Who,
     /// The first call of Map or Reduce.
-    pub(crate) first: usize,
+    pub(crate) start: usize,
     /// The time of the latest return from one of them, unless the worker is in the next call.
-    computed: Option<f64>,
+    computed_at: Option<f64>,
     /// The worker's first call after that. If that is lost, only the same method counts.
     pub(crate) report: Option<usize>,
-    lost: Option<&'a str>,
+    lost_method: Option<&'a str>,
     /// The keys for which it has called Reduce.
     pub(crate) keys: BTreeSet<&'a str>,
 }
 
 impl Attempt<'_> {
-    fn new(task: Task, worker: Who, first: usize) -> Self {
+    fn new(task: Task, worker: Who, start: usize) -> Self {
         let keys = BTreeSet::new();
-        Attempt { task, worker, first, computed: None, report: None, lost: None, keys }
+        Attempt { task, worker, start, computed_at: None, report: None, lost_method: None, keys }
     }
 }
 
@@ -57,9 +57,9 @@ impl<'a> Tasks<'a> {
         };
         let mut pairs_of_inputs = BTreeMap::new();
         for (index, step) in journal.steps.iter().enumerate() {
-            tasks.take(index, step);
+            tasks.add_step(index, step);
             if let What::Mapped(file, pairs) = &step.what {
-                let first = *pairs_of_inputs.entry(tasks.input(file)).or_insert(pairs);
+                let first = *pairs_of_inputs.entry(tasks.input_index(file)).or_insert(pairs);
                 tasks.are_values_known &= first == pairs;
             }
         }
@@ -69,9 +69,9 @@ impl<'a> Tasks<'a> {
         tasks
     }
 
-    fn take(&mut self, index: usize, step: &'a Step) {
+    fn add_step(&mut self, index: usize, step: &'a Step) {
         let task = match &step.what {
-            What::Maps(file, _) | What::Mapped(file, _) => self.input(file).map(Task::Map),
+            What::Maps(file, _) | What::Mapped(file, _) => self.input_index(file).map(Task::Map),
             What::Reduces(key, _) | What::Reduced(key) => Some(Task::Reduce(self.partition(key))),
             _ => None,
         };
@@ -80,7 +80,7 @@ impl<'a> Tasks<'a> {
         let mut latest = self.attempts.iter().rposition(|it| {
             it.worker == step.who
                 && task.is_none_or(|task| task == it.task)
-                && self.steps[it.first].at <= at
+                && self.steps[it.start].at <= at
         });
         let begins = match (&step.what, latest.map(|latest| &self.attempts[latest])) {
             (What::Reduces(key, _), Some(it)) => it.report.is_some() && it.keys.contains(&**key),
@@ -95,18 +95,18 @@ impl<'a> Tasks<'a> {
         match &step.what {
             What::Reduces(key, _) => {
                 attempt.keys.insert(key);
-                attempt.computed = None;
+                attempt.computed_at = None;
                 attempt.report = None;
             }
-            What::Mapped(..) | What::Reduced(_) => attempt.computed = Some(step.at),
+            What::Mapped(..) | What::Reduced(_) => attempt.computed_at = Some(step.at),
             _ if attempt.report.is_some() => {}
-            _ if attempt.computed.is_none_or(|computed| at < computed) => {}
+            _ if attempt.computed_at.is_none_or(|computed_at| at < computed_at) => {}
             What::Unanswered(method) if self.heartbeats.iter().all(|(beat, _)| beat != method) => {
-                attempt.lost.get_or_insert(method);
+                attempt.lost_method.get_or_insert(method);
             }
             What::Call(call) if !self.heartbeats.contains(&(&call.method, &call.argument)) => {
                 attempt.report =
-                    attempt.lost.is_none_or(|lost| lost == call.method).then_some(index);
+                    attempt.lost_method.is_none_or(|lost| lost == call.method).then_some(index);
             }
             _ => {}
         }
@@ -118,7 +118,7 @@ impl<'a> Tasks<'a> {
     }
 
     /// Returns the index of the input that a worker has called by this name.
-    pub(crate) fn input(&self, file: &str) -> Option<usize> {
+    pub(crate) fn input_index(&self, file: &str) -> Option<usize> {
         self.journal.inputs.iter().position(|(input, _)| base_name(input) == base_name(file))
     }
 
@@ -148,17 +148,17 @@ impl<'a> Tasks<'a> {
             .collect()
     }
 
-    pub(crate) fn of(&self, task: Task) -> impl DoubleEndedIterator<Item = &Attempt<'a>> {
+    pub(crate) fn attempts_of(&self, task: Task) -> impl DoubleEndedIterator<Item = &Attempt<'a>> {
         self.attempts.iter().filter(move |attempt| attempt.task == task)
     }
 
     /// Returns the latest attempt that a worker has begun up to a step.
     pub(crate) fn task_at(&self, worker: Who, step: usize) -> Option<Task> {
-        Some(self.attempts.iter().rfind(|it| it.worker == worker && it.first <= step)?.task)
+        Some(self.attempts.iter().rfind(|it| it.worker == worker && it.start <= step)?.task)
     }
 
-    /// Returns the first of these tasks that no worker had computed before a step, and then called
-    /// the coordinator. The harness does not see a reduce task without keys.
+    /// Returns the first of these tasks that no worker had computed and reported before `step`.
+    /// Skips reduce tasks without keys, which the harness cannot observe.
     pub(crate) fn unfinished(
         &self,
         mut tasks: impl Iterator<Item = Task>,
@@ -166,7 +166,8 @@ impl<'a> Tasks<'a> {
     ) -> Option<Task> {
         tasks.find(|&task| {
             let is_seen = matches!(task, Task::Map(_)) || !self.keys(task).is_empty();
-            is_seen && !self.of(task).any(|it| it.report.is_some_and(|report| report < step))
+            is_seen
+                && !self.attempts_of(task).any(|it| it.report.is_some_and(|report| report < step))
         })
     }
 

@@ -1,4 +1,4 @@
-//! Stalls the coordinator at one call site, and makes calls meanwhile.
+//! Stalls the MapReduce coordinator at one call site, and calls it concurrently during the stall.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::Location;
@@ -10,18 +10,18 @@ use labrt::{channel, thread};
 use tester::programs::Shared;
 
 use crate::Job;
-use crate::connection::{Call, Host};
-use crate::program::is_under_test;
+use crate::connection::{Call, CoordinatorLink};
+use crate::process::is_under_test;
 
 /// A report gets duplicates if a stall begins within this time.
-const WINDOW: Duration = Duration::from_millis(200);
+const REPORT_WINDOW: Duration = Duration::from_millis(200);
 
 /// The largest number of stalls in a row. With more, the job would miss its time limit.
-const STALLS: usize = 8;
+const MAX_STALLS: usize = 8;
 
 /// A preemption point in the coordinator.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Point {
+pub(super) struct StallPoint {
     site: &'static Location<'static>,
     is_unlock: bool,
     /// Whether the thread has been here since it last waited. All locks may be in one helper.
@@ -30,31 +30,35 @@ pub(super) struct Point {
 
 /// The stalls of one job.
 pub(crate) struct Stalls {
-    target: Option<Point>,
+    target: Option<StallPoint>,
     length: Duration,
-    /// Whether each report allows stalls for a moment.
-    follows_reports: bool,
+    /// Whether each task report briefly enables stalls.
+    after_reports: bool,
     state: Shared<State>,
 }
 
 #[derive(Default)]
 struct State {
     /// The points that a stall could have hit, in the order of the run.
-    reached: Vec<Point>,
+    reached: Vec<StallPoint>,
     /// The points of each thread since it last waited.
-    passed: BTreeMap<u32, BTreeSet<Point>>,
+    visited: BTreeMap<u32, BTreeSet<StallPoint>>,
     /// Stalls are allowed before this time, and up to this total.
     until: Duration,
-    most: usize,
+    max_count: usize,
     count: usize,
     /// The reports that have no duplicates yet, and their times.
-    reports: Vec<(Duration, Host, Call)>,
+    reports: Vec<(Duration, CoordinatorLink, Call)>,
 }
 
 impl Stalls {
     /// Without a target, the job only collects points.
-    pub(super) fn new(target: Option<Point>, length: Duration, follows_reports: bool) -> Arc<Self> {
-        Arc::new(Stalls { target, length, follows_reports, state: Shared::default() })
+    pub(super) fn new(
+        target: Option<StallPoint>,
+        length: Duration,
+        after_reports: bool,
+    ) -> Arc<Self> {
+        Arc::new(Stalls { target, length, after_reports, state: Shared::default() })
     }
 
     pub(super) fn count(&self) -> usize {
@@ -64,14 +68,14 @@ impl Stalls {
     pub(super) fn allow_until(&self, until: Duration) {
         self.state.with(|state| {
             state.until = until;
-            state.most = state.count + STALLS;
+            state.max_count = state.count + MAX_STALLS;
         });
     }
 
-    pub(crate) fn note_report(&self, host: Host, call: Call) {
-        self.state.with(|state| state.reports.push((time::peek(), host, call)));
-        if self.follows_reports {
-            self.allow_until(time::peek() + WINDOW);
+    pub(crate) fn record_report(&self, link: CoordinatorLink, call: Call) {
+        self.state.with(|state| state.reports.push((time::peek(), link, call)));
+        if self.after_reports {
+            self.allow_until(time::peek() + REPORT_WINDOW);
         }
     }
 
@@ -82,7 +86,8 @@ impl Stalls {
         let stalls = Arc::clone(self);
         stall::set_after_unlocks(true);
         stall::set(Some(Arc::new(move |stop| {
-            if stop.server.is_none() || !stalls.state.with(|state| state.hits(stop, stalls.target))
+            if stop.server.is_none()
+                || !stalls.state.with(|state| state.should_stall(stop, stalls.target))
             {
                 return Duration::ZERO;
             }
@@ -90,13 +95,13 @@ impl Stalls {
             stalls.length
         })));
         let stalls = Arc::clone(self);
-        let ask_done = job.ask_done.clone();
+        let poll_done = job.poll_done.clone();
         thread::go("stalls", move || {
             while stalled.recv().is_ok() {
                 stalls.duplicate_reports();
                 for delay in [Duration::ZERO, stalls.length / 2] {
-                    let ask_done = ask_done.clone();
-                    thread::go_after(delay, "stalls", move || _ = ask_done.try_send(()));
+                    let poll_done = poll_done.clone();
+                    thread::go_after(delay, "stalls", move || _ = poll_done.try_send(()));
                 }
             }
         });
@@ -104,35 +109,36 @@ impl Stalls {
 
     /// Delivers the latest reports again, during the stall and after it.
     fn duplicate_reports(&self) {
-        for (at, host, call) in self.state.with(|state| std::mem::take(&mut state.reports)) {
-            if time::peek() < at + WINDOW {
-                host.deliver_after(Duration::ZERO, call.clone());
-                host.deliver_after(2 * self.length, call);
+        for (at, link, call) in self.state.with(|state| std::mem::take(&mut state.reports)) {
+            if time::peek() < at + REPORT_WINDOW {
+                link.deliver_after(Duration::ZERO, call.clone());
+                link.deliver_after(2 * self.length, call);
             }
         }
     }
 
     /// Ends the stalls, and returns the points that the job has reached.
-    pub(super) fn finish(&self) -> Vec<Point> {
+    pub(super) fn finish(&self) -> Vec<StallPoint> {
         stall::set(None);
         self.state.with(std::mem::take).reached
     }
 }
 
 impl State {
-    fn hits(&mut self, stop: &Stop, target: Option<Point>) -> bool {
-        if time::peek() >= self.until || self.count == self.most {
+    fn should_stall(&mut self, stop: &Stop, target: Option<StallPoint>) -> bool {
+        if time::peek() >= self.until || self.count == self.max_count {
             return false;
         }
-        let passed = self.passed.entry(stop.thread).or_default();
+        let visited = self.visited.entry(stop.thread).or_default();
         if stop.has_waited {
-            passed.clear();
+            visited.clear();
         }
         if !is_under_test(stop.site.file()) {
             return false;
         }
-        let mut point = Point { site: stop.site, is_unlock: stop.is_unlock, is_repeated: false };
-        point.is_repeated = !passed.insert(point);
+        let mut point =
+            StallPoint { site: stop.site, is_unlock: stop.is_unlock, is_repeated: false };
+        point.is_repeated = !visited.insert(point);
         if !self.reached.contains(&point) {
             self.reached.push(point);
         }

@@ -1,24 +1,24 @@
-//! Runs jobs of a minimal solution, with and without the interception of files.
+//! Tests the MapReduce tester on a minimal solution, with and without file interception.
 
 mod solution;
 
 use std::fs;
 
-use solution::{SOLUTION, UNLOCKS, WAY};
+use solution::{EARLY_UNLOCK_VAR, METHOD_VAR, SOLUTION};
 use tester::{ChildTest, RunOptions, programs};
 use tester_mapreduce::races::{self, Rival};
 use tester_mapreduce::{ARE_WATCHED, publishing};
 
-fn child(way: &str, intercepts: bool) -> ChildTest {
+fn child(method: &str, intercepts: bool) -> ChildTest {
     let seed = RunOptions::from_env().config.seed.to_string();
     let intercept = if intercepts { "1" } else { "0" };
-    ChildTest::new().env(WAY, way).env("MR_INTERCEPT", intercept).env("LAB_SEED", seed)
+    ChildTest::new().env(METHOD_VAR, method).env("MR_INTERCEPT", intercept).env("LAB_SEED", seed)
 }
 
 #[test]
 fn only_atomic_ways_to_publish_pass() {
-    // The way, the words of its report, and whether only interception finds it.
-    for (way, words, needs_interception) in [
+    // The publishing method, the expected report, and whether finding the bug needs interception.
+    for (method, words, needs_interception) in [
         ("rename", &[][..], false),
         ("rename from temp_dir", &[], false),
         ("persist_noclobber", &[], false),
@@ -40,9 +40,9 @@ fn only_atomic_ways_to_publish_pass() {
                     publishing::crash_everywhere(ctx, SOLUTION);
                 });
             };
-            let Some(output) = child(way, intercepts).run(test) else { return };
+            let Some(output) = child(method, intercepts).run(test) else { return };
             let must_pass = words.is_empty() || needs_interception && !intercepts;
-            assert_eq!(output.passed(), must_pass, "{way}, {intercepts}:\n{}", output.stderr);
+            assert_eq!(output.passed(), must_pass, "{method}, {intercepts}:\n{}", output.stderr);
             if !must_pass {
                 output.assert_contains(words);
             }
@@ -74,7 +74,7 @@ fn a_race_between_the_first_requests_fails() {
     let test = || programs::test("Test: races", |ctx| races::stall_first_requests(ctx, SOLUTION));
     let Some(correct) = child("rename", true).run(test) else { return };
     assert!(correct.passed(), "{}", correct.stderr);
-    let Some(wrong) = child("rename", true).env(UNLOCKS, "1").run(test) else { return };
+    let Some(wrong) = child("rename", true).env(EARLY_UNLOCK_VAR, "1").run(test) else { return };
     wrong.assert_contains(&["two workers got one task at once", "rule 4 is broken"]);
 }
 

@@ -13,17 +13,17 @@ use mrapps::{App, ihash};
 use tester_mapreduce::env::SimulatedEnv;
 use tester_mapreduce::{Coordinator, OnClose, Solution};
 
-pub(crate) const WAY: &str = "WAY_TO_PUBLISH";
+pub(crate) const METHOD_VAR: &str = "WAY_TO_PUBLISH";
 
 /// With this variable, the coordinator releases its lock before it marks a task as assigned.
-pub(crate) const UNLOCKS: &str = "UNLOCKS_TOO_EARLY";
+pub(crate) const EARLY_UNLOCK_VAR: &str = "UNLOCKS_TOO_EARLY";
 
 pub(crate) const SOLUTION: Solution = Solution { make, work };
 
-fn publish(way: &str, name: &str, text: &str) -> io::Result<()> {
+fn publish(method: &str, name: &str, text: &str) -> io::Result<()> {
     let temporary = PathBuf::from(format!("tmp-{}", labrt::rng().below(u64::MAX)));
     let prepared = |path: PathBuf| fs::write(&path, text).map(|()| path);
-    match way {
+    match method {
         "rename" => fs::rename(prepared(temporary)?, name),
         "rename from temp_dir" => fs::rename(prepared(std::env::temp_dir().join(temporary))?, name),
         "persist_noclobber" => {
@@ -57,7 +57,7 @@ fn publish(way: &str, name: &str, text: &str) -> io::Result<()> {
             writer.write_all(text.as_bytes())?;
             fs::rename(temporary, name)
         }
-        _ => panic!("unknown way: {way}"),
+        _ => panic!("unknown way: {method}"),
     }
 }
 
@@ -73,13 +73,13 @@ labrpc::service! {
 
 /// When each task may be assigned, or `None` if it is finished.
 #[derive(Clone)]
-struct Table(Arc<Mutex<Vec<Option<Instant>>>>);
+struct TaskTable(Arc<Mutex<Vec<Option<Instant>>>>);
 
 fn make(inputs: Vec<String>, reduces: usize) -> Arc<dyn Coordinator> {
-    Arc::new(Table(Arc::new(Mutex::new(vec![Some(Instant::now()); inputs.len() + reduces]))))
+    Arc::new(TaskTable(Arc::new(Mutex::new(vec![Some(Instant::now()); inputs.len() + reduces]))))
 }
 
-impl TasksService for Table {
+impl TasksService for TaskTable {
     fn next(&self, (): ()) -> Option<(usize, usize)> {
         let mut tasks = self.0.lock();
         let count = tasks.len() / 2;
@@ -88,7 +88,7 @@ impl TasksService for Table {
         if task >= count && tasks[..count].iter().any(Option::is_some) {
             return None;
         }
-        if std::env::var_os(UNLOCKS).is_some() {
+        if std::env::var_os(EARLY_UNLOCK_VAR).is_some() {
             drop(tasks);
             tasks = self.0.lock();
         }
@@ -101,7 +101,7 @@ impl TasksService for Table {
     }
 }
 
-impl Coordinator for Table {
+impl Coordinator for TaskTable {
     fn done(&self) -> bool {
         self.0.lock().iter().all(Option::is_none)
     }
@@ -140,14 +140,14 @@ fn map(app: &dyn App, env: &SimulatedEnv, task: usize, count: usize) {
     for pair in pairs {
         let name = format!("mr-{task}-{}", ihash(&pair.0) as usize % count);
         let text = serde_json::to_string(&pair).unwrap();
-        if let Err(error) = publish(&std::env::var(WAY).unwrap(), &name, &text) {
+        if let Err(error) = publish(&std::env::var(METHOD_VAR).unwrap(), &name, &text) {
             assert_eq!(error.kind(), ErrorKind::AlreadyExists);
         }
     }
 }
 
 fn reduce(app: &dyn App, env: &SimulatedEnv, task: usize, count: usize) {
-    if std::env::var(WAY).unwrap() == "lose" {
+    if std::env::var(METHOD_VAR).unwrap() == "lose" {
         return;
     }
     let read = |map| -> (String, String) {

@@ -1,8 +1,8 @@
-//! Records the file operations of a job. With [`Mode::FileFaults`], each also takes a moment, and a
-//! worker may stall or crash there.
+//! Records a MapReduce job's file operations. With [`FileMode::FileFaults`], each operation also takes
+//! virtual time, and a worker may stall or crash there.
 //!
-//! `glibc.rs` brings the calls of the programs here. It replaces functions of the C library, so
-//! `File` stays std's type, and the files of other crates are seen too.
+//! `glibc.rs` intercepts the operations by replacing C library functions. So `File` remains std's
+//! type, and other crates' file operations are recorded too.
 
 #[cfg(all(target_os = "linux", target_env = "gnu", not(target_feature = "crt-static")))]
 mod glibc;
@@ -17,11 +17,11 @@ use tester::programs::Shared;
 
 use crate::env::LONGEST;
 use crate::journal::{File, Step, Verb, What, Who};
-use crate::overlap::{Point, Schedule};
-use crate::plan::Mode;
-use crate::program::{Machine, Program};
+use crate::overlap::{StallPoint, StallSchedule};
+use crate::plan::FileMode;
+use crate::process::{Machine, Program};
 
-/// Whether the tests can watch files on this platform.
+/// Whether this platform supports intercepting file operations.
 pub const ARE_WATCHED: bool =
     cfg!(all(target_os = "linux", target_env = "gnu", not(target_feature = "crt-static")));
 
@@ -32,38 +32,38 @@ pub fn are_watched() -> bool {
 
 /// The file locks of a job, and the crash point or stalls that a test has selected.
 #[allow(dead_code, reason = "not all platforms can watch files")]
-pub(crate) struct Files {
+pub(crate) struct FileState {
     are_watched: bool,
     /// A worker, and the number of crash points up to its crash. Zero means that it has crashed.
-    countdown: Shared<Option<(Who, usize)>>,
+    crash_countdown: Shared<Option<(Who, usize)>>,
     /// The descriptors that may hold a lock, and their owners.
-    locked: Shared<BTreeMap<i32, Who>>,
-    pub(crate) schedule: Shared<Schedule>,
+    lock_owners: Shared<BTreeMap<i32, Who>>,
+    pub(crate) schedule: Shared<StallSchedule>,
 }
 
-impl Files {
+impl FileState {
     pub(crate) fn new() -> Self {
-        Files {
+        FileState {
             are_watched: are_watched(),
-            countdown: Shared::default(),
-            locked: Shared::default(),
+            crash_countdown: Shared::default(),
+            lock_owners: Shared::default(),
             schedule: Shared::default(),
         }
     }
 
-    /// Lets a worker crash at one of its next crash points, which are numbered from 1.
+    /// Schedules a worker's crash at one of its next crash points, which are numbered from 1.
     pub(crate) fn crash_at(&self, worker: Who, point: usize) {
-        self.countdown.with(|countdown| *countdown = Some((worker, point)));
+        self.crash_countdown.with(|slot| *slot = Some((worker, point)));
     }
 
     /// Returns whether the worker has reached that point.
     pub(crate) fn has_crashed(&self) -> bool {
-        matches!(self.countdown.get(), Some((_, 0)))
+        matches!(self.crash_countdown.get(), Some((_, 0)))
     }
 }
 
-/// Makes an attempt late: the first worker that would create a file for a task hangs until Reduce
-/// is called. Then it goes on, and crashes when it has created a number of files.
+/// A crash of a late attempt. The first worker about to create a file for a task hangs until Reduce
+/// is called. It then resumes, and crashes after creating `files` files.
 #[derive(Clone, Copy)]
 pub struct Trap {
     /// The number of files that it may still create.
@@ -80,14 +80,14 @@ pub struct Written {
 }
 
 impl Machine {
-    /// Notes that the test reads the outputs, so that a report can tell whether they were complete.
-    pub(crate) fn note_reading(&self) {
+    /// Records that the test reads the outputs, so that a report can show if they were incomplete.
+    pub(crate) fn record_output_read(&self) {
         #[cfg(unix)]
         for number in 0..self.journal.with(|journal| journal.reduces) {
             let name = format!("mr-out-{number}");
-            if let Ok(facts) = self.folder.join(&name).metadata() {
-                let file = File { name, inode: std::os::unix::fs::MetadataExt::ino(&facts) };
-                let what = What::File(Verb::Reads(facts.len()), file);
+            if let Ok(metadata) = self.folder.join(&name).metadata() {
+                let file = File { name, inode: std::os::unix::fs::MetadataExt::ino(&metadata) };
+                let what = What::File(Verb::Reads(metadata.len()), file);
                 self.journal.with(|journal| journal.add(Who::Test, what));
             }
         }
@@ -97,23 +97,24 @@ impl Machine {
 #[allow(dead_code, reason = "not all platforms can watch files")]
 impl Program {
     /// Returns the short name of a file, if it belongs to the job or is a temporary one.
-    fn name_of(&self, path: &Path) -> Option<String> {
+    fn short_name(&self, path: &Path) -> Option<String> {
         let inside = path.strip_prefix(&self.machine.folder).unwrap_or(path);
         let name = inside.strip_prefix(".").unwrap_or(inside);
         let is_ours = name.is_relative()
-            || self.machine.mode != Mode::SharedProcess && path.starts_with(std::env::temp_dir());
+            || self.machine.mode != FileMode::SharedProcess
+                && path.starts_with(std::env::temp_dir());
         is_ours.then(|| name.display().to_string())
     }
 
-    fn note_file(&self, verb: Verb, file: File) {
+    fn record_file_op(&self, verb: Verb, file: File) {
         self.note(What::File(verb, file));
     }
 
-    /// Does what the kernel does when a process ends. The descriptors stay open, because the
-    /// stopped threads own them.
+    /// Releases file locks, as the kernel does when a process exits. The descriptors stay open,
+    /// because the stopped threads own them.
     pub(crate) fn release_file_locks(&self) {
         #[cfg(unix)]
-        for (descriptor, owner) in self.machine.files.locked.get() {
+        for (descriptor, owner) in self.machine.files.lock_owners.get() {
             if owner == self.who {
                 // SAFETY: the call touches no memory.
                 labrt::outside(|| unsafe { libc::flock(descriptor, libc::LOCK_UN) });
@@ -121,13 +122,13 @@ impl Program {
         }
     }
 
-    /// A crash point: lets other threads run before or after an operation. `when` says where that
-    /// is. Does not return if the program crashes.
-    fn pause(&self, when: impl Fn() -> String) {
-        if self.machine.mode != Mode::FileFaults || thread::panicking() {
+    /// Lets other threads run before or after a file operation, and may inject a stall or a crash.
+    /// `when` describes the point for reports. Does not return after a crash.
+    fn fault_point(&self, when: impl Fn() -> String) {
+        if self.machine.mode != FileMode::FileFaults || thread::panicking() {
             return;
         }
-        let is_due = self.machine.files.countdown.with(|countdown| match countdown {
+        let is_due = self.machine.files.crash_countdown.with(|slot| match slot {
             Some((worker, left @ 1..)) if *worker == self.who => {
                 *left -= 1;
                 *left == 0
@@ -156,9 +157,9 @@ impl Program {
     }
 
     fn before_creating(&self, name: &str) {
-        self.stall_if_scheduled(Point::BeforeOpen, name);
-        let has_step = |fits: &dyn Fn(&Step) -> bool| {
-            self.machine.journal.with(|journal| journal.steps.iter().any(fits))
+        self.stall_if_scheduled(StallPoint::BeforeOpen, name);
+        let has_step = |matches: &dyn Fn(&Step) -> bool| {
+            self.machine.journal.with(|journal| journal.steps.iter().any(matches))
         };
         let Some(trap @ Trap { worker: None, .. }) = self.machine.trap.get() else { return };
         if has_step(&|step| step.who == self.who && step.call().is_some()) {
@@ -179,11 +180,10 @@ impl Program {
             }
             _ => false,
         });
-        if is_last { self.crash_here(&when()) } else { self.pause(when) }
+        if is_last { self.crash_here(&when()) } else { self.fault_point(when) }
     }
 
-    /// Makes a step of the first, second, fourth, eighth... write to a file. Without a buffer,
-    /// a file may get thousands.
+    /// Records only the 1st, 2nd, 4th, 8th... write, because an unbuffered file may get thousands.
     fn before_writing(&self, descriptor: i32) {
         let written = self.machine.written.with(|all| {
             let written = all.get_mut(&descriptor)?;
@@ -193,11 +193,11 @@ impl Program {
         if let Some(Written { file, writes }) = written {
             self.machine.journal.with(|journal| journal.writing.insert(self.who, file.inode));
             if writes == 1 {
-                self.stall_if_scheduled(Point::BeforeFirstWrite, &file.name);
+                self.stall_if_scheduled(StallPoint::BeforeFirstWrite, &file.name);
             }
-            self.pause(|| format!("while it wrote {}", file.name));
+            self.fault_point(|| format!("while it wrote {}", file.name));
             self.machine.journal.with(|journal| journal.writing.remove(&self.who));
-            self.note_file(Verb::Writes, file);
+            self.record_file_op(Verb::Writes, file);
         }
     }
 
@@ -205,13 +205,12 @@ impl Program {
         let written = &self.machine.written;
         let first = written.with(|all| all.get(&descriptor).filter(|it| it.writes == 1).cloned());
         if let Some(Written { file, .. }) = first {
-            self.stall_if_scheduled(Point::AfterFirstWrite, &file.name);
+            self.stall_if_scheduled(StallPoint::AfterFirstWrite, &file.name);
         }
     }
 }
 
-/// Sleeps inside a function of the C library, through which nothing may unwind. Does not return if
-/// the program has ended by then.
+/// Sleeps inside a C library function, which must not unwind. Never returns if the process ends.
 pub(crate) fn sleep(time: Duration) {
     if catch_unwind(|| thread::sleep(time)).is_err() {
         // The run is over. This stops the thread forever, and leaks its stack and its descriptors.

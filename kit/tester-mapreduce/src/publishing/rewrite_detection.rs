@@ -10,46 +10,46 @@ use std::time::{Duration, UNIX_EPOCH};
 use labrt::{thread, time};
 use tester::finding;
 
-use super::QUIET;
+use super::EXCLUSIVE_PERIOD;
 use crate::journal::{What, Who};
-use crate::program::Machine;
+use crate::process::Machine;
 use crate::{Check, Job, Program};
 
 /// The modification time of a marked file, since the epoch.
-const LONG_AGO: Duration = Duration::from_secs(1_000_000_000);
+const MARKER_MTIME: Duration = Duration::from_secs(1_000_000_000);
 
 /// The files that existed when a late worker resumed.
-pub(crate) struct Marks {
+pub(crate) struct MarkedFiles {
     worker: Who,
     /// Until this time, no other worker changes files.
     until: Duration,
-    files: Vec<Mark>,
+    files: Vec<MarkedFile>,
 }
 
-struct Mark {
+struct MarkedFile {
     /// Relative to the job's folder.
     path: PathBuf,
     file: File,
     length: u64,
 }
 
-fn mark_all(root: &Path, folder: &Path, marks: &mut Vec<Mark>) {
+fn mark_all(root: &Path, folder: &Path, marked: &mut Vec<MarkedFile>) {
     for entry in fs::read_dir(root.join(folder)).into_iter().flatten().flatten() {
         let path = folder.join(entry.file_name());
         let Ok(metadata) = entry.metadata() else { continue };
         if metadata.is_dir() {
-            mark_all(root, &path, marks);
+            mark_all(root, &path, marked);
         } else if metadata.is_file()
             && metadata.len() > 0
             && let Ok(file) = File::options().write(true).open(entry.path())
-            && file.set_modified(UNIX_EPOCH + LONG_AGO).is_ok()
+            && file.set_modified(UNIX_EPOCH + MARKER_MTIME).is_ok()
         {
-            marks.push(Mark { path, file, length: metadata.len() });
+            marked.push(MarkedFile { path, file, length: metadata.len() });
         }
     }
 }
 
-impl Mark {
+impl MarkedFile {
     fn name(&self) -> String {
         self.path.display().to_string()
     }
@@ -58,16 +58,16 @@ impl Mark {
         self.name().starts_with("mr-out-")
     }
 
-    /// A file that has grown is a log, or else its reader sees the mistake without help.
+    /// Ignores a file that has grown: it is a log, or its reader will notice the error anyway.
     fn is_rewritten(&self) -> bool {
         self.file.metadata().is_ok_and(|now| {
-            now.modified().is_ok_and(|time| time != UNIX_EPOCH + LONG_AGO)
+            now.modified().is_ok_and(|time| time != UNIX_EPOCH + MARKER_MTIME)
                 && now.len() <= self.length
         })
     }
 }
 
-impl Marks {
+impl MarkedFiles {
     /// Truncates the intermediate files that were rewritten. Returns the name of the last one.
     fn truncate_rewritten(&self) -> Option<String> {
         let mut last = None;
@@ -80,7 +80,7 @@ impl Marks {
 }
 
 impl Machine {
-    fn note_rewrite(&self, worker: Who, name: &str, text: &str) {
+    fn record_rewrite(&self, worker: Who, name: &str, text: &str) {
         self.journal.with(|journal| {
             let step = journal.add(worker, What::Fault(format!("had rewritten {name}{text}")));
             journal.rewritten = Some((step, name.to_owned()));
@@ -93,22 +93,23 @@ impl Program {
     pub(super) fn mark_files(&self) {
         let mut files = Vec::new();
         labrt::outside(|| mark_all(&self.machine.folder, Path::new(""), &mut files));
-        files.sort_by_key(Mark::name);
-        let marks = Marks { worker: self.who, until: time::peek() + QUIET, files };
-        self.machine.marks.with(|slot| *slot = Some(marks));
+        files.sort_by_key(MarkedFile::name);
+        let marked =
+            MarkedFiles { worker: self.who, until: time::peek() + EXCLUSIVE_PERIOD, files };
+        self.machine.marked.with(|slot| *slot = Some(marked));
     }
 
-    /// If this late worker has rewritten a file, does what a crash during the write would have
-    /// done. So a file that no program reads fails no test.
+    /// If this late worker has rewritten a file, simulates a crash during that write. So rewriting
+    /// a file that no process reads does not fail the test.
     pub(crate) fn crash_if_it_rewrote(&self) {
-        let truncated = self.machine.marks.with(|marks| {
-            marks
+        let truncated = self.machine.marked.with(|marked| {
+            marked
                 .as_ref()
                 .filter(|it| it.worker == self.who && time::peek() < it.until)?
                 .truncate_rewritten()
         });
         if let Some(name) = truncated {
-            self.machine.note_rewrite(self.who, &name, "; the test emptied it, as a crash would");
+            self.machine.record_rewrite(self.who, &name, "; the test emptied it, as a crash would");
             self.crash(&format!("while it rewrote {name}"));
             thread::crash();
         }
@@ -118,10 +119,10 @@ impl Program {
 impl Job<'_> {
     /// Checks that no output was rewritten.
     pub(super) fn check_marked_outputs(&self) {
-        let Some(marks) = self.machine.marks.with(Option::take) else { return };
-        if let Some(mark) = marks.files.iter().find(|it| it.is_output() && it.is_rewritten()) {
+        let Some(marked) = self.machine.marked.with(Option::take) else { return };
+        if let Some(mark) = marked.files.iter().find(|it| it.is_output() && it.is_rewritten()) {
             let name = mark.name();
-            self.machine.note_rewrite(marks.worker, &name, "");
+            self.machine.record_rewrite(marked.worker, &name, "");
             let message =
                 format!("{name} was rewritten in place, so a reader could see a part of it");
             self.fail(Check::Changed, finding!(Violation { key: name }), message);

@@ -1,4 +1,4 @@
-//! An application whose calls are steps in the journal.
+//! Wraps a MapReduce application to record its calls of Map and Reduce in the job's journal.
 
 use std::sync::Arc;
 
@@ -6,15 +6,15 @@ use labrt::thread;
 use mrapps::{App, Combiner, Env, Sink, Values};
 
 use crate::journal::What;
-use crate::program::Program;
+use crate::process::Program;
 
 /// The application of one worker.
-pub(crate) struct Watched {
+pub(crate) struct RecordingApp {
     pub(crate) app: Arc<dyn App>,
     pub(crate) worker: Arc<Program>,
 }
 
-impl Watched {
+impl RecordingApp {
     /// Stops a thread whose worker has ended, before the application counts its call.
     fn stop_if_ended(&self) {
         if self.worker.has_ended() {
@@ -23,7 +23,7 @@ impl Watched {
     }
 }
 
-impl App for Watched {
+impl App for RecordingApp {
     fn name(&self) -> &str {
         self.app.name()
     }

@@ -1,6 +1,6 @@
-//! Functions that the linker prefers to those of glibc. Outside a simulated program they do what
-//! the originals do. A thread that crashes in one of them never returns from it, so the functions
-//! that are not replaced need no care.
+//! Intercepts file operations by overriding glibc functions at link time. Outside a simulated
+//! process, they behave like the originals. A thread that crashes in one never returns, so it
+//! cannot call the functions that are not overridden.
 
 use std::ffi::{CStr, OsStr, c_char, c_int, c_void};
 use std::io::{Error, ErrorKind};
@@ -14,33 +14,33 @@ use libc::AT_FDCWD;
 
 use super::{Written, sleep};
 use crate::journal::{File, Verb};
-use crate::program::Program;
+use crate::process::Program;
 
 /// Makes the linker keep this module, although no Rust code calls it.
 #[used]
-static KEEP: unsafe extern "C" fn(c_int) -> c_int = close;
+static LINKER_ANCHOR: unsafe extern "C" fn(c_int) -> c_int = close;
 
-fn watched_program() -> Option<Arc<Program>> {
+fn intercepted_process() -> Option<Arc<Program>> {
     Program::current().filter(|program| program.machine.files.are_watched)
 }
 
-/// A path that a simulated program uses for its job.
-struct Named<'a> {
+/// A path that a simulated process uses for its job.
+struct JobPath<'a> {
     program: Arc<Program>,
     path: &'a Path,
     name: String,
 }
 
-impl Named<'_> {
+impl JobPath<'_> {
     /// # Safety
     ///
     /// `path` is a C string that outlives the result.
     unsafe fn new(path: *const c_char) -> Option<Self> {
-        let program = watched_program()?;
+        let program = intercepted_process()?;
         // SAFETY: see above.
         let path = Path::new(OsStr::from_bytes(unsafe { CStr::from_ptr(path) }.to_bytes()));
-        let name = program.name_of(path)?;
-        Some(Named { program, path, name })
+        let name = program.short_name(path)?;
+        Some(JobPath { program, path, name })
     }
 
     fn file(&self) -> File {
@@ -48,25 +48,25 @@ impl Named<'_> {
     }
 
     fn open_to_read(&self, open: impl Fn() -> c_int) -> c_int {
-        self.program.pause(|| format!("before it read {}", self.name));
+        self.program.fault_point(|| format!("before it read {}", self.name));
         match self.path.metadata() {
-            Ok(facts) if facts.is_dir() => {}
-            Ok(facts) => self.program.note_file(Verb::Reads(facts.len()), self.file()),
-            Err(_) => self.program.note_file(Verb::Misses, self.file()),
+            Ok(metadata) if metadata.is_dir() => {}
+            Ok(metadata) => self.program.record_file_op(Verb::Reads(metadata.len()), self.file()),
+            Err(_) => self.program.record_file_op(Verb::Misses, self.file()),
         }
         open()
     }
 
     fn open_to_write(&self, flags: c_int, open: impl Fn() -> c_int) -> c_int {
-        let Named { program, path, name } = self;
+        let JobPath { program, path, name } = self;
         program.before_creating(name);
-        program.pause(|| format!("before it opened {name}"));
+        program.fault_point(|| format!("before it opened {name}"));
         let is_new = flags & libc::O_TRUNC != 0 || !path.exists();
         let descriptor = open();
         if descriptor >= 0 {
             let written = Written { file: self.file(), writes: 0 };
             program.machine.written.with(|all| all.insert(descriptor, written));
-            program.note_file(if is_new { Verb::Creates } else { Verb::Extends }, self.file());
+            program.record_file_op(if is_new { Verb::Creates } else { Verb::Extends }, self.file());
             program.after_creating(name);
         } else {
             let error = std::io::Error::last_os_error();
@@ -86,16 +86,16 @@ unsafe extern "C" fn open64(path: *const c_char, flags: c_int, mode: c_int) -> c
     // SAFETY: this function has the same contract.
     let open = || unsafe { libc::openat64(AT_FDCWD, path, flags, mode) };
     // SAFETY: the caller passes a C string.
-    match unsafe { Named::new(path) } {
+    match unsafe { JobPath::new(path) } {
         None => open(),
-        Some(named) if flags & libc::O_ACCMODE == libc::O_RDONLY => named.open_to_read(open),
-        Some(named) => named.open_to_write(flags, open),
+        Some(job_path) if flags & libc::O_ACCMODE == libc::O_RDONLY => job_path.open_to_read(open),
+        Some(job_path) => job_path.open_to_write(flags, open),
     }
 }
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn write(descriptor: c_int, bytes: *const c_void, length: usize) -> isize {
-    let program = if descriptor > libc::STDERR_FILENO { watched_program() } else { None };
+    let program = if descriptor > libc::STDERR_FILENO { intercepted_process() } else { None };
     if let Some(program) = &program {
         program.before_writing(descriptor);
     }
@@ -112,10 +112,10 @@ unsafe extern "C" fn write(descriptor: c_int, bytes: *const c_void, length: usiz
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn close(descriptor: c_int) -> c_int {
-    if let Some(program) = watched_program() {
-        program.machine.files.locked.with(|all| all.remove(&descriptor));
+    if let Some(program) = intercepted_process() {
+        program.machine.files.lock_owners.with(|all| all.remove(&descriptor));
         if let Some(written) = program.machine.written.with(|all| all.remove(&descriptor)) {
-            program.note_file(Verb::Closes, written.file);
+            program.record_file_op(Verb::Closes, written.file);
         }
     }
     // SAFETY: the system call has the same contract.
@@ -125,13 +125,13 @@ unsafe extern "C" fn close(descriptor: c_int) -> c_int {
 #[unsafe(no_mangle)]
 unsafe extern "C" fn rename(from: *const c_char, to: *const c_char) -> c_int {
     // SAFETY: the caller passes C strings.
-    if let Some((old, new)) = unsafe { Named::new(from).zip(Named::new(to)) } {
-        new.program.pause(|| format!("before it renamed {} to {}", old.name, new.name));
+    if let Some((old, new)) = unsafe { JobPath::new(from).zip(JobPath::new(to)) } {
+        new.program.fault_point(|| format!("before it renamed {} to {}", old.name, new.name));
         if old.path.exists() {
             let file = File { name: new.name, ..old.file() };
-            old.program.note_file(Verb::Renames(old.name), file);
+            old.program.record_file_op(Verb::Renames(old.name), file);
         } else {
-            old.program.note_file(Verb::Misses, old.file());
+            old.program.record_file_op(Verb::Misses, old.file());
         }
     }
     // SAFETY: this function has the same contract.
@@ -141,10 +141,10 @@ unsafe extern "C" fn rename(from: *const c_char, to: *const c_char) -> c_int {
 #[unsafe(no_mangle)]
 unsafe extern "C" fn unlink(path: *const c_char) -> c_int {
     // SAFETY: the caller passes a C string.
-    if let Some(named) = unsafe { Named::new(path) } {
-        named.program.pause(|| format!("before it removed {}", named.name));
-        if named.path.exists() {
-            named.program.note_file(Verb::Removes, named.file());
+    if let Some(job_path) = unsafe { JobPath::new(path) } {
+        job_path.program.fault_point(|| format!("before it removed {}", job_path.name));
+        if job_path.path.exists() {
+            job_path.program.record_file_op(Verb::Removes, job_path.file());
         }
     }
     // SAFETY: this function has the same contract.
@@ -156,8 +156,8 @@ unsafe extern "C" fn unlink(path: *const c_char) -> c_int {
 extern "C" fn flock(descriptor: c_int, operation: c_int) -> c_int {
     // SAFETY: the system call touches no memory.
     let lock = |how: c_int| unsafe { libc::syscall(libc::SYS_flock, descriptor, how) as c_int };
-    let Some(program) = watched_program() else { return lock(operation) };
-    program.machine.files.locked.with(|all| all.insert(descriptor, program.who));
+    let Some(program) = intercepted_process() else { return lock(operation) };
+    program.machine.files.lock_owners.with(|all| all.insert(descriptor, program.who));
     if program.has_ended() && !labrt::thread::panicking() {
         program.crash_here("before it locked a file");
     }

@@ -1,4 +1,4 @@
-//! A simulated coordinator or worker, and the machine that the programs of a job share.
+//! The simulated processes of a MapReduce job (coordinator and workers), and their shared state.
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -13,14 +13,14 @@ use tester::programs::Shared;
 
 use crate::Coordinator;
 use crate::env::Faults;
-use crate::files::{Files, Trap, Written};
+use crate::file_ops::{FileState, Trap, Written};
 use crate::journal::{Ending, Journal, What, Who};
 use crate::outputs::Outputs;
-use crate::plan::Mode;
-use crate::publishing::Marks;
+use crate::plan::FileMode;
+use crate::publishing::MarkedFiles;
 use crate::races::Stalls;
 
-/// What the programs of a job share.
+/// The state that the processes of a job share.
 pub struct Machine {
     /// The folder of the job.
     pub folder: PathBuf,
@@ -29,22 +29,22 @@ pub struct Machine {
     /// `None` until `make` has returned.
     pub coordinator: Shared<Option<Arc<dyn Coordinator>>>,
     /// Whether the outputs are read as the course's tests read them.
-    pub(crate) is_twin: bool,
+    pub(crate) lenient_outputs: bool,
     /// The outputs when `done` has returned true.
     pub at_done: Shared<Option<Outputs>>,
     pub(crate) is_coordinator_gone: Shared<bool>,
     /// The id of the coordinator's process. The workers have the next ones.
     pub first_id: u32,
-    /// The faults at file operations. These are many, so with a shared budget they would leave no
-    /// faults for calls.
+    /// The fault budget of file operations, which are so frequent that they would drain a shared
+    /// one.
     pub faults: Arc<Faults>,
     /// The state of the plan's trap.
     pub trap: Shared<Option<Trap>>,
     /// The files that are open for writing, by their descriptors.
     pub written: Shared<BTreeMap<i32, Written>>,
-    pub(crate) mode: Mode,
-    pub(crate) files: Files,
-    pub(crate) marks: Shared<Option<Marks>>,
+    pub(crate) mode: FileMode,
+    pub(crate) files: FileState,
+    pub(crate) marked: Shared<Option<MarkedFiles>>,
     pub(crate) stalls: Shared<Option<Arc<Stalls>>>,
 }
 
@@ -54,9 +54,9 @@ impl Machine {
         self.at_done.with(|outputs| outputs.is_some()) || self.is_coordinator_gone.get()
     }
 
-    /// Notes the coordinator's state unless it is locked, and returns the step that has this state.
-    /// This has no effect on the run.
-    pub(crate) fn note_state(&self) -> Option<usize> {
+    /// Records the coordinator's state unless it is locked, and returns the step with this state.
+    /// Does not affect the run.
+    pub(crate) fn record_state(&self) -> Option<usize> {
         let coordinator = self.coordinator.get()?;
         let read = || labrt::sync::if_unlocked(|| coordinator.describe());
         let state = labrt::sync::peek_at(labrt::time::peek(), read).ok()???;
@@ -71,7 +71,7 @@ impl Machine {
     /// Reads the outputs, without an effect on the run.
     pub fn outputs(&self) -> Outputs {
         let reduces = self.journal.with(|journal| journal.reduces);
-        let read = if self.is_twin { Outputs::read_as_course } else { Outputs::read };
+        let read = if self.lenient_outputs { Outputs::read_as_course } else { Outputs::read };
         let outputs = labrt::outside(|| read(&self.folder, reduces));
         let existing = (0..reduces).filter(|number| !outputs.missing.contains(number)).collect();
         self.journal.with(|journal| journal.outputs = existing);
@@ -79,20 +79,21 @@ impl Machine {
     }
 }
 
-/// A coordinator or a worker.
+/// A simulated process: a coordinator or a worker.
+#[doc(alias = "Process")]
 pub struct Program {
-    /// Which program this is.
+    /// The identity of the process.
     pub who: Who,
-    /// What it shares with the other programs.
+    /// The state that it shares with the other processes.
     pub machine: Arc<Machine>,
-    /// `None` when the program has ended.
+    /// `None` once the process has ended.
     process: Shared<Option<Process>>,
-    /// How the program has ended, and the outputs at that moment.
+    /// How the process ended, and the outputs at that moment.
     end: Shared<Option<(Ending, Outputs)>>,
 }
 
 impl Program {
-    /// Returns a program without threads, and its process.
+    /// Creates a process without threads. Also returns the handle for running threads in it.
     pub fn new(machine: &Arc<Machine>, who: Who) -> (Arc<Self>, Process) {
         let machine = Arc::clone(machine);
         let program =
@@ -102,35 +103,34 @@ impl Program {
         (program, process)
     }
 
-    /// Returns the program of the calling thread.
+    /// Returns the process of the calling thread.
     pub fn current() -> Option<Arc<Self>> {
         (thread::program()? as Arc<dyn Any + Send + Sync>).downcast().ok()
     }
 
-    /// Adds a step to the journal, unless the program has ended.
+    /// Adds a step to the journal, unless the process has ended.
     pub fn note(&self, what: What) {
         if !self.has_ended() {
             self.machine.journal.with(|journal| journal.add(self.who, what));
         }
     }
 
-    /// Notes a fault that the test injects.
+    /// Records a fault that the test injects.
     pub fn note_fault(&self, text: String) {
         self.note(What::Fault(text));
     }
 
-    /// Returns whether the program has ended.
+    /// Returns whether the process has ended.
     pub fn has_ended(&self) -> bool {
         self.process.with(|process| process.is_none())
     }
 
-    /// Returns how the program has ended, and the outputs at that moment.
+    /// Returns how the process ended, and the outputs at that moment.
     pub fn ending(&self) -> Option<(Ending, Outputs)> {
         self.end.get()
     }
 
-    /// Ends the program. None of its threads returns from a wait, so a caller among them must
-    /// wait next.
+    /// Ends the process. Its threads stop when they block, so a caller among them must block next.
     pub fn end(&self, ending: Ending) {
         self.note(What::Ends(ending.clone()));
         if let Some(process) = self.process.with(Option::take) {
@@ -142,7 +142,7 @@ impl Program {
         }
     }
 
-    /// Lets the test crash the program.
+    /// Injects a crash. `when` describes the moment for reports.
     pub fn crash(&self, when: &str) {
         self.end(Ending::Crashed(when.to_owned()));
     }
@@ -155,7 +155,7 @@ impl Program {
         }
     }
 
-    /// Says where the threads of the program wait in the code under test.
+    /// Describes where the process's threads are blocked in the code under test.
     pub fn threads(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for thread in self.process.get().map(|process| process.threads()).unwrap_or_default() {

@@ -1,0 +1,152 @@
+//! Diagnoses a failed MapReduce job: finds the earliest event that can explain the failure.
+//!
+//! | module | looks at |
+//! |---|---|
+//! | `files` | the files that processes read or did not find |
+//! | `app_calls` | the arguments of Map and Reduce |
+//! | `progress` | what has happened too early, too often, or never |
+
+mod app_calls;
+mod files;
+mod progress;
+
+use crate::checks::Check;
+use crate::journal::{Step, Who};
+use crate::rule::{self, Rule};
+use crate::tasks::{Task, Tasks};
+
+/// An error that the journal reveals.
+pub(crate) struct Diagnosis {
+    /// The index of the step that reveals it.
+    pub(crate) step: usize,
+    pub(crate) text: String,
+    /// The handbook's rule that forbids it, if any.
+    pub(crate) rule: Option<Rule>,
+    /// A possible cause, if the journal does not prove that the rule is broken.
+    pub(crate) hint: Option<String>,
+    /// The task that the report should show.
+    pub(crate) task: Option<Task>,
+    /// The step whose line breaks the rule, if that is certain.
+    pub(crate) culprit: Option<usize>,
+}
+
+impl Diagnosis {
+    fn new(step: usize, text: String) -> Self {
+        Diagnosis { step, text, rule: None, hint: None, task: None, culprit: None }
+    }
+
+    fn rule(self, rule: Rule) -> Self {
+        Diagnosis { rule: Some(rule), ..self }
+    }
+
+    /// Cites the rule only in a hint, because other mistakes can look the same.
+    fn hint_only(self) -> Self {
+        Diagnosis { hint: self.rule.map(Rule::hint), ..self }
+    }
+
+    fn task(self, task: Task) -> Self {
+        Diagnosis { task: Some(task), ..self }
+    }
+}
+
+impl Tasks<'_> {
+    /// Returns the earliest error that can explain a failure. `check` is `None` if a process
+    /// panicked, or the simulator ended the run.
+    pub(crate) fn diagnose(&self, check: Option<&Check>) -> Option<Diagnosis> {
+        let specific = match check {
+            Some(Check::NoEnd) => return self.explain_hang(),
+            Some(Check::Repeats) => return self.repeated_task(),
+            Some(Check::Parallel) => return self.first_early_exit(),
+            Some(Check::EarlyEnd(worker)) => return self.early_exit(*worker),
+            Some(Check::Stray(name)) => return self.stray_file(name),
+            Some(Check::Missing(outputs)) => self.early_done().or(self.missing_output(outputs)),
+            Some(Check::Changed) => self.rewritten_file().or(self.changed_output()),
+            Some(Check::Lines) => self
+                .unreduced_key()
+                .or(self.removed_input())
+                .or(self.unreported_output())
+                .or(self.early_done())
+                .or(self.lost_output()),
+            Some(Check::Status(who)) => self.explain_exit(*who),
+            None => self.explain_exit(self.steps[self.journal.panic()?].who),
+        };
+        let others = [
+            self.rewritten_file(),
+            self.wrong_map(),
+            self.bad_read(),
+            self.early_reduce(),
+            self.wrong_reduce(),
+        ];
+        let first = others.into_iter().chain([specific]).flatten().min_by_key(|it| it.step)?;
+        match self.early_report().filter(|_| first.rule.is_none()) {
+            Some(cause) => Some(Diagnosis {
+                step: first.step,
+                text: format!("{};\n{}", cause.text, first.text),
+                ..cause
+            }),
+            None => Some(first),
+        }
+    }
+
+    /// Creates a diagnosis whose text starts with a step's time.
+    fn error_at(&self, step: usize, text: &str) -> Diagnosis {
+        Diagnosis::new(step, format!("at {:.3}, {text}", self.steps[step].at))
+    }
+
+    /// Creates a diagnosis whose text starts with a step's time, process and source location.
+    fn error_by(&self, step: usize, action: &str) -> Diagnosis {
+        self.error_at(
+            step,
+            &format!("{}{} {action}", self.steps[step].who, self.steps[step].in_line()),
+        )
+    }
+
+    /// Explains a process's panic or exit status.
+    fn explain_exit(&self, who: Who) -> Option<Diagnosis> {
+        let (end, ending) = self.journal.end_of(who)?;
+        let is_open = |step: &Step| step.call().is_some_and(|call| call.reply.is_none());
+        let caller = self.journal.last(end, is_open).map(|call| self.steps[call].who);
+        if who == Who::Coordinator && caller == Some(Who::EarlierJob) {
+            let action = format!("{ending} while it handled a call of the earlier job");
+            return self
+                .stale_call_effect(end)
+                .or(Some(self.error_by(end, &action).rule(rule::EARLIER_JOB).hint_only()));
+        }
+        let mut steps = self.steps_around(who, end);
+        // An earlier lookup of a missing file may have been intentional.
+        steps.retain(|&step| self.steps[end].at - self.steps[step].at < 0.001);
+        let status = match who {
+            _ if !ending.is_failure() => None,
+            Who::Coordinator => {
+                Some(self.error_by(end, &ending.to_string()).rule(rule::EXIT_STATUS))
+            }
+            _ => self.early_exit(who),
+        };
+        self.missed_file(&steps).or(status)
+    }
+
+    /// Returns a process's steps between its last RPC before `step` and its next one.
+    fn steps_around(&self, who: Who, step: usize) -> Vec<usize> {
+        let is_call =
+            |it: &Step| it.who == who && it.call().is_some_and(|call| !self.is_heartbeat(call));
+        let start = self.journal.last(step, is_call).unwrap_or(0);
+        let end = self.journal.next(step, is_call).unwrap_or(self.steps.len());
+        (start..end).filter(|&index| self.steps[index].who == who).collect()
+    }
+
+    /// Finds a call from the previous job that changed the coordinator's state before `step`.
+    fn stale_call_effect(&self, step: usize) -> Option<Diagnosis> {
+        let is_old = |index: &usize| self.steps[*index].who == Who::EarlierJob;
+        let change = (0..step).filter(is_old).find(|&call| self.journal.effect(call).is_some())?;
+        Some(
+            self.error_at(change, "a call of the earlier job changed the coordinator's state")
+                .rule(rule::EARLIER_JOB)
+                .hint_only(),
+        )
+    }
+}
+
+/// Returns the text that shares the longest prefix with `to`.
+fn most_similar<'a>(texts: impl Iterator<Item = &'a str>, to: &str) -> Option<&'a str> {
+    texts.max_by_key(|text| text.bytes().zip(to.bytes()).take_while(|(a, b)| a == b).count())
+}
