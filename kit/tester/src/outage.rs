@@ -1,4 +1,4 @@
-//! The length of an outage, for rules that say "waits until" or "keeps trying".
+//! Waits out a long outage, to test that lab code never stops waiting or retrying.
 
 use labrt::Clock;
 use labrt::time::Duration;

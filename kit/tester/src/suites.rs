@@ -1,4 +1,4 @@
-//! What the tests of similar labs share. No other part of the tester knows kinds of labs.
+//! Workloads and checks that the tests of similar labs share.
 //!
 //! | file | contents |
 //! |---|---|
@@ -7,13 +7,14 @@
 //! | [`versioned`] | the same for the labs of 2025 and 2026, whose keys have versions |
 //! | [`register`] | clients of a single register, for systems outside the course |
 //! | [`sharded`] | groups of servers that hand shards over, for the sharded labs |
-//! | [`shares`] | the small cases of balancing, for their controllers |
+//! | [`shares`] | exhaustive tests of rebalancing, for their controllers |
 
+mod clerk_processes;
 pub mod clients;
 mod deprecated;
 pub mod kv;
-mod portable;
 pub mod register;
 pub mod sharded;
+#[doc(alias = "rebalancing")]
 pub mod shares;
 pub mod versioned;

@@ -1,49 +1,47 @@
-//! The clients of a test, and the history of their calls.
+//! Runs a test's clients, records their calls, and checks that the history is linearizable.
 //!
-//! This module fits every kind of service with clerks. The modules
-//! [`kv`](crate::kv) and [`versioned`](crate::versioned) add the calls of their
-//! services: a type that implements [`Calls`], and methods of
-//! `Client<C, ThatType>`. The tests of a lab can do the same for a service of
-//! their own.
+//! This module works for any service with clerks (client stubs). [`kv`](crate::kv) and
+//! [`versioned`](crate::versioned) add their services' calls: a type that implements [`Calls`], and
+//! methods of `Client<C, ThatType>`. A lab's tests can do the same for their own service.
 
-mod bulk;
 pub mod cast;
 mod client;
-mod faults;
+mod deposed_leader;
+mod fault_annotations;
 mod harness;
 mod history;
-mod load;
-mod logs;
-mod mix;
+mod history_page;
+mod large_data;
+mod linearizability;
+mod log_size;
 pub(crate) mod outages;
-mod page;
 mod partitioner;
-pub(crate) mod restores;
-mod shown;
-mod stale;
-mod sweeps;
+mod random_clients;
+mod random_faults;
+pub(crate) mod snapshot_restore;
+mod stale_reads;
+mod steady_load;
+mod symmetric_leaders;
+mod systematic_faults;
 mod throughput;
-mod twins;
-pub(crate) mod values;
-mod verdict;
-mod waiting;
-mod walk;
+mod timeline_ops;
+pub(crate) mod value_format;
 
-pub use bulk::{Bulk, Store};
 pub use client::Client;
+#[doc(hidden)]
+pub use deposed_leader::WaitingCalls;
 pub use harness::Harness;
 pub use history::{Calls, RecordedCall};
-pub use load::{SteadyLoad, check_change_under_load};
-pub use logs::ShortLogs;
-pub use mix::{Mix, RandomCalls};
+pub use history_page::{CheckedPage, Frame};
+pub use large_data::{Bulk, Store};
+pub use log_size::ShortLogs;
 #[doc(hidden)]
 pub use outages::{check_client_outages, check_outages};
-pub use page::{CheckedPage, Frame};
 pub(crate) use partitioner::ELECTION_TIMEOUT;
 pub use partitioner::Partitioner;
+pub use random_clients::{Mix, RandomCalls};
+pub use random_faults::random_walk;
 #[doc(hidden)]
-pub use restores::{Restore, Unanswered, parties};
-pub use stale::check_reads_at_old_leaders;
-#[doc(hidden)]
-pub use waiting::WaitingCalls;
-pub use walk::random_walk;
+pub use snapshot_restore::{Restore, Unanswered, parties};
+pub use stale_reads::check_reads_at_old_leaders;
+pub use steady_load::{SteadyLoad, check_change_under_load};

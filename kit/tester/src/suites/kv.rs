@@ -30,26 +30,26 @@
 //!    this value.
 
 mod appends;
-mod calls;
 mod clerk;
-mod crowd;
 mod generic;
+mod history;
+mod many_clients;
 mod put_hash;
 mod speed;
 
 use labrpc::ClientEnd;
 
 pub use self::appends::{check_clnt_appends, check_concurrent_appends};
-pub use self::calls::{Client, Harness, KvCalls, Mix};
 pub use self::clerk::Clerk;
-pub use self::crowd::crowd;
 pub use self::generic::{Generic, append_to_one_key};
+pub use self::history::{Client, Harness, KvCalls, Mix};
+pub use self::many_clients::crowd;
 pub use self::put_hash::PutHash;
 pub use self::speed::speed;
 use crate::faults::Machine;
 use crate::{Context, Node, Setup, clients};
 
-/// The [random walk](clients::random_walk) of these labs.
+/// Runs a [randomized fault test](clients::random_walk) with get, put and append.
 #[track_caller]
 pub fn random_walk<N: Node, C: Clerk>(
     context: &Context,

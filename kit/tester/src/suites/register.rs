@@ -18,7 +18,7 @@ pub trait Register: Send + Sync + 'static {
     fn write(&self, value: i64);
 }
 
-/// Says what the history records, and which model it must fit.
+/// The operations of a register's history, and the model that checks them.
 #[derive(Debug, Default)]
 pub struct RegisterCalls;
 

@@ -1,14 +1,14 @@
-//! Groups of servers that hand shards over, as a controller tells them.
+//! Starts the replica groups of a sharded key/value service, and tests their shard handovers.
 //!
-//! The harness of a sharded lab starts its controller and its clerks, and leaves the
-//! network and the groups to [`Groups`]. The labs of 2013 to 2015 have another network, and
-//! share the bodies of their tests too: see [`y2015`].
+//! A sharded lab's harness starts its controller and its clerks, and leaves the network and the
+//! groups to [`Groups`]. The labs of 2013 to 2015 use a different network, and also share their
+//! test bodies: see [`y2015`].
 
 mod admin;
+mod deposed_leader;
 mod outages;
-mod restores;
-mod waiting;
-mod walk;
+mod random_faults;
+mod snapshot_restore;
 pub mod y2015;
 
 use std::any::Any;
@@ -17,7 +17,7 @@ use labrpc::{ClientEnd, Name, Network, Service};
 
 #[doc(hidden)]
 pub use self::outages::{check_handover_outage, check_retry_at_stale_server};
-pub use self::walk::Change;
+pub use self::random_faults::Change;
 use crate::{Cluster, Context, Factory, LateRequests, Links, Net, Node, TestNetwork, Watch};
 
 /// The id of a group.
@@ -118,8 +118,7 @@ impl Groups {
         max_raft_state: Option<usize>,
         ctrlers: &[Name],
     ) {
-        // The closure must not capture the test network itself: the network cannot be closed
-        // while a closure holds it.
+        // Capturing the test network itself would prevent it from being closed.
         let (network, late) = (self.network().clone(), self.late.clone());
         let faults = self.test_network.context().faults();
         let (g, make, ctrlers) = (self.groups.len(), make.clone(), ctrlers.to_vec());

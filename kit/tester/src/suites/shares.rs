@@ -1,5 +1,5 @@
-//! The small cases of balancing: each way in which a few groups can share the shards, and then each
-//! join and each leave.
+//! Tests shard rebalancing exhaustively: tries a join and each leave from every distribution of the
+//! shards over a few groups.
 
 use labrt::time::Duration;
 
@@ -18,7 +18,7 @@ pub enum Change {
     Move(usize, u64),
 }
 
-/// Tries the cases of up to so many groups, on a controller that has none yet. `make` makes a
+/// Tries all cases with up to `groups` groups, on a controller that has none yet. `make` applies a
 /// change, checks it, and returns the owners of the shards.
 pub fn try_all(groups: u64, mut make: impl FnMut(Change) -> Vec<u64>) {
     let mut gids = Vec::new();
@@ -46,13 +46,13 @@ pub fn try_all(groups: u64, mut make: impl FnMut(Change) -> Vec<u64>) {
     }
 }
 
-/// Returns each descending list of `groups` numbers up to `most` whose sum is `shards`.
-fn partitions(shards: usize, groups: usize, most: usize) -> Vec<Vec<usize>> {
+/// Returns each descending list of `groups` numbers up to `max` whose sum is `shards`.
+fn partitions(shards: usize, groups: usize, max: usize) -> Vec<Vec<usize>> {
     if groups == 0 {
         return if shards == 0 { vec![Vec::new()] } else { Vec::new() };
     }
     let mut lists = Vec::new();
-    for first in 0..=most.min(shards) {
+    for first in 0..=max.min(shards) {
         for mut list in partitions(shards - first, groups - 1, first) {
             list.insert(0, first);
             lists.push(list);

@@ -1,12 +1,10 @@
 //! Shared tests and checks of the key/value labs of 2025 and 2026.
 //!
-//! In these labs every key has a version: the number of puts since the key was
-//! created. A put names the version that it expects, and fails if the key has
-//! another version. So a repeated put does no harm, and the servers need not
-//! remember their clients. The cost is an unclear answer: if a client has
-//! repeated a put and the key has another version, the client cannot know whether
-//! its own put was the one that changed the version. The clerk then returns
-//! [`KvError::Maybe`].
+//! In these labs every key has a version: the number of puts since the key was created. A put names
+//! the version that it expects, and fails on a mismatch. So a duplicate put does no harm, and the
+//! servers need not remember their clients. The cost is an ambiguous result: if a retried put finds
+//! a different version, the client cannot know whether its own put changed it. The clerk then
+//! returns [`KvError::Maybe`].
 //!
 //! A lab provides a [`Cluster`](crate::Cluster) of its servers and a function that
 //! makes its clerks. A [`Harness`] combines the two, as in [`kv`](crate::kv).
@@ -19,24 +17,24 @@
 //! 2. After a put that succeeded, the next version must have exactly the value of
 //!    that put. In Go one of its two fields is enough.
 
-mod arguments;
-mod calls;
 mod clerk;
+mod history;
 mod retries;
+mod unusual_arguments;
 mod writers;
 
 use labrpc::ClientEnd;
 
-pub use self::arguments::check_unusual_arguments;
-pub use self::calls::{Client, Harness, VersionedCalls};
 pub use self::clerk::{Clerk, KvError};
+pub use self::history::{Client, Harness, VersionedCalls};
 #[doc(hidden)]
 pub use self::retries::{check_certain_results, check_restored_puts};
+pub use self::unusual_arguments::check_unusual_arguments;
 pub use self::writers::{Puts, Writers};
 use crate::faults::Machine;
 use crate::{Context, Node, Setup, clients};
 
-/// The [random walk](clients::random_walk) of these labs.
+/// Runs a [randomized fault test](clients::random_walk) with get and versioned put.
 #[track_caller]
 pub fn random_walk<N: Node, C: Clerk>(
     context: &Context,

@@ -1,4 +1,4 @@
-//! The failure bundle, as `docs/bundle.md` describes it.
+//! Tests the failure bundle: the folder of files that a failed run leaves (`docs/bundle.md`).
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -23,12 +23,11 @@ fn fails(ctx: &Context) {
     sleep(Duration::from_secs(60));
 }
 
-/// A folder for bundles.
-struct Folder(tempfile::TempDir);
+struct BundleDir(tempfile::TempDir);
 
-impl Folder {
+impl BundleDir {
     fn new() -> Self {
-        Folder(tempfile::tempdir().expect("the system can create a folder"))
+        BundleDir(tempfile::tempdir().expect("the system can create a folder"))
     }
 
     fn path(&self) -> &Path {
@@ -69,8 +68,8 @@ impl Folder {
             .unwrap_or_else(|error| panic!("{name}: {error}"))
     }
 
-    /// The facts of the latest bundle.
-    fn facts(&self) -> Value {
+    /// The latest bundle's `bundle.json`.
+    fn info(&self) -> Value {
         serde_json::from_str(&self.read("bundle.json")).expect("the file is valid JSON")
     }
 
@@ -89,7 +88,7 @@ fn assert_failed(output: &ChildOutput, parts: &[&str]) {
 #[test]
 fn failed_run_leaves_a_complete_bundle() {
     let (folder, report) =
-        (Folder::new(), tempfile::NamedTempFile::new().expect("the system can create a file"));
+        (BundleDir::new(), tempfile::NamedTempFile::new().expect("the system can create a file"));
     let child_test = folder.child_test().env("LAB_REPORT", report.path());
     let Some(output) = child_test.run(|| test("Test: a bundle", fails)) else { return };
     let name = "failed_run_leaves_a_complete_bundle-0x2a";
@@ -102,15 +101,15 @@ fn failed_run_leaves_a_complete_bundle() {
     assert_eq!(folder.names(), [name, "latest"]);
     assert_eq!(fs::read_link(folder.latest()).expect("`latest` is a link"), Path::new(name));
 
-    let facts = folder.facts();
+    let info = folder.info();
     let entry: Value =
         serde_json::from_str(&fs::read_to_string(report.path()).expect("the report is readable"))
             .expect("the file is valid JSON");
-    assert_eq!((&facts["format"], &facts["servers"]), (&1.into(), &3.into()));
-    assert_eq!((&facts["seed"], &facts["clock"]), (&"0x2a".into(), &"virtual".into()));
-    assert_eq!((&facts["hash"], &facts["message"]), (&entry["hash"], &entry["panic"]));
-    assert_eq!((&facts["warning"], &facts["title"]), (&Value::Null, &"Test: a bundle".into()));
-    let replay = facts["replay"].as_str().expect("the field is a string");
+    assert_eq!((&info["format"], &info["servers"]), (&1.into(), &3.into()));
+    assert_eq!((&info["seed"], &info["clock"]), (&"0x2a".into(), &"virtual".into()));
+    assert_eq!((&info["hash"], &info["message"]), (&entry["hash"], &entry["panic"]));
+    assert_eq!((&info["warning"], &info["title"]), (&Value::Null, &"Test: a bundle".into()));
+    let replay = info["replay"].as_str().expect("the field is a string");
     assert!(replay.starts_with("LAB_SEED=0x2a cargo test"), "{replay}");
     assert!(replay.contains(" -p tester bundles::"), "{replay}");
     let files = [
@@ -125,7 +124,7 @@ fn failed_run_leaves_a_complete_bundle() {
         "timeline.html",
         "trace.jsonl",
     ];
-    assert_eq!(facts["files"], Value::from(files.as_slice()));
+    assert_eq!(info["files"], Value::from(files.as_slice()));
     assert!(folder.read("timeline.html").contains("the helper went wrong"));
 
     let failure = folder.read("failure.txt");
@@ -144,8 +143,8 @@ fn failed_run_leaves_a_complete_bundle() {
 }
 
 #[test]
-fn trace_names_server_thread_and_place() {
-    let folder = Folder::new();
+fn trace_names_server_thread_and_call_site() {
+    let folder = BundleDir::new();
     if folder.child_test().run(|| test("Test: a trace", fails)).is_none() {
         return;
     }
@@ -163,16 +162,14 @@ fn trace_names_server_thread_and_place() {
     assert_eq!((&find("send")["server"], &find("send")["to"]), (&Value::Null, &0.into()));
     assert_eq!(find("request")["text"], "Counter.Get null");
     assert_eq!((&find("crash")["peer"], &find("boot")["incarnation"]), (&2.into(), &1.into()));
-    // The first timer event is the arrival of the first request, in the thread of its
-    // handler.
+    // The first timer event is the arrival of the first request, in its handler's thread.
     assert_eq!(find("timer")["thread"], persist["thread"]);
 }
 
-/// Each group numbers its servers from 0, but their ids in log, trace and
-/// reports are unique.
+/// Each group numbers its servers from 0, but their ids in logs, traces and reports are unique.
 #[test]
 fn servers_of_two_groups_have_different_ids() {
-    let folder = Folder::new();
+    let folder = BundleDir::new();
     let body = |ctx: &Context| {
         let test_network = TestNetwork::new(ctx, Net::Reliable);
         let groups = ["a-", "b-"].map(|group| Cluster::on(&test_network, group, 2, Counter::make));
@@ -185,7 +182,7 @@ fn servers_of_two_groups_have_different_ids() {
     if folder.child_test().run(|| test("Test: groups", body)).is_none() {
         return;
     }
-    assert_eq!(folder.facts()["servers"], 4);
+    assert_eq!(folder.info()["servers"], 4);
     let servers = folder.read("servers.txt");
     assert!(servers.contains("S0 name=a-0 alive=true "), "{servers}");
     assert!(servers.contains("\nS3 name=b-1 alive=false "), "{servers}");
@@ -194,42 +191,41 @@ fn servers_of_two_groups_have_different_ids() {
         assert!(log.contains(line), "{log}");
     }
     let trace = folder.trace();
-    let of = |kind: &'static str| trace.iter().filter(move |event| event["kind"] == kind);
+    let events = |kind: &'static str| trace.iter().filter(move |event| event["kind"] == kind);
     for (kind, field) in [("persist", "server"), ("deliver", "to"), ("crash", "peer")] {
-        let numbers: Vec<&Value> = of(kind).map(|event| &event[field]).collect();
+        let numbers: Vec<&Value> = events(kind).map(|event| &event[field]).collect();
         assert_eq!(numbers, [3], "{kind}");
     }
 }
 
-/// With each of the two engines, the recorded run is the same as the failed
-/// run.
+/// With both engines, the recorded run equals the failed run.
 #[test]
 fn recording_does_not_affect_the_run() {
-    let folder = Folder::new();
+    let folder = BundleDir::new();
     let hashes = ["coro", "os"].map(|engine| {
         let child_test = folder.child_test().env("LAB_ENGINE", engine);
         let output = child_test.run(|| test("Test: engines", fails))?;
         assert!(!output.stderr.contains("warning"), "{}", output.stderr);
-        Some(folder.facts()["hash"].clone())
+        Some(folder.info()["hash"].clone())
     });
     assert_eq!(hashes[0], hashes[1]);
 }
 
 #[test]
 fn bundle_is_replaced_as_a_whole() {
-    let folder = Folder::new();
+    let folder = BundleDir::new();
     let body = |ctx: &Context| {
-        let drawn = labrt::rng().next_u64();
-        ctx.attach("drawn", move || drawn.to_string().into());
+        let number = labrt::rng().next_u64();
+        ctx.attach("drawn", move || number.to_string().into());
         ctx.post_run_check(|| CheckResult::Failed("the history is wrong".to_owned()));
     };
     let run = || folder.child_test().env("LAB_RUNS", "5").run(|| test("Test: replaced", body));
     let Some(first) = run() else { return };
     assert_failed(&first, &["the history is wrong\n", "runs=1 failures=1"]);
-    let drawn = folder.read("drawn");
+    let number = folder.read("drawn");
     fs::write(folder.latest().join("old"), "").expect("the file is writable");
     run();
-    assert_eq!(folder.read("drawn"), drawn, "the same seed draws the same number");
+    assert_eq!(folder.read("drawn"), number, "the same seed draws the same number");
     assert!(!folder.latest().join("old").exists());
     assert_eq!(folder.names(), ["bundle_is_replaced_as_a_whole-0x2a", "latest"]);
 }
@@ -237,7 +233,7 @@ fn bundle_is_replaced_as_a_whole() {
 /// If a user's own file is named `latest`, the tester keeps it and still writes the bundle.
 #[test]
 fn latest_is_replaced_only_if_it_is_a_link() {
-    let folder = Folder::new();
+    let folder = BundleDir::new();
     fs::write(folder.latest(), "mine").expect("the file is writable");
     let Some(output) = folder.child_test().run(|| test("Test: latest", fails)) else { return };
     assert_failed(&output, &["\nbundle ", ": could not update `latest`: not a symlink"]);
@@ -245,8 +241,7 @@ fn latest_is_replaced_only_if_it_is_a_link() {
     assert_eq!(folder.names(), ["latest", "latest_is_replaced_only_if_it_is_a_link-0x2a"]);
 }
 
-/// The first run computes forever, until the watchdog ends it. The second run sleeps
-/// again and again, until the limit of virtual time ends it.
+/// The watchdog ends the first run, which spins. The virtual time limit ends the second.
 #[test]
 fn run_that_hangs_leaves_a_bundle() {
     let body = |_: &Context| loop {
@@ -256,7 +251,7 @@ fn run_that_hangs_leaves_a_bundle() {
         }
     };
     let (folder, report) =
-        (Folder::new(), tempfile::NamedTempFile::new().expect("the system can create a file"));
+        (BundleDir::new(), tempfile::NamedTempFile::new().expect("the system can create a file"));
     let limit = || folder.child_test().env("LAB_LIMIT", "100");
     // The report at the time limit resolves backtraces, which may take longer than this.
     let spins = limit().env("SPINS", "1").env("LAB_WATCHDOG", "0.2");
@@ -264,12 +259,12 @@ fn run_that_hangs_leaves_a_bundle() {
         let child_test = child_test.env("LAB_REPORT", report.path());
         let Some(output) = child_test.run(|| test("Test: hangs", body)) else { return };
         assert_failed(&output, &[message, "--- FAIL: bundles::run_that_hangs", "\nbundle "]);
-        let facts = folder.facts();
+        let info = folder.info();
         assert!(
-            facts["message"].as_str().expect("the field is a string").starts_with(message),
-            "{facts}"
+            info["message"].as_str().expect("the field is a string").starts_with(message),
+            "{info}"
         );
-        assert_eq!(facts["warning"], Value::Null);
+        assert_eq!(info["warning"], Value::Null);
     }
     let entries = fs::read_to_string(report.path()).expect("the report is readable");
     assert_eq!(entries.matches(r#""verdict":"failed""#).count(), 2, "{entries}");
@@ -294,17 +289,17 @@ fn assert_overflow_is_reported(recurses: fn() -> u64) {
         drop(cluster);
     };
     let (folder, report) =
-        (Folder::new(), tempfile::NamedTempFile::new().expect("the system can create a file"));
+        (BundleDir::new(), tempfile::NamedTempFile::new().expect("the system can create a file"));
     let child_test = folder.child_test().env("LAB_REPORT", report.path());
     let Some(output) = child_test.run(|| test("Test: overflows", body)) else { return };
     let message = "stack overflow in simulated thread ";
     assert_failed(&output, &[message, "--- FAIL: bundles::", "\nbundle "]);
-    let facts = folder.facts();
+    let info = folder.info();
     assert!(
-        facts["message"].as_str().expect("the field is a string").starts_with(message),
-        "{facts}"
+        info["message"].as_str().expect("the field is a string").starts_with(message),
+        "{info}"
     );
-    assert_eq!(facts["warning"], Value::Null);
+    assert_eq!(info["warning"], Value::Null);
     assert!(folder.read("servers.txt").contains("S0 alive=true"));
     assert!(folder.names().iter().all(|name| !name.starts_with(".draft")), "{:?}", folder.names());
     let entries = fs::read_to_string(report.path()).expect("the report is readable");
@@ -316,8 +311,7 @@ fn stack_overflow_leaves_a_bundle() {
     assert_overflow_is_reported(|| recurses(0));
 }
 
-/// Each step of the recursion is an event, so the stack overflows while the
-/// recorder writes an event to the bundle.
+/// Each recursive call is an event, so the stack overflows while the recorder writes one.
 #[test]
 fn stack_overflow_with_operations_leaves_a_bundle() {
     assert_overflow_is_reported(recurses_with_operations);
@@ -325,14 +319,14 @@ fn stack_overflow_with_operations_leaves_a_bundle() {
 
 #[test]
 fn real_time_bundle_has_the_last_lines() {
-    let folder = Folder::new();
+    let folder = BundleDir::new();
     let child_test = folder.child_test().env("LAB_CLOCK", "real");
     let Some(output) = child_test.run(|| test("Test: real", fails)) else { return };
     assert_failed(&output, &["the helper went wrong", "\nbundle "]);
     assert!(!output.stderr.contains("S0 was called"), "{}", output.stderr);
     assert!(folder.read("log.txt").contains(" INFO S0 was called\n"));
     assert!(folder.read("failure.txt").contains("bundles::fails::{{closure}}"));
-    assert_eq!((&folder.facts()["hash"], &folder.facts()["clock"]), (&Value::Null, &"real".into()));
+    assert_eq!((&folder.info()["hash"], &folder.info()["clock"]), (&Value::Null, &"real".into()));
     assert!(!folder.latest().join("trace.jsonl").exists());
 }
 
@@ -349,11 +343,10 @@ fn unwritable_folder_ends_the_process() {
 /// An error in the bundle does not affect the failure report.
 #[test]
 fn bundle_that_cannot_be_written_is_reported() {
-    let folder = Folder::new();
+    let folder = BundleDir::new();
     let body = |ctx: &Context| {
         ctx.attach("trouble", || {
-            // As on a full disk, writing `servers.txt` fails: a folder already has this
-            // name.
+            // Makes writing `servers.txt` fail, as on a full disk.
             let folder = std::env::var("LAB_BUNDLE").expect("LAB_BUNDLE is set");
             for draft in fs::read_dir(folder).expect("the folder is readable").flatten() {
                 fs::create_dir(draft.path().join("new/servers.txt"))
@@ -371,12 +364,12 @@ fn bundle_that_cannot_be_written_is_reported() {
 #[test]
 fn passing_run_leaves_a_bundle_on_request() {
     let body = |ctx: &Context| Cluster::new(ctx, 3, Net::Reliable, Counter::make).crash(2);
-    let folder = Folder::new();
+    let folder = BundleDir::new();
     let run = |child: ChildTest| child.env("LAB_RECORD", "1").run(|| test("Test: passes", body));
     let Some(output) = run(folder.child_test()) else { return };
     assert!(output.passed(), "{}", output.stderr);
-    let facts = folder.facts();
-    assert_eq!((&facts["verdict"], &facts["warning"]), (&"passed".into(), &Value::Null));
+    let info = folder.info();
+    assert_eq!((&info["verdict"], &info["warning"]), (&"passed".into(), &Value::Null));
     assert!(folder.trace().iter().any(|event| event["kind"] == "crash" && event["peer"] == 2));
     assert!(folder.latest().join("timeline.html").exists());
     assert!(!folder.latest().join("failure.txt").exists());
@@ -398,13 +391,13 @@ fn long_run_stays_within_the_limit_and_keeps_its_early_faults() {
         ctx.attach("huge", || vec![0; 60 << 20]);
         panic!("the body went wrong");
     };
-    let folder = Folder::new();
+    let folder = BundleDir::new();
     let Some(output) = folder.child_test().env("LAB_STORY", "0").run(|| test("Test: long", body))
     else {
         return;
     };
     assert_failed(&output, &["warning: the bundle has no room for huge (60 MiB)"]);
-    assert_eq!(folder.facts()["left_out"][0], "huge");
+    assert_eq!(folder.info()["left_out"][0], "huge");
     let files = fs::read_dir(folder.latest()).unwrap();
     assert!(files.map(|file| file.unwrap().metadata().unwrap().len()).sum::<u64>() < 64 << 20);
     let trace = folder.read("trace.jsonl");
@@ -427,7 +420,7 @@ fn huge_message_and_description_keep_only_their_ends() {
         ctx.describe(move || description.clone());
         panic!("{text}");
     };
-    let folder = Folder::new();
+    let folder = BundleDir::new();
     let Some(output) = folder.child_test().run(|| test("Test: huge", body)) else { return };
     assert_failed(&output, &["the begin"]);
     for name in ["failure.txt", "servers.txt", "bundle.json"] {
@@ -443,7 +436,7 @@ fn next_run_removes_only_the_drafts_of_ended_processes() {
         ctx.attach("never", || std::process::exit(9));
         assert!(std::env::var_os("PASSES").is_some());
     };
-    let folder = Folder::new();
+    let folder = BundleDir::new();
     let run = |child: ChildTest| child.run(|| test("Test: ends early", body));
     let in_use = record::draft::DraftFolder::new(folder.path()).unwrap();
     fs::create_dir(folder.path().join(".draft-of-the-user")).unwrap();
@@ -459,7 +452,7 @@ fn next_run_removes_only_the_drafts_of_ended_processes() {
 fn rust_log_changes_neither_the_run_nor_its_bundle() {
     let mut bundles = Vec::new();
     for filter in ["", "trace", "TEST=debug"] {
-        let folder = Folder::new();
+        let folder = BundleDir::new();
         let child = folder.child_test().env("LAB_SEED", "7").env("RUST_LOG", filter);
         let Some(output) = child.run(|| test("Test", fails)) else { return };
         assert_eq!(output.stderr.contains(" INFO S0 was called"), filter == "trace");

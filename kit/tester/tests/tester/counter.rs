@@ -1,5 +1,4 @@
-//! A minimal server for a cluster: it counts its calls, and keeps the count on
-//! stable storage.
+//! A minimal server for cluster tests, which counts its calls on stable storage.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,8 +20,7 @@ impl Counter {
         Counter { peers: setup.ends, persister: setup.persister, killed: AtomicBool::new(false) }
     }
 
-    /// Returns whether a call to the server `other` gets a reply. `other` may be this server
-    /// itself.
+    /// Returns whether a call to server `other`, which may be this one, gets a reply.
     pub(crate) fn reaches(&self, other: usize) -> bool {
         get(&self.peers[other]).is_some()
     }

@@ -1,4 +1,4 @@
-//! What each fault does to calls, machines and threads.
+//! Tests the effect of each injected fault on calls, machines and threads.
 
 use labrpc::ClientEnd;
 use labrt::thread::{on_behalf_of, sleep};
@@ -24,19 +24,19 @@ fn with_counters(
 }
 
 /// Returns how many requests a server has executed.
-fn executed(cluster: &Cluster<Counter>, server: usize) -> u8 {
+fn request_count(cluster: &Cluster<Counter>, server: usize) -> u8 {
     cluster.node(server).unwrap().persister().raft_state().first().copied().unwrap_or(0)
 }
 
 /// Lets one server call another. Returns whether the request arrived, and whether the reply did.
 fn call(cluster: &Cluster<Counter>, from: usize, to: usize) -> (bool, bool) {
-    let before = executed(cluster, to);
+    let before = request_count(cluster, to);
     let has_reply = on_behalf_of(Some(from), || cluster.node(from).unwrap().reaches(to));
-    (executed(cluster, to) > before, has_reply)
+    (request_count(cluster, to) > before, has_reply)
 }
 
 #[test]
-fn a_cut_has_a_direction_and_an_end() {
+fn link_faults_are_directional_and_expire() {
     with_counters(|_, faults, cluster, _| {
         let (works, lost, unanswered) = ((true, true), (false, false), (true, false));
         for (kind, expected) in [
@@ -110,10 +110,10 @@ fn a_held_copy_arrives_although_its_sender_has_crashed() {
         assert_eq!(call(cluster, 1, 0), (true, true));
         cluster.crash(1);
         sleep(SECOND);
-        assert_eq!(executed(cluster, 0), 1);
+        assert_eq!(request_count(cluster, 0), 1);
         faults.calm();
         sleep(SECOND);
-        assert_eq!(executed(cluster, 0), 2);
+        assert_eq!(request_count(cluster, 0), 2);
     });
 }
 
@@ -127,7 +127,7 @@ fn a_paused_server_replies_when_the_pause_ends() {
 }
 
 #[test]
-fn a_walk_restarts_a_server_when_its_crash_ends() {
+fn a_server_restarts_when_its_crash_fault_ends() {
     with_counters(|ctx, faults, cluster, end| {
         let walk = Walk::new(ctx).over(cluster, Crashes::Restart);
         assert_eq!(get(&end), Some(1));

@@ -1,9 +1,9 @@
-//! A filter that names tests of other years runs them, although they are ignored.
+//! Checks that a test name filter can select other course years' tests, although they are ignored.
 
 use std::fs;
 use std::process::Command;
 
-/// Stands for the tests of a lab in a workspace. They fail, so the status shows that they have run.
+/// Imitates a lab's tests. They fail, so the exit status shows that they ran.
 mod lab {
     #[test]
     #[ignore = "the test below starts it"]
@@ -41,9 +41,9 @@ fn a_filter_for_other_years_runs_exactly_their_tests() {
         ("filters::lab", 0),
         ("my_votes --skip OTHER", 0),
     ] {
-        let mut program = Command::new(std::env::current_exe().unwrap());
-        program.args(arguments.split(' ')).current_dir(&lab).env("AS_LAB", "1");
-        let output = program.output().unwrap();
+        let mut command = Command::new(std::env::current_exe().unwrap());
+        command.args(arguments.split(' ')).current_dir(&lab).env("AS_LAB", "1");
+        let output = command.output().unwrap();
         let text = String::from_utf8_lossy(&output.stdout);
         assert!(text.contains(&format!(" 0 passed; {failed} failed;")), "{arguments}: {text}");
         assert_eq!(output.status.success(), failed == 0, "{arguments}");

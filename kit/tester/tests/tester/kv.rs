@@ -26,16 +26,14 @@ enum Fault {
     None,
     /// A get sometimes returns the previous value.
     StaleRead,
-    /// An append sometimes returns an empty value instead of the value before the
-    /// append.
-    LosesBefore,
+    /// An append sometimes returns an empty string instead of the old value.
+    LosesOldValue,
     /// Every change takes long.
     Slow,
-    /// An append does not return the value before the append, and a get omits the
-    /// last element.
+    /// An append does not return the old value, and a get omits the last element.
     MissesLast,
     /// A change has no effect.
-    Forgets,
+    DropsWrites,
     /// A change of the crowd's key never returns.
     IgnoresCrowd,
     /// No change returns.
@@ -63,7 +61,8 @@ impl Clerk {
         }
         let mut store = self.store.lock();
         let values = store.entry(key.to_owned()).or_default();
-        let after = if self.fault == Fault::Forgets { String::new() } else { change(&values[0]) };
+        let after =
+            if self.fault == Fault::DropsWrites { String::new() } else { change(&values[0]) };
         values[1] = std::mem::replace(&mut values[0], after);
         values[1].clone()
     }
@@ -86,7 +85,7 @@ impl kv::Clerk for Clerk {
 
     fn append(&self, key: &str, value: &str) -> Option<String> {
         let before = self.change(key, |before| format!("{before}{value}"));
-        let reply = if self.misbehaves(Fault::LosesBefore) { String::new() } else { before };
+        let reply = if self.misbehaves(Fault::LosesOldValue) { String::new() } else { before };
         (self.fault != Fault::MissesLast).then_some(reply)
     }
 }
@@ -99,8 +98,7 @@ fn harness(ctx: &Context, fault: Fault) -> Harness<Counter, Clerk> {
     Harness::new(cluster, move |_| Clerk { store: Arc::clone(&store), fault })
 }
 
-/// A load with all faults of servers and network. The faults do not affect these
-/// clerks, because the clerks use no server.
+/// A load with all server and network faults, which cannot affect these serverless clerks.
 const LOAD: Generic = Generic {
     part: Some("3A"),
     clients: 4,
@@ -145,8 +143,7 @@ fn crowd_without_replies_fails_after_ten_seconds() {
     output.assert_contains(&[" at 10.", "1100 of 1100 clients wait, and none has got a reply"]);
 }
 
-/// The harness crashes and partitions the servers as often as its documentation
-/// says.
+/// The harness crashes and partitions the servers as often as documented.
 #[test]
 fn servers_crash_and_are_partitioned() {
     let body = |ctx: &Context| {
@@ -225,7 +222,7 @@ fn constructor_of_a_clerk_reaches_all_servers() {
 
 /// A get begins at the very moment at which a put has returned.
 fn read_after_write(ctx: &Context, reader: usize) {
-    let h = harness(ctx, Fault::Forgets);
+    let h = harness(ctx, Fault::DropsWrites);
     let clients = [0, 1].map(|number| {
         let mut client = h.make_clerk(h.all());
         client.record_as(number);
@@ -250,12 +247,12 @@ caught!(
 caught!(
     value_before_an_append_is_checked,
     |ctx, fault| LOAD.run(&harness(ctx, fault)),
-    Fault::LosesBefore,
+    Fault::LosesOldValue,
     1,
     "lacks the client's previous element:"
 );
 caught!(
-    a_mix_detects_old_values,
+    random_clients_detect_stale_reads,
     |ctx, fault| {
         let clients = Mix::start(&harness(ctx, fault));
         sleep(Duration::from_secs(1));
@@ -300,7 +297,7 @@ fn put_hash_twice(ctx: &Context, (fault, is_prescribed): (Fault, bool)) {
 }
 
 // 3826002220 is the published FNV-1a of "a".
-caught!(put_hash_must_write, put_hash_twice, (Fault::Forgets, true), 1, "3826002220");
+caught!(put_hash_must_write, put_hash_twice, (Fault::DropsWrites, true), 1, "3826002220");
 caught!(
     own_hash_must_write,
     |ctx, ()| {
@@ -320,8 +317,7 @@ fn own_hash_passes_with_a_warning() {
     output.assert_contains(&["warning: put_hash does not use FNV-1a"]);
 }
 
-/// Runs a test whose clients read each other's keys, so that only the history
-/// check can detect stale reads.
+/// Clients read each other's keys here, so only the history check can detect stale reads.
 fn run_with_stale_reads(child_test: ChildTest) -> Option<ChildOutput> {
     let load = Generic { random_keys: true, ..LOAD };
     child_test
@@ -347,9 +343,8 @@ fn non_linearizable_history_fails_the_test() {
     std::fs::remove_file(path).expect("the page can be removed");
 }
 
-/// Twelve concurrent appends have 12! possible orders. These are too many for
-/// the plain model, so only the read-aware model finds a verdict. The page must
-/// show the verdict of this model.
+/// Twelve concurrent appends have 12! possible orders, too many for the plain model. The page must
+/// show the verdict of the read-aware model.
 #[test]
 fn page_has_the_verdict_of_the_check() {
     let body = |ctx: &Context| {

@@ -5,23 +5,23 @@
 #![allow(non_snake_case)]
 
 mod bundles;
-mod causes;
 mod cluster;
 mod counter;
-mod edits;
-mod endings;
+mod crash_points;
+mod failure_grouping;
 mod faults;
 mod filters;
 mod kv;
-mod lines;
-mod machines;
-mod optional;
-mod outside;
+mod logging;
+mod optional_methods;
+mod output;
 #[cfg(unix)]
 mod processes;
 mod programs;
 mod releases;
 mod rules;
+mod run_edits;
 mod search;
-mod stories;
-mod sweeps;
+mod summary;
+mod systematic;
+mod teardown;

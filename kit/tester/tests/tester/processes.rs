@@ -1,4 +1,4 @@
-//! Servers as processes. Each test runs a test with `LAB_SERVERS=processes` in a child.
+//! Tests servers that run as OS processes, using child tests with `LAB_SERVERS=processes`.
 
 use std::process::Command;
 use std::sync::Arc;
@@ -12,13 +12,13 @@ use tester::{ChildOutput, ChildTest, Cluster, Context, CrashPoint, Net, Node, Se
 
 use crate::counter::{Counter, get};
 
-/// What a server should have saved.
+/// State that is not persisted, so a crash must reset it.
 static CALLS: AtomicU64 = AtomicU64::new(0);
 
 /// A counter with more methods.
-struct Probed(Arc<Counter>);
+struct ProbedCounter(Arc<Counter>);
 
-impl Node for Probed {
+impl Node for ProbedCounter {
     fn services(&self) -> Vec<Service> {
         let [caller, saver] = [(); 2].map(|()| Arc::clone(&self.0));
         let probe = Service::new("Probe")
@@ -31,7 +31,7 @@ impl Node for Probed {
                 disk.save_delta(&[0], disk.log_size(), snapshot, |log| log.push(byte));
                 old
             })
-            .method("End", end);
+            .method("End", terminate);
         self.0.services().into_iter().chain([probe]).collect()
     }
 
@@ -44,7 +44,7 @@ impl Node for Probed {
     }
 }
 
-fn end(how: String) {
+fn terminate(how: String) {
     log::debug!(target: "INFO", "is about to end");
     printing::error_line!("my last words");
     match how.as_str() {
@@ -56,7 +56,7 @@ fn end(how: String) {
 
 tester::portable! {
     fn server(setup: Setup) -> Box<dyn Node> {
-        Box::new(Probed(Arc::new(Counter::make(setup))))
+        Box::new(ProbedCounter(Arc::new(Counter::make(setup))))
     }
 }
 
@@ -77,8 +77,8 @@ fn pid(end: &ClientEnd) -> u32 {
     end.call("Probe.Pid", &()).expect("the server runs")
 }
 
-/// Returns whether a process still runs. A dead one that nobody has waited for does not.
-fn runs(pid: u32) -> bool {
+/// Returns whether a process exists and is not a zombie.
+fn is_running(pid: u32) -> bool {
     #[cfg(target_os = "linux")]
     return std::fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(|s| !s.contains(") Z"));
     #[cfg(not(target_os = "linux"))]
@@ -101,7 +101,7 @@ fn only_saved_state_survives_a_crash() {
         assert_eq!([get(&ends[0]), get(&ends[0])], [Some(1), Some(2)]);
         let old = pid(&ends[0]);
         cluster.restart(0);
-        assert!(!runs(old));
+        assert!(!is_running(old));
         assert_eq!((statics(), get(&ends[0])), ([Some(1), Some(3)], Some(3)));
         for byte in [5, 6, 7] {
             append(byte);
@@ -189,7 +189,7 @@ fn no_process_outlives_a_killed_test() {
     assert_eq!(output.status, None, "{}", output.stderr);
     let pids = output.stderr.lines().find_map(|line| line.strip_prefix("pids "));
     for pid in pids.expect("the test has printed them").split(' ') {
-        let has_ended = || (!runs(pid.parse().expect("a number"))).then_some(());
+        let has_ended = || (!is_running(pid.parse().expect("a number"))).then_some(());
         tester::wait_for("the end of a server", Duration::from_secs(20), has_ended);
     }
 }

@@ -1,4 +1,4 @@
-//! Tests with programs: their current folder, their own story, statics, and twins.
+//! Tests `tester::programs`: working folders, custom reports, statics and simulated test versions.
 
 use std::process::Command;
 use std::{env, fs};
@@ -6,8 +6,8 @@ use std::{env, fs};
 use tester::programs::{self, Account};
 use tester::{ChildTest, Context, fail};
 
-/// Says how the jobs end. Without it they pass.
-const ENDING: &str = "ENDING_OF_JOBS";
+/// Selects how the jobs fail. Without this variable they pass.
+const FAILURE_VAR: &str = "ENDING_OF_JOBS";
 
 fn job(ctx: &Context) {
     let folder = labrt::outside(tempfile::tempdir).unwrap();
@@ -21,7 +21,7 @@ fn job(ctx: &Context) {
         lines: vec!["the table".to_owned()],
         ..Account::default()
     });
-    match env::var(ENDING).as_deref() {
+    match env::var(FAILURE_VAR).as_deref() {
         Ok("wrong") => fail!(WrongResult, "the symptom"),
         Ok(_) => std::process::abort(),
         Err(_) => {}
@@ -39,32 +39,32 @@ fn job_two() {
 }
 
 /// Runs both jobs in one process, and returns its standard error.
-fn both_jobs(ending: &str) -> String {
+fn run_both_jobs(ending: &str) -> String {
     let mut command = Command::new(env::current_exe().unwrap());
-    let output = command.arg("programs::job_").env(ENDING, ending).output().unwrap();
+    let output = command.arg("programs::job_").env(FAILURE_VAR, ending).output().unwrap();
     assert!(String::from_utf8_lossy(&output.stdout).contains("0 passed; 2 failed"));
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-const REPORT: &str = "\n    rule 7 is broken: Reduce task N writes `mr-out-N`, even if it has no keys.\n      \
+const EXPECTED_REPORT: &str = "\n    rule 7 is broken: Reduce task N writes `mr-out-N`, even if it has no keys.\n      \
                       the fact\n    the symptom\n    the table\n";
 
 #[test]
 fn failures_in_child_processes_share_a_report() {
-    let stderr = both_jobs("wrong");
-    assert_eq!(stderr.matches(REPORT).count(), 1, "{stderr}");
+    let stderr = run_both_jobs("wrong");
+    assert_eq!(stderr.matches(EXPECTED_REPORT).count(), 1, "{stderr}");
     assert!(stderr.contains("safety in job_") && stderr.contains(" (2 tests)"), "{stderr}");
 }
 
 #[test]
 fn a_child_that_aborts_fails_only_its_test() {
-    let stderr = both_jobs("abort");
+    let stderr = run_both_jobs("abort");
     assert!(stderr.contains("the process of this run has left no result"), "{stderr}");
 }
 
 #[test]
-fn a_failed_twin_is_one_warning() {
-    let Some(output) = ChildTest::new().env(ENDING, "wrong").run(|| {
+fn failed_simulated_versions_give_one_warning() {
+    let Some(output) = ChildTest::new().env(FAILURE_VAR, "wrong").run(|| {
         programs::warn_of_twin("programs::job_one");
         programs::warn_of_twin("programs::job_two");
         tester::test_in_real_time("Test: processes", |_| {});
@@ -72,7 +72,7 @@ fn a_failed_twin_is_one_warning() {
         return;
     };
     assert!(output.passed());
-    assert_eq!(output.stderr.matches(REPORT).count(), 1, "{}", output.stderr);
+    assert_eq!(output.stderr.matches(EXPECTED_REPORT).count(), 1, "{}", output.stderr);
     output.assert_contains(&["warning: a simulated version fails", "real processes, real clock"]);
     assert!(!output.stderr.contains("virtual clock"), "{}", output.stderr);
 }
@@ -86,7 +86,7 @@ fn student_and_grader_get_a_failure_that_names_the_static() {
     let report = package.path().join("report");
     for key in ["", "key secret\n"] {
         fs::write(&report, key).unwrap();
-        let child = ChildTest::new().env(ENDING, "wrong").env("LAB_REPORT", &report);
+        let child = ChildTest::new().env(FAILURE_VAR, "wrong").env("LAB_REPORT", &report);
         let child = child.env("CARGO_MANIFEST_DIR", package.path());
         let Some(output) = child.run(|| programs::test("Test: static", job)) else { return };
         assert!(!output.passed(), "{}", output.stderr);

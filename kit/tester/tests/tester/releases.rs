@@ -1,4 +1,4 @@
-//! Tests and scripts that were written for a release keep working.
+//! Checks that tests and scripts written for earlier releases keep working.
 
 #![expect(deprecated)]
 
@@ -33,14 +33,14 @@ fn all_variables_are_accepted_and_the_report_has_all_fields() {
         let (name, value) = variable.split_once('=').expect("each variable has a value");
         child = child.env(name, value);
     }
-    let told: Option<Told> = child.run(|| {
+    let output: Option<Told> = child.run(|| {
         test("Test: a release", |ctx| {
             ctx.cover("a situation", true);
             ctx.examine(|| Verdict::Failed("on purpose".into()));
         });
     });
-    let Some(told) = told else { return };
-    told.assert_contains(&["on purpose", "LAB_SEED=0x2a", "LAB_ENGINE=os", "LAB_SWEEP=5"]);
+    let Some(output) = output else { return };
+    output.assert_contains(&["on purpose", "LAB_SEED=0x2a", "LAB_ENGINE=os", "LAB_SWEEP=5"]);
 
     let parse = |line: &str| serde_json::from_str::<Map<String, Value>>(line).expect("an object");
     let today = parse(&std::fs::read_to_string(report).expect("the report exists"));
@@ -48,8 +48,8 @@ fn all_variables_are_accepted_and_the_report_has_all_fields() {
         assert_eq!(today.get(&field).map(discriminant), Some(discriminant(&value)), "{field}");
     }
     assert_eq!((&today["seed"], &today["verdict"]), (&"0x2a".into(), &"failed".into()));
-    let place = today["place"].as_str().expect("the failure has a place");
-    assert!(place.contains("releases.rs"), "{place} is not the caller of `examine`");
+    let location = today["place"].as_str().expect("the failure has a place");
+    assert!(location.contains("releases.rs"), "{location} is not the caller of `examine`");
 }
 
 /// `lab explain` of 5b7197e4 printed the first two values. The third has its other edits.
@@ -63,22 +63,22 @@ fn the_edits_of_a_release_are_applied() {
         ),
         ("skip:3,end:1000001,mute:0,hash:1", "[5, 5, 5], ends: false"),
     ] {
-        let told: Option<Told> = Specimen::new().env("LAB_EDITS", edits).run(|| {
+        let output: Option<Told> = Specimen::new().env("LAB_EDITS", edits).run(|| {
             test("Test: the edits of a release", |ctx| {
                 labrt::thread::sleep(Duration::from_millis(900));
                 let limits = [Amount::Servers, Amount::Clients, Amount::Operations];
                 ctx.fatal(format!("{:?}, ends: {}", limits.map(|it| it.up_to(5)), ctx.ends_early()))
             });
         });
-        let Some(told) = told else { return };
-        told.assert_contains(&[effect, "the code has changed"]);
+        let Some(output) = output else { return };
+        output.assert_contains(&[effect, "the code has changed"]);
     }
 }
 
 /// A clerk for a harness that makes no requests.
-struct Idle;
+struct UnusedClerk;
 
-impl Clerk for Idle {
+impl Clerk for UnusedClerk {
     fn get(&self, _: &str) -> String {
         unreachable!()
     }
@@ -96,7 +96,7 @@ impl Clerk for Idle {
 fn the_old_names_work() {
     test("Test: the names of a release", |ctx| {
         let site = Site::new(ctx, Net::Reliable);
-        let harness = Harness::new(Cluster::on(&site, "old", 5, Counter::make), |_| Idle);
+        let harness = Harness::new(Cluster::on(&site, "old", 5, Counter::make), |_| UnusedClerk);
         let (majority, minority) = harness.part_from_leader();
         assert_eq!((majority.len(), minority.len()), (3, 2));
         harness.crash(0);

@@ -1,4 +1,4 @@
-//! Rules at each step: what they see, what a report says, and what they never claim.
+//! Tests the invariant checks that run after each step, and their failure reports.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -48,7 +48,7 @@ fn set<N: tester::Node>(cluster: &Cluster<N>, server: usize, value: i64) {
     ends.ends()[server].call::<_, ()>("Register.Set", &value).expect("the network is reliable");
 }
 
-fn never_falls() -> Rules<i64> {
+fn never_decreases() -> Rules<i64> {
     let rules = Rules::new(()).unless(|&value: &i64, _| (value < 0).then(|| "negative".into()));
     rules.rule("raft-2a:1", |(), step, _| match step.change() {
         Some((before, after)) if after < before => Err(step.broke("the number falls")),
@@ -66,7 +66,7 @@ fn run(
     child.run(|| {
         test("Test", move |ctx: &Context| {
             let cluster = Cluster::new(ctx, 2, Net::Reliable, |_| Single(Arc::default()));
-            cluster.check_rules(never_falls(), view);
+            cluster.check_rules(never_decreases(), view);
             values.iter().for_each(|&value| set(&cluster, 1, value));
             assert!(!fails, "the symptom");
         });
@@ -75,13 +75,13 @@ fn run(
 
 const VIEW: fn(&Single) -> Option<i64> = |node| node.0.view();
 
-const BREACH: &str = "S1 breaks rule 1 of book/src/labs/raft-2a.md: the number falls";
+const VIOLATION: &str = "S1 breaks rule 1 of book/src/labs/raft-2a.md: the number falls";
 
 #[test]
 fn a_broken_rule_fails_at_its_step_X() {
     let Some(output) = run(ChildTest::new(), VIEW, &[5, 3], true) else { return };
     output.assert_contains(&[
-        BREACH,
+        VIOLATION,
         "rule    The term of a server never decreases.\n",
         "under the lock at kit/tester/tests/tester/rules.rs:20\n",
         "message Register.Set 3 from ",
@@ -96,15 +96,16 @@ fn a_broken_rule_fails_at_its_step_X() {
 fn a_test_of_the_course_only_warns_2A() {
     let Some(output) = run(ChildTest::new(), VIEW, &[5, 3, 1], false) else { return };
     assert!(output.passed());
-    assert_eq!(output.stderr.matches(BREACH).count(), 1, "{}", output.stderr);
+    assert_eq!(output.stderr.matches(VIOLATION).count(), 1, "{}", output.stderr);
 }
 
 #[test]
 fn the_warning_heads_a_later_report_2A() {
     let Some(output) = run(ChildTest::new(), VIEW, &[5, 3], true) else { return };
     let (_, report) = output.stderr.split_once("--- FAIL").expect("the test fails");
-    let places = [BREACH, "message Register.Set 3", "the symptom"].map(|text| report.find(text));
-    assert!(places.is_sorted() && places[0].is_some(), "{report}");
+    let offsets =
+        [VIOLATION, "message Register.Set 3", "the symptom"].map(|text| report.find(text));
+    assert!(offsets.is_sorted() && offsets[0].is_some(), "{report}");
 }
 
 #[test]
@@ -137,7 +138,7 @@ fn a_view_that_becomes_impossible_breaks_a_rule_X() {
 }
 
 #[test]
-fn a_view_that_panics_is_reported_and_none_is_offered_X() {
+fn a_panicking_view_is_not_reported_as_missing_X() {
     let Some(output) = run(ChildTest::new(), |_| panic!("oops"), &[5], true) else { return };
     output.assert_contains(&["warning: the view of S0 panics", "oops"]);
     assert!(!output.stderr.contains("with a view"), "{}", output.stderr);
@@ -148,11 +149,11 @@ fn the_rules_go_on_after_a_panic_of_the_view_2A() {
     let view = |node: &Single| node.0.view().inspect(|&value| assert!(value != 4, "oops"));
     let Some(output) = run(ChildTest::new(), view, &[4, 5, 3], false) else { return };
     assert!(output.passed());
-    output.assert_contains(&["warning: the view of S1 panics", "oops", BREACH, "LAB_VIEWS=0"]);
+    output.assert_contains(&["warning: the view of S1 panics", "oops", VIOLATION, "LAB_VIEWS=0"]);
 }
 
 #[test]
-fn a_view_that_waits_is_only_locked_X() {
+fn a_blocking_view_counts_as_locked_X() {
     let view = |node: &Single| {
         let _held = node.0.0.lock();
         Some(node.0.0.lock().1)
@@ -197,9 +198,9 @@ fn a_rule_can_blame_the_step_whose_reply_a_restart_has_undone_X() {
     let body = |ctx: &Context| {
         let cluster = Cluster::new(ctx, 1, Net::Reliable, |_| Single(Arc::default()));
         let rules = Rules::<i64, Option<tester::rules::Step<i64>>>::new(None)
-            .remember(|told, step| *told = (step.kind == Kind::Reply).then(|| step.clone()))
-            .rule("a reply holds", |told, step, _| match told {
-                Some(told) if step.kind == Kind::Start => Err(told.broke("it is lost")),
+            .remember(|reply, step| *reply = (step.kind == Kind::Reply).then(|| step.clone()))
+            .rule("a reply holds", |reply, step, _| match reply {
+                Some(reply) if step.kind == Kind::Start => Err(reply.broke("it is lost")),
                 _ => Ok(()),
             });
         cluster.check_rules(rules, VIEW);
@@ -267,6 +268,6 @@ fn a_passing_test_of_the_course_compares_no_replicas_3A() {
 fn the_replay_of_a_failure_compares_the_replicas_3A() {
     let Some(output) = diverge(true) else { return };
     let (_, report) = output.stderr.split_once("--- FAIL").expect("the test fails");
-    let places = [DIFFERENCE, "the symptom"].map(|text| report.find(text));
-    assert!(places.is_sorted() && places[0].is_some(), "{report}");
+    let offsets = [DIFFERENCE, "the symptom"].map(|text| report.find(text));
+    assert!(offsets.is_sorted() && offsets[0].is_some(), "{report}");
 }

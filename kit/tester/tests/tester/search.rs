@@ -1,4 +1,4 @@
-//! The states that a search reads in its time range.
+//! Checks which server states a trace search (`LAB_GREP`) reads within its time range.
 
 use std::sync::Arc;
 
@@ -8,11 +8,11 @@ use tester::{ChildTest, Context, ms};
 
 /// S2 counts the seconds in a state so large that the budget covers only a third of the run.
 /// At 100 s, a lock hides a change of S3, and S4 briefly has no state, as during a restart.
-fn counts(ctx: &Context) {
+fn count_seconds(ctx: &Context) {
     let locks = Arc::new([0; 4].map(Mutex::new));
     let [large, small, held, absent] = [(); 4].map(|()| Arc::clone(&locks));
-    let ballast = "-".repeat(1 << 20);
-    ctx.describe_server(2, move || Some(format!("count={} rest={ballast}", large[0].lock())));
+    let padding = "-".repeat(1 << 20);
+    ctx.describe_server(2, move || Some(format!("count={} rest={padding}", large[0].lock())));
     ctx.describe_server(3, move || Some(format!("a={} b={}", small[1].lock(), small[2].lock())));
     ctx.describe_server(4, move || {
         let phase = *absent[3].lock();
@@ -39,7 +39,7 @@ fn counts(ctx: &Context) {
 fn a_time_range_has_each_change_or_names_the_unread_servers() {
     let search = |range| {
         #[expect(clippy::redundant_closure, reason = "the closure has the name of the test")]
-        let test = || tester::test("Test: a range", |ctx| counts(ctx));
+        let test = || tester::test("Test: a range", |ctx| count_seconds(ctx));
         ChildTest::new().env("LAB_GREP", "|").env("LAB_TIME", range).run(test)
     };
     for (range, second, has_numbers) in [("2.5..4.5", 3, true), ("49.5..51.5", 50, false)] {

@@ -1,4 +1,4 @@
-//! The clients of a scene that a [sweep](crate::faults::sweep) repeats.
+//! Workload clients for [systematic fault injection](crate::faults::sweep).
 
 use std::sync::Arc;
 
@@ -7,12 +7,12 @@ use labrt::time::Duration;
 use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
-use super::mix::{RandomCalls, TIMEOUT};
+use super::random_clients::{RandomCalls, TIMEOUT};
 use crate::faults::sweep::Scene;
 use crate::{Helper, Node, ms, wait_for};
 
-/// How long a scene waits for an election or a call. Then it goes on without it.
-pub(super) const PATIENCE: Duration = ms(2000);
+/// How long a workload waits for an election or a call before it continues anyway.
+pub(super) const MAX_WAIT: Duration = ms(2000);
 
 /// The key that the clients read and write at random.
 pub const BUSY: &str = "busy";
@@ -20,11 +20,12 @@ pub const BUSY: &str = "busy";
 /// The key that a client creates while a server is cut off.
 pub const NEW: &str = "new";
 
-/// The number in the history of the client of [`reader_of`]. No scene has so many of its own.
-const READER: usize = 9;
+/// The history's client number for [`reader_of`]. A workload's own clients have lower numbers.
+const READER_ID: usize = 9;
 
-/// The clients of a scene. Each of them gets one job, so that none must wait for another. The
-/// history of their calls must be linearizable.
+/// The clients of a workload. Each runs one job, so they never wait for each other. The history of
+/// their calls must be linearizable.
+#[doc(alias = "workload clients")]
 pub struct Cast<C, R: Calls> {
     idle: Vec<Arc<Client<C, R>>>,
     working: Vec<Arc<Client<C, R>>>,
@@ -71,7 +72,7 @@ where
         job: fn(&Client<C, R>),
     ) {
         self.start(servers, job);
-        scene.wait_until("a client has got its replies", PATIENCE, || self.is_done());
+        scene.wait_until("a client has got its replies", MAX_WAIT, || self.is_done());
     }
 
     /// Returns whether the latest job is done.
@@ -93,8 +94,8 @@ where
     }
 }
 
-/// Returns a function for [`sweep_with_readers`](crate::faults::Walk::sweep_with_readers) that lets
-/// a new client read these keys. The history judges the results.
+/// Returns a function for [`sweep_with_readers`](crate::faults::Walk::sweep_with_readers) that
+/// reads these keys with a new client. The linearizability check verifies the results.
 pub fn reader_of<N: Node, C: Send + Sync + 'static, R: Calls>(
     harness: &Harness<N, C, R>,
     keys: &'static [&str],
@@ -104,7 +105,7 @@ where
 {
     move || {
         harness.spawn_clients(1, move |_, client| {
-            client.record_as(READER);
+            client.record_as(READER_ID);
             for key in keys {
                 client.read(key);
             }
@@ -112,8 +113,7 @@ where
     }
 }
 
-/// Makes three random calls with [`BUSY`]. Their texts differ, so the history shows each write
-/// that is repeated.
+/// Makes three random calls on [`BUSY`]. Distinct values expose any write that is applied twice.
 pub fn keep_busy(client: &impl RandomCalls) {
     (0..3).for_each(|_| client.read_or_write(BUSY, &crate::randstring(4)));
 }

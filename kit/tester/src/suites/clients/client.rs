@@ -1,4 +1,4 @@
-//! A clerk with its own connections. The tester counts and records its calls.
+//! Wraps a lab's clerk (client stub) and its connections, to count and record its calls.
 
 use std::fmt;
 use std::sync::Arc;
@@ -6,15 +6,14 @@ use std::sync::Arc;
 use labrt::thread;
 
 use super::history::{Calls, History, RecordedCall};
-use super::verdict;
+use super::linearizability;
 use crate::for_suites::note_operation;
 use crate::{ClerkEnds, Context, note_result};
 
 /// A clerk and its connections.
 ///
-/// The calls of a client count as operations of the test. After
-/// [`record_as`](Self::record_as), the test's history also records the client's
-/// calls.
+/// Its calls count as operations of the test. After [`record_as`](Self::record_as), they are also
+/// recorded in the test's history.
 pub struct Client<C, R: Calls> {
     clerk: C,
     ends: ClerkEnds,
@@ -25,7 +24,6 @@ pub struct Client<C, R: Calls> {
 }
 
 impl<C, R: Calls> Client<C, R> {
-    /// Creates a client whose clerk uses these ends.
     pub(super) fn new(
         clerk: C,
         ends: ClerkEnds,
@@ -35,11 +33,10 @@ impl<C, R: Calls> Client<C, R> {
         Client { clerk, ends, context, history, number: None }
     }
 
-    /// Starts to record this client's calls in the history of the test, as the
-    /// calls of client `number`.
+    /// Starts recording this client's calls in the test's history, as client `number`.
     pub fn record_as(&mut self, number: usize) {
         self.number = Some(number);
-        verdict::check_at_end(&self.context, &self.history);
+        linearizability::check_at_end(&self.context, &self.history);
     }
 
     /// Logs the start of a call, and begins to record the call.

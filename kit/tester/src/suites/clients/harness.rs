@@ -1,4 +1,4 @@
-//! A cluster of servers and its clerks.
+//! Combines a cluster of servers with a factory for its clients.
 
 use std::sync::Arc;
 
@@ -19,28 +19,25 @@ pub struct Harness<N: Node, C, R: Calls> {
     log_factor: usize,
 }
 
-/// Makes clients. All threads of a test share the factory, but the cluster
-/// belongs to the test's own thread.
+/// Makes clients on any thread, whereas the cluster belongs to the test's own thread.
 struct ClerkFactory<C, R: Calls> {
     context: Context,
     network: Network,
     servers: Vec<Name>,
     make: Box<dyn Fn(Vec<ClientEnd>) -> C + Send + Sync>,
     history: Arc<History<R>>,
-    /// Whether a clerk gets its ends in random order, so that it cannot know which end leads to
-    /// which server.
+    /// Whether a clerk gets its ends in random order, so that it cannot identify the servers.
     shuffles: bool,
 }
 
 impl<C, R: Calls> ClerkFactory<C, R> {
     /// Makes a clerk that can reach the servers `to`.
     fn make_clerk(&self, to: impl IntoIterator<Item = usize>) -> Client<C, R> {
-        self.make_clerk_behind(to, ClientEnd::clone)
+        self.make_wrapped_clerk(to, ClientEnd::clone)
     }
 
-    /// Makes a clerk as [`make_clerk`](Self::make_clerk) does, but the clerk gets
-    /// the ends that `wrap` returns.
-    fn make_clerk_behind(
+    /// Like [`make_clerk`](Self::make_clerk), but passes each end through `wrap`.
+    fn make_wrapped_clerk(
         &self,
         to: impl IntoIterator<Item = usize>,
         wrap: impl Fn(&ClientEnd) -> ClientEnd,
@@ -109,14 +106,13 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
         Client::new(clerk, ends, context.clone(), Arc::clone(history))
     }
 
-    /// Makes a clerk that can reach all servers. Its messages can be late, and
-    /// its requests can arrive again.
-    pub(super) fn make_late_clerk(&self) -> Client<C, R> {
+    /// Makes a clerk that reaches all servers, with delayed messages and duplicated requests.
+    pub(super) fn make_delayed_clerk(&self) -> Client<C, R> {
         let late =
             if R::KNOWS_REPEATS { LateRequests::default() } else { LateRequests::in_order() };
         late.set(250);
         late.delay_replies(25);
-        self.clerks.make_clerk_behind(self.all(), |end| late.wrap(end))
+        self.clerks.make_wrapped_clerk(self.all(), |end| late.wrap(end))
     }
 
     /// Starts `n` threads, each with a clerk that can reach all servers. A
@@ -140,8 +136,7 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
         (0..n).map(spawn).collect()
     }
 
-    /// Runs `n` threads, each with a clerk. Waits for all threads and returns
-    /// their results in order.
+    /// Runs `n` threads, each with a clerk, and returns their results in order.
     #[track_caller]
     pub fn spawn_clients_and_wait<T: Send + 'static>(
         &self,
@@ -151,15 +146,13 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
         self.spawn_clients(n, work).into_iter().map(Helper::join).collect()
     }
 
-    /// Starts a thread that partitions the servers at random, about once a
-    /// second.
+    /// Starts a thread that partitions the servers at random, about once a second.
     #[track_caller]
     pub fn start_partitioner(&self) -> Partitioner {
         Partitioner::start(self.cluster.context(), self.cluster.wiring())
     }
 
-    /// Returns a majority and a minority. The minority contains the leader, or
-    /// server 0 if there is no leader.
+    /// Returns a majority, and a minority with the leader (server 0 if there is no leader).
     pub fn partition_from_leader(&self) -> (Vec<usize>, Vec<usize>) {
         self.cluster.make_partition(self.cluster.leader().unwrap_or(0))
     }
@@ -170,9 +163,8 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
         Harness { log_factor, ..self }
     }
 
-    /// Fails the test if the log of a server is longer than 8 times
-    /// `max_raft_state`, the size in bytes above which a server must trim its
-    /// log.
+    /// Fails the test if a server's log exceeds 8 times `max_raft_state`, the size in bytes above
+    /// which a server must trim its log.
     #[track_caller]
     pub fn check_log_size(&self, max_raft_state: usize) {
         let (size, factor) = (self.cluster.log_size(), self.log_factor);
@@ -184,8 +176,7 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
         );
     }
 
-    /// Fails the test if a server has saved a snapshot of more than `limit`
-    /// bytes.
+    /// Fails the test if a server has saved a snapshot larger than `limit` bytes.
     #[track_caller]
     pub fn check_snapshot_size(&self, limit: usize) {
         let size = self.cluster.snapshot_size();

@@ -1,16 +1,15 @@
-//! The history of a test: the calls of its recorded clients.
+//! Records the calls of a test's clients for the linearizability check.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use porcupine::{Limits, Operation, Verdict};
 
-use super::page::{CheckedPage, Frame};
+use super::history_page::{CheckedPage, Frame};
 use crate::for_suites::Shared;
 use crate::{Context, RunOptions};
 
-/// The calls to one kind of service: what a history records about them, and how
-/// to check the history.
+/// Defines how the calls to one kind of service are recorded and checked.
 ///
 /// A value of the type holds what the operations of one history share.
 pub trait Calls: Default + Send + 'static {
@@ -19,12 +18,11 @@ pub trait Calls: Default + Send + 'static {
     /// The output of an operation.
     type Output: Send;
 
-    /// Whether a server knows that a request has arrived again, so that both copies
-    /// get the same reply. If not, tests repeat a request only after its first copy.
+    /// Whether servers detect duplicate requests, so that both copies get the same reply. If not,
+    /// tests deliver a duplicate only after the original.
     const KNOWS_REPEATS: bool;
 
-    /// Returns the history in the format that the program `porcupine` reads, if there
-    /// is one for this kind of service.
+    /// Encodes the history for the `porcupine` binary, if it has a format for this service.
     fn log(_history: &[Operation<Self::Input, Self::Output>]) -> Option<Vec<u8>> {
         None
     }
@@ -49,9 +47,9 @@ pub trait Calls: Default + Send + 'static {
 /// The recorded calls of a test, in the order of their returns.
 ///
 /// The second field counts the calls in progress.
-pub(crate) struct History<R: Calls>(Shared<Record<R>>, AtomicU64);
+pub(crate) struct History<R: Calls>(Shared<HistoryState<R>>, AtomicU64);
 
-struct Record<R: Calls> {
+struct HistoryState<R: Calls> {
     operations: Vec<Operation<R::Input, R::Output>>,
     calls: R,
     /// Whether [`History::mark_checked`] was called.
@@ -59,20 +57,19 @@ struct Record<R: Calls> {
 }
 
 // Implemented by hand, because `derive` would require `R::Input: Default`.
-impl<R: Calls> Default for Record<R> {
+impl<R: Calls> Default for HistoryState<R> {
     fn default() -> Self {
-        Record { operations: Vec::new(), calls: R::default(), is_checked: false }
+        HistoryState { operations: Vec::new(), calls: R::default(), is_checked: false }
     }
 }
 
 /// A client's call that has not returned yet.
 pub struct RecordedCall<'a, R: Calls> {
-    /// The history and the client's number in the history, if the call is
-    /// recorded.
+    /// The history and the client's number in it, if the call is recorded.
     target: Option<(&'a History<R>, usize)>,
     context: &'a Context,
-    /// The time of the call in the history.
-    call: i64,
+    /// The start time of the call in the history.
+    start: i64,
 }
 
 impl<'a, R: Calls> RecordedCall<'a, R> {
@@ -82,14 +79,14 @@ impl<'a, R: Calls> RecordedCall<'a, R> {
             RunOptions::edits().admit(client, in_progress);
             in_progress.fetch_add(1, Relaxed);
         }
-        RecordedCall { target, context, call: context.call_begins() }
+        RecordedCall { target, context, start: context.call_begins() }
     }
 
     /// Records a call that returns now. `describe` returns its input and output.
     pub fn end(self, describe: impl FnOnce(&mut R) -> (R::Input, R::Output)) {
-        self.context.call_returns(self.call);
+        self.context.call_returns(self.start);
         let Some((history, client)) = self.target else { return };
-        let (call, ret) = (self.call, self.context.history_time());
+        let (call, ret) = (self.start, self.context.history_time());
         history.1.fetch_sub(1, Relaxed);
         history.0.with(|record| {
             let (input, output) = describe(&mut record.calls);
@@ -99,19 +96,16 @@ impl<'a, R: Calls> RecordedCall<'a, R> {
 }
 
 impl<R: Calls> History<R> {
-    /// Creates an empty history.
     pub(crate) fn new() -> Arc<Self> {
-        Arc::new(History(Shared::new(Record::default()), 0.into()))
+        Arc::new(History(Shared::new(HistoryState::default()), 0.into()))
     }
 
-    /// Returns `true` only at the first call. Register a check of the history
-    /// only if this returns `true`, so that the history is checked once.
+    /// Returns `true` only on the first call, so that the history's check is registered once.
     pub(super) fn mark_checked(&self) -> bool {
         !self.0.with(|record| std::mem::replace(&mut record.is_checked, true))
     }
 
-    /// Calls `read` with the recorded calls. Use this only after the run,
-    /// because `read` may take long and runs while the history is locked.
+    /// Calls `read` with the history locked. It may be slow, so use this only after the run.
     pub(super) fn with_operations<T>(
         &self,
         read: impl FnOnce(&[Operation<R::Input, R::Output>]) -> T,

@@ -1,8 +1,8 @@
-//! Calls that are pending during a long outage. Neither a clerk nor a server may give up on them.
+//! Checks that neither clerks nor servers give up on calls during a long outage.
 
-use super::bulk::Store;
-use super::mix::TIMEOUT;
-use super::restores::{check_value, faults, parties};
+use super::large_data::Store;
+use super::random_clients::TIMEOUT;
+use super::snapshot_restore::{check_value, faults, parties};
 use crate::faults::{Fault, Kind, Parties};
 use crate::{Cluster, Node, ms, wait_for, wait_out_outage};
 
@@ -18,10 +18,10 @@ pub fn check_outages<N: Node, S: Store>(
 ) {
     check_client_outages(group, &client, writes);
     let no_majority = Kind::Outage.of(parties(group)).against(parties(group));
-    check_calls(group, client, writes, &["3"], &[no_majority], || ());
+    check_outage(group, client, writes, &["3"], &[no_majority], || ());
 }
 
-/// Loses all requests of clients for a long time, and then all replies.
+/// Drops all client requests for a long time, and then all replies.
 #[track_caller]
 pub fn check_client_outages<N: Node, S: Store>(
     group: &Cluster<N>,
@@ -29,20 +29,20 @@ pub fn check_client_outages<N: Node, S: Store>(
     writes: &[Write<S>],
 ) {
     let no_requests = Kind::Outage.of(parties(group)).against(Parties::CLIENTS);
-    check_calls(group, &client, writes, &["1"], &[no_requests], || ());
+    check_outage(group, &client, writes, &["1"], &[no_requests], || ());
     let no_replies = Kind::OneWay.of(Parties::CLIENTS).against(parties(group));
-    check_calls(group, &client, writes, &["2"], &[no_replies], || ());
+    check_outage(group, &client, writes, &["2"], &[no_replies], || ());
 }
 
-/// Injects the cuts and runs `change`. Then, for each key, one client reads it, and others write
-/// new keys that begin with it. Keys are numbers, because a controller's are gids.
+/// Injects the outages and runs `change`. Then, for each key, one client reads it, and others write
+/// new keys that begin with it. Keys are numbers, because a controller's keys are gids.
 #[track_caller]
-pub(crate) fn check_calls<N: Node, S: Store>(
+pub(crate) fn check_outage<N: Node, S: Store>(
     group: &Cluster<N>,
     client: impl Fn() -> S,
     writes: &[Write<S>],
     keys: &[&'static str],
-    cuts: &[Fault],
+    outages: &[Fault],
     change: impl FnOnce(),
 ) {
     let context = group.context();
@@ -64,7 +64,7 @@ pub(crate) fn check_calls<N: Node, S: Store>(
     }
     // The delay bounds the cost of a clerk that retries without a pause.
     let delay = Kind::SlowReplies.up_to(ms(50)).against(Parties::CLIENTS);
-    faults(group).set(cuts.iter().copied().chain([delay]));
+    faults(group).set(outages.iter().copied().chain([delay]));
     change();
     let callers = Vec::from_iter(calls.into_iter().map(|call| context.spawn("client", call)));
     wait_out_outage(context);

@@ -1,4 +1,4 @@
-//! A thread that partitions the servers again and again.
+//! Repeatedly splits a cluster into two random partitions.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,7 +21,6 @@ pub struct Partitioner {
 }
 
 impl Partitioner {
-    /// Starts the thread.
     #[track_caller]
     pub(super) fn start(context: &Context, wiring: Arc<Wiring>) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
@@ -35,16 +34,13 @@ impl Partitioner {
         Partitioner { stop, thread }
     }
 
-    /// Stops the thread and joins it. This can take more than a second, because
-    /// the thread only checks after each pause whether it must stop.
+    /// Stops and joins the thread. It first finishes its pause, which can take over a second.
     pub fn stop(self) {
         self.stop.store(true, Ordering::Relaxed);
         self.thread.join();
     }
 }
 
-/// Puts each server into one of two groups by a coin toss, and partitions the
-/// servers into these groups.
 fn partition_at_random(context: &Context, wiring: &Wiring) {
     let (heads, tails): (Vec<usize>, Vec<usize>) =
         (0..wiring.servers().len()).partition(|_| labrt::rng().chance(1, 2));

@@ -1,4 +1,4 @@
-//! How many calls a service executes per second.
+//! Measures how many calls a service executes per second.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
@@ -13,8 +13,7 @@ use crate::{Helper, Node};
 const WARM_UP: Duration = Duration::from_secs(1);
 
 impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
-    /// Starts `n` clients that repeat a call without a pause. Returns the calls per second
-    /// during the time `measured`, which begins after a second.
+    /// Returns the calls per second of `n` closed-loop clients, after a one-second warm-up.
     #[track_caller]
     pub fn throughput(
         &self,

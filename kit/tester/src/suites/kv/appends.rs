@@ -1,5 +1,4 @@
-//! The elements that clients append. Checks that a value has each element once
-//! and that the elements are in order.
+//! Checks that a value contains each element that clients appended, once and in order.
 
 use std::fmt::Write;
 
@@ -10,11 +9,9 @@ pub(super) fn element(client: usize, j: usize) -> String {
     format!("x {client} {j} y")
 }
 
-/// Finds the elements of a client in a value. Returns the position and the
-/// number of each element, in the order of the value.
+/// Returns the position and number of each of a client's elements in `value`, in order.
 ///
-/// Every element has exactly one `x`, at its beginning. So this function looks
-/// only at each `x` of the value, and need not search for each element.
+/// Each element has exactly one `x`, at its start, so one scan finds them all.
 fn elements(client: usize, value: &str) -> impl Iterator<Item = (usize, usize)> {
     let mut head = String::new();
     write!(head, "x {client} ").expect("a write to a string cannot fail");
@@ -28,8 +25,7 @@ fn elements(client: usize, value: &str) -> impl Iterator<Item = (usize, usize)> 
     })
 }
 
-/// Checks that a value has the first `count` elements of a client, each once
-/// and in order.
+/// Checks that a value contains a client's first `count` elements, once each and in order.
 ///
 /// # Panics
 ///
@@ -64,8 +60,7 @@ pub fn check_clnt_appends(client: usize, value: &str, count: usize) {
     }
 }
 
-/// Checks that a value has the first `counts[i]` elements of each client `i`,
-/// each exactly once, and that the elements of each client are in order.
+/// Runs [`check_clnt_appends`] for each client `i`, with `counts[i]` elements.
 ///
 /// # Panics
 ///

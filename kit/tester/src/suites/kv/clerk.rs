@@ -1,10 +1,10 @@
-//! The clerks of the key/value labs of 2018 to 2024.
+//! The client interface of the key/value labs of 2018 to 2024, and the recording of its calls.
 
 use porcupine::Text;
 use porcupine::kv::{KvInput, KvOutput};
 
-use super::calls::Client;
-use crate::clients::values::{Brief, first_difference, near_difference};
+use super::history::Client;
+use crate::clients::value_format::{Brief, first_difference, near_difference};
 use crate::clients::{RandomCalls, Store};
 use crate::ensure;
 use crate::for_suites::note_access;
@@ -17,8 +17,7 @@ pub trait Clerk: Send + Sync + 'static {
     /// Sets the value of a key.
     fn put(&self, key: &str, value: &str);
 
-    /// Appends to a key's value. In some labs, returns the value that the key
-    /// had before; in the others, returns `None`.
+    /// Appends to a key's value. Returns the old value in some labs, and `None` in the others.
     fn append(&self, key: &str, value: &str) -> Option<String>;
 }
 
@@ -84,8 +83,7 @@ impl<C: Clerk> Client<C> {
         self.done(&"ok");
     }
 
-    /// Appends to a key's value. In some labs, returns the value that the key
-    /// had before; in the others, returns `None`.
+    /// Appends to a key's value. Returns the old value in some labs, and `None` in the others.
     pub fn append(&self, key: &str, value: &str) -> Option<String> {
         let call = self.begin(format_args!("append({key:?}, {})", Brief(value)));
         note_access(self.context(), key, Some(value));

@@ -1,12 +1,12 @@
-//! PutHash, the write of the labs of 2014: it replaces a value by a hash of the value and a
-//! text, and returns the old value.
+//! Checks PutHash from the 2014 labs, which replaces a value with a hash of the value and a text,
+//! and returns the old value.
 
-use super::calls::Client;
 use super::clerk::Clerk;
+use super::history::Client;
 use crate::{ensure, ensure_eq};
 
 /// The key on which [`PutHash::detect`] tries the hash. No test uses it.
-const PROBE: &str = "probe";
+const PROBE_KEY: &str = "probe";
 
 /// The `put_hash` of a lab's clerk, with the checks of its results.
 pub struct PutHash<C> {
@@ -22,16 +22,15 @@ impl<C: Clerk> PutHash<C> {
         PutHash { call, is_fnv1a: true }
     }
 
-    /// For a lab whose skeleton once allowed any hash. Tries one call. If the service has
-    /// another hash than the course's, prints a warning; [`write`](Self::write) can then
-    /// check only that a value changes.
+    /// Detects the hash with one call, for a lab whose skeleton once allowed any. If it is not the
+    /// course's, prints a warning; [`write`](Self::write) then checks only that a value changes.
     pub fn detect(client: &Client<C>, call: fn(&C, &str, &str) -> String) -> Self {
         let mut value = "old".to_owned();
-        client.put(PROBE, &value);
-        PutHash { call, is_fnv1a: false }.write(client, PROBE, "text", &mut value);
+        client.put(PROBE_KEY, &value);
+        PutHash { call, is_fnv1a: false }.write(client, PROBE_KEY, "text", &mut value);
         ensure!(
             !value.contains("text"),
-            WrongResult { key: PROBE, found: value },
+            WrongResult { key: PROBE_KEY, found: value },
             "put_hash has written no hash, but {value:?}"
         );
         let is_fnv1a = value == hash("old", "text");
@@ -46,7 +45,7 @@ impl<C: Clerk> PutHash<C> {
     ///
     /// # Panics
     ///
-    /// If the call returns another old value, or leaves the value as it is.
+    /// If the call returns a different old value, or leaves the value unchanged.
     #[track_caller]
     pub fn write(&self, client: &Client<C>, key: &str, text: &str, value: &mut String) {
         let before = (self.call)(client.clerk(), key, text);

@@ -3,16 +3,15 @@
 use labrt::time::Duration;
 
 use super::appends::{check_clnt_appends, element};
-use super::calls::Harness;
 use super::clerk::Clerk;
+use super::history::Harness;
 use crate::{Node, Stopwatch, note_call};
 
 /// The number of operations.
 const OPERATIONS: usize = 1000;
 
-/// The time limit per operation. With this limit, a server must execute at
-/// least three operations in each heartbeat interval of 100 ms.
-const PER_OPERATION: Duration = Duration::from_nanos(100_000_000 / 3);
+/// Requires at least three operations per heartbeat interval of 100 ms.
+const MAX_TIME_PER_OP: Duration = Duration::from_nanos(100_000_000 / 3);
 
 /// One client appends 1,000 times, in at most 33.33 s. In virtual time the run
 /// may also use at most 33.33 s of CPU time for this.
@@ -35,5 +34,5 @@ pub fn speed<N: Node, C: Clerk>(harness: &Harness<N, C>) {
     let taken = stopwatch.stop();
 
     check_clnt_appends(0, &clerk.get("x"), OPERATIONS);
-    taken.assert_at_most(PER_OPERATION * OPERATIONS as u32, OPERATIONS);
+    taken.assert_at_most(MAX_TIME_PER_OP * OPERATIONS as u32, OPERATIONS);
 }

@@ -1,4 +1,4 @@
-//! The calls with which a test changes the configuration.
+//! Generates the harness methods with which a test changes the shard configuration.
 
 /// Adds the methods that change the configuration to the `impl` of a harness: `join`, `leave`,
 /// `move_shard` and `changer`. The harness has a field `admin` with the controller's clerk in an

@@ -1,12 +1,12 @@
-//! Groups and single servers that are cut off while a shard moves.
+//! Tests shard handovers while groups or single servers are partitioned.
 //!
 //! All groups must have joined, and `move_shard(shard, g)` gives a shard to group `g`.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
 
-use crate::clients::outages::{Write, check_calls};
-use crate::clients::restores::{check_value, faults};
+use crate::clients::outages::{Write, check_outage};
+use crate::clients::snapshot_restore::{check_value, faults};
 use crate::clients::{Store, parties};
 use crate::faults::{Kind, Parties};
 use crate::{Amount, Cluster, Node, ms};
@@ -15,7 +15,7 @@ use crate::{Amount, Cluster, Node, ms};
 const KEYS: [&str; 3] = ["2", "3", "4"];
 
 /// The time for a handover, or for a clerk to try all servers. Slower code still passes.
-const STEP: Duration = ms(4000);
+const SETTLE_TIME: Duration = ms(4000);
 
 /// For a long time, group 0 reaches neither clients nor group 1, which waits for its shard, and
 /// group 2 has no majority. The outages overlap, because polling fills the controller's log.
@@ -29,15 +29,15 @@ pub fn check_handover_outage<N: Node, S: Store>(
     for (shard, g) in [(0, 0), (1, 0), (2, 2)] {
         move_shard(shard, g);
     }
-    sleep(STEP);
+    sleep(SETTLE_TIME);
     let [giver, receiver, split] = [0, 1, 2].map(|g| parties(&groups[g]));
-    let cuts = [
+    let outages = [
         Kind::Outage.of(giver).against(receiver | Parties::CLIENTS),
         Kind::Outage.of(split).against(split),
         // Each retry of a clerk adds a query to that log.
         Kind::SlowReplies.of(!(giver | receiver | split)).up_to(ms(500)),
     ];
-    check_calls(&groups[0], client, &[S::create, append], &KEYS, &cuts, || move_shard(0, 1));
+    check_outage(&groups[0], client, &[S::create, append], &KEYS, &outages, || move_shard(0, 1));
 }
 
 /// One server of group 0 is cut off while a shard goes to group 1 and returns. Then it gets the
@@ -57,7 +57,7 @@ pub fn check_retry_at_stale_server<N: Node, S: Store>(
     move_shard(0, 0);
     let writer = client();
     writer.create(key, "a");
-    sleep(STEP);
+    sleep(SETTLE_TIME);
 
     let stale = Parties::from(groups[0].server_id(groups[0].leader().unwrap_or(0)));
     context.hint(format!(
@@ -67,20 +67,20 @@ pub fn check_retry_at_stale_server<N: Node, S: Store>(
     let isolated = Kind::Partition.of(stale);
     faults.set([isolated]);
     move_shard(0, 1);
-    sleep(STEP);
+    sleep(SETTLE_TIME);
     faults.set([isolated, Kind::OneWay.of(Parties::CLIENTS).against(away)]);
     let writer = context.spawn("writer", move || append(&writer, key, "b"));
-    sleep(STEP);
+    sleep(SETTLE_TIME);
     let no_clients = Kind::Partition.of((home | away) & !stale).against(Parties::CLIENTS);
     faults.set([isolated, no_clients]);
     move_shard(0, 0);
-    sleep(STEP);
+    sleep(SETTLE_TIME);
     context.cover("an append is pending while its shard returns", !writer.is_finished());
 
     // The retry arrives first. Then the server reaches its peers, but not yet the controller.
     for reachable in [Parties::CLIENTS, Parties::CLIENTS | home | away] {
         faults.set([isolated.against(!reachable), no_clients]);
-        sleep(STEP);
+        sleep(SETTLE_TIME);
     }
     faults.calm();
     writer.join();

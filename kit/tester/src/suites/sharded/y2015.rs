@@ -1,19 +1,18 @@
-//! The sharded labs of 2013 to 2015: a shard master, groups of servers, and clerks, on one
-//! network.
+//! The test harness of the sharded labs of 2013 to 2015: a shard master, groups and clerks.
 //!
 //! Two labs have this [`Service`], one without and one with disks. Both run the tests in
 //! [`moves`].
 
-mod changes;
+mod config_changes;
 mod master;
 pub mod moves;
-mod sweeps;
+mod systematic_faults;
 
 use std::sync::Arc;
 
 use labrpc::{ClientEnd, Network};
 
-pub use self::changes::Changes;
+pub use self::config_changes::Changes;
 pub use self::master::{Admin, Master};
 use super::{Gid, gid};
 use crate::faults::{Crashes, Walk};
@@ -63,7 +62,7 @@ impl<N: Node, C: Clerk> Service<N, C> {
     ) -> Self {
         ctx.set_columns(Columns::None);
         ctx.set_shard_of(|key| {
-            usize::from(key.bytes().next().unwrap_or(0)) % changes::SHARDS as usize
+            usize::from(key.bytes().next().unwrap_or(0)) % config_changes::SHARDS as usize
         });
         let network = TestNetwork::new(ctx, Net::Sockets);
         let masters = Cluster::on(&network, "master", SERVERS, master.make_server);
@@ -114,8 +113,8 @@ impl<N: Node, C: Clerk> Service<N, C> {
         &self.groups
     }
 
-    /// Returns a walk over all groups. The shard master has no faults, because it need not
-    /// recognise repeated requests.
+    /// Returns a randomized fault test of all groups. The shard master gets no faults, because it
+    /// need not detect duplicate requests.
     pub fn walk(&self, crashes: Crashes) -> Walk<'_> {
         let walk = Walk::new(self.clerks.cluster().context());
         self.groups.iter().fold(walk, |walk, group| walk.over(group, crashes))

@@ -1,4 +1,4 @@
-//! The clerks of these labs.
+//! The client interface of the versioned key/value labs, and the recording of its calls.
 
 use std::fmt;
 
@@ -6,24 +6,23 @@ use porcupine::Text;
 use porcupine::versioned::{VersionedInput, VersionedOutput};
 use serde::{Deserialize, Serialize};
 
-use super::calls::Client;
-use crate::clients::values::{Brief, first_difference};
+use super::history::Client;
+use crate::clients::value_format::{Brief, first_difference};
 use crate::clients::{RandomCalls, Store};
 use crate::for_suites::{note_access, note_rejection};
 use crate::{ensure, fail};
 
-/// Of a longer value, a message shows only where it differs.
-const LONG: usize = 24;
+/// For a longer value, a failure message shows only the difference.
+const MAX_SHOWN_LEN: usize = 24;
 
 /// The reason why a call has no result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KvError {
     /// There is no such key.
     NoKey,
-    /// The key has another version. The put changed nothing.
+    /// The key has a different version. The put changed nothing.
     WrongVersion,
-    /// The key has another version. But the clerk has sent the put more than once,
-    /// so the put may have changed the key.
+    /// The key has a different version, but the clerk retried the put, so it may have succeeded.
     Maybe,
 }
 
@@ -43,8 +42,7 @@ pub trait Clerk: Send + Sync + 'static {
     /// Returns the value and the version of a key, or [`KvError::NoKey`].
     fn get(&self, key: &str) -> Result<(String, u64), KvError>;
 
-    /// Replaces the value of a key if the key has this version. Version 0 creates
-    /// the key.
+    /// Replaces the value of a key if the key has this version. Version 0 creates the key.
     fn put(&self, key: &str, value: &str, version: u64) -> Result<(), KvError>;
 }
 
@@ -134,8 +132,7 @@ impl<C: Clerk> Client<C> {
         done
     }
 
-    /// Replaces the value of a key that no other client writes. Returns the new
-    /// version.
+    /// Replaces the value of a key that no other client writes. Returns the new version.
     ///
     /// The client need not know the version: it starts with `version`, and tries the
     /// next one until a put succeeds (the course's `PutAtLeastOnce`). If a reply was
@@ -167,10 +164,12 @@ impl<C: Clerk> Client<C> {
             WrongResult { key, expected, found },
             "get({key:?}): {}",
             match &found {
-                Ok((other, _)) if other != value && value.len().max(other.len()) > LONG => {
+                Ok((other, _))
+                    if other != value && value.len().max(other.len()) > MAX_SHOWN_LEN =>
+                {
                     first_difference(value, other)
                 }
-                Ok((other, its)) if value.len() > LONG => format!(
+                Ok((other, its)) if value.len() > MAX_SHOWN_LEN => format!(
                     "expected version {version}, received version {its} with {}",
                     Brief(other)
                 ),
@@ -211,9 +210,8 @@ impl<C: Clerk> RandomCalls for Client<C> {
         let _ = self.get(key);
     }
 
-    /// Never names a version that the key does not have yet. If a repeated request
-    /// with such a version arrived late, it could change the key after the clerk has
-    /// returned an error.
+    /// Never uses a future version: a late duplicate of such a put could change the key after the
+    /// clerk has returned an error.
     fn read_or_write(&self, key: &str, text: &str) {
         let version = self.get(key).map_or(0, |(_, version)| version);
         let _ = match labrt::rng().below(10) {

@@ -1,9 +1,9 @@
-//! The results of puts that a clerk has sent once, or more than once.
+//! Checks the results of versioned puts with and without retries.
 
 use std::sync::Arc;
 
-use super::calls::Client;
 use super::clerk::{Clerk, KvError};
+use super::history::Client;
 use crate::clients::{Restore, Store, Unanswered, parties};
 use crate::faults::{Kind, Parties};
 use crate::{Cluster, Node, ensure_eq, ms};

@@ -1,12 +1,12 @@
-//! Clients that put in a closed loop.
+//! Runs clients that make versioned puts in a closed loop, and counts their results.
 
 use std::collections::BTreeMap;
 use std::ops::{Add, AddAssign};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::calls::{Client, Harness};
 use super::clerk::{Clerk, KvError};
+use super::history::{Client, Harness};
 use crate::{Amount, Helper, Node};
 use crate::{ensure, fail};
 
@@ -34,17 +34,16 @@ impl AddAssign for Puts {
 }
 
 impl Puts {
-    /// Fails the test unless the version of the key fits these puts, which must be
-    /// all puts to this key. If `is_exact`, no put may have an unclear result. This
-    /// is the case if no message was lost.
+    /// Fails the test unless the key's version matches these puts, which must be all puts to it.
+    /// With `is_exact`, for runs without lost messages, only the successful puts count.
     #[track_caller]
     pub fn check<C: Clerk>(self, client: &Client<C>, key: &str, is_exact: bool) {
         let version = client.get(key).map_or(0, |(_, version)| version);
         let Puts { ok, maybe } = self;
-        let most = if is_exact { ok } else { ok + maybe };
+        let max = if is_exact { ok } else { ok + maybe };
         ensure!(
-            (ok..=most).contains(&version),
-            WrongResult { key, expected: ok..=most, found: version },
+            (ok..=max).contains(&version),
+            WrongResult { key, expected: ok..=max, found: version },
             "{key:?} has version {version} after {ok} puts that succeeded and {maybe} that may have"
         );
     }
@@ -58,8 +57,7 @@ pub struct Writers {
 }
 
 impl Writers {
-    /// Starts `n` clients. For each put, a client picks one of the keys at random.
-    /// The history records the calls.
+    /// Starts `n` clients that pick a random key for each put. The history records their calls.
     #[track_caller]
     pub fn start<N: Node, C: Clerk>(harness: &Harness<N, C>, n: usize, keys: Vec<String>) -> Self {
         let stop = Arc::new(AtomicBool::new(false));

@@ -1,4 +1,4 @@
-//! The shard master of a lab, as the tests use it.
+//! Adapts a lab's shard master and its clerk to the shared tests.
 
 use labrpc::ClientEnd;
 
@@ -17,8 +17,7 @@ pub trait Admin: Send + Sync {
     fn move_shard(&self, shard: usize, gid: Gid);
 }
 
-/// Makes the servers and the clerks of a shard master; see
-/// [`shard_master!`](crate::shard_master!).
+/// Makes a shard master's servers and clerks; see [`shard_master!`](crate::shard_master!).
 #[derive(Clone, Copy, Debug)]
 pub struct Master {
     /// Makes a server.
@@ -27,9 +26,8 @@ pub struct Master {
     pub make_admin: fn(Vec<ClientEnd>) -> Box<dyn Admin>,
 }
 
-/// Returns the [`Master`] with these types of server and
-/// clerk. The server has the function `make(ends, me)`. The clerk has the function
-/// `new(ends)`, and the methods of [`Admin`].
+/// Returns the [`Master`] for these server and clerk types. The server needs `make(ends, me)`. The
+/// clerk needs `new(ends)` and the methods of [`Admin`].
 #[macro_export]
 macro_rules! shard_master {
     ($server:ty, $clerk:ty) => {{

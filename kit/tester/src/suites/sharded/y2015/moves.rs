@@ -26,11 +26,11 @@ const SHARDS: usize = 10;
 pub const SIZE: [usize; 2] = [GROUPS, SERVERS];
 
 /// Random keys, and the values that they must have.
-struct Table(Vec<[String; 2]>);
+struct KvTable(Vec<[String; 2]>);
 
-impl Table {
+impl KvTable {
     fn put<C: Clerk>(client: &Client<C>) -> Self {
-        let mut table = Table((0..KEYS).map(|_| [randstring(10), String::new()]).collect());
+        let mut table = KvTable((0..KEYS).map(|_| [randstring(10), String::new()]).collect());
         table.put_again(client);
         table
     }
@@ -97,7 +97,7 @@ pub fn basic_with<N: Node, C: Clerk>(service: &Service<N, C>, write: Write<C>) {
     client.put("a", &value);
     write.writer(service)(&client, "a", "b", &mut value);
     client.check("a", &value);
-    let mut table = Table::put(&client);
+    let mut table = KvTable::put(&client);
     for g in 1..GROUPS {
         service.join(g);
         sleep(ms(1000));
@@ -147,7 +147,7 @@ pub fn limp<N: Node, C: Clerk>(service: &Service<N, C>) {
     client.put("a", "b");
     client.check("a", "b");
     (0..GROUPS).for_each(|g| service.kill(g, labrt::rng().below(SERVERS as u64) as usize));
-    let mut table = Table::put(&client);
+    let mut table = KvTable::put(&client);
     for g in 1..GROUPS {
         service.join(g);
         sleep(ms(1000));

@@ -1,0 +1,263 @@
+//! Tests calls that wait at a deposed leader while a different command takes their log index.
+//!
+//! Any handler that waits for the log can mistake that command for its own. So the test tries each
+//! RPC method that it observes, whether a client, a controller or another group calls it.
+
+use std::sync::Arc;
+
+use labrt::thread::sleep;
+use labrt::time::{Duration, Instant};
+
+use super::large_data::Store;
+use super::random_clients::TIMEOUT;
+use super::snapshot_restore::{check_value, parties};
+use crate::faults::{Faults, Kind, Parties, Request};
+use crate::for_suites::Shared;
+use crate::{Amount, Cluster, Helper, Node, ms, wait_for};
+
+/// Identifies the requests of the rival, which is the client of the new leader.
+const RIVAL_MARKER: &str = "a rival's write";
+
+/// The old leader has two pending calls to overwrite, and perhaps its own commands.
+const RIVAL_WRITES: usize = 4;
+
+/// How often each method is tested, because a caller's needless retry can hide a wrong reply. After
+/// that, and in real time, it is tested once per job.
+const TRIALS_PER_METHOD: usize = 3;
+
+/// How long servers get for the calls that follow a client's call, or to learn a configuration.
+const SETTLE_TIME: Duration = ms(500);
+
+/// How long the test waits for a retry or for the rival before it continues anyway.
+const MAX_WAIT: Duration = ms(2000);
+
+/// How long servers without faults may take to elect a leader.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Makes a call that a group executes, and whose request contains a text.
+type RivalCall = Arc<dyn Fn(usize, &str) + Send + Sync>;
+
+/// Decides which requests to drop.
+#[derive(Default)]
+struct DropFilter {
+    /// The servers of each group.
+    groups: Vec<Parties>,
+    /// The methods that need no more trials. `None` lets all requests pass.
+    tried: Option<Vec<String>>,
+    /// The method under test.
+    target_method: Option<String>,
+    /// The group of its latest request. A client may first ask a group that has lost the shard.
+    target_group: usize,
+    old_leader: Option<usize>,
+    /// Whether the next request of the method may reach the deposed leader.
+    admit_next: bool,
+}
+
+impl DropFilter {
+    fn should_drop(&mut self, request: &Request<'_>) -> bool {
+        let Some(tried) = &self.tried else { return false };
+        let is_called = |group: &Parties| group.has(request.to) && !group.has(request.from);
+        let Some(group) = self.groups.iter().position(is_called) else { return false };
+        let is_for_old = request.to == self.old_leader;
+        let mut parts = request.bytes.windows(RIVAL_MARKER.len());
+        if request.from.is_none() && parts.any(|part| part == RIVAL_MARKER.as_bytes()) {
+            return is_for_old;
+        }
+        if self.target_method.is_none() && !tried.iter().any(|method| method == request.method) {
+            self.target_method = Some(request.method.to_owned());
+        }
+        if self.target_method.as_deref() == Some(request.method) {
+            self.target_group = group;
+            // If the new leader executed the request, it would make a wrong reply right.
+            return !(is_for_old && std::mem::take(&mut self.admit_next));
+        }
+        is_for_old
+    }
+}
+
+/// Deposes the leaders of these groups while calls are pending.
+pub struct WaitingCalls<'a, N: Node> {
+    groups: Vec<&'a Cluster<N>>,
+    rival: RivalCall,
+    /// If set, the rival reads missing keys with this function before it writes.
+    rival_read: Option<RivalCall>,
+    faults: Faults,
+    filter: Arc<Shared<DropFilter>>,
+    /// How often a job has run so far.
+    runs: usize,
+    /// The method of each trial so far.
+    trials: Vec<String>,
+}
+
+impl<'a, N: Node> WaitingCalls<'a, N> {
+    /// `rival(g, text)` makes a write that group `g` executes, and whose request contains the
+    /// text. Each text is new.
+    ///
+    /// # Panics
+    ///
+    /// If the test has created no [`Faults`].
+    pub fn new(
+        groups: impl IntoIterator<Item = &'a Cluster<N>>,
+        rival: impl Fn(usize, &str) + Send + Sync + 'static,
+    ) -> Self {
+        Amount::Servers.need(3);
+        let groups = Vec::from_iter(groups);
+        let context = groups[0].context();
+        context.hint("in this test, other commands get the indexes of a deposed leader's calls");
+        let faults = context.faults().expect("the test has called Faults::new");
+        let servers = groups.iter().map(|group| parties(group)).collect();
+        let filter = Arc::new(Shared::new(DropFilter { groups: servers, ..DropFilter::default() }));
+        let shared = Arc::clone(&filter);
+        faults.lose_requests(move |request| shared.with(|filter| filter.should_drop(request)));
+        let rival = Arc::new(rival);
+        WaitingCalls { groups, rival, rival_read: None, faults, filter, runs: 0, trials: vec![] }
+    }
+
+    /// Tries the methods of a read, and of each write. A write gets a new key and its value.
+    #[track_caller]
+    pub fn check_writes<S: Store>(&mut self, client: S, writes: &[fn(&S, &str, &str)]) {
+        let client = Arc::new(client);
+        // `create` needs a new key, and `check_errors` comes here a second time.
+        let old = if self.rival_read.is_some() { "older" } else { "old" };
+        client.create(old, "a");
+        self.check("a read", |_| {
+            let client = Arc::clone(&client);
+            move || check_value(&*client, old, "a")
+        });
+        for &write in writes {
+            self.check("a write and a read", |number| {
+                let client = Arc::clone(&client);
+                let key = format!("key {number}");
+                move || {
+                    write(&client, &key, "a");
+                    check_value(&*client, &key, "a");
+                }
+            });
+        }
+    }
+
+    /// Tries a read and a write while commands that fail get their indexes. A handler must not
+    /// return another command's error. `read(g, text)` reads a missing key of group `g` that
+    /// contains the text.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn check_errors<S: Store>(
+        &mut self,
+        client: S,
+        read: impl Fn(usize, &str) + Send + Sync + 'static,
+    ) {
+        self.rival_read = Some(Arc::new(read));
+        self.check_writes(client, &[S::create]);
+        self.rival_read = None;
+    }
+
+    /// Repeats a job until each RPC method that it uses has been tested. `prepare` gets a new
+    /// number, runs without faults, and returns the job. The job must detect a call that returns
+    /// without taking effect.
+    #[track_caller]
+    pub fn check<J>(&mut self, job: &str, mut prepare: impl FnMut(usize) -> J)
+    where
+        J: FnOnce() + Send + 'static,
+    {
+        let context = self.groups[0].context();
+        let mut tried = Vec::new();
+        while !context.ends_early() {
+            context.set_limit(context.elapsed() + 2 * TIMEOUT);
+            self.runs += 1;
+            let work = prepare(self.runs);
+            // A late call from the preparation must not count as a trial.
+            sleep(SETTLE_TIME);
+            self.filter.with(|filter| filter.tried = Some(tried.clone()));
+            let client = context.spawn("client", work);
+            let is_caught = || self.filter.with(|filter| filter.target_method.is_some());
+            wait_for(job, TIMEOUT, || (is_caught() || client.is_finished()).then_some(()));
+            poll_until(SETTLE_TIME, is_caught);
+            let Some(method) = self.filter.with(|filter| filter.target_method.clone()) else {
+                self.reset_filter();
+                return client.join();
+            };
+            let text = format!("{method} waits at a deposed leader");
+            let rival = context.step("scene", text, || self.depose(&method));
+            self.reset_filter();
+            let what = format!("{job}, after a call of {method} had waited at a deposed leader");
+            let are_done = || client.is_finished() && rival.is_finished();
+            wait_for(&what, TIMEOUT, || are_done().then_some(()));
+            client.join();
+            rival.join();
+            self.trials.push(method.clone());
+            let trials = self.trials.iter().filter(|&other| *other == method).count();
+            if trials >= TRIALS_PER_METHOD || labrt::clock() == labrt::Clock::Real {
+                tried.push(method);
+            }
+        }
+    }
+
+    /// Deposes the target group's leader and reconnects it during a call. Returns the rival.
+    #[track_caller]
+    fn depose(&self, method: &str) -> Helper<()> {
+        // The caller and the group may first have to learn the next configuration.
+        sleep(SETTLE_TIME);
+        let g = self.filter.with(|filter| filter.target_group);
+        let group = self.groups[g];
+        let context = group.context();
+        let old = wait_for("a leader", LEADER_TIMEOUT, || group.leader());
+        let id = group.server_id(old);
+        group.disconnect(old);
+        self.filter.with(|filter| filter.old_leader = Some(id));
+        // Some leaders step down without a majority, and accept no later call.
+        let has_early_call = self.admit_request();
+        wait_for("a leader of the majority", LEADER_TIMEOUT, || group.leader());
+        let write = Arc::clone(&self.rival);
+        let run = self.runs;
+        let read = self.rival_read.clone();
+        let rival = context.spawn("rival", move || {
+            // Writes always follow, because some designs keep reads out of the log.
+            for call in read.into_iter().chain([write]) {
+                for number in 0..RIVAL_WRITES {
+                    call(g, &format!("{RIVAL_MARKER} {run}.{number}"));
+                }
+            }
+        });
+        let has_written = poll_until(MAX_WAIT, || rival.is_finished());
+        // Many handlers have a timeout, so the early call has returned by now.
+        let has_late_call = self.admit_request();
+        let is_reached = has_written && (has_early_call || has_late_call);
+        context.cover("another command gets the index of a waiting call", is_reached);
+        if !is_reached {
+            context.warn(&format!(
+                "the test never observed that another command gets the index of a call of \
+                 {method}. Your code may be correct, but this test checks less of it"
+            ));
+        }
+        // The old leader hears of the new term only from the message that replaces its entries.
+        self.faults.inject(Kind::Deaf.of(parties(group)).against(id), SETTLE_TIME);
+        group.connect(old);
+        // Needless retries of the call are still lost, so many of them end in this time.
+        sleep(MAX_WAIT);
+        rival
+    }
+
+    /// Lets one request reach the deposed leader. Returns whether one has come.
+    fn admit_request(&self) -> bool {
+        self.filter.with(|filter| filter.admit_next = true);
+        poll_until(MAX_WAIT, || self.filter.with(|filter| !filter.admit_next));
+        !self.filter.with(|filter| std::mem::take(&mut filter.admit_next))
+    }
+
+    fn reset_filter(&self) {
+        self.filter
+            .with(|it| *it = DropFilter { groups: it.groups.clone(), ..DropFilter::default() });
+    }
+}
+
+/// Waits until a condition holds, but not longer than `limit`. Returns whether it holds.
+fn poll_until(limit: Duration, holds: impl Fn() -> bool) -> bool {
+    let end = Instant::now() + limit;
+    while !holds() {
+        if Instant::now() >= end {
+            return false;
+        }
+        sleep(ms(10));
+    }
+    true
+}

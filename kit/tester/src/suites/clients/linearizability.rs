@@ -1,0 +1,167 @@
+//! Checks after a run that its history is linearizable, and writes the HTML visualization.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use labrt::Clock;
+use porcupine::{Limits, Verdict};
+use record::bundle::{self, OPERATIONS, Operation};
+use record::{FailureKind, Finding};
+
+use super::history::{Calls, History};
+use super::history_page::{CheckedPage, Frame};
+use crate::for_suites::Shared;
+use crate::{CheckResult, Context, RunOptions};
+
+const FAILURE_MESSAGE: &str = "history is not linearizable";
+
+/// Registers a check that runs after the run, unless the run has failed. Further calls for the same
+/// history do nothing. After any failure, the bundle contains the history and its page.
+pub(super) fn check_at_end<R: Calls>(context: &Context, history: &Arc<History<R>>) {
+    if !history.mark_checked() {
+        return;
+    }
+    let checker = Arc::new(HistoryChecker {
+        history: Arc::clone(history),
+        clock: labrt::clock(),
+        frame: Frame { incidents: context.incidents() },
+    });
+    let (for_page, operations) = (Arc::clone(&checker), Arc::new(Shared::default()));
+    let checked = Arc::clone(&operations);
+    context.attach("history.html", move || {
+        let CheckedPage { html, operations, .. } = for_page.page(for_page.limits());
+        checked.with(|checked| *checked = Operation::file(&operations));
+        html
+    });
+    // Attachments are written in order, so the check for the page has given the verdicts.
+    context.attach(OPERATIONS, move || operations.get());
+    if R::log(&[]).is_some() {
+        let history = Arc::clone(history);
+        let log = move || history.with_operations(R::log).expect("the format exists");
+        context.attach("history.edn", log);
+    }
+    let test = context.clone();
+    context.post_run_check_with(move || checker.check(&test));
+}
+
+/// Checks a history after its run.
+struct HistoryChecker<R: Calls> {
+    history: Arc<History<R>>,
+    /// The clock of the run.
+    clock: Clock,
+    frame: Frame,
+}
+
+impl<R: Calls> HistoryChecker<R> {
+    /// Returns the limits of the check. In virtual time they ignore the machine's speed, because a
+    /// seed must always give the same verdict.
+    fn limits(&self) -> Limits {
+        match self.clock {
+            Clock::Virtual => Limits::REPLAYABLE,
+            Clock::Real => Limits::ONE_SECOND,
+        }
+    }
+
+    /// Checks whether the history is linearizable.
+    fn check(&self, context: &Context) -> (CheckResult, Finding) {
+        let mut finding = Finding::new(FailureKind::WrongHistory);
+        let result = match self.history.with_operations(|history| R::check(history, self.limits()))
+        {
+            Verdict::Ok => CheckResult::Passed,
+            Verdict::Unknown => CheckResult::Unknown(
+                "info: linearizability check timed out, assuming history is ok".to_owned(),
+            ),
+            // A trial run of `lab explain` needs no page.
+            Verdict::Illegal if RunOptions::edits().stop.is_some() => {
+                CheckResult::Failed(FAILURE_MESSAGE.to_owned())
+            }
+            Verdict::Illegal => {
+                // Finding the operation takes longer than finding the verdict.
+                let mut limits = self.limits();
+                limits.time = limits.time.map(|time| 10 * time);
+                let CheckedPage { html, reason, operations } = self.page(limits);
+                finding.operations = first_violations(operations);
+                finding.key = finding.operations.first().and_then(|first| first.key.clone());
+                let line = match context.keeps_bundle() {
+                    true => "info: history.html in the bundle shows the history".to_owned(),
+                    false => save_page(&html),
+                };
+                context.describe(move || line.clone());
+                let reason = reason.map(|reason| format!("\n{reason}")).unwrap_or_default();
+                CheckResult::Failed(format!("{FAILURE_MESSAGE}{reason}"))
+            }
+        };
+        (result, finding)
+    }
+
+    /// Checks the history and returns the HTML page that shows it.
+    fn page(&self, limits: Limits) -> CheckedPage {
+        self.history.with_operations(|history| {
+            let mut page = R::page(history, limits, &self.frame);
+            page.add_keys::<R>(history);
+            page
+        })
+    }
+}
+
+/// Returns the first operations that cannot be linearized, sorted by return time. Several
+/// partitions may have some, but the failure message describes only the first.
+pub(super) fn first_violations(mut operations: Vec<Operation>) -> Vec<Operation> {
+    operations.retain(|one| one.verdict == bundle::Verdict::Misfit);
+    let first = operations.iter().map(|one| one.partition).min();
+    operations.retain(|one| Some(one.partition) == first);
+    operations.sort_by_key(|one| one.ret);
+    operations
+}
+
+/// Writes a page to a temporary file, and returns the line that names the file.
+fn save_page(page: &[u8]) -> String {
+    let Ok((path, mut file)) = temporary_file() else {
+        return "info: failed to create temp file for visualization".to_owned();
+    };
+    match file.write_all(page) {
+        Ok(()) => format!("info: wrote history visualization to {}", path.display()),
+        Err(_) => {
+            let _ = fs::remove_file(&path);
+            format!("info: failed to write history visualization to {}", path.display())
+        }
+    }
+}
+
+/// Creates a file with a new name for a page.
+fn temporary_file() -> io::Result<(PathBuf, File)> {
+    let (folder, process) = (std::env::temp_dir(), std::process::id());
+    let mut number = 1;
+    loop {
+        let path = folder.join(format!("history-{process}-{number}.html"));
+        match File::create_new(&path) {
+            // This process, or an earlier one with the same id, has used the name.
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => number += 1,
+            created => return created.map(|file| (path, file)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Weak;
+
+    use super::*;
+    use crate::kv::KvCalls;
+
+    /// A batch records thousands of histories in one process, so each must be freed.
+    #[test]
+    fn history_is_freed_with_its_test() {
+        static HISTORY: Shared<Weak<History<KvCalls>>> = Shared::new(Weak::new());
+        crate::test_in_virtual_time("Test: an empty history", |context| {
+            let history = History::<KvCalls>::new();
+            HISTORY.with(|seen| *seen = Arc::downgrade(&history));
+            check_at_end(context, &history);
+            drop(history);
+            assert_ne!(HISTORY.get().strong_count(), 0, "the check does not have the history");
+        });
+        assert_eq!(HISTORY.get().strong_count(), 0, "the history is leaked");
+    }
+}

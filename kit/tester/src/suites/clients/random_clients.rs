@@ -1,0 +1,188 @@
+//! Runs concurrent clients that randomly read and write the same few keys.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use labrt::channel::{self, Receiver};
+use labrt::thread::sleep;
+use labrt::time::{self, Duration, Instant};
+
+use super::client::Client;
+use super::harness::Harness;
+use super::history::Calls;
+use super::large_data::ODD_STRINGS;
+use crate::ensure;
+use crate::faults::one_of;
+use crate::{Amount, Node};
+
+const CLIENT_THREADS: usize = 4;
+
+/// A thread picks one of its clerks for each call.
+const CLERKS_PER_THREAD: usize = 2;
+
+/// The average pause between two calls.
+const PAUSE_US: u64 = 10_000;
+
+/// The length of the periods in which clients may be idle.
+const IDLE_SECS: u64 = 7;
+
+const REPEATED_VALUES: [&str; 4] = ["a", "b", "\u{e9}", ""];
+
+/// How long a call may take on healthy servers and a reliable network.
+pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The random calls of a client. Each kind of service has calls of its own.
+pub trait RandomCalls: Send + Sync + 'static {
+    /// Reads the key.
+    fn read(&self, key: &str);
+
+    /// Reads the key, or writes the text to it.
+    fn read_or_write(&self, key: &str, text: &str);
+}
+
+/// Concurrent clients that use the same few keys. Their history is checked after the run.
+#[must_use = "the clients run until `stop` is called"]
+pub struct Mix<C, R: Calls> {
+    clients: Vec<Arc<Client<C, R>>>,
+    checker: Client<C, R>,
+    load: LoadProfile,
+    stop: Arc<AtomicBool>,
+    finished: Receiver<()>,
+}
+
+impl<C: Send + Sync + 'static, R: Calls> Mix<C, R>
+where
+    Client<C, R>: RandomCalls,
+{
+    /// Starts the clients, with a random kind of load.
+    #[track_caller]
+    pub fn start<N: Node>(harness: &Harness<N, C, R>) -> Self {
+        harness.cluster().context().asks_more(crate::LateRequests::RULE);
+        let recorded = |number| {
+            let mut client = harness.make_delayed_clerk();
+            client.record_as(number);
+            client
+        };
+        let load = LoadProfile::random();
+        let (stop, (finished_tx, finished)) = (Arc::<AtomicBool>::default(), channel::unbounded());
+        let mut clients = Vec::new();
+        for number in 0..Amount::Clients.up_to(CLIENT_THREADS) {
+            let clerks: Vec<_> =
+                (0..CLERKS_PER_THREAD).map(|_| Arc::new(recorded(number))).collect();
+            clients.extend(clerks.iter().cloned());
+            let (stopped, finished_tx) = (Arc::clone(&stop), finished_tx.clone());
+            harness.cluster().context().spawn(format!("client {number}"), move || {
+                for count in 0.. {
+                    if stopped.load(Ordering::Relaxed) {
+                        break;
+                    }
+                    let clerk = &clerks[labrt::rng().below(CLERKS_PER_THREAD as u64) as usize];
+                    load.call(&**clerk, &load.text(number, count));
+                    load.pause();
+                }
+                // The receiver is gone if the test has failed.
+                let _ = finished_tx.send(());
+            });
+        }
+        Mix { clients, checker: recorded(CLIENT_THREADS), load, stop, finished }
+    }
+
+    /// Connects each client to a random subset of the servers, which may be empty.
+    pub fn scatter(&self, servers: usize) {
+        for client in &self.clients {
+            let chosen = |_: &usize| labrt::rng().chance(1, 2);
+            let (reached, lost): (Vec<_>, Vec<_>) = (0..servers).partition(chosen);
+            client.connect(reached);
+            client.disconnect(lost);
+        }
+    }
+
+    /// Lets each client reach all servers.
+    pub fn gather(&self, servers: usize) {
+        self.clients.iter().for_each(|client| client.connect(0..servers));
+    }
+
+    /// Stops the clients, and reads all keys. The servers must be healthy and connected.
+    ///
+    /// # Panics
+    ///
+    /// If a client still waits for a reply after a minute.
+    #[track_caller]
+    pub fn stop(self) {
+        self.stop.store(true, Ordering::Relaxed);
+        let begin = Instant::now();
+        for _ in 0..Amount::Clients.up_to(CLIENT_THREADS) {
+            let left = TIMEOUT.saturating_sub(begin.elapsed());
+            let is_done = self.finished.recv_timeout(left).is_ok();
+            ensure!(
+                is_done,
+                NoProgress { waiting: "the reply to a client" },
+                "a client still waits for a reply {TIMEOUT:?} after the last fault"
+            );
+        }
+        (0..self.load.keys).for_each(|key| self.checker.read(&self.load.key(key)));
+    }
+}
+
+/// The randomly chosen parameters of the clients' calls.
+#[derive(Clone, Copy)]
+struct LoadProfile {
+    /// The number of keys.
+    keys: u64,
+    /// Whether the clients write only [`REPEATED_VALUES`].
+    reuses_values: bool,
+    /// Whether all clients make their calls at the same moments.
+    lockstep: bool,
+    /// Whether all clients are idle in every second period of [`IDLE_SECS`]. Servers must then recover
+    /// without the help of requests.
+    goes_idle: bool,
+    /// If keys and values contain unusual strings: the index of the first key in [`ODD_STRINGS`].
+    odd_offset: Option<usize>,
+}
+
+impl LoadProfile {
+    fn random() -> Self {
+        let mut rng = labrt::rng();
+        let keys = rng.between(1, 3);
+        let odd_offset = rng.chance(1, 3).then(|| rng.below(ODD_STRINGS.len() as u64) as usize);
+        LoadProfile {
+            keys,
+            reuses_values: rng.chance(1, 2),
+            lockstep: rng.chance(1, 2),
+            goes_idle: rng.chance(1, 4),
+            odd_offset,
+        }
+    }
+
+    fn key(self, number: u64) -> String {
+        let odd = self
+            .odd_offset
+            .map(|first| ODD_STRINGS[(first + number as usize) % ODD_STRINGS.len()].to_owned());
+        odd.unwrap_or_else(|| number.to_string())
+    }
+
+    /// The text of a client's call number `count`.
+    fn text(self, client: usize, count: usize) -> String {
+        match self.reuses_values {
+            true => one_of(&REPEATED_VALUES).to_owned(),
+            false if self.odd_offset.is_some() => {
+                format!("x {client} {count} y{}", one_of(&ODD_STRINGS))
+            }
+            false => format!("x {client} {count} y"),
+        }
+    }
+
+    /// Makes a random call with a random key.
+    fn call(self, client: &impl RandomCalls, text: &str) {
+        client.read_or_write(&self.key(labrt::rng().below(self.keys)), text);
+    }
+
+    fn pause(self) {
+        let phase = time::peek().as_micros() as u64 % PAUSE_US;
+        let pause = if self.lockstep { PAUSE_US - phase } else { labrt::rng().below(2 * PAUSE_US) };
+        sleep(Duration::from_micros(pause));
+        if self.goes_idle && time::peek().as_secs() / IDLE_SECS % 2 == 1 {
+            sleep(Duration::from_secs(IDLE_SECS - time::peek().as_secs() % IDLE_SECS));
+        }
+    }
+}

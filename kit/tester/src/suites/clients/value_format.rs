@@ -1,0 +1,81 @@
+//! Abbreviates and compares long values for failure messages and log lines.
+
+use std::fmt;
+
+const MAX_SHOWN_CHARS: usize = 24;
+
+/// Displays a value. Truncates a long one to its length and its end, which has the latest appends.
+pub(crate) struct Brief<'a>(pub(crate) &'a str);
+
+impl fmt::Display for Brief<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0.char_indices().rev().nth(MAX_SHOWN_CHARS - 1) {
+            Some((at, _)) if at > 0 => {
+                write!(f, "..{:?} ({} bytes)", &self.0[at..], self.0.len())
+            }
+            _ => write!(f, "{:?}", self.0),
+        }
+    }
+}
+
+fn common_prefix_len(one: &str, other: &str) -> usize {
+    one.chars().zip(other.chars()).take_while(|(a, b)| a == b).map(|(a, _)| a.len_utf8()).sum()
+}
+
+/// Returns the part of a value around its first difference from another one. A finding would keep
+/// only the ends of a long value.
+pub(crate) fn near_difference<'a>(value: &'a str, other: &str) -> &'a str {
+    const CONTEXT_CHARS: usize = 150;
+    let at = common_prefix_len(value, other);
+    let start = value[..at].char_indices().rev().nth(CONTEXT_CHARS).map_or(0, |(start, _)| start);
+    let end =
+        value[at..].char_indices().nth(CONTEXT_CHARS).map_or(value.len(), |(more, _)| at + more);
+    &value[start..end]
+}
+
+/// Describes the first difference between two values, which is hard to see in long lines.
+pub(crate) fn first_difference(expected: &str, received: &str) -> String {
+    let at = common_prefix_len(expected, received);
+    let next = |value: &str| match value[at..].chars().take(MAX_SHOWN_CHARS).collect::<String>() {
+        end if end.is_empty() => "nothing".to_owned(),
+        more if at + more.len() < value.len() => format!("{more:?}.."),
+        end => format!("{end:?}"),
+    };
+    format!("byte {at}: expected {}, received {}", next(expected), next(received))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_value_shows_end_and_length() {
+        let brief = |value: &str| Brief(value).to_string();
+        assert_eq!(brief(""), r#""""#);
+        assert_eq!(brief(&"a".repeat(24)), format!("{:?}", "a".repeat(24)));
+        assert_eq!(brief(&"ä".repeat(25)), format!("..{:?} (50 bytes)", "ä".repeat(24)));
+    }
+
+    #[test]
+    fn truncated_difference_ends_with_dots() {
+        let shown = "a".repeat(24);
+        let text = first_difference(&"a".repeat(25), "");
+        assert_eq!(text, format!("byte 0: expected {shown:?}.., received nothing"));
+    }
+
+    #[test]
+    fn a_long_value_keeps_the_part_that_differs() {
+        let [value, other] = ["x", "y"].map(|it| format!("{0}{it}{0}", "ä".repeat(1000)));
+        let expected = format!("{}x{}", "ä".repeat(151), "ä".repeat(149));
+        assert_eq!(near_difference(&value, &other), expected);
+        assert_eq!(near_difference("ab", "abc"), "ab");
+    }
+
+    #[test]
+    fn first_difference_is_a_whole_character() {
+        let expected = r#"byte 2: expected "b", received nothing"#;
+        assert_eq!(first_difference("xxb", "xx"), expected);
+        assert_eq!(first_difference("xx", "xxb"), r#"byte 2: expected nothing, received "b""#);
+        assert_eq!(first_difference("äöx", "äüx"), r#"byte 2: expected "öx", received "üx""#);
+    }
+}

@@ -1,0 +1,57 @@
+//! Checks that servers still detect duplicate requests after serving over a thousand clients.
+
+use labrt::Clock;
+use labrt::channel::{bounded, unbounded};
+use labrt::thread::sleep;
+use labrt::time::Duration;
+
+use super::clerk::Clerk;
+use super::history::{Harness, Mix};
+use crate::ensure;
+use crate::{Helper, Node};
+
+/// The number of clients that write once. A buggy server may remember only its latest 1,024.
+const CLIENT_COUNT: usize = 1100;
+
+/// How long the test waits for the next reply to any client of the crowd. If the servers
+/// cannot keep up with the retries, their logs grow fast, and so does the CPU time of the run.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The limit on concurrent calls with the real clock. Without it, the machine's load would decide
+/// whether the servers keep up with the retries.
+const MAX_REAL_CONCURRENCY: usize = 50;
+
+/// Runs many clients that write once each, while a few others keep using the same keys. The servers
+/// must still recognise late duplicates of those few clients' requests.
+///
+/// # Panics
+///
+/// If a client gets no reply.
+#[track_caller]
+#[doc(alias = "many clients")]
+pub fn crowd<N: Node, C: Clerk>(harness: &Harness<N, C>) {
+    let clients = Mix::start(harness);
+    // Throttling could make servers fall behind that keep up in real time.
+    labrt::work::set_throttling(false);
+    let (replied, replies) = unbounded();
+    let permits = (labrt::clock() == Clock::Real).then(|| bounded(MAX_REAL_CONCURRENCY));
+    let crowd = harness.spawn_clients(CLIENT_COUNT, move |_, client| {
+        permits.iter().for_each(|(take, _)| _ = take.send(()));
+        client.put("crowd", "");
+        permits.iter().for_each(|(_, give_back)| _ = give_back.recv());
+        // The send fails if the test has failed, because then the receiver is gone.
+        let _ = replied.send(());
+    });
+    let hint = "perhaps the retries arrive faster than the servers execute them";
+    for waiting in (1..=CLIENT_COUNT).rev() {
+        ensure!(
+            replies.recv_timeout(REPLY_TIMEOUT).is_ok(),
+            NoProgress { key: "crowd", waiting: "the reply to a put", hint },
+            "{waiting} of {CLIENT_COUNT} clients wait, and none has got a reply for {REPLY_TIMEOUT:?}"
+        );
+    }
+    crowd.into_iter().for_each(Helper::join);
+    labrt::work::set_throttling(true);
+    sleep(Duration::from_secs(3));
+    clients.stop();
+}

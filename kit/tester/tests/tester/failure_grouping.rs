@@ -1,0 +1,219 @@
+//! Tests how the output groups and summarizes the failures of several tests in one process.
+
+use std::process::Command;
+
+use labrt::sync::Mutex;
+use tester::{ChildTest, Context, fail, test};
+
+fn fail_as(name: &'static str, body: fn(&Context)) {
+    assert!(!passes_as(name, body));
+}
+
+/// Runs a test. As in libtest, the thread has the test's name.
+#[expect(clippy::disallowed_types, reason = "stands in for libtest")]
+fn passes_as(name: &'static str, body: fn(&Context)) -> bool {
+    let thread = std::thread::Builder::new().name(name.to_owned()).spawn(move || {
+        test("Test", move |ctx| {
+            ctx.explain_in_replay();
+            ctx.asks_more("patience");
+            if labrt::replaying() {
+                printing::to_stderr(format!("replay of {name}\n"));
+            }
+            body(ctx);
+        });
+    });
+    thread.unwrap().join().is_ok()
+}
+
+fn hangs(ctx: &Context) {
+    ctx.explain_cause("votes", "first evidence");
+    ctx.explain_cause("votes", "more evidence");
+    fail!(NoProgress, "no agreement");
+}
+
+fn locks_twice(_: &Context) {
+    let lock = Mutex::new(());
+    let _guards = (lock.lock(), lock.lock());
+}
+
+fn is_unfinished(_: &Context) {
+    todo!("2D: trim the log");
+}
+
+fn run_failing_tests() {
+    fail_as("a_2B", hangs);
+    fail_as("b_2B", hangs);
+    fail_as("other_part_2C", hangs);
+    fail_as("other_words_2B", |ctx| {
+        ctx.explain_cause("votes", "first evidence");
+        fail!(NoProgress, "no leader");
+    });
+    fail_as("same_words_2B", |ctx| {
+        ctx.explain_cause("votes", "first evidence");
+        fail!(NoProgress, "no agreement");
+    });
+    fail_as("c_2D", is_unfinished);
+    fail_as("d_X", is_unfinished);
+    fail_as("e_X", locks_twice);
+    fail_as("f_2A", locks_twice);
+    fail_as("other_lock_2A", |_| {
+        let lock = Mutex::new(());
+        let _guards = (lock.lock(), lock.lock());
+    });
+    fail_as("g_X", |_| fail!(Disagreement, "two leaders\n{}", "word ".repeat(50)));
+}
+
+fn output_of(child: ChildTest) -> Option<String> {
+    let output = child.env("COLUMNS", "").run(|| {
+        run_failing_tests();
+        // As in libtest, a failed test decides the status of the process.
+        std::panic::resume_unwind(Box::new(()));
+    });
+    Some(output?.stderr)
+}
+
+#[test]
+fn a_repeated_failure_has_its_message_and_no_replay() {
+    let Some(output) = output_of(ChildTest::new()) else { return };
+    for part in [
+        "--- FAIL: b_2B, seed 0x2a\n    no agreement\n    has the same symptom as a_2B; the cause may differ\n--- FAIL: other_part_2C, seed",
+        "--- FAIL: f_2A, seed 0x2a\n    deadlock: this thread locks a mutex",
+        "\n    threads wait at the same lines as in e_X\nreplay of other_lock_2A",
+        "TODO d_X: as in c_2D\n",
+        "replay of other_words_2B",
+    ] {
+        assert!(output.contains(part), "{part:?} is missing in:\n{output}");
+    }
+    assert!(!output.contains("replay of b_2B"), "{output}");
+}
+
+/// Runs a test of this file with `AS_LAB`, in a process whose filter selects several tests.
+fn multi_test_output(test: &str) -> String {
+    // A `ChildTest` has only one test. libtest selects the second one here, but ignores it.
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args([test, "filters::lab::my_votes"]).env("AS_LAB", "1");
+    for name in ["LAB_BACKTRACE", "LAB_BUNDLE", "LAB_CLOCK", "LAB_REPORT", "RUST_LOG", "VERBOSE"] {
+        command.env_remove(name);
+    }
+    String::from_utf8(command.output().unwrap().stderr).unwrap()
+}
+
+#[test]
+#[cfg(unix)]
+fn a_killed_process_explains_how_to_get_its_deferred_report() {
+    if std::env::var_os("AS_LAB").is_some() {
+        fail_as("a_2B", hangs);
+        let kill = format!("kill -KILL {}", std::process::id());
+        let _ = Command::new("sh").args(["-c", &kill]).status();
+    }
+    let output = multi_test_output("a_killed_process_explains");
+    assert!(!output.contains("--- FAIL: a_2B at "), "the report is not held: {output}");
+    for part in
+        ["--- FAIL: a_2B, seed 0x", "\n    no agreement\n", "only its test, with its LAB_SEED"]
+    {
+        assert!(output.contains(part), "{part:?} is missing in:\n{output}");
+    }
+}
+
+#[test]
+fn of_several_tests_the_simplest_gets_the_report() {
+    if std::env::var_os("AS_LAB").is_some() {
+        fail_as("a_X", hangs);
+        fail_as("crowded_2B", |ctx| {
+            labrt::thread::spawn(|| labrt::thread::sleep(tester::ms(1)));
+            hangs(ctx);
+        });
+        fail_as("simple_2B", hangs);
+        fail_as("z_X", hangs);
+        std::panic::resume_unwind(Box::new(()));
+    }
+    let output = multi_test_output("of_several_tests_the_simplest");
+    let reports = output.lines().filter(|line| line.ends_with(" at 0.000 s"));
+    assert_eq!(Vec::from_iter(reports), ["--- FAIL: simple_2B at 0.000 s"], "{output}");
+    assert!(output.contains("--- FAIL: a_X, seed "), "{output}");
+    assert!(output.contains(" in simple_2B (4 tests with this symptom)"), "{output}");
+    assert_eq!(output.matches(" simple_2B -- --exact").count(), 1, "{output}");
+}
+
+#[test]
+fn a_torture_test_without_remarks_passes_silently() {
+    if std::env::var_os("AS_LAB").is_some() {
+        assert!(passes_as("a_X", |_| {}) && passes_as("b_2B", |_| {}));
+        return assert!(passes_as("c_X", |ctx| ctx.print("a remark")));
+    }
+    let output = multi_test_output("a_torture_test_without_remarks");
+    let (_seed, lines) = output.split_once('\n').expect(&output);
+    assert_eq!(lines, "Test ...\n  ... Passed\nTest ...\na remark\n");
+}
+
+#[test]
+fn the_output_ends_with_the_causes() {
+    let Some(output) = output_of(ChildTest::new()) else { return };
+    let (_, list) = output.split_once("safety first:\n").expect(&output);
+    let expected = [
+        " 1. safety in g_X (1 test; only `_X`, which the course does not ask for)",
+        " 2. stuck in e_X (2 tests)",
+        " 3. stuck in other_lock_2A (1 test)",
+        " 4. to do in c_2D (2 tests)",
+        " 5. no progress in a_2B (4 tests with this symptom)",
+        " 6. no progress in other_words_2B (1 test)",
+        "one mistake can cause several of these: fix the first, then test again",
+        "",
+    ];
+    assert_eq!(Vec::from_iter(list.lines().filter(|line| !line.starts_with("    "))), expected);
+    assert_eq!(list.matches("LAB_SEED=0x2a ").count(), 1, "only a `todo!` has no report: {list}");
+}
+
+#[test]
+fn an_extra_lab_is_not_compared_with_the_course() {
+    let output = ChildTest::new().env("COLUMNS", "").run(|| {
+        fail_as("a_2B", hangs);
+        fail_as("g_X", |ctx| {
+            ctx.in_extra_lab();
+            fail!(Disagreement, "two leaders");
+        });
+        std::panic::resume_unwind(Box::new(()));
+    });
+    let Some(output) = output else { return };
+    output.assert_contains(&["safety in g_X (1 test)\n", "hint: in this test, patience"]);
+}
+
+#[test]
+fn reports_fit_a_terminal_and_give_advice_once() {
+    let Some(output) = output_of(ChildTest::new()) else { return };
+    for line in output.lines().filter(|line| !line.contains("LAB_SEED=")) {
+        assert!(line.chars().count() <= 100, "{line}");
+    }
+    for (text, count) in [
+        (" word", 50),
+        ("patience", 1),
+        ("first evidence", 2),
+        ("more evidence", 0),
+        ("LAB_BACKTRACE", 1),
+        ("\x1b", 0),
+    ] {
+        assert_eq!(output.matches(text).count(), count, "{text:?} in:\n{output}");
+    }
+}
+
+#[test]
+fn lab_report_gets_every_full_report() {
+    let report = tempfile::NamedTempFile::new().unwrap();
+    let Some(output) = output_of(ChildTest::new().env("LAB_REPORT", report.path())) else { return };
+    assert!(output.contains("replay of b_2B\nTest ...\n--- FAIL: b_2B at "), "{output}");
+    assert_eq!(std::fs::read_to_string(report.path()).unwrap().lines().count(), 11);
+}
+
+#[test]
+fn rust_log_prints_every_full_report() {
+    let Some(output) = output_of(ChildTest::new().env("RUST_LOG", "debug")) else { return };
+    assert!(output.contains("--- FAIL: b_2B at "), "{output}");
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[expect(clippy::redundant_closure, reason = "a child test needs a closure")]
+fn expected_failures_have_no_list_of_causes() {
+    let Some(output) = ChildTest::new().run(|| run_failing_tests()) else { return };
+    assert!(output.passed() && !output.stderr.contains("safety first"), "{}", output.stderr);
+}

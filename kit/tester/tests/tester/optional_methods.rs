@@ -1,0 +1,105 @@
+//! Checks that the tester calls a server's optional methods only if their signatures match.
+
+#![allow(dead_code, reason = "the tester must not call most of these methods")]
+
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use tester::Node;
+
+/// Returns the description and the replica that the tester gets from a server with these methods.
+macro_rules! inspect_server {
+    ($($method:item)*) => {{
+        struct Server;
+        impl Server {
+            fn services(&self) -> Vec<labrpc::Service> {
+                Vec::new()
+            }
+            $($method)*
+        }
+        tester::node! {
+            struct Tested(Server) without kill, is_leader;
+            replicas "same";
+        }
+        let node = Tested(Arc::new(Server));
+        let mut replica = None;
+        node.show_replica(&mut |index, state| replica = Some(format!("{index} {state:?}")));
+        (node.describe(), replica)
+    }};
+}
+
+#[test]
+fn methods_with_the_right_signature_are_called() {
+    let expected = (Some("term=1".to_owned()), Some("7 'a'".to_owned()));
+    let plain = inspect_server! {
+        fn describe(&self) -> String { "term=1".into() }
+        fn show_replica(&self, show: impl FnOnce(u64, &dyn Debug)) { show(7, &'a'); }
+    };
+    assert_eq!(plain, expected);
+    let shared = inspect_server! {
+        fn describe(self: &Arc<Self>) -> String { "term=1".into() }
+        fn show_replica(self: &Arc<Self>, show: &mut dyn FnMut(u64, &dyn Debug)) { show(7, &'a'); }
+    };
+    assert_eq!(shared, expected);
+}
+
+#[test]
+fn methods_with_other_signatures_are_ignored() {
+    for found in [
+        inspect_server! {},
+        inspect_server! {
+            fn describe(&self) { panic!() }
+            fn show_replica(&self) -> String { panic!() }
+        },
+        inspect_server! {
+            fn describe(&self, _verbose: bool) -> String { panic!() }
+            fn show_replica(&self, _server: usize) { panic!() }
+        },
+        inspect_server! {
+            fn describe(_entry: &u64) -> String { panic!() }
+            fn show_replica(&mut self, _label: &str, _server: usize) { panic!() }
+        },
+        inspect_server! {
+            fn describe(&self) -> &str { panic!() }
+        },
+    ] {
+        assert_eq!(found, (None, None));
+    }
+}
+
+struct View {
+    term: u64,
+}
+
+/// Returns the term in the view of a lab with these items.
+macro_rules! view_term {
+    ($($item:item)*) => {{
+        mod lab {
+            pub(super) struct Peer;
+            $($item)*
+        }
+        let peer = Arc::new(lab::Peer);
+        tester::optional!(view, lab::Peer, &peer, lab, View, View).map(|view| view.term)
+    }};
+}
+
+#[test]
+fn only_the_view_of_the_skeleton_is_read() {
+    let of_skeleton = view_term! {
+        pub(super) struct View { pub(super) term: u64 }
+        impl Peer { pub(super) fn view(&self) -> Option<View> { Some(View { term: 3 }) } }
+    };
+    assert_eq!(of_skeleton, Some(3));
+    for other in [
+        view_term! {},
+        view_term! { pub(super) struct View(u64); },
+        view_term! { impl Peer { pub(super) fn view(&self) -> String { panic!() } } },
+        view_term! { impl Peer { pub(super) fn view<R>(&self, _: impl Fn(u64) -> R) -> R { panic!() } } },
+        view_term! {
+            pub(super) struct View { line: String }
+            impl Peer { pub(super) fn view(&self) -> Option<View> { panic!() } }
+        },
+    ] {
+        assert_eq!(other, None);
+    }
+}
