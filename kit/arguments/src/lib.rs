@@ -12,15 +12,13 @@ use clap::{ArgMatches, Command, Parser};
 
 /// Parses a command line, which begins with the name of the program.
 ///
-/// If the command line asks for the help or the version, prints the help or the
-/// version and exits with status 0. If the command line is wrong, prints one
-/// line on the standard error and exits with `status`.
+/// Prints the help or the version if requested, and exits with status 0. On a usage error, prints
+/// one line to the standard error and exits with `status`.
 pub fn parse<T: Parser>(arguments: impl IntoIterator<Item = OsString>, status: i32) -> T {
     parse_checked(arguments, status, Ok)
 }
 
-/// Parses a command line as [`parse`] does. `check` rejects arguments that
-/// contradict each other.
+/// Like [`parse`], but `check` can reject conflicting arguments.
 pub fn parse_checked<T: Parser>(
     arguments: impl IntoIterator<Item = OsString>,
     status: i32,
@@ -48,14 +46,14 @@ pub fn matches(
 ///
 /// If the text is neither. The error is a message for the user.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    let seconds = text.parse().ok().or_else(|| with_units(text));
+    let seconds = text.parse().ok().or_else(|| parse_with_units(text));
     let duration = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
     duration
         .ok_or_else(|| "expected seconds or a time with units, such as 1.5, 45s or 1m30s".into())
 }
 
 /// Returns the seconds in a sequence of numbers with units.
-fn with_units(text: &str) -> Option<f64> {
+fn parse_with_units(text: &str) -> Option<f64> {
     let (number, rest) = text.split_at(text.find(char::is_alphabetic)?);
     let (unit, rest) = rest.split_at(rest.find(|c: char| !c.is_alphabetic()).unwrap_or(rest.len()));
     let seconds = match unit {
@@ -69,7 +67,7 @@ fn with_units(text: &str) -> Option<f64> {
         _ => return None,
     };
     let number = number.trim().parse().ok().filter(|number: &f64| *number >= 0.0)?;
-    Some(number * seconds + if rest.is_empty() { 0.0 } else { with_units(rest)? })
+    Some(number * seconds + if rest.is_empty() { 0.0 } else { parse_with_units(rest)? })
 }
 
 fn exit(command: &Command, error: &clap::Error, arguments: &[OsString], status: i32) -> ! {
@@ -109,9 +107,9 @@ pub fn one_line(error: &clap::Error) -> String {
         kind => (paragraphs[0].as_str(), kind == ErrorKind::MissingRequiredArgument),
     };
     let first = first.strip_prefix("error: ").unwrap_or(first);
-    let helps =
+    let is_help =
         |text: &&String| text.starts_with("tip: ") || (is_missing && text.starts_with("Usage: "));
-    match paragraphs.iter().find(helps) {
+    match paragraphs.iter().find(is_help) {
         Some(help) => format!("{first}; {help}"),
         None => first.to_owned(),
     }
@@ -125,7 +123,7 @@ mod tests {
 
     #[derive(Debug, Parser)]
     #[command(name = "program")]
-    struct Numbers {
+    struct TestArgs {
         #[arg(long)]
         count: u32,
         file: Option<std::path::PathBuf>,
@@ -134,7 +132,7 @@ mod tests {
     /// Returns the error message for a command line with this wrong argument.
     fn message_for(argument: &[u8]) -> String {
         let arguments = ["program".into(), OsString::from_vec(argument.to_vec())];
-        let error = Numbers::try_parse_from(&arguments).expect_err("the argument is wrong");
+        let error = TestArgs::try_parse_from(&arguments).expect_err("the argument is wrong");
         message(&error, &arguments)
     }
 
@@ -161,7 +159,7 @@ mod tests {
     #[test]
     fn message_about_a_missing_argument_shows_the_usage() {
         let missing = "the following required arguments were not provided: --count <COUNT>";
-        let error = Numbers::try_parse_from(["program"]).expect_err("an argument is missing");
+        let error = TestArgs::try_parse_from(["program"]).expect_err("an argument is missing");
         let usage = "Usage: program --count <COUNT> [FILE]";
         assert_eq!(message(&error, &[]), format!("{missing}; {usage}"));
     }
@@ -185,7 +183,7 @@ mod tests {
         assert_eq!(message_for(b"--count=\xff"), format!(r"the argument --count=\xff {rule}"));
         let arguments = [b"p\xfe".as_slice(), b"\xff", b"--count=\xfd"];
         let arguments = arguments.map(|argument| OsString::from_vec(argument.to_vec()));
-        let error = Numbers::try_parse_from(&arguments).expect_err("the arguments are wrong");
+        let error = TestArgs::try_parse_from(&arguments).expect_err("the arguments are wrong");
         let shown = r"the argument \xff or --count=\xfd";
         assert_eq!(message(&error, &arguments), format!("{shown} {rule}"));
     }
