@@ -13,7 +13,7 @@ fn main() -> io::Result<()> {
     let variable = |name| env::var(name).map_err(io::Error::other);
     let (package, output) = (variable("CARGO_MANIFEST_DIR")?, variable("OUT_DIR")?);
     let mut cargo = io::stdout();
-    // The path must be absolute: in another workspace it then counts as a changed input.
+    // The path must be absolute: in a different workspace it then counts as a changed input.
     writeln!(cargo, "cargo::rerun-if-changed={package}/build.rs")?;
 
     // The record names the target folder too, because a copy of that folder is not shared.

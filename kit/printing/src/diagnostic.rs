@@ -1,6 +1,5 @@
-//! Prints diagnostics to the standard error. If a diagnostic cannot be written,
-//! the functions ignore this failure: there is no other place to report it, and
-//! the program must continue.
+//! Prints diagnostics to the standard error. Write errors are ignored, because there is nowhere
+//! else to report them, and the process must continue.
 
 #![expect(clippy::print_stderr, reason = "libtest captures only what these macros print")]
 
@@ -23,21 +22,21 @@ macro_rules! error_line {
 /// Prints the line for [`error_line!`].
 #[doc(hidden)]
 pub fn print_error_line(line: &str) {
-    eprint!("{}", Ignoring(&format!("{}\n", escaped(line))));
+    eprint!("{}", IgnoreWriteErrors(&format!("{}\n", escaped(line))));
 }
 
 /// Prints text of any number of lines to the standard error, and ignores a
 /// failure to write. Escapes control characters except line ends and tabs. In a
 /// test, libtest captures the text.
 pub fn to_captured_stderr(text: impl AsRef<[u8]>) {
-    eprint!("{}", Ignoring(&escaped_lines(&text)));
+    eprint!("{}", IgnoreWriteErrors(&escaped_lines(&text)));
 }
 
 /// Text whose `Display` ignores a failure to write. If `Display` returned the
 /// failure, `eprint!` would panic.
-struct Ignoring<'a>(&'a str);
+struct IgnoreWriteErrors<'a>(&'a str);
 
-impl fmt::Display for Ignoring<'_> {
+impl fmt::Display for IgnoreWriteErrors<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         _ = f.write_str(self.0);
         Ok(())

@@ -79,9 +79,7 @@ fn escape_valid(text: &str, tab: char, into: &mut String) {
     }
 }
 
-/// Returns whether a character outside ASCII can control a terminal. Such
-/// characters are the control characters U+0080 to U+009F, and the characters
-/// that change the direction of text.
+/// Returns whether a character is a C1 control code (U+0080 to U+009F) or changes text direction.
 fn controls_terminal(character: char) -> bool {
     matches!(character, '\u{80}'..='\u{9f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }

@@ -16,20 +16,20 @@
 //! escape the control characters in such text (see [`escaped`]), so that the
 //! text cannot control the terminal. Data is written unchanged.
 
-mod brief;
-mod data;
+mod abbreviate;
 mod diagnostic;
 mod escape;
-mod panics;
+mod panic_hook;
+mod portability;
 mod quote;
-mod systems;
+mod stdout;
 
-pub use brief::{GAP, readable, without_middle};
-pub use data::{data_written, to_stdout};
+pub use abbreviate::{GAP, readable, without_middle};
 #[doc(hidden)]
 pub use diagnostic::print_error_line;
 pub use diagnostic::{raw_to_stderr, to_captured_stderr, to_stderr};
 pub use escape::{escape, escaped, escaped_lines, escaped_name};
-pub use panics::escape_panics;
+pub use panic_hook::escape_panics;
+pub use portability::{needs_unix, with_slashes};
 pub use quote::{Shell, shell_quoted};
-pub use systems::{needs_unix, with_slashes};
+pub use stdout::{data_written, to_stdout};

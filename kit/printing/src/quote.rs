@@ -29,12 +29,12 @@ impl Shell {
         let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || plain.contains(byte);
         match (self, std::str::from_utf8(word)) {
             (_, Ok(text)) if !text.is_empty() && word.iter().all(is_plain) => Cow::Borrowed(text),
-            (Shell::PowerShell, _) => Cow::Owned(powershell_text(&String::from_utf8_lossy(word))),
+            (Shell::PowerShell, _) => Cow::Owned(powershell_quote(&String::from_utf8_lossy(word))),
             (Shell::Posix, Ok(text)) if !text.chars().any(char::is_control) => {
                 Cow::Owned(format!("'{}'", text.replace('\'', r"'\''")))
             }
             (Shell::Posix, _) => {
-                Cow::Owned(format!("$'{}'", word.iter().copied().map(coded).collect::<String>()))
+                Cow::Owned(format!("$'{}'", word.iter().copied().map(escape).collect::<String>()))
             }
         }
     }
@@ -46,7 +46,7 @@ impl Shell {
         for (name, value) in variables.into_iter().filter_map(|pair| pair.split_once('=')) {
             set += &match self {
                 Shell::Posix => format!("{name}={} ", self.quoted(value.as_bytes())),
-                Shell::PowerShell => format!("$env:{name}={}; ", powershell_text(value)),
+                Shell::PowerShell => format!("$env:{name}={}; ", powershell_quote(value)),
             };
             unset += &format!("$env:{name}=$null; ");
         }
@@ -59,7 +59,7 @@ impl Shell {
 }
 
 /// Returns the form in which a byte is written between `$'` and `'`.
-fn coded(byte: u8) -> String {
+fn escape(byte: u8) -> String {
     match byte {
         b'\'' | b'\\' => format!("\\{}", char::from(byte)),
         b' '..=b'~' => char::from(byte).to_string(),
@@ -67,14 +67,14 @@ fn coded(byte: u8) -> String {
     }
 }
 
-/// Returns a text in PowerShell's quotes. PowerShell takes typographic quotes for quotes too.
-fn powershell_text(text: &str) -> String {
-    let coded = |c: char| match c {
+/// Quotes a string for PowerShell, which also treats typographic quotes as delimiters.
+fn powershell_quote(text: &str) -> String {
+    let escape = |c: char| match c {
         '"' | '$' | '`' | '\u{201c}'..='\u{201e}' => format!("`{c}"),
         _ if c.is_control() => format!("$([char]{})", u32::from(c)),
         _ => c.to_string(),
     };
-    format!("\"{}\"", text.chars().map(coded).collect::<String>())
+    format!("\"{}\"", text.chars().map(escape).collect::<String>())
 }
 
 #[cfg(test)]

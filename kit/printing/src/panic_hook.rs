@@ -1,15 +1,13 @@
-//! Prints panic messages of code that handles data from outside.
+//! A panic hook that escapes and truncates messages, which may quote untrusted input.
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::panic::PanicHookInfo;
 use std::thread;
 
-/// The maximum length of the printed text of a panic, in bytes.
-const MOST_TEXT: usize = 1 << 16;
+const MAX_PANIC_BYTES: usize = 1 << 16;
 
-/// After this call, every panic of this process is printed with
-/// [`to_stderr`](crate::to_stderr), which escapes control characters and
-/// ignores a failure to print.
+/// Installs a panic hook that prints with [`to_stderr`](crate::to_stderr), which escapes control
+/// characters and ignores write errors.
 ///
 /// Use this function in programs that run an application on records from
 /// outside, because a panic message can quote a record.
@@ -27,16 +25,16 @@ fn panic_text(info: &PanicHookInfo<'_>) -> String {
         BacktraceStatus::Captured => format!("stack backtrace:\n{backtrace}"),
         _ => String::new(),
     };
-    format!("thread '{name}' {}\n{frames}", cut(info.to_string()))
+    format!("thread '{name}' {}\n{frames}", truncate(info.to_string()))
 }
 
 /// Shortens the text of a panic. A message can quote a record of many megabytes.
-fn cut(text: String) -> String {
+fn truncate(text: String) -> String {
     let length = text.len();
-    if length <= MOST_TEXT {
+    if length <= MAX_PANIC_BYTES {
         return text;
     }
-    let end = (0..=MOST_TEXT).rev().find(|&end| text.is_char_boundary(end));
+    let end = (0..=MAX_PANIC_BYTES).rev().find(|&end| text.is_char_boundary(end));
     format!("{}... ({length} bytes)", &text[..end.expect("0 is a boundary")])
 }
 
@@ -46,9 +44,9 @@ mod tests {
 
     #[test]
     fn a_long_panic_is_cut_between_characters() {
-        let text = format!("x{}", "ä".repeat(MOST_TEXT));
-        let kept = "ä".repeat(MOST_TEXT / 2 - 1);
-        assert_eq!(cut(text), format!("x{kept}... ({} bytes)", 2 * MOST_TEXT + 1));
-        assert_eq!(cut("short".into()), "short");
+        let text = format!("x{}", "ä".repeat(MAX_PANIC_BYTES));
+        let kept = "ä".repeat(MAX_PANIC_BYTES / 2 - 1);
+        assert_eq!(truncate(text), format!("x{kept}... ({} bytes)", 2 * MAX_PANIC_BYTES + 1));
+        assert_eq!(truncate("short".into()), "short");
     }
 }

@@ -1,6 +1,6 @@
-//! Makes long texts and raw bytes fit for a report.
+//! Abbreviates long text and raw bytes for reports.
 
-/// Keeps this many characters at each end of a long text.
+/// Truncates the middle of a long text, keeping `kept` characters at each end.
 pub fn without_middle(text: &str, kept: usize) -> String {
     let count = text.chars().count();
     if count <= 2 * kept {
@@ -11,12 +11,12 @@ pub fn without_middle(text: &str, kept: usize) -> String {
     format!("{begin}{GAP}{end}")
 }
 
-/// What [`without_middle`] writes instead of the middle.
+/// The ellipsis that [`without_middle`] inserts.
 pub const GAP: &str = " [...] ";
 
-/// Returns bytes that are text as they are. Of others, returns the number in 8 bytes, which may
-/// follow the tag of an enum's first variant, as in the commands of Raft's tests. Otherwise returns
-/// the printable parts with dots between them, or the length if there are none.
+/// Formats bytes for display. Text stays text. Eight bytes become a number, even after the tag of
+/// an enum's first variant, as in the commands of Raft's tests. Anything else becomes its printable
+/// parts joined by dots, or its length if it has none.
 pub fn readable(bytes: &[u8]) -> String {
     if let Ok(text) = str::from_utf8(bytes)
         && !text.contains(|c: char| c.is_control() && !c.is_ascii_whitespace())

@@ -1,4 +1,4 @@
-//! Texts that depend on the operating system, or must not.
+//! Windows support: portable path separators, and the message for Unix-only features.
 
 use std::borrow::Cow;
 
@@ -8,8 +8,7 @@ pub fn with_slashes(path: &str) -> Cow<'_, str> {
     if path.contains('\\') { Cow::Owned(path.replace('\\', "/")) } else { Cow::Borrowed(path) }
 }
 
-/// Returns the line that tells a user of Windows what to do about a part that does not work
-/// there.
+/// Returns the error message for a feature that does not work on Windows.
 pub fn needs_unix(part: &str) -> String {
     format!("{part} needs Linux or macOS: on Windows, use WSL (wsl --install)")
 }

@@ -11,13 +11,11 @@ pub fn to_stdout(data: impl AsRef<[u8]>) -> Result<(), String> {
     data_written(out.write_all(data.as_ref()).and_then(|()| out.flush()))
 }
 
-/// Converts the result of writing data to an error message. A closed pipe is
-/// not an error: the program that reads the pipe, such as `head`, needs no more
-/// data.
+/// Converts the result of a write to an error message. A closed pipe is not an error: its reader,
+/// such as `head`, needs no more data.
 ///
 /// # Errors
-/// If writing failed. The error is a line that says why the output cannot be
-/// written.
+/// If writing failed. The error is a one-line message with the reason.
 pub fn data_written(result: io::Result<()>) -> Result<(), String> {
     match result {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {
