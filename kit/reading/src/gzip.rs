@@ -1,11 +1,10 @@
-//! Unpacks gzip.
+//! Decompresses gzip streams.
 
 use std::io::{self, BufRead, BufReader, Read};
 
 use flate2::bufread::GzDecoder;
 
-/// The first bytes of gzip.
-pub(crate) const GZIP: &[u8] = b"\x1f\x8b";
+pub(crate) const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
 
 /// Unpacks all members of a file. Unlike flate2's `MultiGzDecoder`, it accepts the zeros with which
 /// `dd` and `tar` fill their last block.
@@ -23,7 +22,7 @@ impl<R: Read> Gzip<R> {
 impl<R: Read> Read for Gzip<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while let Some(member) = &mut self.member {
-            let count = member.read(buffer).map_err(|error| named(&error))?;
+            let count = member.read(buffer).map_err(|error| with_gzip_context(&error))?;
             if count > 0 || buffer.is_empty() {
                 return Ok(count);
             }
@@ -37,8 +36,8 @@ impl<R: Read> Read for Gzip<R> {
     }
 }
 
-/// Names the format, which the name of the file may not show.
-fn named(error: &io::Error) -> io::Error {
+/// Mentions gzip in an error, because the file name may not reveal the format.
+fn with_gzip_context(error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("gzip cannot unpack it: {error}"))
 }
 

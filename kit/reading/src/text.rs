@@ -1,19 +1,18 @@
-//! Finds the format of a stream in its first bytes.
+//! Detects a stream's compression and encoding from its first bytes, and decodes it to UTF-8.
 
 use std::fs::File;
 use std::io::{self, Cursor, ErrorKind, Read};
 use std::mem;
 use std::path::Path;
 
-use crate::gzip::{GZIP, Gzip};
-use crate::refused;
+use crate::gzip::{GZIP_MAGIC, Gzip};
+use crate::unsupported_formats;
 use crate::utf16::{self, Utf16};
 
-/// The byte order mark in UTF-8.
-pub(crate) const MARK: &[u8] = "\u{feff}".as_bytes();
+pub(crate) const UTF8_BOM: &[u8] = "\u{feff}".as_bytes();
 
-/// The number of bytes to wait for. Files and most pipes deliver enough for the longer marks too.
-const TELLING: usize = 4;
+/// The number of bytes to wait for. Files and most pipes deliver longer magic numbers at once.
+const MIN_HEADER_BYTES: usize = 4;
 
 type Source<'a> = Box<dyn Read + 'a>;
 
@@ -39,7 +38,7 @@ impl Read for Text<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if !mem::replace(&mut self.has_begun, true) {
             let source = mem::replace(&mut self.source, Box::new(io::empty()));
-            self.source = decoded(source)?;
+            self.source = decode(source)?;
         }
         self.source.read(buffer)
     }
@@ -49,7 +48,7 @@ impl Read for Text<'_> {
 ///
 /// # Errors
 ///
-/// If the file cannot be read, or has another format.
+/// If the file cannot be read, or has an unsupported format.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
     let mut text = Vec::new();
@@ -67,29 +66,29 @@ pub fn read_to_string(path: &Path) -> io::Result<String> {
     io::read_to_string(Text::new(File::open(path)?))
 }
 
-fn decoded(mut source: Source<'_>) -> io::Result<Source<'_>> {
+fn decode(mut source: Source<'_>) -> io::Result<Source<'_>> {
     let mut start = first_bytes(&mut source)?;
-    if start.starts_with(GZIP) {
-        source = Box::new(Gzip::new(joined(start, source)));
+    if start.starts_with(GZIP_MAGIC) {
+        source = Box::new(Gzip::new(prepend(start, source)));
         start = first_bytes(&mut source)?;
     }
-    if let Some(format) = refused::format(&start) {
+    if let Some(format) = unsupported_formats::detect(&start) {
         let advice = if format.starts_with("UTF") { "convert it to UTF-8" } else { "unpack it" };
         let message = format!("its format is {format}: {advice}");
         return Err(io::Error::new(ErrorKind::InvalidData, message));
     }
     if let Some(order) = utf16::byte_order(&start) {
-        source = Box::new(Utf16::new(joined(start, source), order));
+        source = Box::new(Utf16::new(prepend(start, source), order));
         start = first_bytes(&mut source)?;
     }
-    Ok(joined(start.strip_prefix(MARK).unwrap_or(&start).to_vec(), source))
+    Ok(prepend(start.strip_prefix(UTF8_BOM).unwrap_or(&start).to_vec(), source))
 }
 
-/// Reads enough to tell the format, but does not wait for more than a line.
+/// Reads enough to detect the format, but does not wait for more than a line.
 fn first_bytes(source: &mut Source<'_>) -> io::Result<Vec<u8>> {
     let mut start = Vec::new();
     let mut buffer = [0; 1024];
-    while start.len() < TELLING && !start.contains(&b'\n') {
+    while start.len() < MIN_HEADER_BYTES && !start.contains(&b'\n') {
         match source.read(&mut buffer) {
             Ok(0) => {
                 // A terminal reports its end only once.
@@ -104,6 +103,6 @@ fn first_bytes(source: &mut Source<'_>) -> io::Result<Vec<u8>> {
     Ok(start)
 }
 
-fn joined(start: Vec<u8>, rest: Source<'_>) -> Source<'_> {
+fn prepend(start: Vec<u8>, rest: Source<'_>) -> Source<'_> {
     Box::new(Cursor::new(start).chain(rest))
 }

@@ -3,11 +3,11 @@
 use std::collections::VecDeque;
 use std::io::{self, Read};
 
-/// Makes a unit of UTF-16 of its two bytes.
+/// Decodes a UTF-16 code unit from its two bytes.
 type ByteOrder = fn([u8; 2]) -> u16;
 
 /// Stands for a broken character. It is invalid in UTF-8 too, so the damage stays visible.
-const INVALID: u8 = 0xff;
+const INVALID_BYTE: u8 = 0xff;
 
 /// Returns the byte order of a text with this start, if it is in UTF-16.
 pub(crate) fn byte_order(start: &[u8]) -> Option<ByteOrder> {
@@ -47,7 +47,7 @@ impl<R> Utf16<R> {
         for character in char::decode_utf16(units) {
             match character {
                 Ok(character) => self.converted.extend(character.encode_utf8(&mut [0; 4]).bytes()),
-                Err(_) => self.converted.push_back(INVALID),
+                Err(_) => self.converted.push_back(INVALID_BYTE),
             }
         }
     }
@@ -61,7 +61,7 @@ impl<R: Read> Read for Utf16<R> {
                 0 if self.incomplete.is_empty() => break,
                 0 => {
                     self.incomplete.clear();
-                    self.converted.push_back(INVALID);
+                    self.converted.push_back(INVALID_BYTE);
                 }
                 count => self.convert(&bytes[..count]),
             }

@@ -1,4 +1,4 @@
-//! Tests of the formats and the decorations.
+//! Tests format detection, decoding, and the stripping of log prefixes.
 
 use std::io::{self, Cursor, Read, Write};
 
@@ -6,10 +6,9 @@ use flate2::Compression;
 use flate2::write::{GzEncoder, ZlibEncoder};
 use reading::{Text, undecorated};
 
-/// A pipe that delivers its bytes one by one.
-struct Slow(Cursor<Vec<u8>>);
+struct BytewiseReader(Cursor<Vec<u8>>);
 
-impl Read for Slow {
+impl Read for BytewiseReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.0.read(&mut buffer[..1])
     }
@@ -32,14 +31,14 @@ fn encodings(text: &str) -> [Vec<u8>; 3] {
 }
 
 #[test]
-fn every_format_gives_the_text() {
+fn every_format_decodes_to_the_original() {
     for text in ["", "a\n", &"put é 😀 ─\r\n".repeat(400)] {
         for bytes in [encodings(text), encodings(&format!("\u{feff}{text}"))].concat() {
             let (first, second) = bytes.split_at(bytes.len() / 2);
             for saved in [gzip(&bytes), [gzip(first), gzip(second)].concat(), bytes] {
                 assert!(read(&saved).as_deref() == Ok(text), "{:?}", &saved[..8]);
                 if text.len() > 2 {
-                    let slow = Text::new(Slow(Cursor::new(saved)));
+                    let slow = Text::new(BytewiseReader(Cursor::new(saved)));
                     assert_eq!(io::read_to_string(slow).unwrap(), text);
                 }
             }
@@ -57,7 +56,7 @@ fn utf16_without_latin_letters_is_found() {
 }
 
 #[test]
-fn text_with_odd_bytes_stays() {
+fn unusual_bytes_are_preserved() {
     for text in [&b"PK and BZh"[..], b"caf\xe9", b"a\0b", b"ab\0cd\0ef\0gh\0", &[0; 64]] {
         let mut found = Vec::new();
         Text::new(text).read_to_end(&mut found).unwrap();
@@ -136,7 +135,7 @@ fn decorations_are_removed() {
 }
 
 #[test]
-fn other_text_stays() {
+fn undecorated_text_is_unchanged() {
     for line in
         ["{:value \"\\\"\x1b[1m\"}", "a\tb\tc", "a || b", "2024-01-31 x", "\x1b[2J", "\"^\\"]
     {

@@ -1,15 +1,14 @@
-//! Recognises the formats that cannot be read.
+//! Detects unsupported file formats by their magic numbers.
 
 use flate2::{Decompress, FlushDecompress, Status};
 
-use crate::gzip::GZIP;
+use crate::gzip::GZIP_MAGIC;
 
-/// The formats that cannot be read: where the mark is, the mark, and the name. No text has such a
-/// mark.
-const REFUSED: &[(usize, &[u8], &str)] = &[
+/// The offset, magic number and name of each unsupported format. Plain text matches none.
+const MAGIC_NUMBERS: &[(usize, &[u8], &str)] = &[
     (0, b"\xff\xfe\0\0", "UTF-32"),
     (0, b"\0\0\xfe\xff", "UTF-32"),
-    (0, GZIP, "gzip inside gzip"),
+    (0, GZIP_MAGIC, "gzip inside gzip"),
     (4, b"1AY&SY", "bzip2"),
     (0, b"\xfd7zXZ\0", "xz"),
     (0, b"\x5d\0\0", "LZMA"),
@@ -35,9 +34,9 @@ const REFUSED: &[(usize, &[u8], &str)] = &[
 ];
 
 /// Returns the name of the format that begins with these bytes, if it cannot be read.
-pub(crate) fn format(start: &[u8]) -> Option<&'static str> {
-    for &(at, mark, name) in REFUSED {
-        if start.get(at..).is_some_and(|rest| rest.starts_with(mark)) {
+pub(crate) fn detect(start: &[u8]) -> Option<&'static str> {
+    for &(at, magic, name) in MAGIC_NUMBERS {
+        if start.get(at..).is_some_and(|rest| rest.starts_with(magic)) {
             return Some(name);
         }
     }
@@ -61,7 +60,7 @@ fn is_zlib(start: &[u8]) -> bool {
     }
 }
 
-/// Returns whether there is a control character that not even the output for a terminal has.
+/// Returns whether there is a control character that even terminal output never contains.
 fn is_binary(bytes: &[u8]) -> bool {
     bytes.iter().any(|&byte| byte < 7)
 }
