@@ -1,5 +1,5 @@
-//! The runs that one command has made of one test. `cargo test` and dstest keep them, and
-//! `lab status` adds them up.
+//! Stored test results. A batch summarizes the runs of one test by one command. `cargo test` and
+//! dstest write batches, and `lab status` aggregates them.
 
 #![expect(clippy::disallowed_types, reason = "files have real times")]
 
@@ -17,18 +17,18 @@ pub const OF_DSTEST: &str = "dstest.json";
 /// The tester's folder in Cargo's build folder. Each line of its files is a batch.
 pub const OF_TESTER: &str = "lab-runs";
 
-/// The folder beside it in which the tester remembers the seeds that have failed.
+/// The sibling folder in which the tester stores failed seeds.
 #[doc(hidden)]
 pub const OF_SEEDS: &str = "lab-seeds";
 
-/// The least number of seeds that a fix of a failure must pass.
+/// The minimum number of seeds that must pass before a failure counts as fixed.
 #[doc(hidden)]
 pub const MANY_SEEDS: u64 = 100;
 
-/// A store keeps a test's failures with this many versions of the code, so that it stays small.
-const KEPT_VERSIONS: usize = 32;
+/// The number of code versions whose failures are kept for each test. Bounds the store's size.
+const MAX_CODE_VERSIONS: usize = 32;
 
-/// The runs that one command has made of one test.
+/// A summary of the runs of one test by one command.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Batch {
@@ -37,7 +37,7 @@ pub struct Batch {
     pub began: SystemTime,
     /// Workspaces can share a target folder. Files of earlier versions name no workspace.
     pub workspace: Option<PathBuf>,
-    /// The code that has run. Files of earlier versions lack it.
+    /// The hashes of the tested sources. Absent in legacy files.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<Code>,
@@ -64,7 +64,7 @@ pub struct Batch {
     pub has_passed_share: bool,
 }
 
-/// A figure of a run, on average.
+/// The average of a per-run metric.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Mean {
     /// The arithmetic mean.
@@ -120,10 +120,10 @@ impl Batch {
         }
     }
 
-    /// Returns whether this batch has passed at least so many seeds with other code than an earlier one.
+    /// Returns whether this batch passed at least `seeds` seeds on different code than `earlier`.
     #[doc(hidden)]
     pub fn outruns(&self, earlier: &Batch, seeds: u64) -> bool {
-        self.failed == 0 && self.credited_runs() >= seeds && self.has_other_code(earlier)
+        self.failed == 0 && self.credited_runs() >= seeds && self.code_differs(earlier)
     }
 
     /// Returns whether a store no longer needs an earlier batch of the same test. A failure stays
@@ -135,8 +135,7 @@ impl Batch {
             return self.outruns(earlier, earlier.credited_runs());
         }
         let seeds = earlier.seeds_for_fix();
-        self.outruns(earlier, seeds)
-            || self.has_other_code(earlier) && self.seeds_for_fix() >= seeds
+        self.outruns(earlier, seeds) || self.code_differs(earlier) && self.seeds_for_fix() >= seeds
     }
 
     /// Like [`replaces`](Self::replaces), but keeps the evidence that a test failed only sometimes
@@ -144,24 +143,24 @@ impl Batch {
     #[doc(hidden)]
     pub fn replaces_among(&self, earlier: &Batch, stored: &[Batch]) -> bool {
         let mut has_passed = false;
-        let mut is_open = false;
-        for batch in stored.iter().filter(|it| !it.has_other_code(earlier)) {
+        let mut is_unfixed = false;
+        for batch in stored.iter().filter(|it| !it.code_differs(earlier)) {
             has_passed |= batch.failed < batch.runs;
-            is_open |= batch.seeds_for_fix() > 0 && !self.outruns(batch, batch.seeds_for_fix());
+            is_unfixed |= batch.seeds_for_fix() > 0 && !self.outruns(batch, batch.seeds_for_fix());
         }
         let is_intermittent = (1..self.runs).contains(&self.failed);
         let mut versions = Vec::from_iter(stored.iter().rev().map(|it| &it.code));
         versions.dedup();
-        versions.truncate(KEPT_VERSIONS);
+        versions.truncate(MAX_CODE_VERSIONS);
         let is_evidence = versions.contains(&&earlier.code) || has_passed && !is_intermittent;
-        self.replaces(earlier) && !(is_open && is_evidence)
+        self.replaces(earlier) && !(is_unfixed && is_evidence)
     }
 
     fn credited_runs(&self) -> u64 {
         if self.has_passed_share { self.runs.max(MANY_SEEDS) } else { self.runs }
     }
 
-    fn has_other_code(&self, earlier: &Batch) -> bool {
+    fn code_differs(&self, earlier: &Batch) -> bool {
         self.code != earlier.code || self.code.is_none()
     }
 
@@ -170,8 +169,7 @@ impl Batch {
         serde_json::to_string(self).ok().map(|json| json + "\n")
     }
 
-    /// Returns the batches in a file of the tester. Leaves out what is damaged, such as half a
-    /// line of a killed test.
+    /// Parses one of the tester's files. Skips corrupt lines, which a killed test may leave.
     pub fn of_lines(text: &[u8]) -> impl Iterator<Item = Batch> {
         text.split(|&byte| byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok())
     }
@@ -190,12 +188,12 @@ impl Failure {
         Failure { seed: format!("{seed:#x}"), message, place, replay, finding: Some(finding) }
     }
 
-    /// Returns the kind of the failure, and its witnesses.
+    /// Returns the failure's kind and evidence.
     pub fn finding(&self) -> Finding {
         self.finding.clone().unwrap_or_else(|| earlier::finding(&self.message))
     }
 
-    /// Returns the first line of the message, and the place.
+    /// Returns the first line of the message, and the source location.
     pub fn headline(&self) -> String {
         let place = self.place.as_ref().map(|place| format!(" (at {place})"));
         self.message.lines().next().unwrap_or_default().to_owned() + &place.unwrap_or_default()

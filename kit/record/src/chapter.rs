@@ -1,4 +1,4 @@
-//! The numbered rules in a chapter of the handbook.
+//! Parses the numbered rules in a handbook chapter.
 
 /// The folder of the chapters, below the root of a workspace.
 pub const FOLDER: &str = "book/src/labs";

@@ -1,7 +1,8 @@
-//! Which code a result belongs to. A lab has changed if the contents of its sources have.
+//! Hashes the sources of labs, to detect outdated test results.
 
 #![expect(clippy::disallowed_types, reason = "files have real times")]
 
+#[doc(alias = "freshness")]
 pub mod built;
 
 use std::cell::RefCell;
@@ -15,23 +16,22 @@ use serde::{Deserialize, Serialize};
 
 use crate::batch::Batch;
 
-/// What stands before the name of a file that the compiler reads too.
-const INCLUDES: [&str; 4] = ["include!", "include_str!", "include_bytes!", "#[path"];
+/// The macros and attributes that make the compiler read an additional file.
+const INCLUDE_MARKERS: [&str; 4] = ["include!", "include_str!", "include_bytes!", "#[path"];
 
-/// A hash of each of some labs, by its folder in the workspace. The default is unknown code,
-/// which is never the present one.
+/// Source hashes by lab folder. The default means unknown code, which never counts as current.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Code(BTreeMap<PathBuf, String>);
 
-/// The code that a workspace has now. It reads each lab once.
+/// The current source hashes of a workspace, computed once per lab.
 #[derive(Debug)]
 pub struct Present {
     root: PathBuf,
-    labs: RefCell<BTreeMap<PathBuf, Lab>>,
+    labs: RefCell<BTreeMap<PathBuf, LabHashes>>,
 }
 
 impl Present {
-    /// Looks at the workspace in this folder.
+    /// Creates an empty cache for the workspace at `root`.
     pub fn at(root: &Path) -> Self {
         Present { root: root.to_owned(), labs: RefCell::default() }
     }
@@ -42,45 +42,44 @@ impl Present {
         Code(labs.map(|lab| (lab.to_owned(), self.lab(lab).hash)).collect())
     }
 
-    /// Returns whether a batch has run the present code. The batches of earlier releases have
-    /// only a time, which is compared with the files of `labs`.
+    /// Returns whether a batch ran the current code. Legacy batches have only a timestamp, which is
+    /// compared with the modification times in `labs`.
     pub fn has(&self, batch: &Batch, labs: &[PathBuf]) -> bool {
         match &batch.code {
-            Some(Code(then)) => {
-                !then.is_empty() && then.iter().all(|(lab, hash)| self.lab(lab).has_hash(hash))
+            Some(Code(hashes)) => {
+                !hashes.is_empty() && hashes.iter().all(|(lab, hash)| self.lab(lab).has_hash(hash))
             }
-            None => labs.iter().all(|lab| self.lab(lab).newest <= Some(batch.began)),
+            None => labs.iter().all(|lab| self.lab(lab).last_modified <= Some(batch.began)),
         }
     }
 
-    fn lab(&self, lab: &Path) -> Lab {
+    fn lab(&self, lab: &Path) -> LabHashes {
         let mut labs = self.labs.borrow_mut();
-        labs.entry(self.root.join(lab)).or_insert_with_key(|folder| Lab::read(folder)).clone()
+        labs.entry(self.root.join(lab)).or_insert_with_key(|folder| LabHashes::read(folder)).clone()
     }
 }
 
 #[derive(Clone, Debug)]
-struct Lab {
+struct LabHashes {
     hash: String,
     /// The hash that earlier releases stored. It omits scenarios, and depends on Rust's version.
-    old_hash: String,
-    /// The time of the newest source.
-    newest: Option<SystemTime>,
+    legacy_hash: String,
+    last_modified: Option<SystemTime>,
 }
 
-impl Lab {
+impl LabHashes {
     fn read(folder: &Path) -> Self {
         let mut files = rust_files(folder);
         // The student's own tests change no other result.
         files.retain(|it| !(it.ends_with("mine.rs") && it.starts_with(folder.join("tests"))));
         let sources = with_included(folder, files);
-        let mut old_hash = DefaultHasher::new();
+        let mut legacy_hash = DefaultHasher::new();
         for (file, contents) in &sources {
-            (file.strip_prefix(folder).unwrap_or(file), hash_of(contents)).hash(&mut old_hash);
+            (file.strip_prefix(folder).unwrap_or(file), hash_of(contents)).hash(&mut legacy_hash);
         }
         #[expect(deprecated, reason = "std specifies the algorithm of no other hasher")]
         let mut hash = std::hash::SipHasher::new();
-        let mut newest = None;
+        let mut last_modified = None;
         for (file, contents) in with_scenarios(folder, sources) {
             // The path of a file outside the lab would change if the workspace moves.
             let name = file.strip_prefix(folder).map(Path::to_string_lossy).unwrap_or_default();
@@ -88,17 +87,17 @@ impl Lab {
                 format!("{} {}\n", printing::with_slashes(&name), contents.len()).as_bytes(),
             );
             hash.write(&contents);
-            newest = newest.max(modified(&file));
+            last_modified = last_modified.max(modified(&file));
         }
-        Lab {
+        LabHashes {
             hash: format!("{:016x}", hash.finish()),
-            old_hash: format!("{:016x}", old_hash.finish()),
-            newest,
+            legacy_hash: format!("{:016x}", legacy_hash.finish()),
+            last_modified,
         }
     }
 
     fn has_hash(&self, hash: &str) -> bool {
-        self.hash == hash || self.old_hash == hash
+        self.hash == hash || self.legacy_hash == hash
     }
 }
 
@@ -133,10 +132,10 @@ fn with_included(lab: &Path, mut files: Vec<PathBuf>) -> Files {
             continue;
         }
         let contents = fs::read(&file).unwrap_or_default();
-        for name in included(&String::from_utf8_lossy(&contents)) {
+        for name in included_names(&String::from_utf8_lossy(&contents)) {
             // A name with a slash in front may follow `env!("CARGO_MANIFEST_DIR")`.
-            let places = [file.with_file_name(name), lab.join(name.trim_start_matches('/'))];
-            files.extend(places.iter().find_map(|place| inside(lab, place)));
+            let candidates = [file.with_file_name(name), lab.join(name.trim_start_matches('/'))];
+            files.extend(candidates.iter().find_map(|path| resolve_path(lab, path)));
         }
         sources.insert(file, contents);
     }
@@ -144,14 +143,14 @@ fn with_included(lab: &Path, mut files: Vec<PathBuf>) -> Files {
 }
 
 /// Returns the texts in quotes that may name an included file.
-fn included(code: &str) -> impl Iterator<Item = &str> {
-    let starts = INCLUDES.iter().flat_map(|word| code.split(word).skip(1));
+fn included_names(code: &str) -> impl Iterator<Item = &str> {
+    let starts = INCLUDE_MARKERS.iter().flat_map(|word| code.split(word).skip(1));
     let calls = starts.filter_map(|rest| rest.split([';', ']']).next());
     calls.flat_map(|call| call.split('"').skip(1).step_by(2))
 }
 
 /// Returns the path of a file without `..`. It begins with the lab's folder if the file is there.
-fn inside(lab: &Path, file: &Path) -> Option<PathBuf> {
+fn resolve_path(lab: &Path, file: &Path) -> Option<PathBuf> {
     let file = file.canonicalize().ok().filter(|file| file.is_file())?;
     let own = file.strip_prefix(lab.canonicalize().ok()?).map(|name| lab.join(name));
     Some(own.unwrap_or(file))
@@ -198,7 +197,7 @@ mod tests {
         let lab = tempfile::tempdir().unwrap();
         fs::write(lab.path().join("lib.rs"), "code").unwrap();
         // OpenSSL's result for "lib.rs 4\ncode" and a key of zeros.
-        assert_eq!(Lab::read(lab.path()).hash, "f5900f7017e8b482");
+        assert_eq!(LabHashes::read(lab.path()).hash, "f5900f7017e8b482");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The fields of a server's description, and their changes.
+//! Splits a server's state dump (its *description*) into fields, and diffs two dumps.
 //!
 //! A description is any text, but mostly the `Debug` text of a struct, or a list of `name=value`.
 //! A run has thousands of descriptions that are nearly equal, so this file looks only into the
@@ -6,13 +6,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::debug::{Shape, canonical, is_opening, outside, shape, split};
+use crate::debug::{Shape, canonical, is_opening, shape, split, top_level};
 
-/// A list up to this length is shown whole. Of a longer one, only the changed items are shown.
-const SHORT: usize = 30;
+/// Lists up to this many bytes are shown in full. Longer ones show only their changed items.
+const MAX_INLINE_LEN: usize = 30;
 
 /// Deeper values are plain text, so that no description overflows the stack.
-const DEPTH: usize = 16;
+const MAX_DEPTH: usize = 16;
 
 /// The value of a field that a description does not have.
 const ABSENT: &str = "(absent)";
@@ -61,15 +61,15 @@ fn items(text: &str) -> Vec<&str> {
 }
 
 /// Splits `key: value`.
-fn entry(item: &str) -> Option<(&str, &str)> {
-    let (at, _) = outside(item).find(|&(at, _)| item.as_bytes()[at..].starts_with(b": "))?;
+fn split_entry(item: &str) -> Option<(&str, &str)> {
+    let (at, _) = top_level(item).find(|&(at, _)| item.as_bytes()[at..].starts_with(b": "))?;
     Some((&item[..at], &item[at + 2..]))
 }
 
 /// Splits `a=1 b=[2, 3]`.
-fn pairs(text: &str) -> Vec<(&str, &str)> {
+fn split_pairs(text: &str) -> Vec<(&str, &str)> {
     let is_in_name = |c: char| c.is_alphanumeric() || c == '_';
-    let signs = outside(text).filter(|&(_, byte)| byte == b'=');
+    let signs = top_level(text).filter(|&(_, byte)| byte == b'=');
     let names = signs.map(|(at, _)| (text[..at].trim_end_matches(is_in_name).len(), at));
     let names = Vec::from_iter(names.filter(|(begin, sign)| begin < sign));
     let ends = names.iter().skip(1).map(|&(begin, _)| begin).chain([text.len()]);
@@ -80,8 +80,8 @@ fn pairs(text: &str) -> Vec<(&str, &str)> {
 }
 
 impl<'a> Value<'a> {
-    fn of(text: &'a str) -> Self {
-        let mut groups = outside(text).filter(|(_, byte)| is_opening(*byte));
+    fn parse(text: &'a str) -> Self {
+        let mut groups = top_level(text).filter(|(_, byte)| is_opening(*byte));
         let (Some((open, bracket)), None) = (groups.next(), groups.next()) else {
             return Value::Plain;
         };
@@ -90,7 +90,7 @@ impl<'a> Value<'a> {
         };
         let name = text[..open].trim();
         let items = items(inner);
-        let entries = || items.iter().map(|item| entry(item)).collect::<Option<Vec<_>>>();
+        let entries = || items.iter().map(|item| split_entry(item)).collect::<Option<Vec<_>>>();
         match (bracket == b'{').then(entries).flatten() {
             Some(entries) if shape(name, bracket) == Shape::Struct => Value::Struct(name, entries),
             Some(entries) => Value::Map(entries),
@@ -99,10 +99,10 @@ impl<'a> Value<'a> {
     }
 
     /// A whole description may also be a list of pairs, and a struct may follow a pair.
-    fn of_description(text: &'a str) -> Self {
+    fn parse_root(text: &'a str) -> Self {
         let mut fields = Vec::new();
-        for (name, value) in pairs(text) {
-            if let Value::Struct(head, inner) = Value::of(value)
+        for (name, value) in split_pairs(text) {
+            if let Value::Struct(head, inner) = Value::parse(value)
                 && let Some((own, _type)) = head.rsplit_once(' ')
             {
                 fields.push((name, own));
@@ -111,16 +111,16 @@ impl<'a> Value<'a> {
                 fields.push((name, value));
             }
         }
-        if fields.is_empty() { Value::of(text) } else { Value::Struct("", fields) }
+        if fields.is_empty() { Value::parse(text) } else { Value::Struct("", fields) }
     }
 }
 
-fn child(path: &str, name: &str) -> String {
+fn child_path(path: &str, name: &str) -> String {
     if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
 }
 
 /// A description without fields is one field of this name.
-fn named(path: &str) -> &str {
+fn field_name(path: &str) -> &str {
     if path.is_empty() { "state" } else { path }
 }
 
@@ -139,21 +139,21 @@ fn is_time(value: &str) -> bool {
 /// ```
 pub fn fields(description: &str) -> Vec<(String, &str)> {
     let mut all = Vec::new();
-    let mut left = vec![(String::new(), description)];
-    while let Some((path, text)) = left.pop() {
+    let mut stack = vec![(String::new(), description)];
+    while let Some((path, text)) = stack.pop() {
         let value = match text.chars().next() {
-            _ if path.is_empty() => Value::of_description(text),
+            _ if path.is_empty() => Value::parse_root(text),
             // A log or a map has no fields, and most of the bytes.
             Some('[' | '{') => Value::Plain,
-            _ => Value::of(text),
+            _ => Value::parse(text),
         };
         match value {
             _ if is_time(text) => {}
-            Value::Struct(_, fields) if path.matches('.').count() < DEPTH => {
+            Value::Struct(_, fields) if path.matches('.').count() < MAX_DEPTH => {
                 let inner = fields.into_iter().rev();
-                left.extend(inner.map(|(name, text)| (child(&path, name), text)));
+                stack.extend(inner.map(|(name, text)| (child_path(&path, name), text)));
             }
-            _ => all.push((named(&path).to_owned(), text)),
+            _ => all.push((field_name(&path).to_owned(), text)),
         }
     }
     all
@@ -162,7 +162,7 @@ pub fn fields(description: &str) -> Vec<(String, &str)> {
 /// Returns the changes between two descriptions.
 pub fn changes(old: &str, new: &str) -> Vec<Change> {
     let mut changes = Changes::default();
-    changes.compare("", [old, new], Value::of_description, 0);
+    changes.compare("", [old, new], Value::parse_root, 0);
     changes.0
 }
 
@@ -180,42 +180,44 @@ impl Changes {
         if old == new || is_time(old) && is_time(new) {
             return;
         }
-        let mut inner = |path: &str, texts| self.compare(path, texts, Value::of, depth + 1);
+        let mut inner = |path: &str, texts| self.compare(path, texts, Value::parse, depth + 1);
         match (parse(old), parse(new)) {
-            _ if depth > DEPTH => self.whole(path, old, new),
+            _ if depth > MAX_DEPTH => self.push_value(path, old, new),
             (Value::Struct(a, olds), Value::Struct(b, news)) if a == b => {
                 let mut olds = BTreeMap::from_iter(olds);
                 for (name, new) in news {
-                    inner(&child(path, name), [olds.remove(name).unwrap_or(ABSENT), new]);
+                    inner(&child_path(path, name), [olds.remove(name).unwrap_or(ABSENT), new]);
                 }
                 for (name, old) in olds {
-                    inner(&child(path, name), [old, ABSENT]);
+                    inner(&child_path(path, name), [old, ABSENT]);
                 }
             }
-            (Value::Map(olds), Value::Map(news)) => self.maps(named(path), olds, news, depth),
+            (Value::Map(olds), Value::Map(news)) => {
+                self.diff_map(field_name(path), olds, news, depth);
+            }
             // Such as `Some(Config { .. })`.
             (Value::List(a, olds), Value::List(b, news))
                 if a == b && !a.is_empty() && olds.len() == 1 && news.len() == 1 =>
             {
                 inner(path, [olds[0], news[0]]);
             }
-            _ if old.len().max(new.len()) <= SHORT => self.whole(path, old, new),
+            _ if old.len().max(new.len()) <= MAX_INLINE_LEN => self.push_value(path, old, new),
             (Value::List(a, olds), Value::List(b, news)) if a == b => {
-                self.lists(named(path), &olds, &news, new.ends_with('}'), depth);
+                self.diff_seq(field_name(path), &olds, &news, new.ends_with('}'), depth);
             }
-            _ => self.whole(path, old, new),
+            _ => self.push_value(path, old, new),
         }
     }
 
-    fn whole(&mut self, path: &str, old: &str, new: &str) {
+    fn push_value(&mut self, path: &str, old: &str, new: &str) {
         if old.len() == new.len() && canonical(old) == canonical(new) {
             return;
         }
-        let path = named(path).to_owned();
+        let path = field_name(path).to_owned();
         self.0.push(Change { path, old: old.to_owned(), new: new.to_owned(), is_of_items: false });
     }
 
-    fn items(&mut self, path: String, old: &[&str], new: &[&str]) {
+    fn push_items(&mut self, path: String, old: &[&str], new: &[&str]) {
         if !(old.is_empty() && new.is_empty()) {
             self.0.push(Change {
                 path,
@@ -226,7 +228,13 @@ impl Changes {
         }
     }
 
-    fn maps(&mut self, path: &str, old: Vec<(&str, &str)>, new: Vec<(&str, &str)>, depth: usize) {
+    fn diff_map(
+        &mut self,
+        path: &str,
+        old: Vec<(&str, &str)>,
+        new: Vec<(&str, &str)>,
+        depth: usize,
+    ) {
         // Most steps change one entry of a large map.
         let first = old.iter().zip(&new).take_while(|(a, b)| a == b).count();
         let old = &old[first..];
@@ -237,16 +245,16 @@ impl Changes {
             match old.remove(key) {
                 Some(old) if old == new => {}
                 Some(old) => {
-                    self.compare(&format!("{path}[{key}]"), [old, new], Value::of, depth + 1);
+                    self.compare(&format!("{path}[{key}]"), [old, new], Value::parse, depth + 1);
                 }
-                None => self.whole(&format!("{path}[{key}]"), "", new),
+                None => self.push_value(&format!("{path}[{key}]"), "", new),
             }
         }
         let lost = Vec::from_iter(old.iter().map(|(key, value)| format!("{key}: {value}")));
-        self.items(path.to_owned(), &Vec::from_iter(lost.iter().map(String::as_str)), &[]);
+        self.push_items(path.to_owned(), &Vec::from_iter(lost.iter().map(String::as_str)), &[]);
     }
 
-    fn lists(&mut self, path: &str, old: &[&str], new: &[&str], is_set: bool, depth: usize) {
+    fn diff_seq(&mut self, path: &str, old: &[&str], new: &[&str], is_set: bool, depth: usize) {
         if is_set {
             let only = |one: &[&'_ str], other: &[&str]| {
                 Vec::from_iter(
@@ -255,7 +263,7 @@ impl Changes {
             };
             let [lost, gained] = [only(old, new), only(new, old)].map(|items| items.join(", "));
             if !(lost.is_empty() && gained.is_empty()) {
-                self.items(path.to_owned(), &[&lost], &[&gained]);
+                self.push_items(path.to_owned(), &[&lost], &[&gained]);
             }
             return;
         }
@@ -266,10 +274,10 @@ impl Changes {
         let last = old.iter().rev().zip(new.iter().rev()).take_while(|(a, b)| a == b).count();
         let (old, new) = (&old[..old.len() - last], &new[..new.len() - last]);
         if old.len() != new.len() {
-            return self.items(format!("{path}[{first}..]"), old, new);
+            return self.push_items(format!("{path}[{first}..]"), old, new);
         }
         for (at, (old, new)) in (first..).zip(old.iter().zip(new)) {
-            self.compare(&format!("{path}[{at}]"), [old, new], Value::of, depth + 1);
+            self.compare(&format!("{path}[{at}]"), [old, new], Value::parse, depth + 1);
         }
     }
 }

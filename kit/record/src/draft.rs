@@ -1,4 +1,4 @@
-//! The hidden folders in which bundles are written.
+//! Manages drafts: the hidden temporary folders in which failure bundles are written.
 //!
 //! A killed process cannot remove its draft. But the system releases its locks, so any other
 //! process can tell an abandoned draft from one that is in use.
@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 const PREFIX: &str = ".draft-";
-const LOCK: &str = ".lock";
+const LOCK_FILE: &str = ".lock";
 
 /// A hidden folder. Dropping it removes all that is still inside.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ impl DraftFolder {
         // draft counts as abandoned.
         let unlocked = draft.path.join(".unlocked");
         if draft.lock.insert(File::create(&unlocked)?).try_lock().is_ok() {
-            fs::rename(unlocked, draft.path.join(LOCK))?;
+            fs::rename(unlocked, draft.path.join(LOCK_FILE))?;
         }
         Ok(draft)
     }
@@ -53,9 +53,9 @@ impl Drop for DraftFolder {
 
 /// A name is never used twice, because another process may be about to remove the earlier draft.
 fn create_unique(bundles: &Path) -> io::Result<PathBuf> {
-    static DRAFTS: AtomicU64 = AtomicU64::new(0);
+    static NEXT_ID: AtomicU64 = AtomicU64::new(0);
     loop {
-        let number = DRAFTS.fetch_add(1, Ordering::Relaxed);
+        let number = NEXT_ID.fetch_add(1, Ordering::Relaxed);
         let path = bundles.join(format!("{PREFIX}{}-{number}", std::process::id()));
         match fs::create_dir(&path) {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
@@ -74,5 +74,8 @@ pub fn remove_abandoned(bundles: &Path) {
 }
 
 fn is_unlocked(draft: &Path) -> bool {
-    File::options().write(true).open(draft.join(LOCK)).is_ok_and(|file| file.try_lock().is_ok())
+    File::options()
+        .write(true)
+        .open(draft.join(LOCK_FILE))
+        .is_ok_and(|file| file.try_lock().is_ok())
 }

@@ -1,4 +1,4 @@
-//! Guesses the finding of a failure from its message.
+//! Reads legacy test results: infers a failure's [`Finding`] from its message.
 //!
 //! Older records have a message but no finding. The patterns here match the wording in those
 //! records, and must not change with the tester's messages. No other code parses a message.
@@ -7,12 +7,10 @@ use crate::FailureKind::{self, *};
 use crate::Finding;
 use crate::debug::string_at;
 
-/// The beginning of the message of a `todo!`.
-const TODO: &str = "not yet implemented: ";
+const TODO_PREFIX: &str = "not yet implemented: ";
 
-/// How messages begin, and their kinds.
-const BEGINNINGS: [(&str, FailureKind); 19] = [
-    (TODO, Todo),
+const MESSAGE_PREFIXES: [(&str, FailureKind); 19] = [
+    (TODO_PREFIX, Todo),
     ("history is not linearizable", WrongHistory),
     ("get(", WrongResult),
     ("get wrong value", WrongResult),
@@ -36,9 +34,9 @@ const BEGINNINGS: [(&str, FailureKind); 19] = [
 /// Returns the finding of a failure that was recorded without one.
 pub fn finding(message: &str) -> Finding {
     let line = message.lines().next().unwrap_or_default();
-    let known = BEGINNINGS.iter().find(|(beginning, _)| line.starts_with(beginning));
+    let known = MESSAGE_PREFIXES.iter().find(|(prefix, _)| line.starts_with(prefix));
     let finding = Finding::new(known.map_or(Unknown, |&(_, kind)| kind));
-    if let Some(task) = line.strip_prefix(TODO) {
+    if let Some(task) = line.strip_prefix(TODO_PREFIX) {
         // MapReduce's tests have added advice to the task.
         return finding.waiting(task.split("; read ").next().unwrap_or(task));
     }

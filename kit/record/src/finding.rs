@@ -1,4 +1,4 @@
-//! The kind of a failure, and what its check knew.
+//! Describes a test failure as structured data: its kind, and the failed check's evidence.
 
 use std::fmt::{Debug, Display};
 
@@ -6,8 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::bundle::Operation;
 
-/// The number of characters that a finding keeps at each end of a value.
-const KEPT: usize = 200;
+const CHARS_PER_END: usize = 200;
 
 /// How a run has failed. In JSON, the names are in snake case.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +21,7 @@ pub enum FailureKind {
     Disagreement,
     /// A server has done what its protocol forbids, such as a commit without a majority.
     Violation,
-    /// The view of a server shows a step that a rule forbids: see [`Finding::breach`].
+    /// A server's state view violates an invariant: see [`Finding::breach`].
     BrokenRule,
     /// Something that must happen has not happened in time.
     NoProgress,
@@ -79,7 +78,7 @@ impl FailureKind {
     }
 }
 
-/// A failure as data: its kind, and its witnesses. These are the facts that the check knew.
+/// A structured test failure: its kind, and the evidence that the failed check had.
 ///
 /// ```
 /// use record::{FailureKind, Finding};
@@ -94,14 +93,13 @@ impl FailureKind {
 pub struct Finding {
     /// The kind of the failure.
     pub kind: FailureKind,
-    /// The file and line of the check. Unlike the place of the panic, this is the same in all
-    /// tests that use the check.
+    /// The file and line of the check. Unlike the panic location, it is the same in all tests.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub check: Option<String>,
     /// The key, or the name of a lock or a file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The right value or the limit, as `Debug` writes it. Of a long value, only parts.
+    /// The expected value or the limit, in `Debug` format. Long values are truncated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expected: Option<String>,
     /// The value that the check has found instead, in the same form.
@@ -131,7 +129,7 @@ pub struct Finding {
     /// Where each of these threads waits, as `file:line`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub places: Vec<String>,
-    /// The operations of the history that fit no order.
+    /// The operations that cannot be linearized.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub operations: Vec<Operation>,
     /// The names of the causes that the test has proved, such as `persistence`.
@@ -144,14 +142,14 @@ pub struct Finding {
     /// The rules that the test checks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<Rule>,
-    /// The first step at which the view of a server has broken a rule.
+    /// The first invariant violation in a server's state view.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub breach: Option<Breach>,
     /// Whether the check assumes timely servers, for example that no election begins. In real
     /// time, a busy machine can then fail correct code.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub timed: bool,
-    /// Whether the test has rules for a state view, but no server has shown one.
+    /// Whether the test has invariants for a state view, but no server provided one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_view: bool,
     /// A mutable static that the simulated processes have shared, with its source line.
@@ -164,10 +162,11 @@ pub struct Finding {
     pub needs_linux: bool,
 }
 
-/// A step that has broken a rule.
+/// An invariant violation, and the step that caused it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
+#[doc(alias = "invariant violation")]
 pub struct Breach {
     /// The name of the rule: a chapter and a number, as in `raft-2a:1`, or any text.
     pub rule: String,
@@ -175,9 +174,9 @@ pub struct Breach {
     pub server: u64,
     /// The time of the step, in nanoseconds.
     pub nanos: u64,
-    /// When the breach has shown, in nanoseconds. A missing save shows only at the next start.
+    /// When it was detected, in nanoseconds. A missing save shows only at the next start.
     pub noticed: u64,
-    /// Where the step has taken its lock, as `file:line`. The start of a server has no place.
+    /// Where the step took its lock, as `file:line`. `None` for the start of a server.
     pub place: Option<String>,
     /// Whether two replicas have different states at one index.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -204,10 +203,9 @@ impl Rule {
     }
 }
 
-/// Each method but the first adds the witness of its name. A number may have any integer type;
-/// a negative one is left out.
+/// Builder methods that add evidence. Numbers may have any integer type; negative ones are ignored.
 impl Finding {
-    /// Creates a finding without witnesses.
+    /// Creates a finding without evidence.
     pub fn new(kind: FailureKind) -> Self {
         Finding { kind, ..Finding::default() }
     }
@@ -224,37 +222,37 @@ impl Finding {
 
     /// Adds the right value.
     pub fn expected(self, value: impl Debug) -> Self {
-        Finding { expected: Some(shown(&value)), ..self }
+        Finding { expected: Some(truncated_debug(&value)), ..self }
     }
 
     /// Adds the value that the check has found.
     pub fn found(self, value: impl Debug) -> Self {
-        Finding { found: Some(shown(&value)), ..self }
+        Finding { found: Some(truncated_debug(&value)), ..self }
     }
 
     /// Adds the index.
     pub fn index<N: Copy + TryInto<u64>>(self, index: &N) -> Self {
-        Finding { index: number(index), ..self }
+        Finding { index: to_u64(index), ..self }
     }
 
     /// Adds the term.
     pub fn term<N: Copy + TryInto<u64>>(self, term: &N) -> Self {
-        Finding { term: number(term), ..self }
+        Finding { term: to_u64(term), ..self }
     }
 
     /// Adds the shard.
     pub fn shard<N: Copy + TryInto<u64>>(self, shard: &N) -> Self {
-        Finding { shard: number(shard), ..self }
+        Finding { shard: to_u64(shard), ..self }
     }
 
     /// Adds the client.
     pub fn client<N: Copy + TryInto<u64>>(self, client: &N) -> Self {
-        Finding { client: number(client), ..self }
+        Finding { client: to_u64(client), ..self }
     }
 
     /// Adds servers.
     pub fn servers(mut self, servers: impl AsRef<[usize]>) -> Self {
-        self.servers.extend(servers.as_ref().iter().filter_map(number));
+        self.servers.extend(servers.as_ref().iter().filter_map(to_u64));
         self
     }
 
@@ -276,12 +274,12 @@ impl Finding {
     }
 }
 
-fn number<N: Copy + TryInto<u64>>(number: &N) -> Option<u64> {
+fn to_u64<N: Copy + TryInto<u64>>(number: &N) -> Option<u64> {
     (*number).try_into().ok()
 }
 
-fn shown(value: &dyn Debug) -> String {
-    crate::debug::without_middle(&format!("{value:?}"), KEPT)
+fn truncated_debug(value: &dyn Debug) -> String {
+    crate::debug::without_middle(&format!("{value:?}"), CHARS_PER_END)
 }
 
 #[cfg(test)]
@@ -289,7 +287,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn json_has_only_the_known_witnesses() {
+    fn json_omits_unset_fields() {
         let finding =
             Finding::new(FailureKind::NoProgress).index(&7usize).term(&-1).servers([0, 2]);
         let json = r#"{"kind":"no_progress","index":7,"servers":[0,2]}"#;
@@ -298,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_release_may_add_kinds_and_witnesses() {
+    fn unknown_kinds_and_fields_are_accepted() {
         let finding: Finding =
             serde_json::from_str(r#"{"kind":"new","rule":3,"key":"k"}"#).unwrap();
         assert_eq!(finding, Finding::new(FailureKind::Unknown).key("k"));

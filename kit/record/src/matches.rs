@@ -1,4 +1,4 @@
-//! The result of a search in the steps of a run.
+//! The result format of `lab grep`, which searches the steps of a simulated run.
 
 use serde::{Deserialize, Serialize};
 

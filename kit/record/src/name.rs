@@ -1,17 +1,18 @@
-//! The parts of a test's name. `ARCHITECTURE.md` says what its last word means.
+//! Parses test names. `ARCHITECTURE.md` explains their suffixes.
 
 /// The last word in the names of the torture tests.
 pub const TORTURE: &str = "X";
 
-/// The last word in the name of a twin: a test of real processes once more, in the simulator.
+/// The name suffix for the simulated version of a test that uses real processes.
 #[doc(hidden)]
+#[doc(alias = "simulated version")]
 pub const TWIN: &str = "twin";
 
 /// In a lab whose tests start real processes, the names of the other tests begin with this.
 #[doc(hidden)]
 pub const SIMULATED: &str = "simulated_";
 
-/// Returns the name that the twin of a course's test has, if there is one.
+/// Returns the name that the simulated version of a course test would have.
 #[doc(hidden)]
 pub fn twin_of(path: &str) -> String {
     let (stem, _tag) = leaf(path).rsplit_once('_').unwrap_or_default();

@@ -1,11 +1,12 @@
-//! What the servers have done while a test waited for them. Times are in nanoseconds.
+//! The stored summary of a run that stopped making progress. Times are in nanoseconds.
 
 use serde::{Deserialize, Serialize};
 
-/// The last stretch of a run that has made no progress. Each list begins with what matters most.
+/// The period without progress at the end of a run. Each list is sorted by importance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
+#[doc(alias = "period without progress")]
 pub struct Stretch {
     /// When it begins: mostly at the last fault, or at the last result of a client.
     pub since: u64,
@@ -25,7 +26,7 @@ pub struct Stretch {
     pub situation: Vec<String>,
     /// The calls that go on until the end.
     pub links: Vec<Link>,
-    /// The sentence that stands for the calls inside the groups that work.
+    /// A one-sentence summary of the calls inside healthy groups.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub inside: Option<String>,
     /// For each other method: its last call. Calls that a fault blocks at the end do not count.
@@ -47,7 +48,7 @@ pub struct Link {
     pub to: Option<u64>,
     /// The method, without its service.
     pub method: String,
-    /// The line of the latest call.
+    /// The call site of the latest call.
     pub site: String,
     /// The time of the latest call.
     pub last: u64,
@@ -65,7 +66,7 @@ pub struct Link {
     pub similar: Vec<(String, Option<u64>)>,
 }
 
-/// A number of messages.
+/// A summary of several messages.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

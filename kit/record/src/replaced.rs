@@ -1,8 +1,7 @@
-//! The tests of earlier releases that others have replaced. Bundles, scripts and tables of points
-//! still have their names.
+//! Maps removed tests to their successors. Bundles, scripts and grading tables still use old names.
 
 /// The package, the path of the old test, and the path of its successor.
-const TESTS: &[(&str, &str, &str)] = &[
+const REPLACED_TESTS: &[(&str, &str, &str)] = &[
     ("raft", "torture::catching_up_X", "torture::sweep_snapshots_X"),
     ("raft", "scenarios::late_append_refusal_X", "terms::append_terms_X"),
     ("raft", "scenarios::late_snapshot_refusal_X", "terms::snapshot_terms_X"),
@@ -14,7 +13,7 @@ const TESTS: &[(&str, &str, &str)] = &[
 
 /// Returns the path of each replaced test of a package, and the path of its successor.
 pub fn tests(package: &str) -> impl Iterator<Item = (&'static str, &'static str)> {
-    TESTS.iter().filter(move |(own, ..)| *own == package).map(|&(_, old, new)| (old, new))
+    REPLACED_TESTS.iter().filter(move |(own, ..)| *own == package).map(|&(_, old, new)| (old, new))
 }
 
 /// Returns the path of the test that has replaced the one with this name or path.

@@ -1,4 +1,4 @@
-//! The commands that repeat a run and explain it. The tester and all tools print these.
+//! Builds the shell commands that replay or explain a run. The tester and all tools print them.
 
 use std::path::PathBuf;
 
@@ -31,7 +31,7 @@ pub struct Replay {
     pub test: Option<String>,
     /// The seed.
     pub seed: u64,
-    /// The faults that a sweep has given to the run, as a value of `LAB_EDITS`.
+    /// The faults chosen by systematic fault injection, as a `LAB_EDITS` value.
     pub swept: Option<String>,
     /// Whether the profile is `release`, in which an arithmetic overflow does not panic.
     pub is_release: bool,
@@ -67,7 +67,7 @@ impl Replay {
         Shell::HERE.line(variables.iter().map(String::as_str), &self.command())
     }
 
-    /// Returns the command that tries so many random seeds.
+    /// Returns the command that tries `runs` random seeds.
     #[doc(hidden)]
     pub fn batch_line(&self, runs: u64) -> String {
         let mut variables = vec![format!("LAB_RUNS={runs}")];
@@ -83,7 +83,7 @@ impl Replay {
         self.explain_line_of("cargo lab")
     }
 
-    /// Does the same for another command that starts `lab`.
+    /// Like [`explain_line`](Self::explain_line), with a custom command for starting `lab`.
     #[doc(hidden)]
     pub fn explain_line_of(&self, lab: &str) -> Option<String> {
         if self.get("LAB_CLOCK") == Some("real") || self.get("LAB_EDITS").is_some() {

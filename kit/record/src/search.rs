@@ -1,4 +1,4 @@
-//! What `lab search` and the prompt of `lab play` ask a lab's test program.
+//! Defines the protocol by which `lab search` and the `lab play` prompt query a test binary.
 //!
 //! With the variable [`SERVE`], the test [`PLAYER`](crate::scenario::PLAYER) reads a [`Question`] from
 //! each line of its input, and prints [`Answer`]s between whatever the lab's code prints. Both sides
@@ -14,13 +14,13 @@ pub const SERVE: &str = "SCENARIO_QUESTIONS";
 /// The command with which a found scenario begins, so that it passes on corrected code.
 pub const ALLOW_REFUSALS: &str = "allow refusals";
 
-/// What comes before an answer in the output. The code under test may have left its line open.
-const MARK: &str = "\u{1e}answer ";
+/// Marks an answer in the output. It may follow an unterminated line of the code under test.
+const ANSWER_MARKER: &str = "\u{1e}answer ";
 
 /// A task for the player.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Question {
-    /// Plays random lines, but none with one of these words. The seed decides everything.
+    /// Generates and plays random commands, except those in `without`. The seed determines them.
     Draw {
         /// The seed of the lines and of the run.
         seed: u64,
@@ -56,7 +56,7 @@ pub enum Answer {
     End(End),
     /// The words that can continue a line.
     Words(Vec<String>),
-    /// The lab lists no lines from which to draw.
+    /// The lab defines no commands to sample from.
     NoSearch,
 }
 
@@ -74,7 +74,7 @@ pub struct Line {
 pub enum End {
     /// All lines have passed.
     Passed,
-    /// A command could not reach its goal, which is no mistake.
+    /// A command was rejected: it could not reach its goal. This is not a failure.
     Refused,
     /// The servers have made more calls than a search can afford.
     Flooded,
@@ -87,11 +87,11 @@ pub enum End {
 impl Answer {
     /// Returns the answer as a line of the output.
     pub fn line(&self) -> String {
-        format!("{MARK}{}\n", serde_json::to_string(self).expect("an answer has no maps"))
+        format!("{ANSWER_MARKER}{}\n", serde_json::to_string(self).expect("an answer has no maps"))
     }
 
     /// Returns the answer with which a line of the output ends.
     pub fn of(line: &str) -> Option<Answer> {
-        serde_json::from_str(line.rsplit_once(MARK)?.1).ok()
+        serde_json::from_str(line.rsplit_once(ANSWER_MARKER)?.1).ok()
     }
 }

@@ -1,19 +1,20 @@
-//! The contents of a bundle's `story.json`. Times are in nanoseconds.
+//! The format of a failure's trace summary, stored in `story.json`. Times are in nanoseconds.
 
 use serde::{Deserialize, Serialize};
 
-/// A selection of the steps before a failure. The crate `story` chooses and prints them.
+/// A trace summary: selected steps before a failure. The `story` crate selects and formats them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
+#[doc(alias = "trace summary")]
 pub struct Story {
     /// The chosen steps, in the order of time.
     pub steps: Vec<Passage>,
     /// The number of the other steps before `end`.
     pub left_out: usize,
-    /// The time of the wrong result, of the broken rule, or else of the failure.
+    /// The time of the wrong result, of the invariant violation, or else of the failure.
     pub end: u64,
-    /// For a panic or a broken rule: its thread and its lines of code.
+    /// For a panic or an invariant violation: its thread and source locations.
     pub place: Option<String>,
     /// The servers that have a name.
     pub names: Vec<(u64, String)>,
@@ -25,23 +26,24 @@ pub struct Story {
     pub deciding: Option<(u64, u64)>,
     /// From `lab explain`: how the risk of the failure rises.
     pub risks: Vec<Risk>,
-    /// In place of steps and states, if the run has made no progress.
+    /// The period without progress, if any. Replaces the steps and states.
     pub stretch: Option<crate::progress::Stretch>,
-    /// If the steps are the life of a key.
+    /// Set if the steps are a key history.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub life: Option<Life>,
-    /// In place of steps and states, if the test has told the failure itself.
+    /// A custom report that the test formatted itself. Replaces the steps and states.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub account: Vec<String>,
 }
 
-/// The key that a story is about, and the calls that it only counts.
+/// The metadata of a key history: its key, and counts of the omitted calls.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
+#[doc(alias = "key history")]
 pub struct Life {
     /// The key, as messages show it.
     pub key: String,
@@ -51,9 +53,9 @@ pub struct Life {
     pub has_keys: bool,
     /// Its shard, if the service has shards.
     pub shard: Option<u64>,
-    /// The number of calls about the key or the shard that seem refused, and are left out.
+    /// The number of omitted calls about the key or shard that seem to have been rejected.
     pub refused: usize,
-    /// The calls of the layer below, in the group that has answered. Only older files have them.
+    /// The consensus layer's calls in the group that answered. Only legacy files have them.
     pub inside: Vec<Inside>,
 }
 
@@ -73,7 +75,7 @@ pub struct Inside {
     pub caller: u64,
 }
 
-/// A step of a story.
+/// A formatted step of a trace summary.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -94,7 +96,7 @@ pub struct Passage {
     pub sent: Option<u64>,
 }
 
-/// How many runs have failed in the same way with other random numbers from a time on.
+/// How many runs fail in the same way if they get different random numbers from time `t` on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Risk {
     /// The time.

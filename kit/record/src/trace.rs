@@ -1,4 +1,4 @@
-//! The events in a bundle's `trace.jsonl`.
+//! Reads and writes the events in a failure bundle's `trace.jsonl`.
 
 mod calls;
 mod outline;
@@ -11,8 +11,7 @@ use serde_json::{Map, Value};
 pub use calls::{Call, Calls, End, Stage};
 pub use outline::Outline;
 
-/// Events of faults have sets of bits, with one bit for each server. This bit stands for the
-/// clients.
+/// The bit for the clients in the server bitmasks of fault events.
 pub const CLIENTS_BIT: usize = 47;
 
 /// An event of a run; `docs/bundle.md` lists the kinds of events. A program that writes
@@ -64,9 +63,8 @@ impl Event {
     }
 }
 
-/// Returns the events of a trace whose kinds `wanted` accepts. Skips lines that are
-/// not events: if a process was killed while it wrote the trace, the last line is
-/// incomplete.
+/// Returns the events of a trace whose kinds `wanted` accepts. Skips malformed lines, because a
+/// killed process may leave its last line incomplete.
 pub fn events(
     trace: impl BufRead,
     wanted: impl Fn(&str) -> bool,

@@ -1,11 +1,11 @@
-//! Names a message that is an enum. A protocol may send all its messages through one method.
+//! Names an RPC after its enum variant, for protocols that send all messages through one method.
 
 use std::borrow::Cow;
 
 use crate::debug::{split, string_at};
 
 /// Deeper variants are part of the contents.
-const DEPTH: usize = 8;
+const MAX_DEPTH: usize = 8;
 
 /// Returns the name of a call, and the JSON of its arguments. If these are an enum, perhaps beside
 /// numbers such as the sender, the name gets the innermost variant, and its fields become the
@@ -20,35 +20,35 @@ pub fn named<'a>(method: &'a str, arguments: &'a str) -> (Cow<'a, str>, Cow<'a, 
     let mut name = None;
     let mut fields = Vec::new();
     let mut contents = arguments;
-    for _ in 0..DEPTH {
-        let Some((numbers, (inner, rest))) = open(contents) else { break };
+    for _ in 0..MAX_DEPTH {
+        let Some((numbers, (inner, rest))) = find_variant(contents) else { break };
         fields.extend(numbers);
         name = Some(inner);
         contents = rest;
     }
     let Some(name) = name else { return (method.into(), arguments.into()) };
-    let contents = inside(contents, '{', '}').unwrap_or(contents);
+    let contents = unbracket(contents, '{', '}').unwrap_or(contents);
     fields.extend(Some(contents).filter(|contents| !contents.is_empty()));
     (format!("{method}({name})").into(), format!("{{{}}}", fields.join(",")).into())
 }
 
-/// If a value is a variant, or has one and else only numbers, returns these and the variant.
-fn open(value: &str) -> Option<(Vec<&str>, (&str, &str))> {
-    if let Some(variant) = variant(value) {
+/// Splits a value into numbers and one variant, if it contains nothing else.
+fn find_variant(value: &str) -> Option<(Vec<&str>, (&str, &str))> {
+    if let Some(variant) = parse_variant(value) {
         return Some((Vec::new(), variant));
     }
-    let mut fields = split(inside(value, '{', '}').or_else(|| inside(value, '[', ']'))?);
+    let mut fields = split(unbracket(value, '{', '}').or_else(|| unbracket(value, '[', ']'))?);
     let at = fields.iter().position(|field| value_of(field).parse::<i128>().is_err())?;
     let other = value_of(fields.remove(at));
     // A map with one key looks like a variant, but a service's maps have strings as values.
-    let variant = variant(other).filter(|(_, contents)| !contents.starts_with('"'))?;
+    let variant = parse_variant(other).filter(|(_, contents)| !contents.starts_with('"'))?;
     let are_numbers = fields.iter().all(|field| value_of(field).parse::<i128>().is_ok());
     are_numbers.then_some((fields, variant))
 }
 
 /// JSON writes a variant as a map with one key. Returns its name and its contents.
-fn variant(value: &str) -> Option<(&str, &str)> {
-    let [field] = split(inside(value, '{', '}')?)[..] else { return None };
+fn parse_variant(value: &str) -> Option<(&str, &str)> {
+    let [field] = split(unbracket(value, '{', '}')?)[..] else { return None };
     let name = string_at(field)?.trim_matches('"');
     let is_name = name.starts_with(char::is_uppercase) && name.chars().all(char::is_alphanumeric);
     is_name.then(|| (name, value_of(field)))
@@ -59,8 +59,8 @@ fn value_of(field: &str) -> &str {
     value.unwrap_or(field)
 }
 
-/// The closing bracket is missing if the JSON is cut off.
-fn inside(value: &str, open: char, close: char) -> Option<&str> {
+/// Strips the outer brackets. The closing one is missing if the JSON is truncated.
+fn unbracket(value: &str, open: char, close: char) -> Option<&str> {
     value.strip_prefix(open).map(|rest| rest.strip_suffix(close).unwrap_or(rest))
 }
 
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn other_messages_stay() {
+    fn other_messages_are_unchanged() {
         for json in [
             r#"{"term":1,"entries":[{"Put":{"key":"k"}}]}"#,
             r#"{"view":1,"data":{"Key":"value"}}"#,

@@ -1,8 +1,8 @@
-//! Checks that a test program was built from the present sources.
+//! Checks the freshness of a test binary: whether it was built from the current sources.
 //!
-//! Cargo builds again only if a source is newer than the build, so it misses a restored backup.
-//! When the compiler has read the sources of `NAME-HASH`, it lists them in `NAME-HASH.d`. The first
-//! check after that notes their hashes beside the list, and later checks compare them.
+//! Cargo rebuilds only if a source is newer than the build, so it misses a restored backup. The
+//! compiler lists the sources of `NAME-HASH` in the dep-info file `NAME-HASH.d`. The first check
+//! after a build stores their hashes next to that file, and later checks compare them.
 
 #![expect(clippy::disallowed_methods, reason = "files have real times")]
 
@@ -13,23 +13,23 @@ use std::time::{Duration, SystemTime};
 
 use super::{entries, hash_of, modified};
 
-/// The sources that a program lacks.
+/// The source changes that a binary does not include.
 #[derive(Debug, Default, PartialEq)]
 pub struct Changes {
-    /// Those that Cargo has missed. They now have a new time, so the next build has them.
+    /// Changed files that Cargo missed. They have now been touched, so the next build sees them.
     pub missed: Vec<PathBuf>,
     /// Whether a source was saved during or after the build.
     pub is_edited: bool,
 }
 
-/// Compares a test program with the labs in these folders of the workspace at `root`.
-pub fn check(program: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
-    let own = program.with_extension("d");
+/// Compares a test binary with the labs in these folders of the workspace at `root`.
+pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
+    let own = binary.with_extension("d");
     let mut lists = vec![own.clone()];
-    lists.extend(program.parent().into_iter().flat_map(|built| source_lists(built, labs)));
+    lists.extend(binary.parent().into_iter().flat_map(|built| dep_info_files(built, labs)));
     lists.sort_by_cached_key(|list| std::cmp::Reverse(modified(list)));
     let mut changes = Changes::default();
-    // A lab has a build for each set of features. Cargo has renewed the one that the program needs.
+    // A lab has one build per feature set. Cargo has refreshed the one that the binary needs.
     let mut in_newer_build = BTreeSet::new();
     for list in &lists {
         let (Some(read), Ok(text)) = (modified(list), fs::read_to_string(list)) else { continue };
@@ -56,48 +56,48 @@ pub fn check(program: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
     changes
 }
 
-/// Returns the sources whose contents may not be those that the compiler has read at this time.
+/// Returns the sources that may have changed since the compiler read them.
 fn changed_since(list: &Path, read: SystemTime, sources: &[PathBuf]) -> Vec<PathBuf> {
     let hashes =
         Vec::from_iter(sources.iter().map(|it| hash_of(&fs::read(it).unwrap_or_default())));
-    let note = list.with_extension("hashes");
-    let noted = serde_json::from_slice(&fs::read(&note).unwrap_or_default()).ok();
-    let noted: Option<(SystemTime, Vec<u64>)> = noted.filter(|(time, _)| *time == read);
-    let built = written(list);
+    let hash_file = list.with_extension("hashes");
+    let stored = serde_json::from_slice(&fs::read(&hash_file).unwrap_or_default()).ok();
+    let stored: Option<(SystemTime, Vec<u64>)> = stored.filter(|(time, _)| *time == read);
+    let built = change_time(list);
     let mut changed = Vec::new();
     for (at, source) in sources.iter().enumerate() {
-        let is_changed = match &noted {
+        let is_changed = match &stored {
             Some((_, then)) => then.get(at) != Some(&hashes[at]),
-            None => !source.exists() || written(source) > built,
+            None => !source.exists() || change_time(source) > built,
         };
         if is_changed {
             changed.push(source.clone());
         }
     }
-    if noted.is_none() && changed.is_empty() {
-        let _ = fs::write(note, serde_json::to_vec(&(read, hashes)).unwrap_or_default());
+    if stored.is_none() && changed.is_empty() {
+        let _ = fs::write(hash_file, serde_json::to_vec(&(read, hashes)).unwrap_or_default());
     }
     changed
 }
 
 /// Returns when a file was written or moved. No program can set this time.
 #[cfg(unix)]
-fn written(file: &Path) -> Option<(i64, i64)> {
+fn change_time(file: &Path) -> Option<(i64, i64)> {
     use std::os::unix::fs::MetadataExt;
-    file.metadata().ok().map(|facts| (facts.ctime(), facts.ctime_nsec()))
+    file.metadata().ok().map(|metadata| (metadata.ctime(), metadata.ctime_nsec()))
 }
 
-/// A time in the future says nothing.
+/// Falls back to the modification time, unless that is in the future.
 #[cfg(not(unix))]
-fn written(file: &Path) -> Option<SystemTime> {
+fn change_time(file: &Path) -> Option<SystemTime> {
     modified(file).filter(|time| *time <= SystemTime::now())
 }
 
-/// Returns the file `NAME-HASH.d` of each library and program that was built from these labs. Cargo
-/// keeps all outputs in one folder `deps`, or in its newer layout each in `PACKAGE/HASH/out`.
-fn source_lists(built: &Path, labs: &[PathBuf]) -> Vec<PathBuf> {
+/// Returns the `NAME-HASH.d` file of each library and binary built from these labs. Cargo keeps all
+/// outputs in `deps`, or in its newer layout each in `PACKAGE/HASH/out`.
+fn dep_info_files(built: &Path, labs: &[PathBuf]) -> Vec<PathBuf> {
     let mut files = entries(built);
-    // The start and the end of each crate's file.
+    // The prefix and suffix of each crate's output file.
     let mut outputs = BTreeMap::new();
     let crate_name = |name: &std::ffi::OsStr| name.to_string_lossy().replace('-', "_");
     for lab in labs {
@@ -107,8 +107,8 @@ fn source_lists(built: &Path, labs: &[PathBuf]) -> Vec<PathBuf> {
                 files.extend(entries(&unit.join("out")));
             }
         }
-        for program in entries(&lab.join("src/bin")) {
-            let name = crate_name(program.file_stem().unwrap_or_default());
+        for binary in entries(&lab.join("src/bin")) {
+            let name = crate_name(binary.file_stem().unwrap_or_default());
             outputs.insert(name, ("", std::env::consts::EXE_SUFFIX));
         }
         outputs.insert(crate_name(package), ("lib", ".rlib"));
@@ -154,13 +154,13 @@ mod tests {
 
     #[test]
     fn edits_and_restored_files_are_noticed() {
-        for (of_test, of_lab) in [("deps", "deps"), ("build/kv/4/out", "build/my-raft/3/out")] {
+        for (test_dir, lab_dir) in [("deps", "deps"), ("build/kv/4/out", "build/my-raft/3/out")] {
             let folder = tempfile::tempdir().unwrap();
             let root = folder.path();
             let source = root.join("my lib.rs");
-            let outputs = root.join(of_lab);
-            fs::create_dir_all(root.join(of_test)).unwrap();
-            let check = || check(&root.join(of_test).join("kv-4"), root, &[root.join("my-raft")]);
+            let outputs = root.join(lab_dir);
+            fs::create_dir_all(root.join(test_dir)).unwrap();
+            let check = || check(&root.join(test_dir).join("kv-4"), root, &[root.join("my-raft")]);
             let build = |seconds| {
                 write(&outputs.join("my_raft-1.d"), "out: my\\ lib.rs\n\nmy\\ lib.rs:\n", seconds);
                 write(&outputs.join("libmy_raft-1.rlib"), "", seconds);
@@ -173,8 +173,8 @@ mod tests {
             write(&source, "second", 25);
             write(&outputs.join("my_raft-2.d"), "my\\ lib.rs:\n", 26);
             assert_eq!(check(), Changes { missed: Vec::new(), is_edited: true });
-            for is_noted in [true, false].into_iter().filter(|it| *it || cfg!(unix)) {
-                if !is_noted {
+            for has_hashes in [true, false].into_iter().filter(|it| *it || cfg!(unix)) {
+                if !has_hashes {
                     build(30);
                 }
                 write(&source, "backup", 5);

@@ -1,16 +1,15 @@
-//! What remains of the beginning of a long trace: the events whose effect lasts.
+//! Keeps the events with lasting effects when the start of a long trace is dropped.
 
 const TOPICS: [&str; 5] = ["faults", "roles", "logs", "states", "operations"];
 
-/// The room for each topic, in bytes.
-const ROOM: usize = 1 << 20;
+const MAX_BYTES_PER_TOPIC: usize = 1 << 20;
 
-/// Decides which events remain. A topic remains whole or not at all, because a crash without its
-/// restart would be false.
+/// Decides which events to keep. A topic is kept entirely or not at all, because a crash without
+/// its restart would mislead.
 #[derive(Debug, Default)]
 pub struct Outline {
     bytes: [usize; TOPICS.len()],
-    /// The time of the first event that has had no room.
+    /// For each topic, the time of the first event that did not fit.
     full_at: [Option<u64>; TOPICS.len()],
 }
 
@@ -19,7 +18,7 @@ impl Outline {
     pub fn add(&mut self, kind: &str, t: u64, bytes: usize) -> bool {
         let Some(topic) = topic(kind) else { return false };
         self.bytes[topic] += bytes;
-        if self.bytes[topic] > ROOM {
+        if self.bytes[topic] > MAX_BYTES_PER_TOPIC {
             self.full_at[topic].get_or_insert(t);
         }
         self.full_at[topic].is_none()
@@ -27,20 +26,20 @@ impl Outline {
 
     /// Returns whether the events of this kind remain if the trace is cut at the time `until`.
     pub fn has(&self, kind: &str, until: u64) -> bool {
-        topic(kind).is_some_and(|topic| self.is_whole(topic, until))
+        topic(kind).is_some_and(|topic| self.is_complete(topic, until))
     }
 
     /// Returns the topics that do not remain if the trace is cut at the time `until`.
     pub fn missing(&self, until: u64) -> Vec<&'static str> {
-        (0..TOPICS.len()).filter(|&at| !self.is_whole(at, until)).map(|at| TOPICS[at]).collect()
+        (0..TOPICS.len()).filter(|&at| !self.is_complete(at, until)).map(|at| TOPICS[at]).collect()
     }
 
-    fn is_whole(&self, topic: usize, until: u64) -> bool {
+    fn is_complete(&self, topic: usize, until: u64) -> bool {
         self.full_at[topic].is_none_or(|t| t >= until)
     }
 }
 
-/// Returns the place in [`TOPICS`] of a kind of event.
+/// Returns the index in [`TOPICS`] for an event kind.
 fn topic(kind: &str) -> Option<usize> {
     Some(match kind {
         "boot" | "name" | "crash" | "kill" | "machine_fails" | "connect" | "disconnect" => 0,

@@ -1,4 +1,4 @@
-//! Makes steps of events. `docs/bundle.md` lists the names of the events and of their fields.
+//! Parses untyped trace events into typed steps. `docs/bundle.md` lists the events and fields.
 
 use super::{Fault, Parties, Site, Step, What};
 use crate::trace::{End, Event};
@@ -13,7 +13,7 @@ pub trait Fields<'a> {
 }
 
 impl<'a> What<'a> {
-    /// Reads an event. Returns `None` if its kind is no step, or if it lacks a field.
+    /// Parses an event. Returns `None` if its kind is not a step, or if it lacks a field.
     pub fn read(kind: &str, fields: &dyn Fields<'a>) -> Option<Self> {
         let number = |field| fields.number(field);
         let is = |field| fields.number(field) == Some(1);
@@ -68,15 +68,15 @@ impl<'a> What<'a> {
             "alive" => {
                 What::Alive { operation: text, since: number("since"), holder: number("holder") }
             }
-            _ => match End::of_event(kind) {
+            _ => match End::from_event(kind) {
                 Some(end) => What::End { call: number("call")?, end },
-                None => What::Fault(fault(kind, fields)?),
+                None => What::Fault(parse_fault(kind, fields)?),
             },
         })
     }
 }
 
-fn fault<'a>(kind: &str, fields: &dyn Fields<'a>) -> Option<Fault<'a>> {
+fn parse_fault<'a>(kind: &str, fields: &dyn Fields<'a>) -> Option<Fault<'a>> {
     let peer = fields.number("peer");
     let on = fields.number("on") == Some(1);
     let servers = Parties(fields.number("servers").unwrap_or_default());
