@@ -1,4 +1,4 @@
-//! Finds the function to which a line belongs.
+//! Finds the function that contains a source line.
 
 use std::ops::RangeInclusive;
 
@@ -16,27 +16,27 @@ impl Functions {
     /// cannot be read has no functions.
     pub fn of_file(file: &str) -> Self {
         let package = super::this_package();
-        Self::of(&packages::read(&packages::workspace_of(&package).join(file)))
+        Self::parse(&packages::read(&packages::workspace_of(&package).join(file)))
     }
 
-    fn of(text: &str) -> Self {
+    fn parse(text: &str) -> Self {
         let mut functions = Functions::default();
-        functions.search(text.parse().unwrap_or_default());
+        functions.scan(text.parse().unwrap_or_default());
         functions
     }
 
-    fn search(&mut self, tokens: TokenStream) {
+    fn scan(&mut self, tokens: TokenStream) {
         let tokens = Vec::from_iter(tokens);
         let mut head = None;
-        for (place, token) in tokens.iter().enumerate() {
-            if let [TokenTree::Ident(word), TokenTree::Ident(name), ..] = &tokens[place..]
+        for (index, token) in tokens.iter().enumerate() {
+            if let [TokenTree::Ident(word), TokenTree::Ident(name), ..] = &tokens[index..]
                 && word == "fn"
             {
                 head = Some(name);
             } else if is_punct(token, ';') {
                 head = None;
             } else if let TokenTree::Group(group) = token {
-                self.search(group.stream());
+                self.scan(group.stream());
                 if let Some(name) = head.take_if(|_| group.delimiter() == Delimiter::Brace) {
                     let lines = name.span().start().line..=group.span().end().line;
                     self.0.push((lines, name.to_string()));
@@ -65,10 +65,10 @@ mod tests {
                     fn inner() {}
                 }
             }";
-        let functions = Functions::of(source);
+        let functions = Functions::parse(source);
         let outer = Some("outer");
         let expected = [None, None, None, outer, outer, Some("inner"), outer, None];
         assert_eq!(Vec::from_iter((1..=8).map(|line| functions.at(line))), expected);
-        assert_eq!(Functions::of("fn unfinished() {").at(1), None);
+        assert_eq!(Functions::parse("fn unfinished() {").at(1), None);
     }
 }

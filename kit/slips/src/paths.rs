@@ -1,4 +1,4 @@
-//! Finds the paths that a source file uses.
+//! Finds the item paths, such as `std::thread::sleep`, that a source file uses.
 
 use std::collections::BTreeMap;
 

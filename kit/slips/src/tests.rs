@@ -1,53 +1,58 @@
+//! Tests the lints on small generated packages.
+
 use std::fs;
 
 use super::*;
 
-const ROOT: &str = "[workspace.dependencies]
+const WORKSPACE: &str = "[workspace.dependencies]
 labstd.path = 'kit/labstd'
 rand = { package = 'labstd-rand', path = 'kit/labstd/rand' }
 real-rand = { package = 'rand', version = '0.10' }";
 
-const LINE: &str =
+const IMPORT: &str =
     "//! A lab.\n#[allow(unused_imports)]\n#[macro_use]\nextern crate labstd as std;\n";
 
-/// Searches the package `kv`, which has these dependencies and files.
-fn slips(dependencies: &str, files: &[(&str, &str)]) -> Slips {
+/// Lints a package `kv` with these dependencies and files.
+fn lint(dependencies: &str, files: &[(&str, &str)]) -> Slips {
     let folder = tempfile::tempdir().expect("the system can create a folder");
     let root = folder.path().canonicalize().expect("the folder exists");
     let manifest = format!("[dependencies]\n{dependencies}");
-    for (name, text) in [("../Cargo.toml", ROOT), ("Cargo.toml", &manifest)].iter().chain(files) {
+    for (name, text) in
+        [("../Cargo.toml", WORKSPACE), ("Cargo.toml", &manifest)].iter().chain(files)
+    {
         let file = root.join("kv").join(name);
         fs::create_dir_all(file.parent().expect("it has a folder")).expect("there is room");
         fs::write(file, text).expect("there is room");
     }
-    find_in(&root.join("kv"), "my_tests")
+    lint_package(&root.join("kv"), "my_tests")
 }
 
-/// Returns the first line of each slip in a server's file, without the file and the verdict.
+/// Returns the line number and the item from each warning about `server.rs`.
 fn uses(dependencies: &str, root: &str, server: &str) -> Vec<String> {
-    let slips = slips(dependencies, &[("src/lib.rs", root), ("src/server.rs", server)]).of_machine;
-    let item =
-        |slip: &String| Some(slip.strip_prefix("kv/src/server.rs:")?.split_once(',')?.0.to_owned());
-    slips.iter().map(|slip| item(slip).expect(slip)).collect()
+    let found = lint(dependencies, &[("src/lib.rs", root), ("src/server.rs", server)]).of_machine;
+    let item = |warning: &String| {
+        Some(warning.strip_prefix("kv/src/server.rs:")?.split_once(',')?.0.to_owned())
+    };
+    found.iter().map(|warning| item(warning).expect(warning)).collect()
 }
 
 #[test]
-fn a_missing_line_is_reported_once_with_its_remedy() {
+fn a_missing_labstd_import_is_reported_once() {
     let server =
         "use std::{collections::HashMap,\n sync::Mutex};\nfn f() { std::thread::sleep(T); }";
     let files = [("src/lib.rs", "// extern crate labstd as std;"), ("src/a/server.rs", server)];
     let start = "kv/src/a/server.rs:2 uses the real std::sync::Mutex, which the simulator cannot \
                  see\n  add the line `#[macro_use] extern crate labstd as std;` to kv/src/lib.rs";
     assert_eq!(
-        slips("labstd.workspace = true", &files).of_machine,
+        lint("labstd.workspace = true", &files).of_machine,
         [format!("{start}, above its modules")]
     );
     assert_eq!(
-        slips("", &files).of_machine,
+        lint("", &files).of_machine,
         [format!("{start}, and the dependency labstd to kv/Cargo.toml")]
     );
-    assert!(uses("", LINE, server).is_empty());
-    assert!(slips("replica.git = 'kit'", &files).of_machine.is_empty());
+    assert!(uses("", IMPORT, server).is_empty());
+    assert!(lint("replica.git = 'kit'", &files).of_machine.is_empty());
 }
 
 #[test]
@@ -73,14 +78,14 @@ fn an_item_is_found_under_any_name() {
 }
 
 #[test]
-fn the_macro_for_locals_needs_the_whole_line() {
+fn thread_local_needs_macro_use() {
     let server = "use std::sync::Mutex;\nthread_local!(static A: u8 = 0);";
     let root = "#[macro_use] extern crate log;\nextern crate labstd as std;";
     assert_eq!(uses("", root, server), ["2 uses the real thread_local"]);
 }
 
 #[test]
-fn code_that_names_labrt_needs_no_line() {
+fn code_that_uses_labrt_needs_no_labstd_import() {
     let server = "//! std::sync::Mutex\nuse labrt::{sync::Mutex, thread};\nuse rand::RngExt;\n\
                   use std::sync::{Arc, atomic::AtomicBool};\nlabrt::thread_local!(static A: u8 = 0);\n\
                   fn f() { let _ = \"std::sync::Mutex\"; thread::sleep(std::time::Duration::ZERO) }";
@@ -89,23 +94,22 @@ fn code_that_names_labrt_needs_no_line() {
 }
 
 #[test]
-fn a_real_crate_is_told_from_its_replacement() {
+fn a_real_crate_is_reported_but_its_facade_is_not() {
     let server = "fn f() { rand::random_range(1..7); }";
-    assert!(uses("rand.workspace = true", LINE, server).is_empty());
-    assert!(uses("rand = { package = 'labstd-rand', git = 'kit' }", LINE, server).is_empty());
-    assert_eq!(uses("rand = '0.9'", LINE, server), ["1 uses the real rand::random_range"]);
+    assert!(uses("rand.workspace = true", IMPORT, server).is_empty());
+    assert!(uses("rand = { package = 'labstd-rand', git = 'kit' }", IMPORT, server).is_empty());
+    assert_eq!(uses("rand = '0.9'", IMPORT, server), ["1 uses the real rand::random_range"]);
     let renamed = "use real_rand::prelude::*;";
     assert_eq!(
-        uses("real-rand.workspace = true", LINE, renamed),
+        uses("real-rand.workspace = true", IMPORT, renamed),
         ["1 uses the real real_rand::prelude::*"]
     );
 }
 
 #[test]
 fn each_real_crate_has_its_remedy() {
-    let root = format!("{LINE}use crossbeam_channel::bounded;\nuse tokio::spawn;");
-    let found =
-        slips("crossbeam-channel = '0.5'\ntokio = '1'", &[("src/lib.rs", &root)]).of_machine;
+    let root = format!("{IMPORT}use crossbeam_channel::bounded;\nuse tokio::spawn;");
+    let found = lint("crossbeam-channel = '0.5'\ntokio = '1'", &[("src/lib.rs", &root)]).of_machine;
     let [channel, tokio] = &found[..] else { panic!("{found:?}") };
     assert!(
         channel.contains("in kv/Cargo.toml, write `crossbeam-channel.workspace = true`"),
@@ -115,7 +119,7 @@ fn each_real_crate_has_its_remedy() {
 }
 
 #[test]
-fn the_running_test_program_needs_the_line_but_no_other_program() {
+fn only_the_running_binary_needs_the_labstd_import() {
     let sleeps = "fn f() { std::thread::sleep(T) }";
     let others = [
         ("src/lib.rs", ""),
@@ -123,19 +127,19 @@ fn the_running_test_program_needs_the_line_but_no_other_program() {
         ("src/main.rs", sleeps),
         ("tests/other.rs", sleeps),
     ];
-    assert!(slips("", &others).of_machine.is_empty());
+    assert!(lint("", &others).of_machine.is_empty());
     for root in ["tests/my_tests.rs", "tests/my-tests/main.rs"] {
-        let found = slips("", &[("src/lib.rs", LINE), (root, sleeps)]).of_machine.concat();
+        let found = lint("", &[("src/lib.rs", IMPORT), (root, sleeps)]).of_machine.concat();
         assert!(found.contains(&format!("as std;` to kv/{root}")), "{found}");
     }
 }
 
-fn habits(source: &str) -> String {
-    slips("", &[("src/lib.rs", source)]).of_habit.join("\n")
+fn lint_library(source: &str) -> String {
+    lint("", &[("src/lib.rs", source)]).of_habit.join("\n")
 }
 
 #[test]
-fn a_static_that_can_change_is_named() {
+fn a_mutable_static_is_reported() {
     for source in [
         "pub static IDS: AtomicU64 = AtomicU64::new(0);",
         "fn id() -> &'static u64 { static mut IDS: u64 = 0; }",
@@ -144,39 +148,39 @@ fn a_static_that_can_change_is_named() {
     ] {
         let start =
             "kv/src/lib.rs:2: the static IDS can change, but all servers and all runs share it";
-        assert!(habits(&format!("\n{source}")).starts_with(start), "{source}");
+        assert!(lint_library(&format!("\n{source}")).starts_with(start), "{source}");
     }
     for source in [
         "lazy_static! { static ref NAME: String = f(); static ref IDS: Mutex<u8> = g(); }",
         "static IDS: LazyLock<RwLock<u8>> = LazyLock::new(|| { f() });",
     ] {
         let start = "kv/src/lib.rs:1: the static IDS can change, but all servers share it, and";
-        assert!(habits(source).starts_with(start), "{source}");
+        assert!(lint_library(source).starts_with(start), "{source}");
     }
 }
 
 #[test]
-fn constants_and_locals_are_not_named() {
+fn constants_and_thread_locals_are_not_reported() {
     let source = "static NAMES: &[&'static str] = &[]; static START: LazyLock<Instant> = f(Mutex);
         thread_local! { static OWN: Mutex<u8> = f(); } static INIT: Once = Once::new();
         fn f<T: 'static>(x: &'static Mutex<T>) {}";
-    assert_eq!(habits(source), "");
+    assert_eq!(lint_library(source), "");
 }
 
 #[test]
-fn a_guard_that_is_dropped_at_once_is_named() {
+fn an_immediately_dropped_guard_is_reported() {
     for call in ["lock()", "lock().unwrap()", "lock().expect(\"a\")"] {
         assert_eq!(
-            habits(&format!("fn f() {{\n let _ = self.state.{call}; }}")),
+            lint_library(&format!("fn f() {{\n let _ = self.state.{call}; }}")),
             "kv/src/lib.rs:2: `let _ = ...lock()` releases the lock at once: write `let _guard =`"
         );
     }
     let others = "fn f() { let _guard = a.lock(); let _ = a.lock().pop(); let _ = file.write(b); }";
-    assert_eq!(habits(others), "");
+    assert_eq!(lint_library(others), "");
 }
 
 #[test]
-fn only_a_compiled_static_is_named() {
+fn only_compiled_statics_are_reported() {
     let item = "static IDS: Mutex<u8> = f();";
     for (root, count) in [
         ("mod worker;", 1),
@@ -186,6 +190,6 @@ fn only_a_compiled_static_is_named() {
         (&format!("#[cfg(test)] mod tests {{ {item} }}"), 0),
     ] {
         let files = [("src/lib.rs", root), ("src/worker.rs", item), ("src/worker copy.rs", item)];
-        assert_eq!(slips("", &files).of_habit.len(), count, "{root}");
+        assert_eq!(lint("", &files).of_habit.len(), count, "{root}");
     }
 }

@@ -1,4 +1,4 @@
-//! Finds code that compiles, but that a simulated server must not have.
+//! Lints for mutable statics, and for lock guards that are dropped immediately.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -7,42 +7,41 @@ use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use super::Source;
 use super::paths::is_punct;
 
-/// The types whose value can change behind a shared reference, apart from the atomics.
-const CHANGING: [&str; 8] =
+/// The types with interior mutability, apart from the atomics.
+const MUTABLE_TYPES: [&str; 8] =
     ["Mutex", "RwLock", "OnceLock", "OnceCell", "UnsafeCell", "Sender", "SyncSender", "Receiver"];
 
-/// The methods that return the guard of a lock.
-const LOCKING: [&str; 3] = ["lock", "read", "write"];
+const LOCK_METHODS: [&str; 3] = ["lock", "read", "write"];
 
-/// Describes the statics whose value can change, and the guards that are dropped at once.
+/// Returns a warning for each mutable static and each immediately dropped guard.
 pub(super) fn find(sources: &[Source]) -> Vec<String> {
-    let items = items(sources);
-    let changing = changing_types(items.iter().map(|(_, tokens)| &tokens[..]));
+    let items = crate_statements(sources);
+    let mutable = mutable_types(items.iter().map(|(_, tokens)| &tokens[..]));
     let describe = |(file, tokens): &(&String, Vec<TokenTree>)| {
-        let (token, text) = shared_static(tokens, &changing).or_else(|| dropped_guard(tokens))?;
+        let (token, text) = shared_static(tokens, &mutable).or_else(|| dropped_guard(tokens))?;
         Some(format!("{file}:{}: {text}", token.span().start().line))
     };
     items.iter().filter_map(describe).collect()
 }
 
-/// Returns the name and the place of the first static whose value can change.
+/// Returns the name and source location of the first mutable static.
 pub(super) fn first_static(sources: &[Source]) -> Option<String> {
-    let items = items(sources);
-    let changing = changing_types(items.iter().map(|(_, tokens)| &tokens[..]));
+    let items = crate_statements(sources);
+    let mutable = mutable_types(items.iter().map(|(_, tokens)| &tokens[..]));
     items.iter().find_map(|(file, tokens)| {
-        let (name, _) = shared_static(tokens, &changing)?;
+        let (name, _) = shared_static(tokens, &mutable)?;
         Some(format!("{name} ({file}:{})", name.span().start().line))
     })
 }
 
 /// Returns the statements of the crate whose root is the first file, each with its file.
-fn items(sources: &[Source]) -> Vec<(&String, Vec<TokenTree>)> {
+fn crate_statements(sources: &[Source]) -> Vec<(&String, Vec<TokenTree>)> {
     let mut items = Vec::new();
     let mut unused = Vec::from_iter(sources.iter().skip(1));
     let mut modules = VecDeque::from_iter(sources.first());
     while let Some(source) = modules.pop_front() {
-        statements(source.tokens.clone(), &mut |tokens| {
-            modules.extend(unused.extract_if(.., |file| declares(tokens, &file.name)));
+        visit_statements(source.tokens.clone(), &mut |tokens| {
+            modules.extend(unused.extract_if(.., |file| declares_module(tokens, &file.name)));
             items.push((&source.name, tokens.to_vec()));
         });
     }
@@ -50,7 +49,7 @@ fn items(sources: &[Source]) -> Vec<(&String, Vec<TokenTree>)> {
 }
 
 /// Returns whether a statement may make a file a module.
-fn declares(statement: &[TokenTree], file: &str) -> bool {
+fn declares_module(statement: &[TokenTree], file: &str) -> bool {
     let Some([name, TokenTree::Punct(_)]) = after(statement, "mod") else { return false };
     let quoted = format!("{}\"]", file.rsplit('/').next().unwrap_or(file));
     file.ends_with(&format!("/{name}.rs"))
@@ -66,7 +65,7 @@ fn attributes(statement: &[TokenTree]) -> impl Iterator<Item = String> {
 
 /// Calls `visit` with the tokens up to each `;` or block, at any depth. Skips unit tests, and
 /// `thread_local!`, whose statics belong to one thread.
-fn statements(tokens: TokenStream, visit: &mut impl FnMut(&[TokenTree])) {
+fn visit_statements(tokens: TokenStream, visit: &mut impl FnMut(&[TokenTree])) {
     let is_block = |token: &TokenTree| matches!(token, TokenTree::Group(group) if group.delimiter() == Delimiter::Brace);
     let tokens: Vec<TokenTree> = tokens.into_iter().collect();
     for statement in tokens.split_inclusive(|token| is_punct(token, ';') || is_block(token)) {
@@ -77,7 +76,7 @@ fn statements(tokens: TokenStream, visit: &mut impl FnMut(&[TokenTree])) {
         visit(statement);
         for token in statement {
             if let TokenTree::Group(group) = token {
-                statements(group.stream(), visit);
+                visit_statements(group.stream(), visit);
             }
         }
     }
@@ -85,57 +84,57 @@ fn statements(tokens: TokenStream, visit: &mut impl FnMut(&[TokenTree])) {
 
 /// Returns the tokens after a keyword. The lifetime `'static` is not one.
 fn after<'a>(tokens: &'a [TokenTree], keyword: &str) -> Option<&'a [TokenTree]> {
-    let is_at = |&place: &usize| {
-        is_word(&tokens[place], keyword) && (place == 0 || !is_punct(&tokens[place - 1], '\''))
+    let is_at = |&index: &usize| {
+        is_word(&tokens[index], keyword) && (index == 0 || !is_punct(&tokens[index - 1], '\''))
     };
-    (0..tokens.len()).find(is_at).map(|place| &tokens[place + 1..])
+    (0..tokens.len()).find(is_at).map(|index| &tokens[index + 1..])
 }
 
 fn is_word(token: &TokenTree, word: &str) -> bool {
     matches!(token, TokenTree::Ident(ident) if ident == word)
 }
 
-/// Returns [`CHANGING`], and the types of the program that contain such a type.
-fn changing_types<'a>(statements: impl Iterator<Item = &'a [TokenTree]>) -> BTreeSet<String> {
+/// Returns [`MUTABLE_TYPES`], and the crate's types that contain one of them.
+fn mutable_types<'a>(statements: impl Iterator<Item = &'a [TokenTree]>) -> BTreeSet<String> {
     let definition = |tokens| {
         ["struct", "enum", "type"].iter().find_map(|word| after(tokens, word))?.split_first()
     };
     let definitions: Vec<_> = statements.filter_map(definition).collect();
-    let mut changing = BTreeSet::from(CHANGING.map(str::to_owned));
+    let mut mutable = BTreeSet::from(MUTABLE_TYPES.map(str::to_owned));
     while let Some((name, _)) = definitions
         .iter()
-        .find(|(name, rest)| !changing.contains(&name.to_string()) && can_change(rest, &changing))
+        .find(|(name, rest)| !mutable.contains(&name.to_string()) && is_mutable(rest, &mutable))
     {
-        changing.insert(name.to_string());
+        mutable.insert(name.to_string());
     }
-    changing
+    mutable
 }
 
-fn can_change(tokens: &[TokenTree], changing: &BTreeSet<String>) -> bool {
+fn is_mutable(tokens: &[TokenTree], mutable: &BTreeSet<String>) -> bool {
     tokens.iter().any(|token| match token {
-        TokenTree::Group(group) => can_change(&Vec::from_iter(group.stream()), changing),
+        TokenTree::Group(group) => is_mutable(&Vec::from_iter(group.stream()), mutable),
         TokenTree::Ident(name) => {
             let name = name.to_string();
-            name.starts_with("Atomic") || changing.contains(&name)
+            name.starts_with("Atomic") || mutable.contains(&name)
         }
         TokenTree::Punct(_) | TokenTree::Literal(_) => false,
     })
 }
 
-/// Describes a static whose value can change.
+/// Returns a warning if the statement declares a mutable static.
 fn shared_static<'a>(
     statement: &'a [TokenTree],
-    changing: &BTreeSet<String>,
+    mutable: &BTreeSet<String>,
 ) -> Option<(&'a TokenTree, String)> {
     let declaration = after(statement, "static")?.split(|token| is_punct(token, '=')).next()?;
     let colon = declaration.iter().position(|token| is_punct(token, ':'))?;
     let (head, kind) = declaration.split_at(colon);
     let name = head.last()?;
-    if after(head, "mut").is_none() && !can_change(kind, changing) {
+    if after(head, "mut").is_none() && !is_mutable(kind, mutable) {
         return None;
     }
-    let is_of_one_run = after(head, "ref").is_some() || after(kind, "LazyLock").is_some();
-    let harm = match is_of_one_run {
+    let is_per_run = after(head, "ref").is_some() || after(kind, "LazyLock").is_some();
+    let harm = match is_per_run {
         true => "all servers share it, and it survives their crashes",
         false => "all servers and all runs share it, so a seed may not repeat its run",
     };
@@ -145,7 +144,9 @@ fn shared_static<'a>(
 
 /// Describes `let _ = mutex.lock();`. The compiler rejects this only for the real std's guards.
 fn dropped_guard(statement: &[TokenTree]) -> Option<(&TokenTree, String)> {
-    let [pattern, _equals, value @ .., _semicolon] = after(statement, "let")? else { return None };
+    let [pattern, _equals, value @ .., _semicolon] = after(statement, "let")? else {
+        return None;
+    };
     let value = match value {
         [rest @ .., _dot, method, _] if is_word(method, "unwrap") || is_word(method, "expect") => {
             rest
@@ -154,7 +155,7 @@ fn dropped_guard(statement: &[TokenTree]) -> Option<(&TokenTree, String)> {
     };
     let [.., dot, method, TokenTree::Group(arguments)] = value else { return None };
     let locks = is_punct(dot, '.')
-        && LOCKING.iter().any(|name| is_word(method, name))
+        && LOCK_METHODS.iter().any(|name| is_word(method, name))
         && arguments.stream().is_empty();
     let text = format!("`let _ = ...{method}()` releases the lock at once: write `let _guard =`");
     (is_word(pattern, "_") && locks).then_some((pattern, text))

@@ -1,4 +1,4 @@
-//! Finds items that use the threads, the clock or the chance of the machine.
+//! Lints for uses of real threads, clocks and randomness, which the simulator cannot control.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,13 @@ use super::packages::Dependency;
 use super::{Source, paths};
 
 /// The line that gives a crate labstd's items under the name `std`.
-const LINE: &str = "#[macro_use] extern crate labstd as std;";
+const IMPORT: &str = "#[macro_use] extern crate labstd as std;";
 
 /// If a file contains this text, its author has allowed such items.
-const ALLOWED: &str = "clippy::disallowed_";
+const OPT_OUT_MARKER: &str = "clippy::disallowed_";
 
 /// The items of std that labstd replaces, by their modules.
-const OF_STD: [(&str, &str); 6] = [
+const STD_ITEMS: [(&str, &str); 6] = [
     (
         "std::thread",
         "* Builder available_parallelism current panicking park park_timeout scope sleep spawn yield_now",
@@ -30,10 +30,10 @@ const OF_STD: [(&str, &str); 6] = [
 const THREAD_LOCAL: [&str; 2] = ["std::thread_local", "thread_local"];
 
 /// The packages for which labstd has a replacement.
-const REPLACED: [&str; 4] = ["crossbeam-channel", "lazy_static", "parking_lot", "rand"];
+const REPLACED_CRATES: [&str; 4] = ["crossbeam-channel", "lazy_static", "parking_lot", "rand"];
 
 /// Packages that have no replacement, and what a lab uses instead.
-const OTHERS: [(&str, &str); 8] = [
+const UNSUPPORTED_CRATES: [(&str, &str); 8] = [
     ("async-std", "std::thread"),
     ("crossbeam", "crossbeam-channel and std::thread"),
     ("fastrand", "rand"),
@@ -44,75 +44,75 @@ const OTHERS: [(&str, &str); 8] = [
     ("tokio", "std::thread"),
 ];
 
-/// The items of rand that draw from the machine. The others only compute.
-const OF_RAND: &str = "* fill make_rng prelude random random_bool random_iter random_range \
+/// The items of rand that use OS entropy. The others are deterministic.
+const RAND_ENTROPY_ITEMS: &str = "* fill make_rng prelude random random_bool random_iter random_range \
     random_ratio rng rngs::OsRng rngs::SysRng rngs::ThreadRng thread_rng";
 
-/// Describes what a crate takes from the machine, with the remedy: one slip for std, and one
-/// for each other crate. The first source is the root of the crate.
+/// Returns warnings with suggested fixes: at most one for std, and one for each other crate. The
+/// first source is the crate root.
 pub(super) fn find(
     sources: &[Source],
     manifest: &str,
     dependencies: &BTreeMap<String, Dependency>,
 ) -> Vec<String> {
     let Some(root) = sources.first() else { return Vec::new() };
-    let line = Line::of(&root.tokens);
+    let import = Import::detect(&root.tokens);
     let mut uses = Vec::new();
-    for source in sources.iter().filter(|source| !source.text.contains(ALLOWED)) {
+    for source in sources.iter().filter(|source| !source.text.contains(OPT_OUT_MARKER)) {
         let paths = paths::find(source.tokens.clone());
         uses.extend(paths.into_iter().map(|(number, path)| (&source.name, number, path)));
     }
     // A real hash map only spoils the replay, so another item is the likelier cause of a failure.
     uses.sort_by_key(|(_, _, path)| path.starts_with("std::collections::"));
-    // The first slip for each remedy.
-    let mut slips = BTreeMap::new();
+    // Keep only the first warning for each fix.
+    let mut lints = BTreeMap::new();
     for (file, number, path) in uses {
-        let remedy = if line.misses(&path) {
-            Some(line.remedy(&root.name, manifest, dependencies))
+        let remedy = if import.is_real_std(&path) {
+            Some(import.remedy(&root.name, manifest, dependencies))
         } else {
             let (name, item) = path.split_once("::").unwrap_or((&path, ""));
             dependencies.get(name).and_then(|it| remedy(&it.package, item, manifest))
         };
         if let Some(remedy) = remedy {
-            slips.entry(remedy).or_insert_with(|| format!("{file}:{number} uses the real {path}"));
+            lints.entry(remedy).or_insert_with(|| format!("{file}:{number} uses the real {path}"));
         }
     }
-    let describe = |(remedy, slip)| format!("{slip}, which the simulator cannot see\n  {remedy}");
-    slips.into_iter().map(describe).collect()
+    let describe = |(remedy, lint)| format!("{lint}, which the simulator cannot see\n  {remedy}");
+    lints.into_iter().map(describe).collect()
 }
 
-/// Whether a crate has the [`LINE`].
+/// Whether a crate has the [`IMPORT`].
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Line {
-    Whole,
+enum Import {
+    Complete,
     WithoutMacros,
     Missing,
 }
 
-impl Line {
-    fn of(root: &TokenStream) -> Self {
+impl Import {
+    fn detect(root: &TokenStream) -> Self {
         let words: Vec<String> = root.clone().into_iter().map(|token| token.to_string()).collect();
         let wanted = ["extern", "crate", "labstd", "as", "std"];
         let Some(start) = words.windows(wanted.len()).position(|words| words == wanted) else {
-            return Line::Missing;
+            return Import::Missing;
         };
         let mut attributes = words[..start].rchunks(2).take_while(|pair| pair[0] == "#");
         match attributes.any(|pair| pair[1].contains("macro_use")) {
-            true => Line::Whole,
-            false => Line::WithoutMacros,
+            true => Import::Complete,
+            false => Import::WithoutMacros,
         }
     }
 
     /// Whether this path means an item of the real std.
-    fn misses(self, path: &str) -> bool {
-        let is_of = |(module, items): &(&str, &str)| {
+    fn is_real_std(self, path: &str) -> bool {
+        let is_in = |(module, items): &(&str, &str)| {
             let item = path.strip_prefix(module).and_then(|rest| rest.strip_prefix("::"));
             item.is_some_and(|item| is_listed(item, items))
         };
         match self {
-            Line::Whole => false,
-            Line::WithoutMacros => path == THREAD_LOCAL[1],
-            Line::Missing => THREAD_LOCAL.contains(&path) || OF_STD.iter().any(is_of),
+            Import::Complete => false,
+            Import::WithoutMacros => path == THREAD_LOCAL[1],
+            Import::Missing => THREAD_LOCAL.contains(&path) || STD_ITEMS.iter().any(is_in),
         }
     }
 
@@ -123,29 +123,33 @@ impl Line {
         dependencies: &BTreeMap<String, Dependency>,
     ) -> String {
         match (self, dependencies.contains_key("labstd")) {
-            (Line::WithoutMacros, _) => format!("write the whole line `{LINE}` in {root}"),
-            (_, true) => format!("add the line `{LINE}` to {root}, above its modules"),
+            (Import::WithoutMacros, _) => {
+                format!("write the whole line `{IMPORT}` in {root}")
+            }
+            (_, true) => format!("add the line `{IMPORT}` to {root}, above its modules"),
             (_, false) => {
-                format!("add the line `{LINE}` to {root}, and the dependency labstd to {manifest}")
+                format!(
+                    "add the line `{IMPORT}` to {root}, and the dependency labstd to {manifest}"
+                )
             }
         }
     }
 }
 
-/// Says what to do, if this item of a dependency uses the machine.
+/// Suggests a fix if this item of a dependency is nondeterministic.
 fn remedy(package: &str, item: &str, manifest: &str) -> Option<String> {
-    let is_seeded_by_machine = item.ends_with("::from_entropy") || item.ends_with("::from_os_rng");
-    if package == "rand" && !is_listed(item, OF_RAND) && !is_seeded_by_machine {
+    let is_os_seeded = item.ends_with("::from_entropy") || item.ends_with("::from_os_rng");
+    if package == "rand" && !is_listed(item, RAND_ENTROPY_ITEMS) && !is_os_seeded {
         return None;
     }
-    if REPLACED.contains(&package) {
+    if REPLACED_CRATES.contains(&package) {
         let replacement = format!("labstd-{}", package.replace('_', "-"));
         return Some(format!(
             "in {manifest}, write `{package}.workspace = true`; outside the course's workspaces, \
              take the package {replacement} under that name"
         ));
     }
-    let (_, instead) = OTHERS.iter().find(|(name, _)| *name == package)?;
+    let (_, instead) = UNSUPPORTED_CRATES.iter().find(|(name, _)| *name == package)?;
     Some(format!("use {instead} instead of {package}"))
 }
 
