@@ -1,4 +1,4 @@
-//! The life of a key, in a service whose messages have names that the kit does not know.
+//! Tests key histories on a service whose message names the framework does not know.
 
 use record::step::{Fault, Site, Step, What};
 use record::{FailureKind, Finding};
@@ -54,7 +54,7 @@ impl Run {
         );
     }
 
-    fn assert_tells(self, finding: &Finding, texts: &[&str]) {
+    fn assert_shows(self, finding: &Finding, texts: &[&str]) {
         let lines = story::lines(&Told::new(self.steps, finding).story, Length::Core);
         let all = Vec::from_iter(lines.iter().map(|line| line.trim())).join(" ");
         for text in texts {
@@ -62,7 +62,7 @@ impl Run {
         }
     }
 
-    /// The key `k` is in shard 7. The client first asks S1, which refuses.
+    /// The key `k` is in shard 7. The client first asks S1, which rejects the request.
     fn operation(&mut self, to: u64, value: &str, reply: &str) {
         self.begin("k", value);
         self.add(None, json!({"kind": "shard", "shard": 7}));
@@ -74,7 +74,7 @@ impl Run {
 }
 
 #[test]
-fn a_lost_key_shows_the_moves_of_its_shard_and_counts_the_rest() {
+fn a_lost_key_shows_its_shard_transfers_and_counts_rejections() {
     let mut run = Run::new();
     run.operation(0, "precious", "");
     run.call(Some(2), 0, r#"Db.Pull {"part":7,"epoch":2}"#, r#"{"status":"Wait"}"#);
@@ -84,8 +84,8 @@ fn a_lost_key_shows_the_moves_of_its_shard_and_counts_the_rest() {
     run.call(Some(0), 1, r#"Log.Copy {"command":"k"}"#, "true");
     run.call(Some(0), 2, r#"Db.Pull {"part":7,"epoch":3}"#, r#"{"rows":{}}"#);
     run.operation(0, "", "");
-    let told = Told::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
-    let lines = story::lines(&told.story, Length::Core);
+    let summary = Told::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
+    let lines = story::lines(&summary.story, Length::Core);
     let expected = [
         r#"the history of "k" in shard 7 ("#,
         "S0 is a-0, S2 is b-0",
@@ -96,15 +96,15 @@ fn a_lost_key_shows_the_moves_of_its_shard_and_counts_the_rest() {
         r#"test → S0 Ask name="k", data="" ⇒ status="Fine""#,
     ];
     assert_eq!(lines.len(), expected.len(), "{lines:#?}");
-    assert_eq!(told.story.life.as_ref().map(|life| life.refused), Some(3));
+    assert_eq!(summary.story.life.as_ref().map(|life| life.refused), Some(3));
     for (line, text) in lines.iter().zip(expected) {
         assert!(line.contains(text), "{text} is missing in {lines:#?}");
     }
-    assert_eq!(told.layer_below(), Some("Log"));
+    assert_eq!(summary.layer_below(), Some("Log"));
 }
 
 #[test]
-fn a_late_move_names_the_calls_that_have_overtaken_it() {
+fn a_late_transfer_names_the_calls_that_overtook_it() {
     let mut run = Run::new();
     run.operation(0, "precious", "");
     for (method, num) in [("Freeze", 5), ("Delete", 5), ("Install", 4)] {
@@ -112,7 +112,7 @@ fn a_late_move_names_the_calls_that_have_overtaken_it() {
     }
     run.operation(0, "", "");
     let late = "shard=7, num=4 ⇒ true (its group had answered Freeze and Delete for num=5)";
-    run.assert_tells(&Finding::new(FailureKind::WrongHistory).key("k"), &[late]);
+    run.assert_shows(&Finding::new(FailureKind::WrongHistory).key("k"), &[late]);
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn the_write_at_the_difference_is_shown_although_the_reply_lacks_its_middle() {
         }
         run.operation(0, "", &format!("<0>{}<28><29>", printing::GAP));
         let finding = Finding::new(FailureKind::WrongResult).key("k");
-        run.assert_tells(
+        run.assert_shows(
             &finding.expected("<2><3><4>").found(found),
             &[r#"S2 Ask name="k", data="<3>""#],
         );
@@ -140,7 +140,7 @@ fn a_value_of_another_key_comes_with_its_write() {
     run.call(None, 0, r#"Db.Ask {"name":"j","data":"foreign"}"#, "true");
     run.add(None, json!({"kind": "result", "text": "done"}));
     run.operation(0, "", "foreign");
-    run.assert_tells(
+    run.assert_shows(
         &Finding::new(FailureKind::WrongHistory).key("k"),
         &[r#"name="j""#, "(another key)"],
     );
@@ -164,7 +164,7 @@ fn a_query_without_a_key_shows_each_reply_and_the_change_before_it() {
     run.add(None, json!({"kind": "result", "text": "done"}));
     let change = format!("shards {:?} → {:?}", [1; 10], [2; 10]);
     let texts = ["the latest operations", "Join gid=1", &change, "Ok: num=1", "Ok: num=0"];
-    run.assert_tells(&Finding::new(FailureKind::WrongHistory), &texts);
+    run.assert_shows(&Finding::new(FailureKind::WrongHistory), &texts);
 }
 
 #[test]
@@ -183,16 +183,16 @@ fn the_wrong_reply_and_the_request_behind_it_are_whole() {
         r#"{"1"=["north-0", "north-1", "north-2"], "4"=["south-0", "south-1", "south-2"]}"#;
     let join = format!("Join servers={groups}, old={groups}, client=7, sequence=1 ⇒ true");
     let reply = format!("config={{num=3, shards={:?}, groups={groups}}}", [1001; 10]);
-    run.assert_tells(&Finding::new(FailureKind::WrongHistory), &[&join, &reply]);
+    run.assert_shows(&Finding::new(FailureKind::WrongHistory), &[&join, &reply]);
 }
 
 #[test]
-fn a_key_of_the_test_gives_no_keys_to_a_controller() {
+fn a_controller_stays_keyless_if_the_finding_has_a_key() {
     let mut run = Run::new();
     run.begin("", "");
     run.call(None, 0, "Db.Query -1", "3");
     run.add(None, json!({"kind": "result", "text": "done"}));
-    run.assert_tells(&Finding::new(FailureKind::WrongResult).key("4"), &["the latest operations"]);
+    run.assert_shows(&Finding::new(FailureKind::WrongResult).key("4"), &["the latest operations"]);
 }
 
 #[test]
@@ -203,7 +203,7 @@ fn a_configuration_may_be_the_whole_reply() {
         run.call(None, 0, "Db.Query -1", reply);
         run.add(None, json!({"kind": "result", "text": "done"}));
         let finding = Finding::new(FailureKind::WrongResult).index(&3);
-        run.assert_tells(&finding, &["the latest operations", "Query -1"]);
+        run.assert_shows(&finding, &["the latest operations", "Query -1"]);
     }
 }
 
@@ -214,11 +214,11 @@ fn a_request_for_a_configuration_is_not_that_configuration() {
     run.call(None, 1, r#"Db.Query {"num":3,"id":8}"#, r#""NotMe""#);
     run.call(None, 0, r#"Db.Query {"num":3,"id":8}"#, r#"{"num":3,"shards":[5]}"#);
     run.add(None, json!({"kind": "result", "text": "done"}));
-    run.assert_tells(&Finding::new(FailureKind::WrongResult).index(&3).shard(&0), &["shards=[5]"]);
+    run.assert_shows(&Finding::new(FailureKind::WrongResult).index(&3).shard(&0), &["shards=[5]"]);
 }
 
 #[test]
-fn the_wrong_read_of_another_thread_shows_the_lost_question_of_its_server() {
+fn a_stale_read_on_a_different_thread_shows_the_lost_ping() {
     let mut run = Run::new();
     run.operation(2, "new", "");
     run.add(Some(0), json!({"kind": "call", "of": 8, "message": 1, "text": "View.Ping 1"}));
@@ -226,7 +226,7 @@ fn the_wrong_read_of_another_thread_shows_the_lost_question_of_its_server() {
     run.operation(0, "", "old");
     run.add(None, json!({"kind": "failure", "of": 0}));
     let finding = Finding::new(FailureKind::WrongResult).found("old");
-    run.assert_tells(&finding, &["→ ? Ping 1 (has not arrived)", r#"data="old""#]);
+    run.assert_shows(&finding, &["→ ? Ping 1 (has not arrived)", r#"data="old""#]);
 }
 
 #[test]
@@ -239,8 +239,8 @@ fn a_handler_that_saves_the_old_snapshot_is_not_said_to_restore_one() {
         run.add(Some(0), json!({"kind": "persist", "of": handler, "snapshot": snapshot}));
     }
     run.operation(0, "", "");
-    let told = Told::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
-    let text = story::lines(&told.story, Length::Core).join("\n");
+    let summary = Told::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
+    let text = story::lines(&summary.story, Length::Core).join("\n");
     assert!(text.contains("term=2 ⇒ true (saves a snapshot of 90 bytes)\n"), "{text}");
     assert!(text.contains("term=3 ⇒ true\n"), "{text}");
 }
@@ -253,17 +253,17 @@ fn a_lost_append_is_shown_although_another_one_has_its_value() {
     }
     run.operation(0, "", "axbcdefgh");
     let lost = r#"S2 Ask name="k", data="x""#;
-    run.assert_tells(&Finding::new(FailureKind::WrongHistory).key("k"), &[lost]);
+    run.assert_shows(&Finding::new(FailureKind::WrongHistory).key("k"), &[lost]);
 }
 
 #[test]
-fn a_refused_move_has_overtaken_nothing() {
+fn a_rejected_transfer_does_not_count_as_reordering() {
     let mut run = Run::new();
     run.operation(0, "precious", "");
     run.call(Some(2), 0, r#"Db.Freeze {"shard":7,"num":5}"#, r#"{"status":"NotMe"}"#);
     run.call(Some(2), 0, r#"Db.Install {"shard":7,"num":4}"#, "false");
     run.operation(0, "", "");
-    run.assert_tells(&Finding::new(FailureKind::WrongHistory).key("k"), &["⇒ false 8 "]);
+    run.assert_shows(&Finding::new(FailureKind::WrongHistory).key("k"), &["⇒ false 8 "]);
 }
 
 #[test]
@@ -281,7 +281,7 @@ fn a_lost_write_of_the_empty_key_is_shown() {
         run.add(None, json!({"kind": "result", "text": "done"}));
     }
     let lost = r#"["b\u0000b"] ⇒ data="""#;
-    run.assert_tells(&Finding::new(FailureKind::WrongHistory).key(""), &["history of \"\"", lost]);
+    run.assert_shows(&Finding::new(FailureKind::WrongHistory).key(""), &["history of \"\"", lost]);
 }
 
 #[test]
@@ -290,7 +290,7 @@ fn a_panic_of_a_client_shows_what_its_clerk_has_returned() {
     run.operation(0, "mine", "");
     run.add(None, json!({"kind": "panic"}));
     let texts = [r#"the history of "k""#, "an operation ⇒ done", r#"data="mine""#, "test panics"];
-    run.assert_tells(&Finding::new(FailureKind::Panic), &texts);
+    run.assert_shows(&Finding::new(FailureKind::Panic), &texts);
 }
 
 #[test]
@@ -311,7 +311,7 @@ fn a_stall_that_ends_at_the_failure_is_shown() {
     run.add(Some(1), json!({"kind": "resume", "of": 8, "text": "lock"}));
     run.t = END - 1_000_000;
     run.add(Some(1), json!({"kind": "failure", "of": 8}));
-    run.assert_tells(&Finding::new(FailureKind::Panic), &["stalls for up to 4s before src/a.rs:7"]);
+    run.assert_shows(&Finding::new(FailureKind::Panic), &["stalls for up to 4s before src/a.rs:7"]);
 }
 
 #[test]
@@ -327,8 +327,8 @@ fn wrong_owners_show_the_request_that_has_made_them() {
         run.t += 1_000_000;
         run.add(None, json!({"kind": "result", "text": "done"}));
     }
-    let told = Told::new(run.steps, &Finding::new(FailureKind::WrongResult).index(&2).shard(&0));
-    let [request, change] = &told.story.steps[..] else { panic!("{:#?}", told.story) };
+    let summary = Told::new(run.steps, &Finding::new(FailureKind::WrongResult).index(&2).shard(&0));
+    let [request, change] = &summary.story.steps[..] else { panic!("{:#?}", summary.story) };
     assert!(request.text.contains("gid=2") && change.text.contains("num 1 → 2"));
 }
 
@@ -344,7 +344,7 @@ fn a_change_long_after_a_reply_is_not_its_arrival() {
         run.add(Some(0), json!({"kind": "state", "of": 9, "peer": 0, "text": "n=1"}));
         run.t -= 1_000_000;
         run.add(Some(0), json!({"kind": "state", "of": caller, "peer": 0, "text": "n=2"}));
-        run.assert_tells(&Finding::new(FailureKind::Assertion), &[text]);
+        run.assert_shows(&Finding::new(FailureKind::Assertion), &[text]);
     }
 }
 
@@ -368,7 +368,7 @@ fn repetitions_say_how_many_replies_were_lost() {
         );
     }
     let text = "⇒ 2 (2 times until 0.013, 1 with a lost reply)";
-    run.assert_tells(&Finding::new(FailureKind::Assertion), &[text]);
+    run.assert_shows(&Finding::new(FailureKind::Assertion), &[text]);
 }
 
 #[test]
@@ -382,6 +382,6 @@ fn a_short_history_is_whole_and_a_long_one_keeps_its_rejected_write() {
         for n in 0..reads {
             run.operation(0, "", &format!("read {n}"));
         }
-        run.assert_tells(&Finding::new(FailureKind::WrongHistory).key("k"), texts);
+        run.assert_shows(&Finding::new(FailureKind::WrongHistory).key("k"), texts);
     }
 }

@@ -1,4 +1,4 @@
-//! The report of a run that makes no progress.
+//! Tests the report on a run that makes no progress.
 
 use record::step::{Fault, Parties, Site, Step, What};
 use record::{FailureKind, Finding};
@@ -14,10 +14,10 @@ struct Run {
 
 impl Run {
     fn new() -> Self {
-        Self::of(&Finding::new(FailureKind::NoProgress).servers([2]))
+        Self::failing(&Finding::new(FailureKind::NoProgress).servers([2]))
     }
 
-    fn of(finding: &Finding) -> Self {
+    fn failing(finding: &Finding) -> Self {
         let mut run = Run { progress: Progress::until(10_000 * MS, finding), now: 0 };
         for peer in 0..4 {
             run.fault(Fault::Boot { peer });
@@ -152,7 +152,7 @@ fn a_value_that_moves_back_does_not_look_constant() {
 }
 
 #[test]
-fn equal_fields_stay_and_an_old_state_says_so() {
+fn equal_fields_are_shown_and_stale_states_are_marked() {
     let mut run = Run::new();
     run.now = 3000 * MS;
     run.state(0, 1, "S { commit: 0, applied: 0 }");
@@ -257,8 +257,8 @@ fn servers_are_one_group_although_their_names_have_no_hyphen() {
 }
 
 #[test]
-fn a_call_without_its_effect_has_its_own_calls_in_order() {
-    let mut run = Run::of(&Finding::new(FailureKind::NoEffect).waiting("change"));
+fn a_call_without_effect_lists_its_rpcs_in_order() {
+    let mut run = Run::failing(&Finding::new(FailureKind::NoEffect).waiting("change"));
     for (text, calls) in [
         ("change(1)", &[("Kv.Put", Some("0"))][..]),
         ("change(2)", &[("Kv.Get", Some("1")), ("Kv.Put", None), ("Kv.Put", Some("2"))]),
@@ -425,7 +425,7 @@ fn a_move_that_has_not_returned_is_listed() {
 }
 
 #[test]
-fn only_counters_go_back_and_a_replay_is_no_new_configuration() {
+fn only_counters_regress_and_log_replay_is_ignored() {
     let mut run = Run::with_groups(&["a-0", "a-1", "b-0"], 5);
     run.states(0, &["config_num=6", "config_num=7"]);
     run.states(2, &["pending_config_num=5 uncommitted=2", "pending_config_num=0 uncommitted=0"]);
@@ -478,7 +478,7 @@ fn an_item_of_a_short_list_is_not_called_absent() {
 }
 
 #[test]
-fn what_a_restart_forgets_is_no_finding() {
+fn volatile_state_lost_in_a_restart_is_not_reported() {
     let mut run = Run::with_groups(&["g-1-0", "g-2-0"], 5);
     run.states(0, &["S { op_status: {} }", "S { op_status: {57: Waiting} }"]);
     run.restart(0);
@@ -499,7 +499,7 @@ fn a_change_that_other_steps_may_have_made_has_no_line_and_no_exact_time() {
 }
 
 #[test]
-fn the_numbers_of_several_clerks_are_no_sequence() {
+fn sequence_numbers_of_different_clerks_are_not_merged() {
     for (ids, expected) in [
         ([1, 1, 1], "seq=9 … 1, client=…00001 ⇒"),
         ([1, 2, 3], "seq=1, client=…00003 (the last of several) ⇒"),
@@ -577,7 +577,7 @@ fn a_young_call_is_not_blamed_and_an_old_one_is_not_called_the_last() {
 fn an_operation_that_breaks_a_limit_alone_is_shown() {
     let mut finding = Finding::new(FailureKind::TooCostly).waiting("a put");
     finding.key = Some("k".to_owned());
-    let mut run = Run::of(&finding);
+    let mut run = Run::failing(&finding);
     for (text, millis) in [("get(x)", 900), ("put(k)", 600)] {
         run.add(0, None, 0, What::Enter { text });
         run.now += millis * MS;
@@ -587,8 +587,8 @@ fn an_operation_that_breaks_a_limit_alone_is_shown() {
 }
 
 #[test]
-fn a_slow_test_shows_an_operation_of_those_that_take_the_time() {
-    let mut run = Run::of(&Finding::new(FailureKind::TooCostly).waiting("the operations"));
+fn a_slow_test_shows_the_time_weighted_median_operation() {
+    let mut run = Run::failing(&Finding::new(FailureKind::TooCostly).waiting("the operations"));
     for rounds in [1, 1, 5, 1] {
         run.add(0, None, 0, What::Enter { text: "put(k)" });
         run.send(2, "Kv.Put", "1");
@@ -616,7 +616,7 @@ fn a_slow_test_shows_an_operation_of_those_that_take_the_time() {
 
 #[test]
 fn a_state_that_is_too_large_comes_with_its_contents() {
-    let mut run = Run::of(&Finding::new(FailureKind::TooCostly));
+    let mut run = Run::failing(&Finding::new(FailureKind::TooCostly));
     run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
     run.state(0, 1, "S { applied: 9, replies: [] }");
     run.state(1, 1, &format!("S {{ applied: 9, replies: {:?} }}", ["an old reply"; 40]));
@@ -625,7 +625,7 @@ fn a_state_that_is_too_large_comes_with_its_contents() {
 }
 
 #[test]
-fn only_the_faults_that_last_are_in_force() {
+fn only_active_faults_are_listed() {
     let mut run = Run::new();
     for (kind, at) in [("pause", 2000 * MS), ("loss", 20_000 * MS)] {
         run.fault(Fault::Begin { kind, servers: Parties(0b1), others: Parties(0b10) });

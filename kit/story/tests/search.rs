@@ -1,4 +1,4 @@
-//! The search in the steps of a run.
+//! Tests searching the steps of a run, as `lab grep` does.
 
 use record::step::{Step, What};
 use record::story::Story;

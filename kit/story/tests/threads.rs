@@ -1,10 +1,10 @@
-//! Stories about threads. The tester's own tests have the others, but it ignores their threads.
+//! Tests how trace summaries show threads, which the tester's own tests cannot cover.
 
 use record::{FailureKind, Finding};
 use story::{Steps, Told};
 
-/// Tells the story of events, which come a second apart. Each has its thread and its other fields.
-fn tell(events: &[(u64, &str)], finding: &Finding) -> Vec<String> {
+/// Summarizes events that are a second apart. Each is a thread number and the other JSON fields.
+fn report(events: &[(u64, &str)], finding: &Finding) -> Vec<String> {
     let mut steps = Steps::until(u64::from(u32::MAX) << 8);
     for (second, (thread, fields)) in (1_u64..).zip(events) {
         let t = second * 1_000_000_000;
@@ -35,14 +35,14 @@ fn a_thread_that_outlives_its_server_leads_to_its_own_kill() {
         "S0 crashes",
         "S0's thread 'ticker' continues after sleep at a.rs:3 (after its server's kill; 2 times until 6.000)",
     ];
-    assert_eq!(tell(&events, &finding), expected);
+    assert_eq!(report(&events, &finding), expected);
 }
 
 #[test]
 fn only_a_panic_of_the_code_under_test_is_a_step() {
     let events = [SPAWN, (7, r#""server":0,"kind":"panic""#)];
-    assert_eq!(tell(&events, &Finding::new(FailureKind::Panic)), ["S0's thread 'ticker' panics"]);
-    assert_eq!(tell(&events, &Finding::new(FailureKind::Violation)), [""; 0]);
+    assert_eq!(report(&events, &Finding::new(FailureKind::Panic)), ["S0's thread 'ticker' panics"]);
+    assert_eq!(report(&events, &Finding::new(FailureKind::Violation)), [""; 0]);
 }
 
 #[test]
@@ -54,23 +54,23 @@ fn a_restart_does_not_get_the_change_of_a_later_thread() {
         (0, r#""kind":"started","peer":0"#),
         (7, r#""server":0,"kind":"state","peer":0,"text":"term=2","site":"a.rs:3""#),
     ];
-    let steps = tell(&events, &Finding::new(FailureKind::Violation));
+    let steps = report(&events, &Finding::new(FailureKind::Violation));
     assert_eq!(steps.last().unwrap(), "S0's thread 'ticker' at a.rs:3\nS0: term 1 → 2");
 }
 
 #[test]
-fn a_short_run_is_told_with_the_steps_of_other_servers() {
+fn a_short_run_includes_the_steps_of_other_servers() {
     let events = [
         (0, r#""server":1,"kind":"state","peer":1,"text":"accepted=1""#),
         (8, r#""server":1,"kind":"state","peer":1,"text":"accepted=2","site":"a.rs:3""#),
         (0, r#""kind":"crash","peer":0"#),
     ];
-    let steps = tell(&events, &Finding::new(FailureKind::Violation).servers([0]));
+    let steps = report(&events, &Finding::new(FailureKind::Violation).servers([0]));
     assert_eq!(steps, ["S1's thread 'ticker' at a.rs:3\nS1: accepted 1 → 2", "S0 crashes"]);
 }
 
 #[test]
-fn a_refused_value_is_told_with_its_sender_and_with_the_value_before() {
+fn a_rejected_value_is_shown_with_its_sender_and_predecessor() {
     let events = [
         SPAWN,
         (8, r#""server":0,"kind":"rendezvous","to":7,"site":"a.rs:3""#),
@@ -83,7 +83,7 @@ fn a_refused_value_is_told_with_its_sender_and_with_the_value_before() {
         "S0: gets a snapshot (from thread #8 at a.rs:3)",
         "S0: gets an old command (from thread #9 at a.rs:5)",
     ];
-    assert_eq!(tell(&events, &Finding::new(FailureKind::Violation)), expected);
+    assert_eq!(report(&events, &Finding::new(FailureKind::Violation)), expected);
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn a_restart_has_the_time_of_the_last_save_before_its_crash() {
     let save = (7, r#""server":0,"kind":"persist""#);
     let crash = (0, r#""kind":"crash","peer":0"#);
     let events = [SPAWN, save, crash, save, (0, r#""kind":"boot","peer":0"#)];
-    let steps = tell(&events, &Finding::new(FailureKind::Violation));
+    let steps = report(&events, &Finding::new(FailureKind::Violation));
     assert_eq!(steps[1], "S0 restarts after its crash at 3.000; its last save was at 2.000");
 }
 
@@ -117,5 +117,5 @@ fn a_failed_leader_check_shows_the_call_in_which_a_thread_waits() {
     finding.timed = true;
     let expected =
         "S0 → S1 Beat 4 (its thread still waits in this call at a.rs:3; has not arrived)";
-    assert_eq!(tell(&events, &finding), [expected]);
+    assert_eq!(report(&events, &finding), [expected]);
 }

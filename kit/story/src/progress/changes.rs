@@ -1,4 +1,4 @@
-//! The changes of states that may have left a service stuck, long before the end.
+//! Tracks changes of configurations, shards and counters, which may explain a much later hang.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -7,17 +7,17 @@ use record::description;
 use record::step::Step;
 
 use super::states::States;
-use super::{servers, time};
-use crate::names::{Counter, counter, is_of_config, is_previous, shard_items};
-use crate::phrase::outline;
+use super::{seconds, server_list};
+use crate::heuristics::{Counter, counter, is_previous_config, mentions_config, shard_items};
+use crate::layout::collapse;
+use crate::payload;
 use crate::steps::group;
-use crate::words;
 
-/// A change shows values up to this length.
-const SHORT: usize = 24;
+/// A change with longer values shows only the field's name.
+const MAX_VALUE_LEN: usize = 24;
 
-/// A server, one of its fields, and the shard if only its item is meant.
-type Place = (u64, String, Option<u64>);
+/// A server, a field name, and optionally a shard's index within that field.
+type FieldKey = (u64, String, Option<u64>);
 
 /// When a value has changed, and from what to what.
 #[derive(Clone, Debug, Default)]
@@ -28,54 +28,53 @@ struct Change {
     new: String,
 }
 
-/// A server's new configuration.
 #[derive(Debug)]
-struct Adoption {
+struct ConfigChange {
     field: String,
     number: u64,
     change: Change,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Changes {
-    adoptions: BTreeMap<u64, Adoption>,
-    /// The last change of each counter and each shard. A replay after a restart is none.
-    last: BTreeMap<Place, Change>,
+pub(super) struct ChangeTracker {
+    config_changes: BTreeMap<u64, ConfigChange>,
+    /// The last change of each counter and each shard, ignoring log replay after a restart.
+    last: BTreeMap<FieldKey, Change>,
     pub(super) boots: BTreeMap<u64, u64>,
     /// For each kind of counter, a sentence about the first one that has decreased.
-    pub(super) steps_back: BTreeMap<Counter, String>,
+    pub(super) regressions: BTreeMap<Counter, String>,
 }
 
-impl Changes {
-    /// Takes the name, the old value and the new one of each changed field, and puts them in words.
-    pub(super) fn take(&mut self, step: &Step<'_>, peer: u64, fields: &[[String; 3]]) -> String {
+impl ChangeTracker {
+    /// Records and formats changed fields, each given as `[name, old, new]`.
+    pub(super) fn record(&mut self, step: &Step<'_>, peer: u64, fields: &[[String; 3]]) -> String {
         let site = step.site.map(|site| site.to_string());
         let now = Change { at: step.t, site, ..Change::default() };
         let mut texts = Vec::new();
         let mut has_adopted = false;
-        for [name, old, new] in fields.iter().filter(|[name, ..]| !is_previous(name)) {
+        for [name, old, new] in fields.iter().filter(|[name, ..]| !is_previous_config(name)) {
             let change = Change { old: old.clone(), new: new.clone(), ..now.clone() };
             if let (Some(kind), Ok(old), Ok(new)) = (counter(name), old.parse(), new.parse::<u64>())
             {
                 if new < old {
-                    let when = now.when(true);
+                    let when = now.format_when(true);
                     let sentence = format!("S{peer}: {name} went back from {old} to {new} {when}");
-                    self.steps_back.entry(kind).or_insert(sentence);
+                    self.regressions.entry(kind).or_insert(sentence);
                 }
-                if self.note((peer, name.clone(), None), change.clone()) && kind == Counter::Config
+                if self.store((peer, name.clone(), None), change.clone()) && kind == Counter::Config
                 {
-                    let adoption = Adoption { field: name.clone(), number: new, change };
-                    self.adoptions.insert(peer, adoption);
+                    let adoption = ConfigChange { field: name.clone(), number: new, change };
+                    self.config_changes.insert(peer, adoption);
                     has_adopted = true;
                 }
-            } else if is_of_config(name) && name.contains('.') && has_adopted {
+            } else if mentions_config(name) && name.contains('.') && has_adopted {
                 // The number stands for the rest of its configuration.
                 continue;
-            } else if !is_of_config(name) {
-                self.note_shards(peer, name, &change);
+            } else if !mentions_config(name) {
+                self.store_shard_changes(peer, name, &change);
             }
-            if old.len().max(new.len()) <= SHORT {
-                texts.push(words::plain(&format!("{name} {old} → {new}")));
+            if old.len().max(new.len()) <= MAX_VALUE_LEN {
+                texts.push(payload::plain(&format!("{name} {old} → {new}")));
             } else {
                 texts.push(name.clone());
             }
@@ -83,7 +82,7 @@ impl Changes {
         texts.join(", ")
     }
 
-    fn note_shards(&mut self, peer: u64, name: &str, field: &Change) {
+    fn store_shard_changes(&mut self, peer: u64, name: &str, field: &Change) {
         let Some(before) = shard_items(name, &field.old) else { return };
         let Some(after) = shard_items(name, &field.new) else { return };
         for shard in before.keys().chain(after.keys().filter(|it| !before.contains_key(it))) {
@@ -91,49 +90,49 @@ impl Changes {
             if old != new {
                 let site = field.site.clone();
                 let change = Change { at: field.at, site, old: old.into(), new: new.into() };
-                self.note((peer, name.to_owned(), Some(*shard)), change);
+                self.store((peer, name.to_owned(), Some(*shard)), change);
             }
         }
     }
 
-    /// Keeps a change, unless a restarted server only catches up with its own past.
-    fn note(&mut self, place: Place, change: Change) -> bool {
-        if let Some(known) = self.last.get(&place).filter(|it| self.is_before_boot(place.0, it)) {
+    /// Stores a change and returns true, unless a restarted server is only replaying its log.
+    fn store(&mut self, key: FieldKey, change: Change) -> bool {
+        if let Some(known) = self.last.get(&key).filter(|it| self.is_before_boot(key.0, it)) {
             let is_replay = match (change.new.parse::<u64>(), known.new.parse()) {
-                (Ok(new), Ok(known)) if place.2.is_none() => new <= known,
+                (Ok(new), Ok(known)) if key.2.is_none() => new <= known,
                 _ => change.old != known.new,
             };
             if is_replay {
                 return false;
             }
         }
-        self.last.insert(place, change);
+        self.last.insert(key, change);
         true
     }
 
     /// Returns whether a server has restarted since a change, and has had no new configuration.
     fn is_before_boot(&self, peer: u64, change: &Change) -> bool {
-        let adopted = self.adoptions.get(&peer).map_or(0, |it| it.change.at);
+        let adopted = self.config_changes.get(&peer).map_or(0, |it| it.change.at);
         self.boots.get(&peer).is_some_and(|&boot| change.at.max(adopted) < boot)
     }
 
-    /// Returns for each group the server that was first in its highest configuration. That is
-    /// mostly the leader, which may do more than its followers.
-    fn firsts<'a>(&self, names: &'a [(u64, String)]) -> BTreeMap<&'a str, (u64, &Adoption)> {
+    /// Returns the first server of each group to adopt the group's newest configuration. That is
+    /// usually the leader, which may do more than its followers.
+    fn adopters<'a>(&self, names: &'a [(u64, String)]) -> BTreeMap<&'a str, (u64, &ConfigChange)> {
         let mut all = Vec::new();
         for (id, name) in names {
-            all.extend(self.adoptions.get(id).map(|adoption| (group(name), (*id, adoption))));
+            all.extend(self.config_changes.get(id).map(|adoption| (group(name), (*id, adoption))));
         }
         all.sort_by_key(|(_, (_, adoption))| (adoption.number, Reverse(adoption.change.at)));
         all.into_iter().collect()
     }
 
-    fn of_shard(&self, peer: u64, shard: u64) -> Option<(&Place, &Change)> {
-        let all = self.last.iter().filter(|(place, _)| place.0 == peer && place.2 == Some(shard));
+    fn last_shard_change(&self, peer: u64, shard: u64) -> Option<(&FieldKey, &Change)> {
+        let all = self.last.iter().filter(|(key, _)| key.0 == peer && key.2 == Some(shard));
         all.max_by_key(|(_, change)| change.at)
     }
 
-    /// Tells the last change of a shard in the two groups that have had it last.
+    /// Describes the last change of a shard in the two groups that changed it last.
     pub(super) fn describe_shard(
         &self,
         names: &[(u64, String)],
@@ -141,31 +140,32 @@ impl Changes {
         states: &States,
     ) -> Vec<String> {
         let mut changes = Vec::new();
-        for (name, (id, _)) in self.firsts(names) {
-            changes.extend(self.of_shard(id, shard).map(|(place, change)| (name, place, change)));
+        for (name, (id, _)) in self.adopters(names) {
+            changes
+                .extend(self.last_shard_change(id, shard).map(|(key, change)| (name, key, change)));
         }
         changes.sort_by_key(|(.., change)| change.at);
         let mut lines = Vec::new();
-        let mut told = None;
-        for (name, place, change) in changes.split_off(changes.len().saturating_sub(2)) {
-            let is_new = told.replace(&change.site) != Some(&change.site);
-            let mut line = format!("S{}: {}", place.0, change.describe(place, is_new));
+        let mut last_site = None;
+        for (name, key, change) in changes.split_off(changes.len().saturating_sub(2)) {
+            let is_new = last_site.replace(&change.site) != Some(&change.site);
+            let mut line = format!("S{}: {}", key.0, change.describe(key, is_new));
             let ids = names.iter().filter(|it| group(&it.1) == name).map(|it| it.0);
-            let without = servers(ids.filter(|&id| change.is_missing(states, id, place)));
+            let without = server_list(ids.filter(|&id| change.is_missing(states, id, key)));
             line.extend((!without.is_empty()).then(|| format!("; not on {without}")));
             lines.push(line);
         }
         lines
     }
 
-    /// Tells the last new configuration of each group.
+    /// Describes the last configuration change of each group.
     pub(super) fn describe(&self, names: &[(u64, String)]) -> Option<String> {
         let mut parts = Vec::new();
-        for (id, Adoption { field, change, .. }) in self.firsts(names).values() {
+        for (id, ConfigChange { field, change, .. }) in self.adopters(names).values() {
             let Change { old, new, .. } = change;
-            let mut part = format!("S{id} {field} {old} → {new} {}", change.when(false));
+            let mut part = format!("S{id} {field} {old} → {new} {}", change.format_when(false));
             if let Some(&boot) = self.boots.get(id).filter(|&&at| at > change.at) {
-                part += &format!(", restart at {}", time(boot));
+                part += &format!(", restart at {}", seconds(boot));
             }
             parts.push(part);
         }
@@ -174,36 +174,36 @@ impl Changes {
 }
 
 impl Change {
-    /// Without a line, the change may be that of an earlier step.
-    fn when(&self, with_site: bool) -> String {
+    /// Formats the time. Without a source location, an earlier step may have made the change.
+    fn format_when(&self, with_site: bool) -> String {
         match &self.site {
-            Some(site) if with_site => format!("at {} at {site}", time(self.at)),
-            Some(_) => format!("at {}", time(self.at)),
-            None => format!("by {}", time(self.at)),
+            Some(site) if with_site => format!("at {} at {site}", seconds(self.at)),
+            Some(_) => format!("at {}", seconds(self.at)),
+            None => format!("by {}", seconds(self.at)),
         }
     }
 
     /// Returns whether a server's item of a shard is as before this change.
-    fn is_missing(&self, states: &States, server: u64, (_, name, shard): &Place) -> bool {
+    fn is_missing(&self, states: &States, server: u64, (_, name, shard): &FieldKey) -> bool {
         let Some((value, shard)) = states.value(server, name).zip(*shard) else { return false };
         let Some(items) = shard_items(name, value) else { return false };
         *items.get(&shard).unwrap_or(&"absent") == self.old
     }
 
     /// Of a struct, only the fields that differ are shown.
-    fn describe(&self, (_, name, shard): &Place, with_site: bool) -> String {
+    fn describe(&self, (_, name, shard): &FieldKey, with_site: bool) -> String {
         let before = description::fields(&self.old);
         let after = description::fields(&self.new);
         let mut parts = Vec::new();
         if before.len() > 1 && before.len() == after.len() {
             for ((name, old), (_, new)) in before.iter().zip(&after).filter(|(a, b)| a != b) {
-                parts.push(format!("{name} {} → {}", outline(old), outline(new)));
+                parts.push(format!("{name} {} → {}", collapse(old), collapse(new)));
             }
         } else {
-            parts.push(format!("{} → {}", outline(&self.old), outline(&self.new)));
+            parts.push(format!("{} → {}", collapse(&self.old), collapse(&self.new)));
         }
         let index = shard.map(|shard| format!("[{shard}]")).unwrap_or_default();
-        let when = self.when(with_site);
-        format!("{name}{index} {} {when}", words::plain(&parts.join(", ")))
+        let when = self.format_when(with_site);
+        format!("{name}{index} {} {when}", payload::plain(&parts.join(", ")))
     }
 }

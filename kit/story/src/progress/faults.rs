@@ -1,10 +1,10 @@
-//! The faults that are in force.
+//! Tracks which injected faults are active, for the report on a run without progress.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use record::step::{Fault, Parties};
 
-use super::{servers, time};
+use super::{seconds, server_list};
 
 #[derive(Debug, Default)]
 pub(super) struct Faults {
@@ -14,7 +14,7 @@ pub(super) struct Faults {
     separated: BTreeMap<u64, u64>,
     /// The side of each server that is in a partition.
     sides: BTreeMap<u64, Parties>,
-    /// The other faults, in words, each with the time at which it ends by itself.
+    /// The description and expiry time of each other active fault.
     others: Vec<(String, u64)>,
     /// The time of the latest change, and what it was.
     latest: Option<(u64, String)>,
@@ -22,7 +22,7 @@ pub(super) struct Faults {
 
 impl Faults {
     /// Returns whether this changes anything. A test also boots and connects its servers at first.
-    pub(super) fn take(&mut self, now: u64, fault: Fault<'_>) -> bool {
+    pub(super) fn record(&mut self, now: u64, fault: Fault<'_>) -> bool {
         let change = match fault {
             Fault::Crash { peer } if self.down.insert(peer) => format!("S{peer} crashes"),
             Fault::Kill { peer } if self.down.insert(peer) => format!("S{peer} is shut down"),
@@ -46,7 +46,9 @@ impl Faults {
                 format!("S{peer} is cut off")
             }
             Fault::Connect { peer } if self.connect(peer) => match self.separated.get(&peer) {
-                Some(&at) => format!("S{peer} is connected again, after a cut at {}", time(at)),
+                Some(&at) => {
+                    format!("S{peer} is connected again, after a cut at {}", seconds(at))
+                }
                 None => format!("S{peer} is connected after its restart"),
             },
             Fault::Partition { servers, sides } => {
@@ -54,7 +56,7 @@ impl Faults {
                 self.partition(servers, sides > 1)
             }
             Fault::Stall { .. } => "a thread stalls".to_owned(),
-            _ => match self.switch(fault) {
+            _ => match self.toggle(fault) {
                 Some(change) => change,
                 None => return false,
             },
@@ -78,24 +80,24 @@ impl Faults {
         if is_split { "a partition begins" } else { "a partition heals" }.to_owned()
     }
 
-    /// Begins or ends one of the other faults, and says so.
-    fn switch(&mut self, fault: Fault<'_>) -> Option<String> {
+    /// Turns one of the other faults on or off, and describes the change.
+    fn toggle(&mut self, fault: Fault<'_>) -> Option<String> {
         let (name, on) = match fault {
-            Fault::Begin { kind, servers, others } => (walk_fault(kind, servers, others), true),
-            Fault::End { kind, servers, others } => (walk_fault(kind, servers, others), false),
+            Fault::Begin { kind, servers, others } => (fault_name(kind, servers, others), true),
+            Fault::End { kind, servers, others } => (fault_name(kind, servers, others), false),
             Fault::Unreliable { peer: None, on } => ("message loss".to_owned(), on),
             Fault::Unreliable { peer: Some(peer), on } => (format!("message loss at S{peer}"), on),
             Fault::Reordering { on } => ("reordering".to_owned(), on),
             Fault::Deaf { peer, on } => (format!("deafness of S{peer}"), on),
             _ => return None,
         };
-        let equal = (0..self.others.len()).filter(|&place| self.others[place].0 == name);
-        let known = equal.min_by_key(|&place| self.others[place].1);
+        let equal = (0..self.others.len()).filter(|&index| self.others[index].0 == name);
+        let known = equal.min_by_key(|&index| self.others[index].1);
         if !on {
             self.others.remove(known?);
             return Some(name + " is over");
         }
-        // Equal faults of a walk may overlap, but a setting is on only once.
+        // Identical randomized faults may overlap, but a network setting is on only once.
         if known.is_some() && !matches!(fault, Fault::Begin { .. }) {
             return None;
         }
@@ -107,8 +109,8 @@ impl Faults {
         self.down.contains(&server)
     }
 
-    /// Returns whether the test keeps a caller from a server. A client has no number.
-    pub(super) fn separate(&self, from: Option<u64>, to: u64) -> bool {
+    /// Returns whether a fault prevents calls to the server `to`. `from` is `None` for a client.
+    pub(super) fn blocks(&self, from: Option<u64>, to: u64) -> bool {
         let is_away = |id| self.is_down(id) || self.cut_off.contains(&id);
         let sides = from.and_then(|from| self.sides.get(&from)).zip(self.sides.get(&to));
         is_away(to) || from.is_some_and(is_away) || sides.is_some_and(|(one, other)| one != other)
@@ -117,10 +119,10 @@ impl Faults {
     /// Never says that there are no faults: a test may have its own, or lose single messages.
     pub(super) fn describe(&self, now: u64) -> Option<String> {
         let (at, change) = self.latest.as_ref()?;
-        let mut in_force = Vec::new();
+        let mut active = Vec::new();
         for (ids, state) in [(&self.down, "down"), (&(&self.cut_off - &self.down), "cut off")] {
             if !ids.is_empty() {
-                in_force.push(format!("{} {state}", servers(ids.iter().copied())));
+                active.push(format!("{} {state}", server_list(ids.iter().copied())));
             }
         }
         let mut sides: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
@@ -128,20 +130,20 @@ impl Faults {
             sides.entry(side.0).or_default().push(id);
         }
         if sides.len() > 1 {
-            let sides = Vec::from_iter(sides.into_values().map(servers));
-            in_force.push(format!("partition {}", sides.join(" | ")));
+            let sides = Vec::from_iter(sides.into_values().map(server_list));
+            active.push(format!("partition {}", sides.join(" | ")));
         }
         let lasting = self.others.iter().filter(|(_, end)| *end > now);
-        in_force.extend(lasting.map(|(name, _)| name.clone()));
-        let mut text = format!("at {}, {change}", time(*at));
-        if !in_force.is_empty() {
-            text += &format!("; faults now: {}", in_force.join(", "));
+        active.extend(lasting.map(|(name, _)| name.clone()));
+        let mut text = format!("at {}, {change}", seconds(*at));
+        if !active.is_empty() {
+            text += &format!("; faults now: {}", active.join(", "));
         }
         Some(text)
     }
 }
 
-fn walk_fault(kind: &str, servers: Parties, others: Parties) -> String {
+fn fault_name(kind: &str, servers: Parties, others: Parties) -> String {
     if others == Parties::ALL {
         format!("{kind} ({servers})")
     } else {

@@ -1,23 +1,24 @@
-//! The states of the servers, side by side.
+//! Tracks the latest state dump of each server, and summarizes its fields for a comparison table.
 
 use std::collections::BTreeMap;
 
+use printing::without_middle;
 use record::debug::{canonical, split};
 use record::description;
 use record::progress::Field;
 use record::step::Step;
 
-use super::{MOMENT, servers, time};
-use crate::names::{self, Counter, counter, shard_items};
-use crate::phrase::outline;
-use crate::{text, words};
+use super::{MILLISECOND, seconds, server_list};
+use crate::heuristics::{self, Counter, counter, shard_items};
+use crate::layout::collapse;
+use crate::{payload, render};
 
-/// A value up to this length is shown whole.
-const WHOLE: usize = 64;
+/// Longer values are summarized.
+const MAX_LEN: usize = 64;
 
 #[derive(Debug, Default)]
 struct State {
-    seen: u64,
+    read_at: u64,
     /// The names of the fields, and their values.
     values: Vec<(String, String)>,
 }
@@ -33,9 +34,9 @@ pub(super) struct States {
 
 impl States {
     /// Returns the name, the old value and the new one of each field that has changed.
-    pub(super) fn take(&mut self, step: &Step<'_>, peer: u64, text: &str) -> Vec<[String; 3]> {
+    pub(super) fn record(&mut self, step: &Step<'_>, peer: u64, text: &str) -> Vec<[String; 3]> {
         let state = self.servers.entry(peer).or_default();
-        state.seen = step.t;
+        state.read_at = step.t;
         let earlier = std::mem::take(&mut state.values);
         let mut changes = Vec::new();
         for (name, text) in description::fields(text) {
@@ -77,28 +78,31 @@ impl States {
     /// Names the servers whose states could not be read at the end.
     pub(super) fn describe_stale(&self, end: u64) -> Option<String> {
         let stale =
-            Vec::from_iter(self.servers.iter().filter(|(_, state)| state.seen + MOMENT < end));
-        let oldest = stale.iter().map(|(_, state)| state.seen).min()?;
-        let who = servers(stale.iter().map(|(id, _)| **id));
-        Some(format!("{who} could not be read at the end: the state is as old as {}", time(oldest)))
+            Vec::from_iter(self.servers.iter().filter(|(_, it)| it.read_at + MILLISECOND < end));
+        let oldest = stale.iter().map(|(_, it)| it.read_at).min()?;
+        let who = server_list(stale.iter().map(|(id, _)| **id));
+        Some(format!(
+            "{who} could not be read at the end: the state is as old as {}",
+            seconds(oldest)
+        ))
     }
 
     /// Quotes the longest field of all servers, if the table has only its summary.
     pub(super) fn describe_longest(&self) -> Option<String> {
         let all = self.servers.iter().flat_map(|(id, it)| it.values.iter().map(move |it| (id, it)));
         let (id, (name, value)) = all.rev().max_by_key(|(_, (_, value))| value.len())?;
-        let value = words::plain_field(name, value);
+        let value = payload::plain_field(name, value);
         let contents =
-            printing::without_middle(&words::shorten(&value, text::WHOLE, &[]), 2 * WHOLE);
-        (value.len() > WHOLE).then(|| format!("the longest field is on S{id}: {name}={contents}"))
+            without_middle(&payload::shorten(&value, render::WIDE_LIMIT, &[]), 2 * MAX_LEN);
+        (value.len() > MAX_LEN).then(|| format!("the longest field is on S{id}: {name}={contents}"))
     }
 
     /// Returns the fields in the order of their descriptions. `shard` is the one that is stuck.
     pub(super) fn fields(&self, shard: Option<u64>) -> Vec<Field> {
         let mut fields = Vec::new();
         for (&id, state) in &self.servers {
-            for (name, value) in state.values.iter().filter(|(name, _)| !is_of_names(name)) {
-                let (name, value) = shown(name, &words::plain_field(name, value), shard);
+            for (name, value) in state.values.iter().filter(|(name, _)| !is_server_list(name)) {
+                let (name, value) = shorten_field(name, &payload::plain_field(name, value), shard);
                 self.add(&mut fields, &name, id, value);
             }
         }
@@ -106,7 +110,7 @@ impl States {
             self.add(&mut fields, "saved state", id, format!("{state} bytes"));
             self.add(&mut fields, "saved snapshot", id, format!("{snapshot} bytes"));
         }
-        fields.retain(|field| !names::is_own_number(&field.name));
+        fields.retain(|field| !heuristics::is_own_id(&field.name));
         fields
     }
 
@@ -124,30 +128,30 @@ impl States {
 }
 
 /// The names of a configuration's servers are long, and the report has a line for them.
-fn is_of_names(field: &str) -> bool {
-    field.contains('.') && names::is_of_groups(names::leaf(field))
+fn is_server_list(field: &str) -> bool {
+    field.contains('.') && heuristics::mentions_groups(heuristics::leaf(field))
 }
 
-/// Makes a field short, but looks into a long struct or option, and at the item of the `shard`.
-/// Returns its name and its value.
-fn shown(name: &str, value: &str, shard: Option<u64>) -> (String, String) {
+/// Abbreviates a field, and returns its name and value. Recurses into a long struct or option, and
+/// into the item for `shard`.
+fn shorten_field(name: &str, value: &str, shard: Option<u64>) -> (String, String) {
     let inner = value.strip_prefix("Some(").and_then(|rest| rest.strip_suffix(')'));
     let fields = description::fields(inner.unwrap_or(value));
     let is_item = name.is_empty() && value.contains(" { ");
-    if (value.len() > WHOLE || is_item) && fields.len() > 1 {
+    if (value.len() > MAX_LEN || is_item) && fields.len() > 1 {
         let mut pairs = Vec::new();
-        for (name, value) in fields.iter().filter(|(name, _)| !names::is_of_groups(name)) {
-            let (name, value) = shown(name, value, shard);
+        for (name, value) in fields.iter().filter(|(name, _)| !heuristics::mentions_groups(name)) {
+            let (name, value) = shorten_field(name, value, shard);
             pairs.push(format!("{name}={value}"));
         }
         return (name.to_owned(), format!("{{{}}}", pairs.join(", ")));
     }
     // Equal maps may list their keys in different orders.
-    let is_small_map = value.starts_with('{') && value.len() <= 16 * WHOLE;
+    let is_small_map = value.starts_with('{') && value.len() <= 16 * MAX_LEN;
     let text = summary(&if is_small_map { canonical(value) } else { value.to_owned() });
     let item = shard.and_then(|shard| shard_items(name, value)?.remove_entry(&shard));
     let Some((shard, item)) = item else { return (name.to_owned(), text) };
-    let (_, item) = shown("", item, None);
+    let (_, item) = shorten_field("", item, None);
     // The keys of a map and the variants in a list may show that another shard is stuck.
     let has_variants = text.starts_with('[') && text.contains(char::is_uppercase);
     if value.starts_with('{') || has_variants {
@@ -157,17 +161,19 @@ fn shown(name: &str, value: &str, shard: Option<u64>) -> (String, String) {
     }
 }
 
-/// Makes a value short. Of a collection there remain its length, and its variants or keys.
+/// Abbreviates a value. A collection is reduced to its length, variants or keys.
 fn summary(value: &str) -> String {
     let inner = value.strip_prefix(['[', '{']).and_then(|rest| rest.strip_suffix([']', '}']));
     let is_log = value.starts_with('[') && value.contains(" { ");
-    if value.len() <= WHOLE && !is_log {
-        return super::with_runs(value);
+    if value.len() <= MAX_LEN && !is_log {
+        return super::run_length_encode(value);
     }
     if value.starts_with('"') {
         return "\"..\"".to_owned();
     }
-    let Some(inner) = inner else { return printing::without_middle(&outline(value), WHOLE / 2) };
+    let Some(inner) = inner else {
+        return without_middle(&collapse(value), MAX_LEN / 2);
+    };
     let items = split(inner);
     let count =
         if items.len() == 1 { "1 item".to_owned() } else { format!("{} items", items.len()) };
@@ -184,9 +190,11 @@ fn summary(value: &str) -> String {
         return format!("[{count}]");
     }
     match keys.join(",") {
-        _ if items.len() == 1 && value.len() <= 3 * WHOLE => value.to_owned(),
+        _ if items.len() == 1 && value.len() <= 3 * MAX_LEN => value.to_owned(),
         // A key that is a struct has been cut at its first field.
-        keys if keys.len() <= WHOLE / 2 && !keys.contains('{') => format!("{{keys {keys}}}"),
+        keys if keys.len() <= MAX_LEN / 2 && !keys.contains('{') => {
+            format!("{{keys {keys}}}")
+        }
         _ => format!("{{{count}}}"),
     }
 }
@@ -197,6 +205,6 @@ fn variant(item: &str) -> &str {
     let code = item.split('"').next().unwrap_or_default();
     let mut names = code.split([',', ':', '}']).map(str::trim);
     let is_name = |word: &&str| word.starts_with(char::is_uppercase) && *word != "None";
-    let plain = names.find(|word| is_name(word) && word.chars().all(words::is_in_name));
-    plain.or_else(|| code.split(|c| !words::is_in_name(c)).find(is_name)).unwrap_or_default()
+    let plain = names.find(|word| is_name(word) && word.chars().all(payload::is_in_name));
+    plain.or_else(|| code.split(|c| !payload::is_in_name(c)).find(is_name)).unwrap_or_default()
 }

@@ -1,27 +1,26 @@
-//! Gives each change of a server's state to its step.
+//! Attributes each change of a server's state to the step that made it.
 
 use std::sync::Arc;
 
 use record::description::{self, Change};
 
 use super::{Event, Kind, Party, Steps, site_of};
-use crate::words;
+use crate::payload;
 
 /// A thread's changes belong to one step only within this time.
-const MOMENT: u64 = 1_000_000;
+const MILLISECOND: u64 = 1_000_000;
 
-/// The scheduler alone may delay a thread by so many of these.
-const PROMPT: u64 = 2;
+/// Delays up to this long may be caused by the scheduler alone.
+const MAX_JITTER_MILLIS: u64 = 2;
 
 impl Steps {
-    /// Takes a new description of a server.
-    pub(super) fn change(&mut self, event: &Event, peer: u64, state: &str, is_mixed: bool) {
+    pub(super) fn record_state(&mut self, event: &Event, peer: u64, state: &str, is_mixed: bool) {
         let server = self.server(peer);
         // Nobody learns what a server does after its machine has failed.
         if server.is_down {
             return;
         }
-        server.seen = event.t;
+        server.read_at = event.t;
         let old = server.state.replace(state.to_owned());
         // A restart that changes nothing has no state, and must not get the next one.
         let restart = server.started.take().filter(|&(_, t)| t == event.t).map(|(step, _)| step);
@@ -30,9 +29,9 @@ impl Steps {
             return;
         }
         for change in &mut changes {
-            change.old = words::plain_field(&change.path, &change.old);
-            change.new = words::plain_field(&change.path, &change.new);
-            change.path = words::plain(&change.path);
+            change.old = payload::plain_field(&change.path, &change.old);
+            change.new = payload::plain_field(&change.path, &change.new);
+            change.path = payload::plain(&change.path);
         }
         let has_site = restart.is_none() && !is_mixed;
         let site: Arc<str> = if has_site { site_of(event).into() } else { Arc::default() };
@@ -52,7 +51,7 @@ impl Steps {
             server.writers.insert(field.to_owned(), step);
             // Structs mostly begin with their persistent fields, so the first loss says most.
             if restart.is_some() && self.all[step].changes.is_empty() {
-                self.all[step].needs.extend(writer.filter(|it| server.unsaved.contains(it)));
+                self.all[step].context.extend(writer.filter(|it| server.unsaved.contains(it)));
             }
             self.all[step].changes.push((peer, change, writer));
             self.all[step].sites.push(Arc::clone(&site));
@@ -60,12 +59,12 @@ impl Steps {
     }
 
     /// A thread saves before it releases its lock, so its step may not exist yet.
-    pub(super) fn save(&mut self, event: &Event, snapshot: u64) {
+    pub(super) fn record_save(&mut self, event: &Event, snapshot: u64) {
         let thread = self.thread(event);
-        let handled = thread.handles;
+        let handled = thread.handled_call;
         let step = thread.latest.filter(|_| thread.is_in_step);
         if let Some(server) = event.server
-            && !self.is_of_killed(event)
+            && !self.is_after_kill(event)
         {
             let server = self.server(server);
             let is_new = server.snapshot.replace(snapshot).is_some_and(|old| old != snapshot);
@@ -78,7 +77,7 @@ impl Steps {
             server.saved_by = step.or(server.saved_by);
             if let Some(call) = handled.map(|call| &mut self.all[call]) {
                 call.has_saved = true;
-                // A handler that refuses a snapshot may save the old one again.
+                // A handler that rejects a snapshot may save the old one again.
                 if snapshot > 0 && is_new {
                     call.snapshot = Some(snapshot);
                 }
@@ -105,7 +104,7 @@ impl Steps {
         let changed_by = self.server(peer).changed_by;
         let thread = self.thread(event).clone();
         let ongoing = thread.latest.filter(|_| thread.is_in_step);
-        if let Some(step) = thread.has_reply_of.or(ongoing) {
+        if let Some(step) = thread.replied_call.or(ongoing) {
             let earlier = &self.all[step];
             let is_twice = |new: &Change| {
                 earlier
@@ -113,8 +112,8 @@ impl Steps {
                     .iter()
                     .any(|(server, old, _)| *server == peer && old.path == new.path)
             };
-            let is_quick = thread.has_reply_of.is_some() || event.t < earlier.t + MOMENT;
-            let is_late = event.t > earlier.t + crate::run::LATE;
+            let is_quick = thread.replied_call.is_some() || event.t < earlier.t + MILLISECOND;
+            let is_late = event.t > earlier.t + crate::run_stats::LATE_NANOS;
             let is_in_order = changed_by.is_none_or(|other| other <= step);
             if is_quick && !is_late && is_in_order && !changes.iter().any(is_twice) {
                 return step;
@@ -126,24 +125,24 @@ impl Steps {
             Some(_) => format!("{} at {site}", self.actor(event)),
             None => format!("{party}, called by {}, at {site}", self.party(event)),
         };
-        let mut sequel = None;
-        if let Some(place) = thread.has_reply_of.or(thread.handles) {
-            let call = &self.all[place];
-            let reply = thread.has_reply_of.and(call.reply.as_deref());
+        let mut continuation = None;
+        if let Some(index) = thread.replied_call.or(thread.handled_call) {
+            let call = &self.all[index];
+            let reply = thread.replied_call.and(call.reply.as_deref());
             let returned = call.call.as_ref().and_then(|call| call.returned);
-            let waited = returned.map_or(0, |(t, _)| event.t - t) / MOMENT;
+            let waited = returned.map_or(0, |(t, _)| event.t - t) / MILLISECOND;
             let head = match reply {
-                Some(_) if waited > PROMPT => {
-                    format!("{party}, {waited} ms after {}'s reply to {} ", call.party, call.sort)
+                Some(_) if waited > MAX_JITTER_MILLIS => {
+                    format!("{party}, {waited} ms after {}'s reply to {} ", call.party, call.label)
                 }
-                Some(_) => format!("{party} gets {}'s reply to {} ", call.party, call.sort),
-                None => format!("{party} still handles {} ", call.sort),
+                Some(_) => format!("{party} gets {}'s reply to {} ", call.party, call.label),
+                None => format!("{party} still handles {} ", call.label),
             };
             text = format!("{head}{} {}", call.text, reply.unwrap_or_default());
-            sequel = Some((head, place, reply.is_some()));
+            continuation = Some((head, index, reply.is_some()));
         }
         let step = self.push(event, Kind::Local, &site, text);
-        self.all[step].sequel = sequel;
+        self.all[step].continuation = continuation;
         self.all[step].party = party;
         step
     }

@@ -1,31 +1,31 @@
-//! What is known when all steps are there: repetitions, rare steps and rare words.
+//! Indexes the steps of a finished run, and finds repeated steps, rare steps and rare tokens.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Index;
 
-use crate::ordered;
+use crate::collections;
+use crate::payload;
 use crate::steps::{Kind, Party, Step, Steps};
-use crate::words;
 
 /// A message that takes longer than this is late.
-pub(crate) const LATE: u64 = 60_000_000;
+pub(crate) const LATE_NANOS: u64 = 60_000_000;
 
 /// Only this many tokens of a step count, since a snapshot has something in common with all steps.
-const TOKENS: usize = 60;
+const MAX_TOKENS: usize = 60;
 
-/// The sort of the step with which a service replaces an earlier one.
+/// The label of the step in which a new service replaces an earlier one.
 pub(crate) const NEW_SERVICE: &str = "new service";
 
-/// The steps of a run. A step is known by its place.
+/// All steps of a run, with statistics. Steps are identified by their index.
 #[derive(Debug)]
 pub(crate) struct Run {
     pub(crate) steps: Steps,
-    pub(crate) facts: Vec<Facts>,
+    pub(crate) stats: Vec<StepStats>,
     /// The first step of the last service. A test may start one after another.
     pub(crate) service_start: usize,
     /// The steps of each party in the order of time, without repetitions.
-    pub(crate) of_party: BTreeMap<Party, Vec<usize>>,
+    pub(crate) by_party: BTreeMap<Party, Vec<usize>>,
     /// The steps without repetitions.
     pub(crate) distinct: Vec<usize>,
     /// In how many of these each pattern and each token occurs.
@@ -33,20 +33,20 @@ pub(crate) struct Run {
     tokens: BTreeMap<u64, u32>,
 }
 
-/// What the other steps say about a step.
+/// Statistics that relate one step to the rest of the run.
 #[derive(Debug, Default)]
-pub(crate) struct Facts {
-    /// Its number for people, from 1.
+pub(crate) struct StepStats {
+    /// The step number shown in reports, from 1.
     pub(crate) number: usize,
     /// The earlier step that it repeats, without an effect.
-    pub(crate) repeats: Option<usize>,
+    pub(crate) original: Option<usize>,
     /// How often later steps repeat it, and the last of them.
     pub(crate) repeated: Option<(u32, usize)>,
     /// How many of these have been lost, or have lost their replies.
     pub(crate) lost: u32,
-    /// What it has in common with the steps that do the same with other values.
+    /// A hash shared by steps that differ only in their values.
     pub(crate) pattern: u64,
-    /// Whether no earlier step in its place has this pattern.
+    /// Whether this is its party's first step with this pattern.
     is_first: bool,
     pub(crate) tokens: BTreeSet<u64>,
 }
@@ -71,14 +71,13 @@ impl Step {
         [&self.text].into_iter().chain(&self.reply).chain(changes).map(String::as_str)
     }
 
-    /// Returns whether this is a call of a client.
-    pub(crate) fn is_of_client(&self) -> bool {
+    pub(crate) fn is_client_call(&self) -> bool {
         self.call.as_ref().is_some_and(|call| call.caller.server().is_none())
     }
 
     /// Returns whether the request is a copy, or has been on its way for long.
     pub(crate) fn is_stale(&self) -> bool {
-        self.call.as_ref().is_some_and(|call| call.is_copy || self.t > call.since + LATE)
+        self.call.as_ref().is_some_and(|call| call.is_copy || self.t > call.since + LATE_NANOS)
     }
 
     /// Returns whether the request or the reply does not arrive.
@@ -94,120 +93,121 @@ impl Step {
         };
         let fields = self.changes.iter().map(|(_, it, _)| (without_values(&it.path), it.is_loss()));
         let reply = self.reply.as_deref().map(without_values);
-        hash((self.kind, &self.sort, reply, ordered::set(fields), self.is_stale()))
+        hash((self.kind, &self.label, reply, collections::set(fields), self.is_stale()))
     }
 }
 
 impl Steps {
     /// Returns when the message of a step was sent, if it has been on its way for long. For a reply,
     /// this is the time of its request.
-    pub(crate) fn late_since(&self, place: usize) -> Option<u64> {
-        let arrival = match self.all[place].sequel {
+    pub(crate) fn late_since(&self, index: usize) -> Option<u64> {
+        let arrival = match self.all[index].continuation {
             Some((_, arrival, true)) => arrival,
-            _ => place,
+            _ => index,
         };
         let since = self.all[arrival].call.as_ref()?.since;
-        (self.all[place].t > since + LATE).then_some(since)
+        (self.all[index].t > since + LATE_NANOS).then_some(since)
     }
 }
 
 impl Run {
     pub(crate) fn new(steps: Steps) -> Self {
         let mut run = Run {
-            facts: Vec::from_iter(steps.all.iter().map(|_| Facts::default())),
-            service_start: steps.all.iter().rposition(|it| it.sort == NEW_SERVICE).unwrap_or(0),
+            stats: Vec::from_iter(steps.all.iter().map(|_| StepStats::default())),
+            service_start: steps.all.iter().rposition(|it| it.label == NEW_SERVICE).unwrap_or(0),
             steps,
-            of_party: BTreeMap::new(),
+            by_party: BTreeMap::new(),
             distinct: Vec::new(),
             patterns: BTreeMap::new(),
             tokens: BTreeMap::new(),
         };
         run.find_repetitions();
-        for &place in &run.distinct {
-            for party in run.steps.all[place].parties() {
-                run.of_party.entry(party.clone()).or_default().push(place);
+        for &index in &run.distinct {
+            for party in run.steps.all[index].parties() {
+                run.by_party.entry(party.clone()).or_default().push(index);
             }
         }
         run
     }
 
-    /// Prepares [`rarity`](Self::rarity) and [`share`](Self::share). This reads all texts.
-    pub(crate) fn weigh(&mut self) {
+    /// Prepares [`rarity`](Self::rarity) and [`similarity`](Self::similarity). This reads all texts.
+    pub(crate) fn count_frequencies(&mut self) {
         let mut seen = BTreeSet::new();
-        for &place in &self.distinct {
-            let step = &self.steps.all[place];
-            let facts = &mut self.facts[place];
-            facts.pattern = step.pattern();
-            facts.is_first = seen.insert((facts.pattern, &step.party));
-            facts.tokens = step.texts().flat_map(words::tokens).take(TOKENS).map(hash).collect();
-            *self.patterns.entry(facts.pattern).or_default() += 1;
-            facts.tokens.iter().for_each(|&token| *self.tokens.entry(token).or_default() += 1);
+        for &index in &self.distinct {
+            let step = &self.steps.all[index];
+            let stats = &mut self.stats[index];
+            stats.pattern = step.pattern();
+            stats.is_first = seen.insert((stats.pattern, &step.party));
+            stats.tokens =
+                step.texts().flat_map(payload::tokens).take(MAX_TOKENS).map(hash).collect();
+            *self.patterns.entry(stats.pattern).or_default() += 1;
+            stats.tokens.iter().for_each(|&token| *self.tokens.entry(token).or_default() += 1);
         }
     }
 
-    /// A step repeats the one before of its sort and with its parties, if it has the same texts and
-    /// changes nothing. Calls of different operations are never the same.
+    /// A step repeats the previous one with the same label and parties if it has the same text
+    /// and changes nothing. Calls of different operations are never repetitions.
     fn find_repetitions(&mut self) {
         let mut latest = BTreeMap::new();
         let changing = self.steps.all.iter().filter(|step| !step.changes.is_empty());
-        let with_effect = ordered::set(changing.flat_map(|step| &step.causes));
-        let steps = self.steps.all.iter().enumerate().filter(|(_, step)| !step.is_void);
-        for (number, (place, step)) in (1..).zip(steps) {
-            self.facts[place].number = number;
-            let operation = self.operation_of(place);
+        let with_effect = collections::set(changing.flat_map(|step| &step.causes));
+        let steps = self.steps.all.iter().enumerate().filter(|(_, step)| !step.is_obsolete);
+        for (number, (index, step)) in (1..).zip(steps) {
+            self.stats[index].number = number;
+            let operation = self.operation_of(index);
             let texts = hash((
                 &step.text,
                 &step.reply,
                 step.is_stale(),
                 step.has_panicked,
-                step.is_of_killed,
+                step.is_after_kill,
                 operation,
             ));
             let thread = (step.kind == Kind::Local).then_some(step.thread);
-            let link = hash((step.kind, &step.sort, thread, Vec::from_iter(step.parties())));
+            let link = hash((step.kind, &step.label, thread, Vec::from_iter(step.parties())));
             let can_repeat = matches!(step.kind, Kind::Arrival | Kind::Loss | Kind::Local);
-            let is_idle = step.changes.is_empty() && !with_effect.contains(&place);
+            let is_idle = step.changes.is_empty() && !with_effect.contains(&index);
             match latest.get(&link) {
                 Some(&(same, first)) if same == texts && can_repeat && is_idle => {
-                    self.facts[place].repeats = Some(first);
-                    self.facts[first].lost += u32::from(step.is_lost());
-                    let repeated = &mut self.facts[first].repeated;
-                    *repeated = Some((repeated.map_or(1, |(count, _)| count + 1), place));
+                    self.stats[index].original = Some(first);
+                    self.stats[first].lost += u32::from(step.is_lost());
+                    let repeated = &mut self.stats[first].repeated;
+                    *repeated = Some((repeated.map_or(1, |(count, _)| count + 1), index));
                 }
                 _ => {
-                    latest.insert(link, (texts, place));
-                    self.distinct.push(place);
+                    latest.insert(link, (texts, index));
+                    self.distinct.push(index);
                 }
             }
         }
     }
 
     /// Returns the operation for which a client has made a call.
-    pub(crate) fn operation_of(&self, place: usize) -> Option<usize> {
-        let causes = self[place].causes.iter().copied();
+    pub(crate) fn operation_of(&self, index: usize) -> Option<usize> {
+        let causes = self[index].causes.iter().copied();
         causes.rev().find(|&cause| self[cause].kind == Kind::Operation)
     }
 
-    /// Returns the step that stands for this one in a story.
-    pub(crate) fn told_as(&self, place: usize) -> usize {
-        let place = if self[place].is_void { self[place].causes[0] } else { place };
-        self.facts[place].repeats.unwrap_or(place)
+    /// Returns the step that represents this one in a report.
+    pub(crate) fn shown_as(&self, index: usize) -> usize {
+        let index = if self[index].is_obsolete { self[index].causes[0] } else { index };
+        self.stats[index].original.unwrap_or(index)
     }
 
     /// Returns 1 for a step that is the only one with its pattern, and less for a common one.
-    pub(crate) fn rarity(&self, place: usize) -> f64 {
-        let facts = &self.facts[self.told_as(place)];
-        let rarity = f64::from(self.patterns[&facts.pattern]).powf(-0.5);
-        if facts.is_first { rarity.max(0.6) } else { rarity }
+    pub(crate) fn rarity(&self, index: usize) -> f64 {
+        let stats = &self.stats[self.shown_as(index)];
+        let rarity = f64::from(self.patterns[&stats.pattern]).powf(-0.5);
+        if stats.is_first { rarity.max(0.6) } else { rarity }
     }
 
-    /// Returns how much of these tokens a step has, from 0 to 1. Rare tokens count more.
-    pub(crate) fn share(&self, tokens: &BTreeSet<u64>, place: usize) -> f64 {
+    /// Returns the fraction of these tokens that a step contains. Rare tokens weigh more.
+    pub(crate) fn similarity(&self, tokens: &BTreeSet<u64>, index: usize) -> f64 {
         let weight = |token: &u64| match self.tokens.get(token) {
             Some(&count) => (1.0 + self.distinct.len() as f64 / f64::from(count)).ln().powi(2),
             None => 0.0,
         };
-        let common: f64 = tokens.intersection(&self.facts[place].tokens).map(weight).sum();
+        let common: f64 = tokens.intersection(&self.stats[index].tokens).map(weight).sum();
         if common > 0.0 { common / tokens.iter().map(weight).sum::<f64>() } else { 0.0 }
     }
 }
@@ -215,7 +215,7 @@ impl Run {
 impl Index<usize> for Run {
     type Output = Step;
 
-    fn index(&self, place: usize) -> &Step {
-        &self.steps.all[place]
+    fn index(&self, index: usize) -> &Step {
+        &self.steps.all[index]
     }
 }

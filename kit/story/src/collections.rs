@@ -1,5 +1,5 @@
-//! Ordered collections for this crate. The `from_iter` of std brings a sort for each type, and
-//! every student waits for this crate.
+//! Sorted collections that compile quickly, because every student builds this crate. Std's
+//! `from_iter` would instantiate a sort for each element type.
 
 use std::collections::BTreeSet;
 
@@ -12,19 +12,19 @@ pub(crate) fn set<T: Ord>(items: impl IntoIterator<Item = T>) -> BTreeSet<T> {
 /// A map for the numbers of threads, calls and messages, which mostly come in ascending order.
 /// Without optimisation, a `BTreeMap` makes several calls for each key that it compares.
 #[derive(Debug)]
-pub(crate) struct ByNumber<V> {
+pub(crate) struct IdMap<V> {
     /// Sorted by key. A removal leaves a tombstone, so that it need not shift the later entries.
     entries: Vec<(u64, Option<V>)>,
     removals: usize,
 }
 
-impl<V> Default for ByNumber<V> {
+impl<V> Default for IdMap<V> {
     fn default() -> Self {
-        ByNumber { entries: Vec::new(), removals: 0 }
+        IdMap { entries: Vec::new(), removals: 0 }
     }
 }
 
-impl<V> ByNumber<V> {
+impl<V> IdMap<V> {
     /// Like `binary_search`, which is also slow without optimisation.
     fn find(&self, key: u64) -> Result<usize, usize> {
         let entries = self.entries.as_slice();
@@ -89,8 +89,8 @@ impl<V> ByNumber<V> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn by_number_agrees_with_a_btree_map() {
-        let mut map = super::ByNumber::default();
+    fn id_map_agrees_with_a_btree_map() {
+        let mut map = super::IdMap::default();
         let mut model = std::collections::BTreeMap::new();
         for n in 0..2000_u64 {
             let (added, removed) = (n * 7 % 61, n * n % 67);

@@ -1,4 +1,4 @@
-//! Makes messages and states short and readable.
+//! Tokenizes, searches and abbreviates the formatted payloads of RPCs and state dumps.
 
 use printing::without_middle;
 use record::debug::{self, Group, Item, Part, Shape, string_at};
@@ -6,13 +6,13 @@ use record::words::KNOWN_BY;
 pub(crate) use record::words::is_in_name;
 pub use record::words::{message, plain, plain_field};
 
-use crate::names;
+use crate::heuristics;
 
 /// A list of up to this many bytes keeps its items: a change of it is shown whole.
-pub(crate) const SHORT_LIST: usize = 30;
+pub(crate) const SHORT_LIST_LEN: usize = 30;
 
 /// Returns a key or a value as the steps have it. Messages keep only the ends of a long string.
-pub(crate) fn as_in_message(string: &str) -> String {
+pub(crate) fn normalize_string(string: &str) -> String {
     let begin: String = string.chars().take(1000).collect();
     let text = plain(&serde_json::Value::from(begin).to_string());
     strings(&text).next().unwrap_or(&text).to_owned()
@@ -85,19 +85,19 @@ pub(crate) fn mentions(text: &str, value: &str) -> bool {
     count(text, value) > 0
 }
 
-/// Shortens the lists, maps and strings of a text, and keeps all fields. A list keeps its first
-/// items up to `room / 4` bytes, its last ones up to `room`, and a few that have a `wanted` value.
-pub fn shorten(text: &str, room: usize, wanted: &[String]) -> String {
-    let shortener = Shortener { room, wanted };
-    Vec::from_iter(debug::parse(text).iter().map(|item| shortener.item(item))).join(",")
+/// Truncates the lists, maps and strings in a text, but keeps all fields. A list keeps its first
+/// items up to `budget / 4` bytes, its last ones up to `budget`, and a few with a `wanted` value.
+pub fn shorten(text: &str, budget: usize, wanted: &[String]) -> String {
+    let abbreviator = Abbreviator { budget, wanted };
+    Vec::from_iter(debug::parse(text).iter().map(|item| abbreviator.item(item))).join(",")
 }
 
-struct Shortener<'a> {
-    room: usize,
+struct Abbreviator<'a> {
+    budget: usize,
     wanted: &'a [String],
 }
 
-impl Shortener<'_> {
+impl Abbreviator<'_> {
     fn item(&self, item: &Item) -> String {
         let short = |part: &Part| match part {
             Part::Plain(text) => (*text).to_owned(),
@@ -109,7 +109,7 @@ impl Shortener<'_> {
 
     /// A long string keeps its ends, and what is between the first and the last wanted value.
     fn string(&self, text: &str) -> String {
-        let kept = (self.room / 4).max(20);
+        let kept = (self.budget / 4).max(20);
         let short = without_middle(text, kept);
         let is_hidden =
             |value: &&String| short.matches(*value).count() < text.matches(*value).count();
@@ -129,16 +129,16 @@ impl Shortener<'_> {
     /// A long list has a count in place of the items that it leaves out.
     fn group(&self, group: &Group) -> String {
         let items = Vec::from_iter(group.items.iter().map(|item| self.item(item)));
-        let first = fitting(items.iter(), self.room / 4);
-        let last = items.len().saturating_sub(fitting(items.iter().rev(), self.room));
+        let first = count_fitting(items.iter(), self.budget / 4);
+        let last = items.len().saturating_sub(count_fitting(items.iter().rev(), self.budget));
         // The fields of a message are in braces without a name, but they are few.
         let has_fields = group.brackets[0] == "{" && items.len() <= 8 && items[0].contains('=');
         let is_long = group.shape == Shape::List && !has_fields && last > first + 1;
         // Each of the owners of the shards matters.
         let is_small = |item: &String| item.trim().trim_start_matches('…').len() <= KNOWN_BY;
-        let shards = *names::SHARDS.end();
-        let is_few = items.len() <= shards && self.room > shards && items.iter().all(is_small);
-        let is_long = is_long && !is_few && group.text.len() > SHORT_LIST.min(2 * self.room);
+        let shards = *heuristics::SHARD_COUNTS.end();
+        let is_few = items.len() <= shards && self.budget > shards && items.iter().all(is_small);
+        let is_long = is_long && !is_few && group.text.len() > SHORT_LIST_LEN.min(2 * self.budget);
         let is_wanted =
             |at: &usize| self.wanted.iter().any(|one| mentions(group.items[*at].text, one));
         let middle = (first..last).filter(|at| !is_long || is_wanted(at));
@@ -158,8 +158,9 @@ impl Shortener<'_> {
 }
 
 /// Returns how many items fit into this many bytes, but at least 1.
-fn fitting<'a>(items: impl Iterator<Item = &'a String>, mut room: usize) -> usize {
-    let fits = |item: &&String| room.checked_sub(item.len() + 1).map(|rest| room = rest).is_some();
+fn count_fitting<'a>(items: impl Iterator<Item = &'a String>, mut budget: usize) -> usize {
+    let fits =
+        |item: &&String| budget.checked_sub(item.len() + 1).map(|rest| budget = rest).is_some();
     items.take_while(fits).count().max(1)
 }
 

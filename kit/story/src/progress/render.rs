@@ -1,53 +1,53 @@
-//! Prints the last stretch of a run.
+//! Formats the report on a period without progress: waits, RPC statistics and server states.
 
 use printing::escaped;
 use record::progress::{Field, Link, Stretch};
 use record::story::Story;
 
-use super::links::REPEATED;
-use super::{LONG, servers, time};
-use crate::phrase::wrap;
+use super::rpc_stats::MIN_LOOP_CALLS;
+use super::{LONG_WAIT, seconds, server_list};
+use crate::layout::wrap;
+use crate::render::{Length, WIDTH};
 use crate::steps::group;
-use crate::text::{Length, WIDTH};
-use crate::{names, ordered};
+use crate::{collections, heuristics};
 
-/// A failure report has about this many lines of calls, of states and of threads.
-const CALLS: usize = 7;
-const STATES: usize = 9;
-const THREADS: usize = 2;
+/// Approximate line budgets for the sections of a failure report.
+const CALL_LINES: usize = 7;
+const STATE_LINES: usize = 9;
+const THREAD_LINES: usize = 2;
 
-/// A history of this many sentences takes half of the room of the calls and the states.
-const HISTORY: usize = 7;
+/// A history of this many sentences halves the budgets for calls and states.
+const LONG_HISTORY_LEN: usize = 7;
 
-/// The table of states has at most this many servers, and values of at most this length.
-const COLUMNS: usize = 7;
-const CELL: usize = 13;
+/// The limits of the state table, which has one column per server.
+const MAX_COLUMNS: usize = 7;
+const MAX_CELL_WIDTH: usize = 13;
 
-/// So many similar links are named.
-const SIMILAR: usize = 4;
+const MAX_SIMILAR_LINKS: usize = 4;
 
-/// Some lines, and the name that stands for them if there is no room.
+/// A name and its lines. Only the name is shown if the lines do not fit.
 type Block = (String, Vec<String>);
 
-pub(crate) fn lines(story: &Story, stretch: &Stretch, length: Length) -> Vec<String> {
-    let room = |core| if length == Length::Core { core } else { usize::MAX };
+pub(crate) fn lines(story: &Story, period: &Stretch, length: Length) -> Vec<String> {
+    let max_lines = |core| if length == Length::Core { core } else { usize::MAX };
     let mut lines = Vec::new();
-    for list in [&stretch.chain].into_iter().chain(&stretch.history) {
+    for list in [&period.chain].into_iter().chain(&period.history) {
         lines.extend(bullets(list));
     }
-    for sentence in stretch.threads.iter().take(room(THREADS)) {
+    for sentence in period.threads.iter().take(max_lines(THREAD_LINES)) {
         lines.extend(paragraph("", sentence));
     }
     let groups = groups(&story.names);
-    for sentence in stretch.situation.iter().chain(&groups) {
+    for sentence in period.situation.iter().chain(&groups) {
         lines.extend(paragraph("", sentence));
     }
-    if !stretch.has_returned {
+    if !period.has_returned {
         // The history of a shard takes most of the room.
-        let is_brief = length == Length::Core && groups.is_some() && stretch.history.len() > 1;
-        let share = if is_brief || stretch.history.concat().len() >= HISTORY { 2 } else { 1 };
-        lines.extend(calls(stretch, story.end, room(CALLS / share)));
-        lines.extend(states(&stretch.fields, story.end, room(STATES / share)));
+        let is_brief = length == Length::Core && groups.is_some() && period.history.len() > 1;
+        let share =
+            if is_brief || period.history.concat().len() >= LONG_HISTORY_LEN { 2 } else { 1 };
+        lines.extend(call_lines(period, story.end, max_lines(CALL_LINES / share)));
+        lines.extend(state_lines(&period.fields, story.end, max_lines(STATE_LINES / share)));
     }
     lines
 }
@@ -74,12 +74,12 @@ fn paragraph(head: &str, text: &str) -> Vec<String> {
     lines
 }
 
-/// Returns the first blocks until their lines fill the room, and the names of the others.
-fn fit(blocks: Vec<Block>, room: usize) -> Vec<String> {
+/// Returns the first blocks until `max_lines` is reached, then the names of the rest.
+fn fit_blocks(blocks: Vec<Block>, max_lines: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let mut rest = Vec::new();
     for (name, block) in blocks {
-        if lines.len() < room && !block.is_empty() {
+        if lines.len() < max_lines && !block.is_empty() {
             lines.extend(block);
         } else {
             rest.push(name);
@@ -93,9 +93,9 @@ fn fit(blocks: Vec<Block>, room: usize) -> Vec<String> {
 
 /// Says which servers form which group.
 pub(crate) fn groups(names: &[(u64, String)]) -> Option<String> {
-    let mut named = Vec::from_iter(names.iter().map(|(id, name)| (*id, group(name))));
-    named.sort_unstable();
-    let groups = Vec::from_iter(by_value(named).iter().map(|(who, it)| format!("{who} {it}")));
+    let mut grouped = Vec::from_iter(names.iter().map(|(id, name)| (*id, group(name))));
+    grouped.sort_unstable();
+    let groups = Vec::from_iter(by_value(grouped).iter().map(|(who, it)| format!("{who} {it}")));
     (groups.len() > 1).then(|| format!("groups: {}", groups.join(", ")))
 }
 
@@ -108,12 +108,12 @@ fn by_value<'a>(values: impl IntoIterator<Item = (u64, &'a str)>) -> Vec<(String
             None => groups.push((vec![id], value)),
         }
     }
-    groups.into_iter().map(|(ids, value)| (servers(ids), value)).collect()
+    groups.into_iter().map(|(ids, value)| (server_list(ids), value)).collect()
 }
 
-fn heading(stretch: &Stretch, end: u64) -> String {
-    let (length, since) = (time(end.saturating_sub(stretch.since)), time(stretch.since));
-    match (&stretch.links[..], &stretch.stopped[..], &stretch.inside) {
+fn heading(period: &Stretch, end: u64) -> String {
+    let (length, since) = (seconds(end.saturating_sub(period.since)), seconds(period.since));
+    match (&period.links[..], &period.stopped[..], &period.inside) {
         ([], [], None) => "no calls between connected parties".to_owned(),
         ([], _, None) => "the calls between connected parties have stopped:".to_owned(),
         ([], ..) => format!("only the calls inside groups go on, counted since {since}:"),
@@ -121,60 +121,60 @@ fn heading(stretch: &Stretch, end: u64) -> String {
     }
 }
 
-fn name(link: &Link) -> String {
+fn link_name(link: &Link) -> String {
     format!("{}× {} {}", link.requests.count, route(&link.from, link.to), link.method)
 }
 
 /// Returns whether this is the first link with the most calls. A report always names it.
-fn is_busiest(stretch: &Stretch, link: &Link) -> bool {
-    let most = stretch.links.iter().rev().max_by_key(|it| it.requests.count);
-    most.is_some_and(|most| std::ptr::eq(most, link))
+fn is_busiest(period: &Stretch, link: &Link) -> bool {
+    let busiest = period.links.iter().rev().max_by_key(|it| it.requests.count);
+    busiest.is_some_and(|busiest| std::ptr::eq(busiest, link))
 }
 
-fn calls(stretch: &Stretch, end: u64, room: usize) -> Vec<String> {
-    let mut lines = vec![heading(stretch, end)];
+fn call_lines(period: &Stretch, end: u64, max_lines: usize) -> Vec<String> {
+    let mut lines = vec![heading(period, end)];
     let mut blocks = Vec::new();
     let mut earlier = Vec::new();
-    for link in &stretch.links {
-        let is_named = blocks.len() < CALLS.max(room) / 2 + 1;
+    for link in &period.links {
+        let is_named = blocks.len() < CALL_LINES.max(max_lines) / 2 + 1;
         let is_new = !earlier
             .iter()
             .any(|known: &&Link| known.method == link.method && known.site == link.site);
         // The history needs the room of a caller's further links, which mostly lead to followers.
         let is_further = earlier.iter().any(|it| it.site == link.site && it.from == link.from);
         // In a sharded service, the states stand for the controller's answers.
-        let is_in_states = room < usize::MAX
-            && stretch.history.len() > 1
-            && names::asks_for_config(&link.method)
+        let is_in_states = max_lines < usize::MAX
+            && period.history.len() > 1
+            && heuristics::asks_for_config(&link.method)
             && !link.replies.is_empty();
-        let is_dull = is_further && !stretch.history.is_empty() || is_in_states;
-        if is_named && is_dull {
-            blocks.push((name(link), Vec::new()));
-        } else if is_named || is_new || is_busiest(stretch, link) {
-            blocks.push(block(name(link), &remarks(link, end), link));
+        let is_redundant = is_further && !period.history.is_empty() || is_in_states;
+        if is_named && is_redundant {
+            blocks.push((link_name(link), Vec::new()));
+        } else if is_named || is_new || is_busiest(period, link) {
+            blocks.push(block(link_name(link), &remarks(link, end), link));
         }
         earlier.push(link);
     }
     // The contents of an old call matter only if there are hardly any newer ones.
-    let fewest = if stretch.chain.is_empty() { 1 } else { 2 };
-    let detailed = if room == usize::MAX { room } else { blocks.len().max(fewest) };
-    for link in stretch.stopped.iter().take(room / 2) {
+    let min = if period.chain.is_empty() { 1 } else { 2 };
+    let detailed = if max_lines == usize::MAX { max_lines } else { blocks.len().max(min) };
+    for link in period.stopped.iter().take(max_lines / 2) {
         let route = route(&link.from, link.to);
         let result = if link.replies.is_empty() { ", no reply" } else { "" };
-        let name = format!("last {} at {} ({route}{result})", link.method, time(link.last));
+        let name = format!("last {} at {} ({route}{result})", link.method, seconds(link.last));
         blocks.push(if blocks.len() < detailed { block(name, "", link) } else { (name, vec![]) });
     }
     // However long the client's link is, the loop of the servers follows.
     let first = blocks.iter().map(|(_, lines)| lines.len()).find(|&count| count > 0);
-    lines.extend(fit(blocks, room.max(first.unwrap_or_default() + 1)));
-    lines.extend(stretch.inside.iter().flat_map(|sentence| paragraph("  ", sentence)));
+    lines.extend(fit_blocks(blocks, max_lines.max(first.unwrap_or_default() + 1)));
+    lines.extend(period.inside.iter().flat_map(|sentence| paragraph("  ", sentence)));
     lines
 }
 
 fn block(name: String, remarks: &str, link: &Link) -> Block {
     let at = if link.site.is_empty() { "" } else { " at " };
     let mut lines = paragraph("  ", &format!("{name}{at}{}{remarks}", link.site));
-    lines.extend(paragraph("      ", &exchange(link)));
+    lines.extend(paragraph("      ", &format_exchange(link)));
     (name, lines)
 }
 
@@ -184,27 +184,27 @@ fn route(from: &str, to: Option<u64>) -> String {
 
 fn remarks(link: &Link, end: u64) -> String {
     let mut text = String::new();
-    if link.requests.count >= REPEATED && link.interval > 0 {
+    if link.requests.count >= MIN_LOOP_CALLS && link.interval > 0 {
         let millis = link.interval as f64 / 1e6;
         let digits = if millis < 10.0 { 3 } else { 0 };
         text += &format!(", one per {millis:.digits$} ms");
     }
-    if link.last + LONG < end {
-        text += &format!(", none after {}", time(link.last));
+    if link.last + LONG_WAIT < end {
+        text += &format!(", none after {}", seconds(link.last));
     }
     if (3..link.requests.count).contains(&link.equal) {
         text += &format!(", the last {} equal", link.equal);
     }
-    text + &similar(link)
+    text + &describe_similar(link)
 }
 
-fn similar(link: &Link) -> String {
+fn describe_similar(link: &Link) -> String {
     let similar = &link.similar;
     if similar.is_empty() {
         String::new()
     } else if similar.iter().all(|(from, to)| *from == link.from && to.is_some()) {
-        format!(" (similar to {})", servers(similar.iter().filter_map(|(_, to)| *to)))
-    } else if similar.len() <= SIMILAR {
+        format!(" (similar to {})", server_list(similar.iter().filter_map(|(_, to)| *to)))
+    } else if similar.len() <= MAX_SIMILAR_LINKS {
         let routes = Vec::from_iter(similar.iter().map(|(from, to)| route(from, *to)));
         format!(" (similar: {})", routes.join(", "))
     } else {
@@ -212,8 +212,8 @@ fn similar(link: &Link) -> String {
     }
 }
 
-/// Writes the requests of a link, and what has come of them.
-fn exchange(link: &Link) -> String {
+/// Formats the requests of a link, and their outcomes.
+fn format_exchange(link: &Link) -> String {
     let mut outcomes = Vec::new();
     let mut pending = link.requests.count.saturating_sub(link.failed);
     for replies in &link.replies {
@@ -229,21 +229,21 @@ fn exchange(link: &Link) -> String {
 }
 
 /// Short values that differ make a table. Equal values share a line, and long ones have their own.
-fn states(fields: &[Field], end: u64, room: usize) -> Vec<String> {
-    let ids = ordered::set(fields.iter().flat_map(|field| &field.values).map(|(id, _)| *id));
+fn state_lines(fields: &[Field], end: u64, max_lines: usize) -> Vec<String> {
+    let ids = collections::set(fields.iter().flat_map(|field| &field.values).map(|(id, _)| *id));
     let mut short = Vec::new();
     let mut equal: Vec<(String, Vec<String>)> = Vec::new();
     let mut long = Vec::new();
     for field in fields {
         let groups = by_value(field.values.iter().map(|(id, value)| (*id, &**value)));
-        let is_short = groups.iter().all(|(_, value)| value.chars().count() <= CELL);
+        let is_short = groups.iter().all(|(_, value)| value.chars().count() <= MAX_CELL_WIDTH);
         if let [(who, value)] = &groups[..] {
             let pair = format!("{}={value}", field.name);
             match equal.iter_mut().find(|(known, _)| known == who) {
                 Some((_, pairs)) => pairs.push(pair),
                 None => equal.push((who.clone(), vec![pair])),
             }
-        } else if is_short && field.values.len() == ids.len() && ids.len() <= COLUMNS {
+        } else if is_short && field.values.len() == ids.len() && ids.len() <= MAX_COLUMNS {
             short.push(field);
         } else {
             let values = Vec::from_iter(groups.iter().map(|(who, value)| format!("{who} {value}")));
@@ -254,19 +254,19 @@ fn states(fields: &[Field], end: u64, room: usize) -> Vec<String> {
     if fields.is_empty() {
         return Vec::new();
     }
-    let mut lines = table(&format!("state at {}", time(end)), &short);
+    let mut lines = table(&format!("state at {}", seconds(end)), &short);
     for (who, pairs) in equal {
         lines.extend(paragraph(&format!("  {who}: "), &pairs.join(", ")));
     }
     // Shards matter most, and tables of random ids least.
     long.sort_by_cached_key(|(Field { name, values, .. }, block)| {
-        let is_of_shards = names::is_of_shards(name);
+        let is_shards = heuristics::mentions_shard(name);
         let has_ids = values.iter().any(|(_, value)| value.contains('…'));
-        (!is_of_shards, is_of_shards && names::is_of_config(name), has_ids, block.concat().len())
+        (!is_shards, is_shards && heuristics::mentions_config(name), has_ids, block.concat().len())
     });
     let long = Vec::from_iter(long.into_iter().map(|(field, block)| (field.name.clone(), block)));
-    let left = room.saturating_sub(lines.len()).max(2);
-    lines.extend(fit(long, left));
+    let left = max_lines.saturating_sub(lines.len()).max(2);
+    lines.extend(fit_blocks(long, left));
     lines
 }
 

@@ -1,23 +1,21 @@
-//! Guesses what the names in a solution mean. No other file compares such a name.
+//! Guesses what a solution's field and method names mean. No other file matches on such names.
 //!
-//! A guess may be wrong, so it only chooses what a story shows. A sentence quotes the fields that
-//! it rests on, and stays true if they mean something else.
+//! A guess may be wrong, so it only selects what a report shows. The report quotes the fields that
+//! it relies on, and stays true if they mean something else.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use record::debug::split;
 
-/// The fewest and the most shards of a lab.
-pub(crate) const SHARDS: RangeInclusive<usize> = 10..=12;
+pub(crate) const SHARD_COUNTS: RangeInclusive<usize> = 10..=12;
 
-/// The field with the number of a configuration.
-pub(crate) const NUM: &str = "num";
+pub(crate) const CONFIG_NUM_FIELD: &str = "num";
 
 /// `Err(())`, or an error without fields such as rsm's `NotLeader`.
 pub(crate) const EMPTY_ERROR: &str = "Err=null";
 
-/// A number that only grows while its server lives.
+/// A state field that never decreases within one incarnation of a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Counter {
     Config,
@@ -32,7 +30,7 @@ pub(crate) fn counter(name: &str) -> Option<Counter> {
     };
     match Vec::from_iter(leaf(own).split('_').filter(|word| !is_filler(word)))[..] {
         ["config" | "cfg"] => Some(Counter::Config),
-        [] if name == NUM => Some(Counter::Config),
+        [] if name == CONFIG_NUM_FIELD => Some(Counter::Config),
         ["commit" | "committed"] => Some(Counter::Commit),
         ["applied"] => Some(Counter::Applied),
         _ => None,
@@ -45,51 +43,50 @@ pub(crate) fn is_config_number(name: &str) -> bool {
 
 /// Returns whether a message or a state holds the configuration with this number.
 pub(crate) fn has_config(text: &str, num: u64) -> bool {
-    text.contains(&format!("{{{NUM}={num},"))
+    text.contains(&format!("{{{CONFIG_NUM_FIELD}={num},"))
 }
 
-/// Returns whether a reply is that configuration. A request that begins so only asks for it.
+/// Returns whether a reply is that configuration. A request with this prefix only asks for it.
 pub(crate) fn is_config(reply: &str, num: u64) -> bool {
-    reply.starts_with(&format!("{NUM}={num},"))
+    reply.starts_with(&format!("{CONFIG_NUM_FIELD}={num},"))
 }
 
 /// Returns the number of a configuration that is stored as a string of JSON.
 pub(crate) fn stored_config(value: &str) -> Option<&str> {
-    value.strip_prefix(&format!(r#""{{\"{NUM}\":"#))?.split(',').next()
+    value.strip_prefix(&format!(r#""{{\"{CONFIG_NUM_FIELD}\":"#))?.split(',').next()
 }
 
 pub(crate) fn leaf(name: &str) -> &str {
     name.rsplit('.').next().unwrap_or_default()
 }
 
-pub(crate) fn is_of_config(name: &str) -> bool {
+pub(crate) fn mentions_config(name: &str) -> bool {
     name.contains("config") || name.contains("cfg")
 }
 
-/// Returns whether a field is of the configuration before the current one.
-pub(crate) fn is_previous(name: &str) -> bool {
-    is_of_config(name) && ["prev", "old", "last"].iter().any(|word| name.starts_with(word))
+pub(crate) fn is_previous_config(name: &str) -> bool {
+    mentions_config(name) && ["prev", "old", "last"].iter().any(|word| name.starts_with(word))
 }
 
-pub(crate) fn is_of_shards(name: &str) -> bool {
+pub(crate) fn mentions_shard(name: &str) -> bool {
     record::words::contains(name, "shard")
 }
 
 /// Returns whether the path of a change leads into the item of a shard.
-pub(crate) fn is_item_of(path: &str, shard: u64) -> bool {
+pub(crate) fn is_shard_item(path: &str, shard: u64) -> bool {
     path.contains(&format!("shards[{shard}]"))
 }
 
 /// Returns whether a field has the groups of a configuration, with the names of their servers.
-pub(crate) fn is_of_groups(name: &str) -> bool {
+pub(crate) fn mentions_groups(name: &str) -> bool {
     name.contains("groups")
 }
 
-pub(crate) fn is_of_clerk(name: &str) -> bool {
+pub(crate) fn mentions_clerk(name: &str) -> bool {
     name.contains("client") || name.contains("clerk")
 }
 
-pub(crate) fn is_own_number(name: &str) -> bool {
+pub(crate) fn is_own_id(name: &str) -> bool {
     name == "me"
 }
 
@@ -101,8 +98,8 @@ pub(crate) fn asks_for_config(method: &str) -> bool {
     method == "Query"
 }
 
-/// Returns whether a flag of a reply sounds like a refusal.
-pub(crate) fn refuses(flag: &str) -> bool {
+/// Returns whether a reply flag looks like a rejection.
+pub(crate) fn is_rejection(flag: &str) -> bool {
     let text = flag.to_lowercase().replace('"', "");
     let (name, value) = text.split_once('=').unwrap_or((&text, &text));
     match value {
@@ -121,7 +118,7 @@ pub(crate) fn has_leader(flag: &str) -> bool {
 
 /// Returns the shards that a field of a request names, outside of a configuration.
 pub(crate) fn shards_in(name: &str, value: &str) -> Vec<u64> {
-    let Some((_, rest)) = name.rsplit_once("shard").filter(|_| !is_of_config(name)) else {
+    let Some((_, rest)) = name.rsplit_once("shard").filter(|_| !mentions_config(name)) else {
         return Vec::new();
     };
     if let ("" | "_id" | ".id" | "_idx" | "_index" | "_num", Ok(shard)) = (rest, value.parse()) {
@@ -140,18 +137,18 @@ pub(crate) fn shards_in(name: &str, value: &str) -> Vec<u64> {
     shards
 }
 
-/// Returns the items of a list or a map that has one for each shard. Of any other value, such as
-/// a short list, nobody can say that it lacks a shard.
+/// Parses a list or map with one item per shard. Returns `None` for other values, such as a short
+/// list, which cannot show that a shard is missing.
 pub(crate) fn shard_items<'a>(name: &str, value: &'a str) -> Option<BTreeMap<u64, &'a str>> {
     let is_list = !value.starts_with('{');
-    let has_items = is_of_shards(leaf(name)) || is_list && leaf(name).contains("stat");
+    let has_items = mentions_shard(leaf(name)) || is_list && leaf(name).contains("stat");
     if !has_items {
         return None;
     }
     // A `Display` may write a list without brackets.
     let inner = value.strip_prefix(['[', '{']).and_then(|rest| rest.strip_suffix([']', '}']));
     let items = split(inner.unwrap_or(value));
-    if is_list && items.len() >= *SHARDS.start() {
+    if is_list && items.len() >= *SHARD_COUNTS.start() {
         return Some((0..).zip(items.into_iter().map(str::trim)).collect());
     }
     let mut entries = BTreeMap::new();

@@ -1,44 +1,44 @@
-//! Fits the fields of a step into the lines of a terminal.
+//! Fits text into terminal lines by wrapping it and dropping its least important fields.
 
 use std::cmp::Reverse;
 
 use record::debug::{self, Part, Shape, string_at};
 
-use crate::words::{SHORT_LIST, shorten};
+use crate::payload::{SHORT_LIST_LEN, shorten};
 
-/// The room for each list: see [`shorten`].
-const ROOM: usize = 20;
+/// The size budget for each list: see [`shorten`].
+const LIST_LIMIT: usize = 20;
 
-/// How much a field tells the reader.
+/// How informative a field is. Fields with a low priority are dropped first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Worth {
-    /// It is the same elsewhere.
-    Usual,
-    Plain,
+pub(crate) enum Priority {
+    /// The field has the same value elsewhere.
+    Low,
+    Normal,
     /// A reply, or a loss.
-    Telling,
-    /// A flag or a variant, such as a refusal or a new role.
-    Decisive,
-    /// It has a value that the story is about.
-    Wanted,
+    High,
+    /// A flag or a variant, such as a rejection or a new role.
+    Status,
+    /// The field contains a value involved in the failure.
+    Top,
 }
 
-/// A text with lists of fields, of which some may be left out.
+/// Fixed text interleaved with lists of fields that may be dropped to save space.
 #[derive(Default)]
-pub(crate) struct Phrase {
-    /// Each list has the words before it.
-    lists: Vec<(String, Vec<(String, Worth)>)>,
+pub(crate) struct Layout {
+    /// Each list of fields, with the fixed text before it.
+    lists: Vec<(String, Vec<(String, Priority)>)>,
 }
 
-impl Phrase {
-    /// Adds words that always stay.
-    pub(crate) fn say(&mut self, words: impl Into<String>) {
+impl Layout {
+    /// Appends text that is never dropped.
+    pub(crate) fn push_text(&mut self, words: impl Into<String>) {
         self.lists.push((words.into(), Vec::new()));
     }
 
-    /// Adds a field after the latest words.
-    pub(crate) fn field(&mut self, text: String, worth: Worth) {
-        self.lists.last_mut().expect("a phrase begins with words").1.push((text, worth));
+    /// Appends a field after the latest fixed text.
+    pub(crate) fn push_field(&mut self, text: String, priority: Priority) {
+        self.lists.last_mut().expect("a phrase begins with words").1.push((text, priority));
     }
 
     /// Replaces the paths of these files by their names. Values stay as they are.
@@ -50,7 +50,7 @@ impl Phrase {
         }
     }
 
-    /// Writes the fields for whose list and place `shown` has a text, and `..` for all others.
+    /// Renders the fields for which `shown(list, index)` returns text, and `..` for the rest.
     fn write<'a>(&self, shown: &dyn Fn(usize, usize) -> Option<&'a str>) -> String {
         let mut text = String::new();
         for (list, (words, fields)) in self.lists.iter().enumerate() {
@@ -65,37 +65,40 @@ impl Phrase {
     }
 
     /// Returns the text with all fields.
-    pub(crate) fn whole(&self, form: &dyn Fn(&str) -> String) -> String {
+    pub(crate) fn render(&self, form: &dyn Fn(&str) -> String) -> String {
         let lists = self.lists.iter().map(|(_, fields)| fields);
         let forms: Vec<Vec<_>> =
             lists.map(|it| it.iter().map(|it| form(&it.0)).collect()).collect();
         self.write(&|list, at| Some(&forms[list][at]))
     }
 
-    /// Returns the number of lines for all fields of at least this worth, without long values.
-    pub(crate) fn height(&self, least: Worth, width: usize) -> usize {
+    /// Counts the lines for all fields of at least this priority, with long values collapsed.
+    pub(crate) fn height(&self, min: Priority, width: usize) -> usize {
         let mut forms = Vec::new();
         for (_, fields) in &self.lists {
-            let short = fields.iter().map(|(text, _)| shorten(&outline(text), ROOM, &[]));
+            let short = fields.iter().map(|(text, _)| shorten(&collapse(text), LIST_LIMIT, &[]));
             forms.push(Vec::from_iter(short));
         }
         let text = self.write(&|list, at| {
-            (self.lists[list].1[at].1 >= least).then_some(forms[list][at].as_str())
+            (self.lists[list].1[at].1 >= min).then_some(forms[list][at].as_str())
         });
         wrap(&text, width).len()
     }
 
     /// Returns the text with the best fields that fit into these lines. Each list keeps one field,
     /// even if that takes a further line.
-    pub(crate) fn fitted(&self, lines: usize, width: usize, wanted: &[String]) -> String {
+    pub(crate) fn fit(&self, lines: usize, width: usize, wanted: &[String]) -> String {
         let mut order = Vec::new();
         let mut shown = Vec::new();
         for (list, (_, fields)) in self.lists.iter().enumerate() {
             shown.push(vec![None; fields.len()]);
-            for (at, (text, worth)) in fields.iter().enumerate() {
-                let forms = [shorten(text, ROOM, wanted), shorten(&outline(text), ROOM, wanted)];
+            for (at, (text, priority)) in fields.iter().enumerate() {
+                let forms = [
+                    shorten(text, LIST_LIMIT, wanted),
+                    shorten(&collapse(text), LIST_LIMIT, wanted),
+                ];
                 // Structs mostly begin with what matters most.
-                order.push((Reverse(*worth), at, list, forms));
+                order.push((Reverse(*priority), at, list, forms));
             }
         }
         order.sort_unstable();
@@ -107,10 +110,11 @@ impl Phrase {
         }
         let mut best = self.write(&|list, at| shown[list][at]);
         let lines = lines.max(wrap(&best, width).len());
-        // A long value must not take the room of other fields, unless the story is about it.
+        // A long value must not crowd out other fields, unless it is involved in the failure.
         let mut tries = Vec::new();
-        for (Reverse(worth), at, list, forms) in &order {
-            tries.push((at, list, if *worth == Worth::Wanted { &forms[..] } else { &forms[1..] }));
+        for (Reverse(priority), at, list, forms) in &order {
+            let forms = if *priority == Priority::Top { &forms[..] } else { &forms[1..] };
+            tries.push((at, list, forms));
         }
         tries.extend(order.iter().map(|(_, at, list, forms)| (at, list, &forms[..1])));
         for (at, list, forms) in tries {
@@ -129,11 +133,11 @@ impl Phrase {
 }
 
 /// Replaces the long groups of a field: a list by its length, and any other by `..`.
-pub(crate) fn outline(field: &str) -> String {
+pub(crate) fn collapse(field: &str) -> String {
     let mut text = field.to_owned();
     for part in debug::parse(field).iter().flat_map(|item| &item.parts) {
         if let Part::Group(group) = part
-            && group.text.len() > if group.brackets[0] == "[" { SHORT_LIST } else { ROOM }
+            && group.text.len() > if group.brackets[0] == "[" { SHORT_LIST_LEN } else { LIST_LIMIT }
         {
             let [open, close] = group.brackets;
             // The length of a list that is cut off is unknown.
@@ -141,7 +145,7 @@ pub(crate) fn outline(field: &str) -> String {
             let inner = match group.items.len() {
                 // JSON writes the variant of an enum as a map with one key.
                 1 if open == "{" && group.text.ends_with("}}") => {
-                    outline(&group.text[1..group.text.len() - 1])
+                    collapse(&group.text[1..group.text.len() - 1])
                 }
                 _ if !is_counted => "..".to_owned(),
                 1 => "1 item".to_owned(),
@@ -191,23 +195,23 @@ mod tests {
 
     #[test]
     fn the_least_informative_fields_go_first_and_no_value_is_cut() {
-        let mut phrase = Phrase::default();
-        phrase.say("Put ");
-        phrase.field("client=123456".to_owned(), Worth::Usual);
-        phrase.field(format!("log={:?}", [1000; 30]), Worth::Plain);
-        phrase.field("key=\"a b\"".to_owned(), Worth::Wanted);
-        assert_eq!(phrase.fitted(1, 35, &[]), r#"Put log=[30 items], key="a b", .."#);
-        assert_eq!(phrase.fitted(1, 20, &[]), r#"Put key="a b", .."#);
+        let mut layout = Layout::default();
+        layout.push_text("Put ");
+        layout.push_field("client=123456".to_owned(), Priority::Low);
+        layout.push_field(format!("log={:?}", [1000; 30]), Priority::Normal);
+        layout.push_field("key=\"a b\"".to_owned(), Priority::Top);
+        assert_eq!(layout.fit(1, 35, &[]), r#"Put log=[30 items], key="a b", .."#);
+        assert_eq!(layout.fit(1, 20, &[]), r#"Put key="a b", .."#);
     }
 
     #[test]
     fn a_long_value_gives_way_to_later_fields_and_keeps_its_variant() {
-        let mut phrase = Phrase::default();
-        phrase.say("");
-        phrase.field("n=1".to_owned(), Worth::Plain);
-        phrase.field("phase={Accept={round=27, peer=4, v=1}}".to_owned(), Worth::Plain);
-        phrase.field("applied=0".to_owned(), Worth::Plain);
-        assert_eq!(phrase.fitted(1, 50, &[]), "n=1, phase={Accept={..}}, applied=0");
+        let mut layout = Layout::default();
+        layout.push_text("");
+        layout.push_field("n=1".to_owned(), Priority::Normal);
+        layout.push_field("phase={Accept={round=27, peer=4, v=1}}".to_owned(), Priority::Normal);
+        layout.push_field("applied=0".to_owned(), Priority::Normal);
+        assert_eq!(layout.fit(1, 50, &[]), "n=1, phase={Accept={..}}, applied=0");
     }
 
     #[test]

@@ -1,22 +1,22 @@
-//! The one definition of a refusal.
+//! Decides whether an RPC reply is a rejection, such as `WrongLeader`.
 //!
-//! A flag in a reply is a refusal if no operation has succeeded with it, and either a client has
-//! rejected it or its name says so. The life of a key learns from its run. For a hang and for the
-//! timeline, only the name counts.
+//! A reply flag is a rejection if no operation succeeded with it, and either a client treated it as
+//! an error or its name suggests one. A key history learns this from the run. Hang reports and the
+//! timeline use only the name.
 
 use std::collections::BTreeSet;
 
 use record::debug::split;
 
-use crate::names;
+use crate::heuristics;
 
 #[derive(Default)]
-pub(crate) struct Refusals<'a> {
+pub(crate) struct Rejections<'a> {
     accepted: BTreeSet<&'a str>,
     rejected: BTreeSet<&'a str>,
 }
 
-impl<'a> Refusals<'a> {
+impl<'a> Rejections<'a> {
     /// Learns that an operation has succeeded with this reply.
     pub(crate) fn accept(&mut self, reply: &'a str) {
         self.accepted.extend(flags(reply));
@@ -27,26 +27,29 @@ impl<'a> Refusals<'a> {
         self.rejected.extend(flags(reply));
     }
 
-    /// Returns the flags with which a reply refuses.
-    pub(crate) fn of<'r>(&self, reply: &'r str) -> Vec<&'r str> {
+    /// Returns the flags of a reply that signal a rejection.
+    pub(crate) fn flags<'r>(&self, reply: &'r str) -> Vec<&'r str> {
         let mut found = flags(reply);
         found.retain(|flag| {
-            !self.accepted.contains(flag) && (self.rejected.contains(flag) || names::refuses(flag))
+            !self.accepted.contains(flag)
+                && (self.rejected.contains(flag) || heuristics::is_rejection(flag))
         });
         found
     }
 }
 
-/// Returns the flag with which a [`message`](crate::message) seems to refuse, such as `ok=false`.
+/// Returns the flag that suggests a rejection in a [`message`](crate::message), such as `ok=false`.
+#[doc(alias = "rejection")]
 pub fn refusal(reply: &str) -> Option<&str> {
     // A variant comes before its contents, which say more.
-    Refusals::default().of(reply).last().copied()
+    Rejections::default().flags(reply).last().copied()
 }
 
-/// Returns whether the JSON of a reply seems to refuse because its server does not lead.
-pub(crate) fn is_of_follower(json: &str) -> bool {
+/// Returns whether a JSON reply looks like a rejection by a server that is not the leader.
+pub(crate) fn is_wrong_leader(json: &str) -> bool {
     let reply = crate::message(json);
-    reply == names::EMPTY_ERROR || Refusals::default().of(&reply).into_iter().any(names::has_leader)
+    reply == heuristics::EMPTY_ERROR
+        || Rejections::default().flags(&reply).into_iter().any(heuristics::has_leader)
 }
 
 /// Returns the fields whose value is one word, and the names of variants that hold no string.
@@ -75,8 +78,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_refuses_unless_the_run_knows_better() {
-        for (json, flag, of_follower) in [
+    fn observed_outcomes_override_name_heuristics() {
+        for (json, flag, wrong_leader) in [
             (r#"{"term":2,"vote_granted":false}"#, Some("vote_granted=false"), false),
             (r#"{"reject":true}"#, Some("reject=true"), false),
             (r#"{"Err":"WrongGroup"}"#, Some(r#"Err="WrongGroup""#), false),
@@ -91,12 +94,12 @@ mod tests {
             (r#"{"err":"OK","replies":{"7":{"err":"NoKey"}}}"#, None, false),
         ] {
             assert_eq!(refusal(&crate::message(json)), flag, "{json}");
-            assert_eq!(is_of_follower(json), of_follower, "{json}");
+            assert_eq!(is_wrong_leader(json), wrong_leader, "{json}");
         }
-        let mut learned = Refusals::default();
+        let mut learned = Rejections::default();
         learned.reject(r#"status="Later", found=false"#);
         learned.accept(r#"err="NoKey", found=false"#);
         let reply = r#"status="Later", err="NoKey", found=false"#;
-        assert_eq!(learned.of(reply), [r#"status="Later""#]);
+        assert_eq!(learned.flags(reply), [r#"status="Later""#]);
     }
 }

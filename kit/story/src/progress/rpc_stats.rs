@@ -1,4 +1,4 @@
-//! Who calls whom, how often, and with which replies.
+//! Counts RPCs and their replies for each link: a caller, a server and a method.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,20 +7,19 @@ use record::progress::Link;
 use record::step::{Step, What};
 
 use super::faults::Faults;
-use super::tally::{Tally, kind_of};
+use super::message_stats::{MessageStats, reply_kind};
 use super::threads::Threads;
-use crate::ordered::ByNumber;
-use crate::refusals::is_of_follower;
+use crate::collections::IdMap;
+use crate::rejections::is_wrong_leader;
 use crate::steps::Party;
 
-/// A link keeps this many kinds of replies apart. The last one also gets all further kinds.
-const KINDS: usize = 6;
+/// The reply kinds counted separately for each link. The last one absorbs any further kinds.
+const MAX_REPLY_KINDS: usize = 6;
 
-/// Fewer calls on a link are no loop.
-pub(super) const REPEATED: u64 = 10;
+pub(super) const MIN_LOOP_CALLS: u64 = 10;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Key {
+pub(super) struct LinkKey {
     from: Party,
     pub(super) to: Option<u64>,
     method: String,
@@ -29,54 +28,54 @@ pub(super) struct Key {
 /// A call that has not returned.
 #[derive(Debug)]
 pub(super) struct Call {
-    pub(super) key: Key,
+    pub(super) key: LinkKey,
     pub(super) since: u64,
     pub(super) site: String,
     pub(super) arguments: String,
-    /// The number of the stretch in which the call has begun.
-    stretch: u64,
+    /// The number of the counting period in which the call began.
+    period: u64,
     is_counted: bool,
     has_route: bool,
 }
 
 #[derive(Debug, Default)]
-struct Counts {
+struct LinkStats {
     site: String,
     first: Option<u64>,
     last: u64,
-    requests: Tally,
-    replies: Vec<(String, Tally)>,
+    requests: MessageStats,
+    replies: Vec<(String, MessageStats)>,
     failed: u64,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Links {
-    stretch: u64,
-    counts: BTreeMap<Key, Counts>,
+pub(super) struct RpcStats {
+    period: u64,
+    counts: BTreeMap<LinkKey, LinkStats>,
     /// The call that each thread is in.
-    ongoing: ByNumber<Call>,
+    ongoing: IdMap<Call>,
     /// The latest call on each link that has returned, with its reply.
-    latest: BTreeMap<Key, (Call, Option<String>)>,
+    latest: BTreeMap<LinkKey, (Call, Option<String>)>,
     /// The thread of each ongoing message. Another thread may hand it to the network.
-    callers: ByNumber<u64>,
+    callers: IdMap<u64>,
     /// The server of the latest request, and whether it has a route.
     sent: (Option<u64>, bool),
     /// The server of each client end.
-    ends: ByNumber<u64>,
+    endpoints: IdMap<u64>,
     /// The server behind each number of the network.
-    listeners: ByNumber<u64>,
+    listeners: IdMap<u64>,
 }
 
-impl Links {
-    /// Begins a new stretch.
+impl RpcStats {
+    /// Begins a new counting period.
     pub(super) fn clear(&mut self) {
-        self.stretch += 1;
+        self.period += 1;
         self.counts.clear();
     }
 
-    pub(super) fn take(&mut self, step: &Step<'_>, threads: &Threads) {
+    pub(super) fn record(&mut self, step: &Step<'_>, threads: &Threads) {
         match step.what {
-            What::Route { end, to } => self.ends.insert(end, to),
+            What::Route { end, to } => self.endpoints.insert(end, to),
             What::Listen { to: Some(to) } => {
                 if let Some(server) = step.server {
                     self.listeners.insert(to, server);
@@ -86,11 +85,11 @@ impl Links {
                 let Some(from) = threads.party(step) else { return };
                 let (method, arguments) = record::variant::named(method, arguments);
                 let call = Call {
-                    key: Key { from, to: None, method: method.into_owned() },
+                    key: LinkKey { from, to: None, method: method.into_owned() },
                     since: step.t,
                     site: step.site.map(|site| site.to_string()).unwrap_or_default(),
                     arguments: arguments.into_owned(),
-                    stretch: self.stretch,
+                    period: self.period,
                     is_counted: false,
                     has_route: true,
                 };
@@ -98,7 +97,7 @@ impl Links {
                 self.callers.insert(message, step.thread);
             }
             What::Send { end, to, .. } => {
-                let meant = to.or_else(|| self.ends.get(&end?).copied());
+                let meant = to.or_else(|| self.endpoints.get(&end?).copied());
                 self.sent = (meant.map(|id| *self.listeners.get(&id).unwrap_or(&id)), to.is_some());
             }
             What::Request { message: Some(message), .. } => {
@@ -122,7 +121,7 @@ impl Links {
         if !std::mem::replace(&mut call.is_counted, true) {
             call.key.to = to;
             call.has_route = has_route;
-            if call.stretch == self.stretch {
+            if call.period == self.period {
                 self.counts.entry(call.key.clone()).or_default().add_request(call);
             }
         }
@@ -131,7 +130,7 @@ impl Links {
     fn count_reply(&mut self, thread: u64, reply: Option<&str>) {
         let Some(call) = self.ongoing.remove(&thread) else { return };
         if let Some(counts) = self.counts.get_mut(&call.key)
-            && call.stretch == self.stretch
+            && call.period == self.period
         {
             counts.add_reply(reply);
         }
@@ -140,8 +139,7 @@ impl Links {
         }
     }
 
-    /// Returns the time of the stretch's last call.
-    pub(super) fn last(&self) -> u64 {
+    pub(super) fn last_call_time(&self) -> u64 {
         self.counts.values().map(|counts| counts.last).max().unwrap_or_default()
     }
 
@@ -156,17 +154,17 @@ impl Links {
         Some((thread, self.call_of(thread)?))
     }
 
-    /// If a thread is in a call: since when, and in which.
+    /// If a thread is blocked in a call, returns the start time and a description.
     pub(super) fn wait_of(&self, thread: u64) -> Option<(u64, String)> {
         let call = self.ongoing.get(&thread)?;
         let kind = if call.has_route { "a call" } else { "a lost call" };
         Some((call.since, format!("in {kind} of {}", call.name())))
     }
 
-    /// Returns the links that have had calls since the time `lately`. `client` has waited longest.
-    pub(super) fn since(
+    /// Returns the links with calls since `cutoff`. `client` is the one that has waited longest.
+    pub(super) fn active_since(
         &self,
-        lately: u64,
+        cutoff: u64,
         client: Option<&Party>,
         behind: &[u64],
         faults: &Faults,
@@ -174,53 +172,53 @@ impl Links {
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (key, counts) in &self.counts {
             let is_blocked = key.is_blocked(faults) && counts.replies.is_empty();
-            // A client should try another server, so its blocked calls do tell something.
-            let is_of_client = Some(&key.from) == client;
-            if counts.last >= lately && (!is_blocked || is_of_client) {
-                let mut ends = key.from.server().into_iter().chain(key.to);
-                let is_aside = !is_of_client && !ends.any(|id| behind.contains(&id));
+            // A client should try a different server, so its blocked calls are informative.
+            let is_from_client = Some(&key.from) == client;
+            if counts.last >= cutoff && (!is_blocked || is_from_client) {
+                let mut endpoints = key.from.server().into_iter().chain(key.to);
+                let is_unrelated = !is_from_client && !endpoints.any(|id| behind.contains(&id));
                 let kind = counts.usual_reply().map(|(kind, _)| kind);
-                let sort = (&key.method, key.from.server().is_some(), kind);
-                groups.entry(sort).or_default().push((
-                    is_aside,
+                let label = (&key.method, key.from.server().is_some(), kind);
+                groups.entry(label).or_default().push((
+                    is_unrelated,
                     Reverse(counts.requests.count),
                     key,
                 ));
             }
         }
-        // What many servers answer says least: all followers refuse a client.
+        // A reply that many servers give is least informative: all followers reject a client.
         let mut groups = Vec::from_iter(groups.into_values());
         groups.iter_mut().for_each(|group| group.sort_unstable());
         groups.sort_by_key(|group| {
-            let (is_aside, Reverse(count), key) = group[0];
-            (is_aside, count < REPEATED, group.len(), self.counts[key].is_of_follower())
+            let (is_unrelated, Reverse(count), key) = group[0];
+            (is_unrelated, count < MIN_LOOP_CALLS, group.len(), self.counts[key].is_wrong_leader())
         });
-        // Each method gets a place before any method gets a second one. Servers ask the
-        // controller other questions than clients do.
-        let mut placed = BTreeSet::new();
+        // List every method once before repeating any. Servers and clients count separately,
+        // because they send the controller different queries.
+        let mut listed = BTreeSet::new();
         let mut links: Vec<Link> = Vec::new();
         let mut further = Vec::new();
-        let mut of_followers = Vec::new();
+        let mut to_followers = Vec::new();
         for group in groups {
             let (.., key) = group[0];
             let mut link = self.counts[key].link(key);
             link.similar = group[1..].iter().map(|(.., it)| (it.from.to_string(), it.to)).collect();
-            if placed.insert((key.name(), key.from.server().is_some())) {
+            if listed.insert((key.name(), key.from.server().is_some())) {
                 links.push(link);
-            } else if self.counts[key].is_of_follower() {
-                of_followers.push(link);
+            } else if self.counts[key].is_wrong_leader() {
+                to_followers.push(link);
             } else {
                 further.push(link);
             }
         }
-        [links, further, of_followers].concat()
+        [links, further, to_followers].concat()
     }
 
     /// Returns the last call of each method that none of these links has, the latest first. Before
     /// them come the calls that `client` no longer makes, even if it calls the method elsewhere.
     pub(super) fn stopped(
         &self,
-        going_on: &[Link],
+        active: &[Link],
         client: Option<&Party>,
         faults: &Faults,
     ) -> Vec<Link> {
@@ -237,16 +235,16 @@ impl Links {
         let mut links: Vec<Link> = Vec::new();
         for &(call, result) in &calls {
             let is_blocked = !unblocked.contains(call.key.name());
-            let is_of_client = Some(&call.key.from) == client;
-            let mut same = going_on.iter().chain(&links).filter(|it| it.method == call.key.name());
-            let is_last = !is_of_client
+            let is_from_client = Some(&call.key.from) == client;
+            let mut same = active.iter().chain(&links).filter(|it| it.method == call.key.name());
+            let is_last = !is_from_client
                 || calls.iter().all(|(it, _)| {
                     it.since <= call.since
                         || it.site != call.site
                         || it.key.method != call.key.method
                 });
-            if !is_blocked && is_last && same.all(|link| is_of_client && link.site != call.site) {
-                let mut counts = Counts::default();
+            if !is_blocked && is_last && same.all(|link| is_from_client && link.site != call.site) {
+                let mut counts = LinkStats::default();
                 counts.add_request(call);
                 if let Some(reply) = result {
                     counts.add_reply(reply.as_deref());
@@ -258,9 +256,9 @@ impl Links {
     }
 }
 
-impl Key {
+impl LinkKey {
     fn is_blocked(&self, faults: &Faults) -> bool {
-        self.to.is_some_and(|to| faults.separate(self.from.server(), to))
+        self.to.is_some_and(|to| faults.blocks(self.from.server(), to))
     }
 
     pub(super) fn name(&self) -> &str {
@@ -269,14 +267,14 @@ impl Key {
 }
 
 impl Call {
-    /// Returns the method and the line.
+    /// Returns the method and the call site.
     pub(super) fn name(&self) -> String {
         let at = if self.site.is_empty() { "" } else { " at " };
         format!("{}{at}{}", self.key.name(), self.site)
     }
 }
 
-impl Counts {
+impl LinkStats {
     fn add_request(&mut self, call: &Call) {
         self.site.clone_from(&call.site);
         self.first.get_or_insert(call.since);
@@ -290,30 +288,30 @@ impl Counts {
             return;
         };
         // Most replies are repeated, and need not be parsed.
-        let repeated = self.replies.iter().position(|(_, tally)| tally.latest == reply);
-        let place = repeated.unwrap_or_else(|| self.place_of(kind_of(reply)));
-        self.replies[place].1.add(reply);
+        let repeated = self.replies.iter().position(|(_, stats)| stats.latest == reply);
+        let index = repeated.unwrap_or_else(|| self.reply_index(reply_kind(reply)));
+        self.replies[index].1.add(reply);
     }
 
-    fn place_of(&mut self, kind: String) -> usize {
-        if let Some(place) = self.replies.iter().position(|(known, _)| *known == kind) {
-            return place;
+    fn reply_index(&mut self, kind: String) -> usize {
+        if let Some(index) = self.replies.iter().position(|(known, _)| *known == kind) {
+            return index;
         }
-        if self.replies.len() < KINDS {
-            self.replies.push((kind, Tally::default()));
+        if self.replies.len() < MAX_REPLY_KINDS {
+            self.replies.push((kind, MessageStats::default()));
         }
         self.replies.len() - 1
     }
 
-    fn usual_reply(&self) -> Option<&(String, Tally)> {
-        self.replies.iter().max_by_key(|(_, tally)| tally.count)
+    fn usual_reply(&self) -> Option<&(String, MessageStats)> {
+        self.replies.iter().max_by_key(|(_, stats)| stats.count)
     }
 
-    fn is_of_follower(&self) -> bool {
-        self.usual_reply().is_some_and(|(_, tally)| is_of_follower(&tally.latest))
+    fn is_wrong_leader(&self) -> bool {
+        self.usual_reply().is_some_and(|(_, stats)| is_wrong_leader(&stats.latest))
     }
 
-    fn link(&self, key: &Key) -> Link {
+    fn link(&self, key: &LinkKey) -> Link {
         let mut link = Link::default();
         link.from = key.from.to_string();
         link.to = key.to;
@@ -324,7 +322,7 @@ impl Counts {
         let span = self.last.saturating_sub(self.first.unwrap_or(self.last));
         link.interval = span / (self.requests.count.max(2) - 1);
         link.equal = self.requests.equal;
-        link.replies = self.replies.iter().map(|(_, tally)| tally.messages()).collect();
+        link.replies = self.replies.iter().map(|(_, stats)| stats.messages()).collect();
         link.replies.sort_unstable_by_key(|replies| Reverse(replies.count));
         link.failed = self.failed;
         link

@@ -1,4 +1,4 @@
-//! The fields of many messages: which stay the same, and how the others move.
+//! Summarizes a series of RPC messages: which fields stay constant, and how the others vary.
 
 use std::collections::BTreeSet;
 
@@ -6,31 +6,31 @@ use record::debug::split;
 use record::progress::Messages;
 use record::words::fields;
 
-use crate::names::{self, NUM, leaf};
-use crate::phrase::outline;
-use crate::words;
+use crate::heuristics::{self, CONFIG_NUM_FIELD, leaf};
+use crate::layout::collapse;
+use crate::payload;
 
 /// A longer word is data, and not the name of a variant.
-const WORD: usize = 24;
+const MAX_VARIANT_LEN: usize = 24;
 
-/// So many messages may wait to be parsed. Most are of a stretch that is not the last one.
-const UNREAD: usize = 256;
+/// Parsing is deferred for up to this many messages, because most precede the reported period.
+const MAX_UNPARSED: usize = 256;
 
 #[derive(Clone, Debug)]
-struct Field {
+struct FieldStats {
     name: String,
     first: String,
     last: String,
     /// An earlier value other than `last`, with a length as far from that of `first` as possible.
     previous: Option<String>,
-    /// The least and the greatest value, of those that are numbers.
+    /// The minimum and maximum of the numeric values.
     range: Option<(i64, i64)>,
 }
 
-impl Field {
+impl FieldStats {
     fn new(name: String, value: &str) -> Self {
         let range = value.parse().ok().map(|number| (number, number));
-        Field { name, first: value.to_owned(), last: value.to_owned(), previous: None, range }
+        FieldStats { name, first: value.to_owned(), last: value.to_owned(), previous: None, range }
     }
 
     fn add(&mut self, value: &str) {
@@ -43,31 +43,31 @@ impl Field {
         if self.previous.as_ref().is_none_or(|it| it == value || distance(it) <= distance(&old)) {
             self.previous = Some(old);
         }
-        if let (Some((least, greatest)), Ok(number)) = (self.range, value.parse()) {
-            self.range = Some((least.min(number), greatest.max(number)));
+        if let (Some((min, max)), Ok(number)) = (self.range, value.parse()) {
+            self.range = Some((min.min(number), max.max(number)));
         }
     }
 
     /// Returns a value in between that the first and the last one would hide.
-    fn middle(&self) -> Option<String> {
+    fn intermediate_value(&self) -> Option<String> {
         let extremes = self.range.into_iter().flat_map(<[i64; 2]>::from).map(|it| it.to_string());
-        let is_same = brief(&self.first) == brief(&self.last);
+        let is_same = abbreviate(&self.first) == abbreviate(&self.last);
         let others = if is_same { self.previous.clone() } else { None };
         extremes.chain(others).find(|value| ![&self.first, &self.last].contains(&value))
     }
 
     /// Returns whether this is the random id of a clerk, and there have been several clerks.
-    fn is_of_several_clerks(&self) -> bool {
-        names::is_of_clerk(&self.name)
+    fn has_several_clerks(&self) -> bool {
+        heuristics::mentions_clerk(&self.name)
             && self.previous.as_ref().is_some_and(|id| id.starts_with('…'))
     }
 
-    fn describe(&self, all: &[Field], with_earlier: bool) -> String {
-        let mut values = vec![brief(&self.first)];
-        values.extend(self.middle().as_deref().map(brief));
+    fn describe(&self, all: &[FieldStats], with_earlier: bool) -> String {
+        let mut values = vec![abbreviate(&self.first)];
+        values.extend(self.intermediate_value().as_deref().map(abbreviate));
         values.retain(|_| with_earlier);
-        let remark = if self.is_of_several_clerks() { " (the last of several)" } else { "" };
-        values.push(brief(&self.last) + remark);
+        let remark = if self.has_several_clerks() { " (the last of several)" } else { "" };
+        values.push(abbreviate(&self.last) + remark);
         values.dedup();
         // The outer names of a nested field would fill the line.
         let is_unique =
@@ -79,17 +79,17 @@ impl Field {
 
 /// Counts messages, which come as JSON.
 #[derive(Debug, Default)]
-pub(super) struct Tally {
+pub(super) struct MessageStats {
     pub(super) count: u64,
     /// The number of the last messages that are equal.
     pub(super) equal: u64,
     pub(super) latest: String,
-    /// The fields of the messages before `unread`.
-    read: Option<Vec<Field>>,
-    unread: Vec<String>,
+    /// The fields of the messages before `unparsed`.
+    parsed: Option<Vec<FieldStats>>,
+    unparsed: Vec<String>,
 }
 
-impl Tally {
+impl MessageStats {
     pub(super) fn add(&mut self, json: &str) {
         self.count += 1;
         if self.count > 1 && self.latest == json {
@@ -98,18 +98,18 @@ impl Tally {
         }
         self.equal = 1;
         json.clone_into(&mut self.latest);
-        self.unread.push(json.to_owned());
-        if self.unread.len() > UNREAD {
-            self.read = Some(self.fields());
-            self.unread.clear();
+        self.unparsed.push(json.to_owned());
+        if self.unparsed.len() > MAX_UNPARSED {
+            self.parsed = Some(self.fields());
+            self.unparsed.clear();
         }
     }
 
-    fn fields(&self) -> Vec<Field> {
-        let mut all = self.read.clone();
-        for json in &self.unread {
+    fn fields(&self) -> Vec<FieldStats> {
+        let mut all = self.parsed.clone();
+        for json in &self.unparsed {
             let is_first = all.is_none();
-            let message = words::message(json);
+            let message = payload::message(json);
             let new = fields(&message);
             // Most messages have the fields of the one before.
             if let Some(all) = &mut all
@@ -125,9 +125,9 @@ impl Tally {
             let all = all.insert(Vec::new());
             for (name, value) in new {
                 let mut field = match earlier.iter().position(|field| field.name == name) {
-                    Some(place) => earlier.remove(place),
-                    // Some messages lack the field: they are of another variant, or too long.
-                    None => Field::new(name, if is_first { value } else { "?" }),
+                    Some(index) => earlier.remove(index),
+                    // Some messages lack the field: they are a different variant, or too long.
+                    None => FieldStats::new(name, if is_first { value } else { "?" }),
                 };
                 field.add(value);
                 all.push(field);
@@ -141,7 +141,7 @@ impl Tally {
         messages.count = self.count;
         let fields = self.fields();
         // The numbers of different clerks would look like one that jumps or goes back.
-        let is_mixed = fields.iter().any(Field::is_of_several_clerks);
+        let is_mixed = fields.iter().any(FieldStats::has_several_clerks);
         let mut variant = "";
         for field in &fields {
             let mut outer = field.name.rsplit('.').skip(1);
@@ -154,14 +154,14 @@ impl Tally {
     }
 }
 
-fn brief(value: &str) -> String {
+fn abbreviate(value: &str) -> String {
     // A short list of numbers, such as a configuration, says more than its length.
     let is_short = value.len() <= 60 && !value.contains('{');
     if is_short {
-        return super::with_runs(value);
+        return super::run_length_encode(value);
     }
-    if let Some(num) = names::stored_config(value) {
-        return format!("{{{NUM}={num} ..}}");
+    if let Some(num) = heuristics::stored_config(value) {
+        return format!("{{{CONFIG_NUM_FIELD}={num} ..}}");
     }
     // Such a pair is a value and its version.
     if let Some(inner) = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'))
@@ -169,11 +169,11 @@ fn brief(value: &str) -> String {
         && text.starts_with('"')
         && number.trim().parse::<u64>().is_ok()
     {
-        return format!("[{}, {}]", brief(text), number.trim());
+        return format!("[{}, {}]", abbreviate(text), number.trim());
     }
-    let text = outline(value);
+    let text = collapse(value);
     // The ends of a struct in a list would say less than the list's length.
-    if text.starts_with("[{") && text.ends_with("}]") && text.len() > WORD {
+    if text.starts_with("[{") && text.ends_with("}]") && text.len() > MAX_VARIANT_LEN {
         let count = split(&text[1..text.len() - 1]).len();
         return format!("[{count} {}]", if count == 1 { "item" } else { "items" });
     }
@@ -181,13 +181,14 @@ fn brief(value: &str) -> String {
 }
 
 /// Returns the flags and variants of a reply. Replies that agree in them are counted together.
-pub(super) fn kind_of(json: &str) -> String {
+pub(super) fn reply_kind(json: &str) -> String {
     let mut kind = String::new();
-    for (name, value) in fields(&words::message(json)) {
+    for (name, value) in fields(&payload::message(json)) {
         let word = value.trim_matches('"');
         let is_variant =
             word.starts_with(char::is_uppercase) && word.chars().all(char::is_alphabetic);
-        if matches!(value, "true" | "false" | "null") || is_variant && word.len() <= WORD {
+        if matches!(value, "true" | "false" | "null") || is_variant && word.len() <= MAX_VARIANT_LEN
+        {
             kind += &format!("{name}={word} ");
         } else if kind.is_empty() && name.starts_with(char::is_uppercase) {
             kind += name.split('.').next().unwrap_or_default();
@@ -198,10 +199,12 @@ pub(super) fn kind_of(json: &str) -> String {
 
 /// Returns the shards that a request names.
 pub(super) fn shards_of(json: &str) -> BTreeSet<u64> {
-    if !names::is_of_shards(json) {
+    if !heuristics::mentions_shard(json) {
         return BTreeSet::new();
     }
-    let message = words::message(json);
+    let message = payload::message(json);
     let fields = fields(&message);
-    crate::ordered::set(fields.iter().flat_map(|(name, value)| names::shards_in(name, value)))
+    crate::collections::set(
+        fields.iter().flat_map(|(name, value)| heuristics::shards_in(name, value)),
+    )
 }

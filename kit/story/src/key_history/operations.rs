@@ -1,21 +1,21 @@
-//! The operations of clients with their calls.
+//! Groups RPCs by client operation, and finds the writes that a wrong read lost or duplicated.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use record::Finding;
 
 use super::groups::Groups;
-use crate::refusals::Refusals;
-use crate::run::{LATE, Run};
+use crate::payload::{self, strings};
+use crate::rejections::Rejections;
+use crate::run_stats::{LATE_NANOS, Run};
 use crate::steps::Kind;
-use crate::words::{self, strings};
 
-/// An operation shows at most this many of its first calls, and as many of its last ones.
-const CALLS: usize = 2;
+/// How many of an operation's first calls, and of its last calls, are shown.
+const CALLS_PER_END: usize = 2;
 
 pub(super) struct Operation<'a> {
     /// The step in which it begins.
-    pub(super) place: usize,
+    pub(super) start: usize,
     pub(super) key: &'a str,
     /// The value, if it is a write.
     pub(super) value: Option<&'a str>,
@@ -30,7 +30,7 @@ pub(super) struct Operations<'a> {
     all: BTreeMap<usize, Operation<'a>>,
     /// The operation of each of their calls.
     owners: BTreeMap<usize, usize>,
-    refusals: Refusals<'a>,
+    rejections: Rejections<'a>,
 }
 
 impl<'a> Operations<'a> {
@@ -39,156 +39,157 @@ impl<'a> Operations<'a> {
             run,
             all: BTreeMap::new(),
             owners: BTreeMap::new(),
-            refusals: Refusals::default(),
+            rejections: Rejections::default(),
         };
-        for (place, step) in run.steps.all.iter().enumerate().skip(run.service_start) {
+        for (index, step) in run.steps.all.iter().enumerate().skip(run.service_start) {
             if let Some(key) = &step.key {
                 let value = step.value.as_deref();
-                found.all.insert(place, Operation { place, key, value, calls: vec![], last: None });
-            } else if groups.is_of_service(step) {
-                found.add_call(place);
+                let operation = Operation { start: index, key, value, calls: vec![], last: None };
+                found.all.insert(index, operation);
+            } else if groups.is_service_call(step) {
+                found.add_call(index);
             }
         }
-        found.learn_refusals();
+        found.learn_rejections();
         found
     }
 
-    fn add_call(&mut self, place: usize) -> Option<()> {
+    fn add_call(&mut self, index: usize) -> Option<()> {
         let run = self.run;
-        let inherited = || self.owners.get(run[place].causes.first()?).copied();
-        let operation = self.all.get_mut(&run.operation_of(place).or_else(inherited)?)?;
-        if !operation.key.is_empty() && !words::mentions(&run[place].text, operation.key) {
+        let inherited = || self.owners.get(run[index].causes.first()?).copied();
+        let operation = self.all.get_mut(&run.operation_of(index).or_else(inherited)?)?;
+        if !operation.key.is_empty() && !payload::mentions(&run[index].text, operation.key) {
             return None;
         }
-        operation.calls.push(place);
-        self.owners.insert(place, operation.place);
-        let begin = &run[operation.place];
+        operation.calls.push(index);
+        self.owners.insert(index, operation.start);
+        let begin = &run[operation.start];
         let returned = |call: usize| {
             let (t, has_reply) = run[call].call.as_ref()?.returned?;
-            (has_reply && run[call].is_of_client() && t <= begin.answered).then_some(t)
+            (has_reply && run[call].is_client_call() && t <= begin.answered).then_some(t)
         };
-        if returned(place) > operation.last.and_then(returned) {
-            operation.last = Some(place);
+        if returned(index) > operation.last.and_then(returned) {
+            operation.last = Some(index);
         }
         Some(())
     }
 
-    fn learn_refusals(&mut self) {
+    fn learn_rejections(&mut self) {
         let run = self.run;
         for operation in self.all.values() {
-            for &call in operation.calls.iter().filter(|&&call| run[call].is_of_client()) {
+            for &call in operation.calls.iter().filter(|&&call| run[call].is_client_call()) {
                 let reply = run[call].reply.as_deref().unwrap_or_default();
                 let is_last = operation.last == Some(call);
-                if is_last && !run[operation.place].is_rejected {
-                    self.refusals.accept(reply);
+                if is_last && !run[operation.start].is_rejected {
+                    self.rejections.accept(reply);
                 } else if is_last || operation.last.is_some() && has_returned(run, call) {
-                    self.refusals.reject(reply);
+                    self.rejections.reject(reply);
                 }
             }
         }
     }
 
-    pub(super) fn of_key(&self, key: &str) -> impl Iterator<Item = &Operation<'a>> {
+    pub(super) fn for_key(&self, key: &str) -> impl Iterator<Item = &Operation<'a>> {
         self.all.values().filter(move |operation| operation.key == key)
     }
 
     /// Returns a step for each of the latest rejected writes of a key, and then for all its
     /// operations if a report can hold them.
     pub(super) fn history(&self, key: &str) -> Vec<usize> {
-        let all = Vec::from_iter(self.of_key(key));
-        let rejected = all.iter().rev().filter(|it| self.run[it.place].is_rejected);
-        let mut shown = Vec::from_iter(rejected.take(super::FIRST_WRITES));
-        if all.len() <= crate::text::LIFE {
+        let all = Vec::from_iter(self.for_key(key));
+        let rejected = all.iter().rev().filter(|it| self.run[it.start].is_rejected);
+        let mut shown = Vec::from_iter(rejected.take(super::TOP_WRITES));
+        if all.len() <= crate::render::KEY_HISTORY_LINES {
             shown.extend(all.iter().rev());
         }
-        shown.iter().map(|it| it.last.or(self.accepted(it).pop()).unwrap_or(it.place)).collect()
+        shown.iter().map(|it| it.last.or(self.accepted(it).pop()).unwrap_or(it.start)).collect()
     }
 
-    /// Returns the keys of all operations.
     pub(super) fn keys(&self) -> BTreeSet<&'a str> {
-        crate::ordered::set(self.all.values().map(|operation| operation.key))
+        crate::collections::set(self.all.values().map(|operation| operation.key))
     }
 
-    /// If a read has a value that was written only to another key, returns a call of that write.
-    pub(super) fn of_other_key(&self, read: usize, key: &str) -> Option<usize> {
+    /// If a read returned a value written only to a different key, returns a call of that write.
+    pub(super) fn write_to_other_key(&self, read: usize, key: &str) -> Option<usize> {
         // A short value may be there by chance.
         let result = strings(self.run[read].reply.as_deref()?).max_by_key(|it| it.len())?;
         let is_source =
             |it: &&Operation| it.value.is_some_and(|v| v.len() > 3 && result.ends_with(v));
-        if self.of_key(key).any(|it| is_source(&it)) {
+        if self.for_key(key).any(|it| is_source(&it)) {
             return None;
         }
         self.all.values().rfind(is_source)?.last
     }
 
     /// Returns the calls that have ended the earlier operations of its client, the latest first.
-    pub(super) fn before(&self, operation: &Operation) -> impl Iterator<Item = usize> {
-        let client = &self.run[operation.place].party;
-        let earlier = self.all.range(..operation.place).rev().map(|(_, it)| it);
-        earlier.filter(move |it| self.run[it.place].party == *client).filter_map(|it| it.last)
+    pub(super) fn earlier_calls(&self, operation: &Operation) -> impl Iterator<Item = usize> {
+        let client = &self.run[operation.start].party;
+        let earlier = self.all.range(..operation.start).rev().map(|(_, it)| it);
+        earlier.filter(move |it| self.run[it.start].party == *client).filter_map(|it| it.last)
     }
 
     /// Returns whether a call belongs to an operation on its key.
-    pub(super) fn has(&self, call: usize) -> bool {
+    pub(super) fn contains_call(&self, call: usize) -> bool {
         self.owners.contains_key(&call)
     }
 
-    pub(super) fn is_refused(&self, call: usize) -> bool {
-        self.run[call].reply.as_ref().is_some_and(|reply| !self.refusals.of(reply).is_empty())
+    pub(super) fn is_rejection(&self, call: usize) -> bool {
+        self.run[call].reply.as_ref().is_some_and(|reply| !self.rejections.flags(reply).is_empty())
     }
 
     /// Returns the calls of an operation that a server has accepted, or else the one that may yet be.
     pub(super) fn accepted(&self, operation: &Operation) -> Vec<usize> {
         let mut calls = operation.calls.clone();
-        calls.retain(|&call| self.run[call].kind == Kind::Arrival && !self.is_refused(call));
+        calls.retain(|&call| self.run[call].kind == Kind::Arrival && !self.is_rejection(call));
         if calls.iter().any(|&call| self.run[call].reply.is_some()) {
             calls.retain(|&call| self.run[call].reply.is_some());
         }
-        ends(calls)
+        first_and_last(calls)
     }
 
     pub(super) fn has_effect(&self, operation: &Operation) -> bool {
         operation.value.is_some() && !self.accepted(operation).is_empty()
     }
 
-    /// Returns all steps of an operation that can matter. A write may take effect although it is
-    /// refused, if its server has saved something or has waited.
-    pub(super) fn whole(&self, operation: &Operation) -> Vec<usize> {
+    /// Returns the relevant steps of an operation. A rejected write may still take effect if its
+    /// server persisted something or waited.
+    pub(super) fn relevant_steps(&self, operation: &Operation) -> Vec<usize> {
         let run = self.run;
         let mut steps = Vec::from_iter(operation.last);
         steps.extend(self.accepted(operation));
         let mut doubtful = operation.calls.clone();
         doubtful.retain(|call| operation.value.is_some() && !steps.contains(call));
         doubtful.retain(|&call| match &run[call] {
-            step if step.kind == Kind::Loss => !step.is_of_client(),
-            step => step.has_saved || step.reply.is_none() || step.answered > step.t + LATE,
+            step if step.kind == Kind::Loss => !step.is_client_call(),
+            step => step.has_saved || step.reply.is_none() || step.answered > step.t + LATE_NANOS,
         });
-        steps.extend(ends(doubtful));
-        // A clerk may return something else than its last reply.
-        if run[operation.place].is_rejected || operation.last.is_some_and(|it| self.is_refused(it))
+        steps.extend(first_and_last(doubtful));
+        // A clerk's result may differ from its last reply.
+        if run[operation.start].is_rejected
+            || operation.last.is_some_and(|it| self.is_rejection(it))
         {
-            steps.push(operation.place);
+            steps.push(operation.start);
         }
         steps
     }
 
     /// Returns whether a result lacks a value between those of the earlier and the later writes.
     fn is_skipped(&self, write: &Operation, writes: &[&Operation], result: &str) -> bool {
-        let own = &self.run[write.place];
+        let own = &self.run[write.start];
         let mut range = 0..result.len();
         for other in writes.iter().filter(|it| it.last.is_some() && it.value != write.value) {
             let value = other.value.unwrap_or_default();
-            if self.run[other.place].answered < own.t {
+            if self.run[other.start].answered < own.t {
                 range.start = range.start.max(result.find(value).map_or(0, |at| at + value.len()));
-            } else if own.answered < self.run[other.place].t && !value.is_empty() {
+            } else if own.answered < self.run[other.start].t && !value.is_empty() {
                 range.end = range.end.min(result.rfind(value).unwrap_or(result.len()));
             }
         }
         result.get(range).is_some_and(|part| !part.contains(write.value.unwrap_or_default()))
     }
 
-    /// Returns the write that a read is wrong about, and the write whose value it has instead. It is
-    /// wrong about a write if it has its value twice, or lacks it although it has an earlier one.
+    /// Returns the write that a read got wrong, and the write whose value it returned instead. A
+    /// read gets a write wrong if it has the value twice, or lacks it but has an earlier one.
     pub(super) fn suspects<'b>(
         &self,
         read: usize,
@@ -217,12 +218,12 @@ impl<'a> Operations<'a> {
             let is_absent = count(it) == 0 || written(it) > 1 && self.is_skipped(it, later, result);
             value(it).is_some() && is_absent && it.last.is_some() && self.has_effect(it)
         });
-        let missing = lacking.clone().find(|it| run[it.place].answered <= began).or(lacking.next());
+        let missing = lacking.clone().find(|it| run[it.start].answered <= began).or(lacking.next());
         let doubled = writes.iter().rfind(|it| count(it) > 1 && count(it) > written(it));
         // The check may know the value that it misses.
         let expected = finding.expected.as_deref().and_then(|text| strings(text).next());
         let named = writes.iter().rfind(|it| it.value == expected && count(it) == 0);
-        let differing = at_difference(&writes, finding).map(|at| &writes[at]);
+        let differing = write_at_first_difference(&writes, finding).map(|at| &writes[at]);
         let source = writes.iter().rfind(|write| value(write) == Some(result));
         let mut suspects = Vec::from_iter(named.or(differing).or(doubled).or(missing).copied());
         suspects.extend(source);
@@ -240,7 +241,7 @@ impl<'a> Operations<'a> {
 /// Returns the write at the first difference between the expected and the found value: the one that
 /// is there once too often, or else the one that should be there. A reply has only the ends of a
 /// long value, so it may show neither.
-fn at_difference(writes: &[&Operation], finding: &Finding) -> Option<usize> {
+fn write_at_first_difference(writes: &[&Operation], finding: &Finding) -> Option<usize> {
     let expected = strings(finding.expected.as_deref()?).next()?;
     let found = strings(finding.found.as_deref()?).next()?;
     let at = expected.bytes().zip(found.bytes()).take_while(|(a, b)| a == b).count();
@@ -252,9 +253,9 @@ fn at_difference(writes: &[&Operation], finding: &Finding) -> Option<usize> {
     let write_in = |text: &str| {
         let mut best = None;
         for write in 0..writes.len() {
-            let mut places = text.match_indices(value(write));
-            let place = places.find(|(start, part)| (*start..start + part.len()).contains(&at));
-            let Some((start, own)) = place else { continue };
+            let mut matches = text.match_indices(value(write));
+            let index = matches.find(|(start, part)| (*start..start + part.len()).contains(&at));
+            let Some((start, own)) = index else { continue };
             // Short values recur. The right write follows the writes that the text has before it.
             let mut before = text[..start].strip_suffix(own).unwrap_or(&text[..start]);
             for earlier in (0..write).rev() {
@@ -276,9 +277,9 @@ pub(super) fn has_returned(run: &Run, call: usize) -> bool {
     run[call].call.as_ref().is_some_and(|call| matches!(call.returned, Some((_, true))))
 }
 
-fn ends(mut calls: Vec<usize>) -> Vec<usize> {
-    if calls.len() > 2 * CALLS {
-        calls.drain(CALLS..calls.len() - CALLS);
+fn first_and_last(mut calls: Vec<usize>) -> Vec<usize> {
+    if calls.len() > 2 * CALLS_PER_END {
+        calls.drain(CALLS_PER_END..calls.len() - CALLS_PER_END);
     }
     calls
 }

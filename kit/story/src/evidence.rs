@@ -1,0 +1,352 @@
+//! Finds the key steps of a failed run: those that the failed check's evidence points to.
+
+use std::collections::BTreeMap;
+
+use record::description::Change;
+use record::step::Site;
+use record::story::Life;
+use record::{FailureKind, Finding};
+
+use crate::causes::{MAX_LOOKBACK_STEPS, latest_fault};
+use crate::collections;
+use crate::run_stats::{LATE_NANOS, Run, hash};
+use crate::selection::Candidate;
+use crate::steps::{Kind, MILLISECOND, Party};
+use crate::{heuristics, key_history, payload};
+
+/// The score of a step that must be shown.
+pub(crate) const MUST_SHOW: f64 = 2.0;
+
+/// How many earlier state changes are considered as inputs of a step that violates an invariant.
+const MAX_PRIOR_WRITES: usize = 8;
+
+/// The largest number of unfinished calls that a report must show.
+const MAX_BLOCKED_CALLS: usize = 2;
+
+/// The key steps and values from which a trace summary is built.
+#[derive(Default)]
+pub(crate) struct Evidence {
+    pub(crate) scores: Vec<Candidate>,
+    /// The values involved in the failure. Abbreviated messages keep them.
+    pub(crate) values: Vec<String>,
+    /// The calls that are printed with all their contents: a wrong reply, and the requests behind it.
+    pub(crate) shown_in_full: Vec<usize>,
+    /// Whether the scored steps are the whole summary, so that their causes are not followed.
+    pub(crate) is_complete: bool,
+    /// The servers whose last states matter.
+    pub(crate) servers: Vec<u64>,
+    /// For a key history: the key, and remarks on how each step relates to it.
+    pub(crate) life: Option<Life>,
+    pub(crate) remarks: BTreeMap<usize, String>,
+}
+
+pub(crate) fn find(run: &Run, finding: &Finding) -> Evidence {
+    let mut found = Evidence::default();
+    let mut finding = finding.clone();
+    if let Some(server) = oldest_wait(run).and_then(|wait| run[wait].awaited) {
+        // The other servers have nothing to do with this one.
+        if finding.servers.is_empty() && !finding.kind.is_about_result() {
+            finding.servers.push(server);
+        }
+    }
+    let finding = &finding;
+    found.scores.extend(last_stall(run).map(|stall| (stall, MUST_SHOW)));
+    if let Some(breach) = finding.breach.as_ref().filter(|it| it.noticed <= run.steps.end) {
+        let steps = || last_steps(run, &Party::Server(breach.server));
+        let changes = |index: &usize| run[*index].changes.iter().any(|it| it.0 == breach.server);
+        let wrong = steps().filter(changes).find(|&index| run[index].t <= breach.nanos);
+        let restart = steps().find(|&index| run[index].kind == Kind::Restart);
+        // The start of a server has no source location.
+        let is_restart_bug = breach.place.is_none() || breach.nanos < breach.noticed;
+        let wrong = wrong.or(steps().next()).filter(|_| breach.place.is_some());
+        let steps = wrong.into_iter().chain(restart.filter(|_| is_restart_bug));
+        found.scores.extend(steps.map(|step| (step, MUST_SHOW + 1.0)));
+        match wrong {
+            Some(wrong) if breach.diverged => {
+                let steps = key_history::recovery_steps(run, wrong, 0).into_iter();
+                found.scores.extend(steps.map(|step| (step, MUST_SHOW)));
+            }
+            Some(wrong) => {
+                found.scores.extend(prior_writes(run, wrong, breach.server, breach.nanos));
+            }
+            None => {}
+        }
+        return found;
+    }
+    match finding.kind {
+        FailureKind::Violation => {
+            let steps = run.steps.rejected_receives().into_iter().rev();
+            found.scores.extend(steps.zip(0..).map(|(step, n)| (step, MUST_SHOW + f64::from(n))));
+            if finding.servers.is_empty() {
+                found.scores.extend(last_result(run).map(|step| (step, MUST_SHOW)));
+            }
+            let restarts = finding.servers.iter().filter_map(|&id| recent_restart(run, id));
+            found.scores.extend(restarts.map(|step| (step, MUST_SHOW)));
+        }
+        FailureKind::Disagreement => {
+            found.scores.extend(conflicting_calls(run, finding).unwrap_or_default());
+            for &id in finding.servers.iter().filter(|_| finding.index.is_none()) {
+                found.scores.extend(election(run, id, finding).unwrap_or_default());
+            }
+        }
+        kind if kind.is_about_result() => {
+            found.shown_in_full.extend(key_history::wrong_read(run, finding));
+            found.scores.extend(found.shown_in_full.iter().map(|&read| (read, MUST_SHOW)));
+        }
+        FailureKind::OutlivesKill => {
+            return Evidence { scores: around_kill(run, finding), is_complete: true, ..found };
+        }
+        _ => {}
+    }
+    if finding.timed || finding.kind == FailureKind::Violation && finding.term.is_some() {
+        found.add_blocked_calls(run, finding);
+    }
+    found.add_values(run, finding);
+    let known = found.scores.len();
+    found.add_last_steps(run, finding);
+    // A test may compare its servers long after they have come to differ.
+    if finding.kind == FailureKind::Disagreement && finding.index.is_some() {
+        found.scores[known..].iter_mut().for_each(|candidate| candidate.1 /= 2.0);
+    }
+    found
+}
+
+/// Returns the steps that wrote the state on which a wrong step acts: the latest change by a late
+/// message and, for a step without a message, the previous change. If the state dump shows no late
+/// change, uses a late reply that the server has just received.
+fn prior_writes(run: &Run, wrong: usize, server: u64, time: u64) -> Vec<Candidate> {
+    let party = Party::Server(server);
+    let earlier = || last_steps(run, &party).filter(|&index| index < wrong);
+    let changes = |index: &usize| run[*index].changes.iter().any(|it| it.0 == server);
+    let changing = Vec::from_iter(earlier().filter(changes));
+    // An older change counts if the latest one modified the same field.
+    let has_field = |index: usize| {
+        let mut latest = run[changing[0]].changes.iter().filter(|it| it.0 == server);
+        latest.any(|(_, one, _)| run[index].changes.iter().any(|it| it.1.path == one.path))
+    };
+    let is_late = |&(age, &index): &(usize, &usize)| {
+        run.steps.late_since(index).is_some() && (age < MAX_PRIOR_WRITES || has_field(index))
+    };
+    let late = changing.iter().enumerate().find(is_late).map(|(_, &index)| index);
+    let has_message = run[wrong].call.is_some() || run[wrong].continuation.is_some();
+    let before = changing.first().copied().filter(|_| !has_message);
+    let late_reply = |index: usize| {
+        let call = run[index].call.as_ref().filter(|call| call.caller == party)?;
+        let (t, _) =
+            call.returned.filter(|&(t, has_reply)| has_reply && t > call.since + LATE_NANOS)?;
+        (t <= time && time < t + LATE_NANOS).then_some((t, run.shown_as(index)))
+    };
+    let reply = || Some((0..run.stats.len()).filter_map(late_reply).max()?.1);
+    let late = late.or_else(reply).map(|index| (index, MUST_SHOW + 0.5));
+    late.into_iter().chain(before.map(|index| (index, MUST_SHOW))).collect()
+}
+
+/// Returns the stall from which a thread has come just before the failure.
+fn last_stall(run: &Run) -> Option<usize> {
+    let end = run.steps.end;
+    run.steps.all.iter().rposition(|step| {
+        let has_failed = run.steps.failed() == Some(step.thread);
+        let is_last =
+            step.answered.abs_diff(end) < MILLISECOND || has_failed && step.answered >= end;
+        step.label == "stall" && is_last
+    })
+}
+
+/// Returns the restart of a server whose service has got at most two values since then.
+fn recent_restart(run: &Run, server: u64) -> Option<usize> {
+    let is_restart = |index: &usize| run[*index].kind == Kind::Restart;
+    let steps = last_steps(run, &Party::Server(server));
+    steps.filter(|it| is_restart(it) || run[*it].sender.is_some()).take(3).find(is_restart)
+}
+
+/// Returns the step in which a server became the leader, and any later one that gave it the term.
+fn election(run: &Run, server: u64, finding: &Finding) -> Option<Vec<Candidate>> {
+    let term = finding.term?.to_string();
+    let changes = |at: usize| run[at].changes.iter().filter(|it| it.0 == server).map(|it| &it.1);
+    let wins =
+        |it: &Change| heuristics::has_leader(if it.new == "true" { &it.path } else { &it.new });
+    let enters = |it: &Change| it.path.ends_with("term") && it.new == term;
+    let won = (0..run.stats.len()).rfind(|&at| changes(at).any(wins))?;
+    let entered = (won..run.stats.len()).find(|&at| changes(at).any(enters));
+    Some(entered.into_iter().chain([won]).map(|step| (step, MUST_SHOW - 0.5)).collect())
+}
+
+/// Returns the first two calls that have got the same reply for the two sides of a disagreement,
+/// such as two votes. If one server has answered both, also returns what it has lost between them.
+fn conflicting_calls(run: &Run, finding: &Finding) -> Option<Vec<Candidate>> {
+    let number = finding.index.or(finding.term)?.to_string();
+    let values =
+        [&finding.expected, &finding.found].map(|it| payload::strings(it.as_ref()?).next());
+    // A call about a different index may have the number in some other field, such as its round.
+    let suffix = format!("={number}");
+    let fields = |at| payload::tokens(&run[at].text).into_iter().filter(|it| it.ends_with(&suffix));
+    let are_related = |a, b| fields(a).count() == 0 || fields(a).any(|x| fields(b).any(|y| x == y));
+    let side = |index: usize| {
+        let step = &run[index];
+        let call = step.call.as_ref()?;
+        payload::tokens(&step.text).iter().find(|it| it.rsplit('=').next() == Some(&number))?;
+        if finding.index.is_none() {
+            return finding.servers.iter().position(|&id| call.caller == Party::Server(id));
+        }
+        payload::strings(&step.text).find_map(|text| values.iter().position(|it| *it == Some(text)))
+    };
+    let calls = Vec::from_iter(run.distinct.iter().filter_map(|&it| Some((it, side(it)?))));
+    let mut pairs = Vec::new();
+    for (at, &(second, side)) in calls.iter().enumerate() {
+        let step = &run[second];
+        // A rejected second call would change nothing.
+        let change = step.changes.iter().find(|it| Some(it.0) == step.party.server());
+        let Some(&(_, _, writer)) = change else { continue };
+        for &(first, other) in &calls[..at] {
+            let is_alike = run[first].label == step.label && run[first].reply == step.reply;
+            if other != side && is_alike && are_related(first, second) {
+                pairs.push((run[first].party != step.party, second, first, writer));
+            }
+        }
+    }
+    let (are_apart, second, first, writer) = pairs.into_iter().min()?;
+    let mut scores = vec![(second, MUST_SHOW + 3.0), (first, MUST_SHOW + 2.0)];
+    // The earlier phase shows what the second caller knew.
+    let link = |it: usize| (run[it].call.as_ref().map(|call| &call.caller), &run[it].party);
+    let mut earlier = (0..second).filter(|&it| link(it) == link(second) && run[it].reply.is_some());
+    let phase = earlier.rfind(|&it| run[it].label != run[second].label && are_related(it, second));
+    scores.extend(phase.filter(|_| finding.index.is_some()).map(|it| (it, MUST_SHOW + 1.5)));
+    if !are_apart {
+        let mut between = (first..second).filter(|&it| run[it].party == run[first].party);
+        scores.extend(between.find(|&it| run[it].kind == Kind::Restart).map(|it| (it, MUST_SHOW)));
+        scores.extend(writer.filter(|&it| it > first).map(|it| (it, MUST_SHOW + 1.0)));
+    }
+    Some(scores)
+}
+
+impl Evidence {
+    /// Adds the oldest calls in which threads of servers still wait, first those of the finding's
+    /// servers. Such a thread may be the one that should have acted in time.
+    fn add_blocked_calls(&mut self, run: &Run, finding: &Finding) {
+        let mut calls = Vec::new();
+        for (index, step) in run.steps.all.iter().enumerate() {
+            let Some(call) = &step.call else { continue };
+            let Some(id) = call.caller.server() else { continue };
+            let kill = run.steps.servers.get(&id).and_then(|server| server.kills.last());
+            let is_alive = !step.is_after_kill && kill.is_none_or(|&it| run[it].t < call.since);
+            let is_blocked = call.returned.is_none() && call.since + LATE_NANOS < run.steps.end;
+            if is_alive && is_blocked && !step.is_obsolete && !call.is_copy {
+                calls.push((index, finding.servers.contains(&id), call));
+            }
+        }
+        calls.sort_by_key(|&(_, is_named, _)| !is_named);
+        for (index, _, call) in calls.into_iter().take(MAX_BLOCKED_CALLS) {
+            let mut remark = "its thread still waits in this call".to_owned();
+            if let Some((file, line)) = &call.site {
+                remark += &format!(" at {}", Site { file, line: *line });
+            }
+            self.scores.push((index, MUST_SHOW));
+            self.remarks.insert(index, remark);
+        }
+    }
+
+    /// Adds the steps that have the values and numbers of the finding.
+    fn add_values(&mut self, run: &Run, finding: &Finding) {
+        let is_count = matches!(finding.kind, FailureKind::TooCostly | FailureKind::NoProgress);
+        let texts = [&finding.expected, &finding.found].into_iter().flatten().filter(|_| !is_count);
+        let texts = Vec::from_iter(texts.map(|text| payload::plain(text)));
+        let [expected, found] = [texts.first(), texts.get(1)]
+            .map(|text| collections::set(text.into_iter().flat_map(|text| payload::tokens(text))));
+        let numbers = [finding.index, finding.term, finding.shard].into_iter().flatten();
+        self.values.extend(expected.symmetric_difference(&found).take(4).map(|it| it.to_string()));
+        self.values.extend(finding.key.clone());
+        let all = self.values.iter().cloned().chain(numbers.map(|number| number.to_string()));
+        let tokens = collections::set(all.map(|value| hash(value.as_str())));
+        for (age, &index) in (0..).zip(run.distinct.iter().rev()) {
+            let similarity = run.similarity(&tokens, index).sqrt();
+            let nearness = if involves_failed_server(run, index, finding) { 1.0 } else { 0.85 };
+            let recency = 0.75 + 0.25 * 0.99_f64.powi(age);
+            if similarity > 0.0 {
+                self.scores.push((index, 0.95 * similarity * nearness * recency));
+            }
+        }
+    }
+
+    /// Adds the step of the thread that has failed, and the latest steps of the servers.
+    fn add_last_steps(&mut self, run: &Run, finding: &Finding) {
+        let blocked = finding.threads.iter().filter(|_| finding.kind == FailureKind::Deadlock);
+        let threads = run.steps.failed().into_iter().chain(blocked.copied()).take(4);
+        for index in threads.filter_map(|thread| run.steps.latest_of(thread)) {
+            let index = run.shown_as(index);
+            let is_cause = finding.kind == FailureKind::Panic || finding.client.is_some();
+            self.scores.push((index, if is_cause { MUST_SHOW } else { 0.9 }));
+        }
+        let panicked = run.distinct.iter().filter(|&&index| run[index].has_panicked);
+        self.scores.extend(panicked.map(|&index| (index, MUST_SHOW)));
+        self.servers.clone_from(&finding.servers);
+        if finding.kind == FailureKind::Panic {
+            let step = run.steps.failed().and_then(|thread| run.steps.latest_of(thread));
+            self.servers.extend(step.and_then(|step| run[step].party.server()));
+        }
+        if self.servers.is_empty() {
+            self.servers.extend(run.steps.servers.keys());
+        }
+        for &id in &self.servers {
+            let party = Party::Server(id);
+            // In a long run only the first and last steps have states, so the first ones look rare.
+            let recent = last_steps(run, &party).take(MAX_LOOKBACK_STEPS);
+            self.scores.extend(recent.map(|it| (it, 0.25 + 0.45 * run.rarity(it))));
+            let latest = (0..4).zip(last_steps(run, &party));
+            self.scores.extend(latest.map(|(age, index)| (index, 0.75 * 0.9_f64.powi(age))));
+            // A restart may lose what `describe` does not show.
+            let restart = last_steps(run, &party).find(|&index| run[index].kind == Kind::Restart);
+            let is_named = finding.servers.contains(&id);
+            self.scores.extend(restart.filter(|_| is_named).map(|index| (index, 0.95)));
+            self.scores.extend(latest_fault(run, &party, run.steps.end).map(|index| (index, 0.7)));
+        }
+    }
+}
+
+/// Returns whether one of the finding's servers takes part in a step.
+fn involves_failed_server(run: &Run, index: usize, finding: &Finding) -> bool {
+    let mut servers = run[index].parties().filter_map(Party::server);
+    finding.servers.is_empty() || servers.any(|server| finding.servers.contains(&server))
+}
+
+fn last_steps<'a>(run: &'a Run, party: &Party) -> impl Iterator<Item = usize> + use<'a> {
+    let steps = run.by_party.get(party).into_iter().flatten().rev().copied();
+    steps.filter(|&index| run[index].kind != Kind::Loss)
+}
+
+/// Returns the kill of a server, and what its remaining threads have done around it.
+fn around_kill(run: &Run, finding: &Finding) -> Vec<Candidate> {
+    let server = finding.servers.first().and_then(|id| run.steps.servers.get(id));
+    let mut scores = Vec::new();
+    if let Some(thread) = finding.threads.first() {
+        let is_own = |index: &usize| {
+            let step = &run[*index];
+            step.call.as_ref().map_or(step.thread, |call| call.thread) == *thread
+                || step.thread == *thread
+        };
+        let own = (0..run.stats.len()).filter(is_own);
+        let (after, before): (Vec<_>, Vec<_>) = own.partition(|&index| run[index].is_after_kill);
+        let around = before.iter().rev().take(3).chain(after.iter().take(3)).chain(after.last());
+        scores.extend(around.map(|&index| (run.shown_as(index), MUST_SHOW)));
+        let kill = run.steps.kill_of(*thread).or(server.and_then(|it| it.kills.last().copied()));
+        scores.extend(kill.map(|kill| (kill, MUST_SHOW + 1.0)));
+    }
+    if scores.is_empty() {
+        scores.extend(server.and_then(|it| it.kills.last()).map(|&kill| (kill, MUST_SHOW)));
+    }
+    scores
+}
+
+/// Returns the last operation to return, or else the last answered client call. A check that names
+/// no server has usually seen an unexpected result.
+fn last_result(run: &Run) -> Option<usize> {
+    let is_operation = |index: usize| run[index].kind == Kind::Operation;
+    let answered = (0..run.stats.len()).filter(|&index| run[index].reply.is_some());
+    answered
+        .filter(|&index| is_operation(index) || run[index].is_client_call())
+        .max_by_key(|&index| (is_operation(index), run[index].answered))
+}
+
+fn oldest_wait(run: &Run) -> Option<usize> {
+    let is_waiting = |&it: &usize| run[it].kind == Kind::Operation && run[it].reply.is_none();
+    run.distinct.iter().copied().find(is_waiting)
+}

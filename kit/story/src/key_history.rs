@@ -1,0 +1,389 @@
+//! Explains a wrong result with its key's history: writes, shard transfers and server recoveries.
+//!
+//! Simple conditions select the steps, which are ranked because a report cannot hold them all. In a
+//! service without keys, such as a shard controller, all operations have the empty key.
+
+pub(crate) mod groups;
+mod operations;
+mod transfers;
+
+use record::description::Change;
+use record::story::Life;
+use record::{FailureKind, Finding};
+
+use crate::causes::latest_fault;
+use crate::evidence::Evidence;
+use crate::heuristics::{self, CONFIG_NUM_FIELD};
+use crate::payload;
+use crate::run_stats::Run;
+use crate::steps::{Kind, Step};
+use groups::Groups;
+use operations::{Operation, Operations};
+use transfers::Transfers;
+
+/// The number of shard transfers that rank above faults and other writes.
+const TOP_TRANSFERS: usize = 5;
+
+/// The number of recent writes that rank above the remaining transfers.
+const TOP_WRITES: usize = 2;
+
+/// The number of recent state changes shown for a service without keys.
+const MAX_KEYLESS_CHANGES: usize = 3;
+
+/// How many operations of a client are considered before its panic or lost write.
+const MAX_CLIENT_OPS: usize = 4;
+
+/// The key whose history the report shows.
+#[derive(Clone, Copy)]
+struct TargetKey<'a> {
+    key: &'a str,
+    /// Without keys, the empty key stands for the whole service.
+    has_keys: bool,
+    shard: Option<u64>,
+    /// The call whose reply the check has rejected.
+    read: usize,
+}
+
+/// Collects and ranks the steps that concern one key. Each method returns one category of steps.
+struct KeyHistory<'a> {
+    run: &'a Run,
+    groups: &'a Groups<'a>,
+    ops: &'a Operations<'a>,
+    target: TargetKey<'a>,
+    /// The operation with the wrong result, and the others on its key.
+    wrong_op: Option<&'a Operation<'a>>,
+    others: Vec<&'a Operation<'a>>,
+    /// The writes that the result is wrong about, and their calls that a server has accepted.
+    suspects: Vec<&'a Operation<'a>>,
+    writers: Vec<usize>,
+    transfers: Transfers,
+}
+
+/// Returns the steps of the key history, most important first. `None` if the failure has no key.
+pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Evidence)> {
+    let Some(target) = TargetKey::find(run, finding) else { return history_before_panic(run) };
+    let groups = Groups::new(run);
+    let ops = Operations::new(run, &groups);
+    if let (false, Some(num), Some(_)) = (target.has_keys, finding.index, finding.shard) {
+        let shown_in_full = config_origin(run, &ops, num);
+        return Some((shown_in_full.clone(), Evidence { shown_in_full, ..Evidence::default() }));
+    }
+    let (wrong_op, others): (Vec<_>, Vec<_>) =
+        ops.for_key(target.key).partition(|it| it.calls.contains(&target.read));
+    let suspects = ops.suspects(target.read, &others, finding);
+    let writers = Vec::from_iter(suspects.iter().flat_map(|write| ops.accepted(write)));
+    let transfers = transfers::find(run, &groups, &ops, target, suspects.first().copied());
+    if wrong_op.is_empty() && others.is_empty() && transfers.steps.is_empty() {
+        return None;
+    }
+    let wrong_op = wrong_op.first().copied();
+    let mut history = KeyHistory {
+        run,
+        groups: &groups,
+        ops: &ops,
+        target,
+        wrong_op,
+        others,
+        suspects,
+        writers,
+        transfers,
+    };
+    let steps = history.ranked();
+    let evidence = history.evidence(&steps);
+    Some((steps, evidence))
+}
+
+impl KeyHistory<'_> {
+    /// The order of this list is the ranking.
+    fn ranked(&mut self) -> Vec<usize> {
+        let TargetKey { key, read, .. } = self.target;
+        let key_steps = self.key_steps();
+        let since = key_steps.iter().copied().fold(read, usize::min);
+        let deposed = self.deposed_leader_calls();
+        let missed = if deposed.is_empty() { self.missed_request() } else { None };
+        let other_read = self.others.iter().rfind(|it| it.value.is_none() && it.last.is_some());
+        let top_transfers =
+            Vec::from_iter(self.transfers.steps.iter().copied().take(TOP_TRANSFERS));
+        let accepted = self.writers.iter().chain(&top_transfers);
+        let recoveries =
+            Vec::from_iter(accepted.flat_map(|&it| recovery_steps(self.run, it, since)));
+        let mut steps = [
+            vec![read],
+            self.recoveries_between_copies(),
+            key_steps,
+            Vec::from_iter(self.ops.write_to_other_key(read, key)),
+            self.with_concurrent_steps(&deposed),
+            recovery_steps(self.run, read, 0),
+            Vec::from_iter(missed),
+            Vec::from_iter(other_read.and_then(|it| it.last)),
+            top_transfers,
+            self.changes(),
+            recoveries,
+            self.latest_writes(0),
+            self.faults(deposed.is_empty()),
+            self.transfers.steps.clone(),
+            self.latest_writes(TOP_WRITES),
+            self.ops.history(key),
+        ]
+        .concat();
+        steps.retain(|&it| it >= self.run.service_start);
+        // What a server has done before the write does not explain the answer of a former leader.
+        if let Some(&first) = deposed.first() {
+            steps.retain(|&it| it >= since.min(first) || self.run[it].call.is_some());
+        }
+        dedup_and_limit(steps)
+    }
+
+    /// The wrong reply, the rest of its operation, and the writes that it is wrong about.
+    fn key_steps(&self) -> Vec<usize> {
+        let mut steps = vec![self.target.read];
+        for operation in self.wrong_op.iter().chain(&self.suspects) {
+            steps.extend(self.ops.relevant_steps(operation));
+        }
+        steps
+    }
+
+    /// A server may forget a write between two copies of its request.
+    fn recoveries_between_copies(&self) -> Vec<usize> {
+        let calls = self.suspects.first().map(|it| self.ops.accepted(it)).unwrap_or_default();
+        let ends = calls.iter().min().zip(calls.iter().max());
+        ends.map(|(&first, &last)| recovery_steps(self.run, last, first)).unwrap_or_default()
+    }
+
+    /// The deciding calls that a replaced leader has answered.
+    fn deposed_leader_calls(&self) -> Vec<usize> {
+        // A test may use a clerk without recording its operations.
+        let unrecorded =
+            self.transfers.steps.iter().filter(|&&call| self.run[call].is_client_call());
+        let calls = self.writers.iter().chain(unrecorded.take(TOP_WRITES));
+        let calls = calls.copied().chain([self.target.read]);
+        calls.filter(|&call| self.groups.is_after_election(call)).collect()
+    }
+
+    fn with_concurrent_steps(&self, calls: &[usize]) -> Vec<usize> {
+        let mut steps = Vec::new();
+        for &call in calls.iter().filter(|&&call| call != self.target.read) {
+            steps.push(call);
+            steps.extend(self.groups.concurrent_steps(call));
+        }
+        steps
+    }
+
+    /// A server that has missed one request of a client may drop the later ones.
+    fn missed_request(&mut self) -> Option<usize> {
+        let mut earlier = self.ops.earlier_calls(self.suspects.first()?).take(MAX_CLIENT_OPS);
+        let call = earlier.find(|&it| self.groups.is_after_election(it))?;
+        self.transfers.remarks.insert(call, "an earlier request of the writer".to_owned());
+        Some(call)
+    }
+
+    /// The latest changes at the server that has answered, and the first one after each write.
+    fn changes(&self) -> Vec<usize> {
+        let KeyHistory { run, target, .. } = *self;
+        let count = if target.has_keys { 1 } else { MAX_KEYLESS_CHANGES };
+        let mut steps = Vec::from_iter(target.changes(run, target.read).rev().take(count));
+        for &call in &self.writers {
+            steps.extend(target.changes(run, call).find(|&change| change > call));
+        }
+        steps
+    }
+
+    fn latest_writes(&self, skipped: usize) -> Vec<usize> {
+        let writes = self.others.iter().rev().filter(|it| self.ops.has_effect(it));
+        writes.skip(skipped).take(TOP_WRITES).flat_map(|it| self.ops.accepted(it)).collect()
+    }
+
+    /// The latest fault of each involved server, and optionally its latest cross-group call.
+    fn faults(&self, with_cross_group: bool) -> Vec<usize> {
+        let mut steps = Vec::new();
+        for &call in [self.target.read].iter().chain(&self.writers) {
+            steps.extend(latest_fault(self.run, &self.run[call].party, self.run[call].t));
+            steps.extend(self.groups.last_cross_group_call(call).filter(|_| with_cross_group));
+        }
+        steps
+    }
+
+    /// Annotates the chosen steps, and counts the omitted rejections.
+    fn evidence(self, steps: &[usize]) -> Evidence {
+        let KeyHistory {
+            run, target, transfers: Transfers { mut remarks, mut rejected, .. }, ..
+        } = self;
+        for &step in steps.iter().filter(|&&it| run[it].is_client_call()) {
+            let key = run.operation_of(step).and_then(|it| run[it].key.as_deref());
+            if key.is_some_and(|key| key != target.key) {
+                let remark = remarks.entry(step).or_default();
+                *remark = format!("another key; {remark}").trim_end_matches("; ").to_owned();
+            }
+        }
+        let calls = self.ops.for_key(target.key).flat_map(|operation| &operation.calls);
+        rejected.extend(calls.filter(|&&call| self.ops.is_rejection(call)));
+        let mut life = target.metadata();
+        life.refused = rejected.iter().filter(|call| !steps.contains(call)).count();
+        let mut values =
+            Vec::from_iter(self.suspects.iter().flat_map(|it| it.value).map(Into::into));
+        // The change of a configuration keeps its number.
+        values.push(if life.has_keys { life.key.clone() } else { format!("{CONFIG_NUM_FIELD} ") });
+        let mut shown_in_full = vec![target.read];
+        shown_in_full.extend(self.suspects.iter().filter_map(|write| write.last));
+        Evidence { values, shown_in_full, remarks, life: Some(life), ..Evidence::default() }
+    }
+}
+
+/// If a client panics in or after an operation, as a lock client may, returns its recent operations
+/// on that key, and the interleaved writes of other clients.
+fn history_before_panic(run: &Run) -> Option<(Vec<usize>, Evidence)> {
+    let panic = run.steps.all.iter().position(|step| step.label == "panic")?;
+    let latest = (0..panic).rfind(|&it| run[it].thread == run[panic].thread)?;
+    let latest = run.operation_of(run.shown_as(latest)).unwrap_or(latest);
+    let key = run[latest].key.as_deref().filter(|key| !key.is_empty())?;
+    let ops = Operations::new(run, &Groups::new(run));
+    let (own, others): (Vec<_>, Vec<_>) =
+        ops.for_key(key).partition(|it| run[it.start].party == run[panic].party);
+    let own = &own[own.len().saturating_sub(MAX_CLIENT_OPS)..];
+    let since = run[own.first()?.start].t;
+    let mut steps = vec![panic];
+    steps.extend(own.iter().rev().map(|it| it.start));
+    for write in own.iter().rev().filter(|it| it.value.is_some() || it.last.is_none()) {
+        steps.extend(ops.relevant_steps(write));
+    }
+    let writes = others.iter().filter(|it| ops.has_effect(it)).flat_map(|it| ops.accepted(it));
+    steps.extend(writes.filter(|&call| run[call].t >= since));
+    steps.extend(ops.history(key));
+    let life = TargetKey { key, has_keys: true, shard: run[latest].shard, read: latest }.metadata();
+    Some((dedup_and_limit(steps), Evidence { life: Some(life), ..Evidence::default() }))
+}
+
+/// Returns the step in which a controller first shows a configuration, and the requests that were
+/// waiting then. Without a description, there is only the reply that has the configuration.
+fn config_origin(run: &Run, ops: &Operations, num: u64) -> Vec<usize> {
+    let is_new = |it: &Change| it.new.parse() == Ok(num) && heuristics::is_config_number(&it.path);
+    let made = run.steps.all.iter().position(|step| step.changes.iter().any(|it| is_new(&it.1)));
+    let Some(made) = made else {
+        return Vec::from_iter((0..run.stats.len()).find(|&it| has_configuration(&run[it], num)));
+    };
+    let writes = ops.for_key("").filter(|it| it.value.is_some()).filter_map(|it| it.last);
+    let waiting = writes.filter(|&call| call < made && run[call].answered >= run[made].t);
+    let mut steps = Vec::from_iter(waiting.chain([made]));
+    steps.reverse();
+    dedup_and_limit(steps)
+}
+
+fn has_configuration(step: &Step, num: u64) -> bool {
+    step.texts().any(|it| heuristics::has_config(it, num))
+        || step.reply.as_ref().is_some_and(|it| heuristics::is_config(it, num))
+}
+
+fn dedup_and_limit(steps: Vec<usize>) -> Vec<usize> {
+    let mut distinct = Vec::new();
+    for step in steps {
+        if distinct.len() < crate::selection::MAX_STEPS && !distinct.contains(&step) {
+            distinct.push(step);
+        }
+    }
+    distinct
+}
+
+/// Returns the latest restart of a call's server, and the latest snapshot it installed afterwards.
+/// Looks back as far as the step `since`.
+pub(crate) fn recovery_steps(run: &Run, call: usize, since: usize) -> Vec<usize> {
+    let earlier = || (since..call).rev().filter(|&index| run[index].party == run[call].party);
+    let restart = earlier().find(|&index| run[index].kind == Kind::Restart);
+    let snapshot = earlier().find(|&index| run[index].snapshot.is_some());
+    // A new snapshot may have the size of the old one.
+    let offer =
+        earlier().find(|&it| run[it].has_saved && heuristics::offers_snapshot(&run[it].label));
+    let offer = offer.filter(|&index| Some(index) > snapshot);
+    offer.into_iter().chain(snapshot).filter(|&it| Some(it) > restart).chain(restart).collect()
+}
+
+impl<'a> TargetKey<'a> {
+    fn find(run: &'a Run, finding: &'a Finding) -> Option<Self> {
+        if finding.kind == FailureKind::Panic {
+            let read = run.steps.all.iter().position(|step| step.has_panicked)?;
+            let key = run[run.operation_of(read)?].key.as_deref()?;
+            return key.is_empty().then_some(TargetKey { key, has_keys: false, shard: None, read });
+        }
+        let concerns_key = finding.kind.is_about_result()
+            || finding.kind == FailureKind::Violation && finding.key.is_some();
+        let has_breach = finding.breach.as_ref().is_some_and(|it| it.noticed <= run.steps.end);
+        if !concerns_key || has_breach {
+            return None;
+        }
+        let read = wrong_read(run, finding)?;
+        if let Some(operation) = run.operation_of(read) {
+            let operation = &run[operation];
+            let key = operation.key.as_deref()?;
+            let has_keys = !key.is_empty() || finding.key.as_deref() == Some("");
+            // The latest operations say nothing about an old configuration.
+            let is_recent = finding.index.is_none_or(|num| has_configuration(&run[read], num));
+            let target = TargetKey { key, has_keys, shard: operation.shard, read };
+            return (has_keys || is_recent || finding.shard.is_some()).then_some(target);
+        }
+        // If a request has nothing but a string, this is its key.
+        let is_alone = record::debug::split(&run[read].text).len() == 1;
+        let guess = payload::strings(&run[read].text).next().filter(|_| is_alone);
+        let key = finding.key.as_deref().or(guess)?;
+        payload::mentions(&run[read].text, key).then_some(TargetKey {
+            key,
+            has_keys: true,
+            shard: None,
+            read,
+        })
+    }
+
+    fn metadata(self) -> Life {
+        let mut life = Life::default();
+        life.key = self.key.to_owned();
+        life.has_keys = self.has_keys;
+        life.shard = self.shard;
+        life
+    }
+
+    /// Returns the steps that change the key or its shard in the description of a call's server.
+    fn changes(self, run: &Run, call: usize) -> impl DoubleEndedIterator<Item = usize> {
+        let server = run[call].party.server();
+        run.distinct.iter().copied().filter(move |&index| {
+            let mut changes = run[index].changes.iter();
+            changes.any(|(its, change, _)| Some(*its) == server && self.is_changed_by(change))
+        })
+    }
+
+    fn is_changed_by(self, change: &Change) -> bool {
+        if !self.has_keys {
+            return heuristics::mentions_shard(&change.path)
+                || heuristics::mentions_groups(&change.path);
+        }
+        let has_key = |text| payload::has_key(text, self.key);
+        has_key(&change.path)
+            || has_key(&change.old) != has_key(&change.new)
+            || self.shard.is_some_and(|shard| heuristics::is_shard_item(&change.path, shard))
+    }
+}
+
+/// Returns the call whose reply the check has rejected.
+pub(crate) fn wrong_read(run: &Run, finding: &Finding) -> Option<usize> {
+    // A check that names servers has looked at them, and not at a reply.
+    if !finding.servers.is_empty() {
+        return None;
+    }
+    let failed = run.steps.failed().filter(|_| finding.kind != FailureKind::WrongHistory);
+    let key = finding.key.as_deref().map(payload::normalize_string);
+    let calls = run.steps.all.iter().enumerate().filter_map(|(index, step)| {
+        let call = step.call.as_ref().filter(|_| step.is_client_call())?;
+        let (returned, _) =
+            call.returned.filter(|&(t, has_reply)| has_reply && t <= run.steps.end + 1000)?;
+        let operation = run.operation_of(index).map(|it| &run[it]);
+        let has_key = key.as_deref().is_some_and(|key| match key {
+            "" => operation.is_some_and(|it| it.key.as_deref() == Some("")),
+            _ => payload::mentions(&step.text, key),
+        });
+        let thread = operation.map_or(call.thread, |it| it.thread);
+        // The test may check what another thread has read.
+        let found = finding.found.as_deref().filter(|it| it.starts_with('"') && it.len() > 2);
+        let has_found =
+            found.zip(step.reply.as_ref()).is_some_and(|(it, reply)| reply.contains(it));
+        let is_own = failed == Some(thread) || has_found;
+        (has_key || is_own || failed.is_none()).then_some((has_key, is_own, returned, index))
+    });
+    calls.max().map(|(.., index)| index)
+}
