@@ -6,7 +6,7 @@
 //!
 //! [`Page::read`] reads the files of a bundle. The page shows what these files
 //! contain, and lists what is missing. The crate `record` defines the format of
-//! these files; [`bundle`], [`Event`] and [`events`] come from there. `data.rs` packs everything
+//! these files; [`bundle`], [`Event`] and [`events`] come from there. `page_data.rs` packs them
 //! for the page, `excerpt.rs` chooses a part of a long trace, and `states.rs` splits the states of
 //! the servers into fields. The page itself is in `page/`:
 //!
@@ -31,8 +31,8 @@
 //! | `legend.js` | the filters and the legend |
 //! | `interaction.js` | mouse, keyboard, and the link to a moment |
 
-mod data;
 mod excerpt;
+mod page_data;
 mod states;
 
 use std::io::{self, Write};
@@ -76,15 +76,15 @@ pub struct Page {
 impl Page {
     /// Reads the bundle in `folder`.
     ///
-    /// The page has at most 100,000 events. Of a longer trace it has the end, or the part up
-    /// to the witnesses of the failure, and an outline of what came before. If a file of the bundle
-    /// is missing or damaged, the page says so.
+    /// The page has at most 100,000 events. For a longer trace it shows the end, or the part up to
+    /// the failure's key steps, and an outline of what came before. The page reports any missing or
+    /// corrupt file.
     ///
     /// # Errors
     ///
     /// If a file exists but cannot be read. The error names the file.
     pub fn read(folder: &Path) -> io::Result<Page> {
-        let json = serde_json::to_string(&data::Data::read(folder)?)?;
+        let json = serde_json::to_string(&page_data::PageData::read(folder)?)?;
         // In a script element, only `<` can end the element or begin a comment. In JSON, `<`
         // occurs only in strings, where its escape means the same.
         Ok(Page { json: json.replace('<', "\\u003c") })

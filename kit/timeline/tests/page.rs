@@ -1,4 +1,4 @@
-//! Tests the data on the page. `browser.py` tests the page itself in a browser.
+//! Tests the data embedded in the timeline page. `browser.py` tests the page in a browser.
 
 use std::fs;
 use std::path::Path;
@@ -72,7 +72,7 @@ fn long_traces_keep_the_part_that_matters() {
     let expected = ["Before 0.000 s, the page has no messages."];
     assert_eq!(whole["missing"], json!(expected));
 
-    // The first operation that fits no order is early, so the last event is left out.
+    // The first non-linearizable operation is early, so the last event is omitted.
     let operations = r#"[{"verdict":"ok","ret":0},{"verdict":"misfit","ret":100000}]"#;
     let trace = trace.replace("{\"t\":100001,", "{\"t\":1000100001,");
     let files = [&files[..3], &[("trace.jsonl", &trace), ("operations.json", operations)]].concat();
@@ -80,7 +80,7 @@ fn long_traces_keep_the_part_that_matters() {
 }
 
 #[test]
-fn a_long_trace_keeps_the_witnesses_of_its_story() {
+fn a_long_trace_keeps_the_steps_of_its_summary() {
     let line = |t: u64| format!("{{\"t\":{t},\"thread\":0,\"server\":null,\"kind\":\"kill\"}}\n");
     let trace: String = (0..100_000).chain([2_000_000_000]).map(line).collect();
     let data = data(&[BUNDLE, ("trace.jsonl", &trace), ("story.json", r#"{"end":5}"#)]);
@@ -125,8 +125,8 @@ fn a_state_has_only_the_fields_that_change() {
     let data = data(&[BUNDLE, ("trace.jsonl", &states.map(line).concat())]);
     let names = data["kinds"][0].as_array().unwrap();
     assert!(!names.contains(&json!("text")), "{names:?}");
-    let place = 4 + names.iter().position(|name| name == "changes").unwrap();
-    let changes = |event: usize| &data["events"][event][place];
+    let index = 4 + names.iter().position(|name| name == "changes").unwrap();
+    let changes = |event: usize| &data["events"][event][index];
     assert_eq!(changes(0), &json!([["term", "1"], ["view.primary", "2"]]));
     assert_eq!(changes(1), &json!([["term", "1"], ["vote", "S2"]]));
     assert_eq!(changes(2), &json!([["view.primary", "3"]]));
@@ -150,7 +150,7 @@ fn the_last_states_are_split_into_fields() {
 /// Stored bundles and the programs of users depend on the layout of these files.
 #[test]
 fn facts_and_events_keep_their_bytes() {
-    let of_test = r#"{
+    let test_json = r#"{
   "format": 1,
   "package": "raft",
   "test": "election::x_2A",
@@ -172,7 +172,7 @@ fn facts_and_events_keep_their_bytes() {
   ]
 }
 "#;
-    let of_job = r#"{
+    let job_json = r#"{
   "clock": "real",
   "format": 1,
   "message": "the job succeeded",
@@ -182,8 +182,8 @@ fn facts_and_events_keep_their_bytes() {
 }
 "#;
     let facts = |text: &str| timeline::bundle::Facts::parse(text.as_bytes()).expect("format 1");
-    assert_eq!(facts(of_test).text(), of_test);
-    assert_eq!(facts(of_job).short_text(), of_job);
+    assert_eq!(facts(test_json).text(), test_json);
+    assert_eq!(facts(job_json).short_text(), job_json);
     for line in [
         r#"{"t":5,"thread":1,"name":"a","server":2,"kind":"apply","index":7,"site":"a.rs:3"}"#,
         r#"{"t":5,"thread":0,"server":null,"kind":"crash","peer":2}"#,

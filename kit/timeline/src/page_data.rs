@@ -1,4 +1,4 @@
-//! The data of the page: the files of a bundle in a compact form.
+//! Packs the files of a failure bundle into the compact data that the timeline page embeds.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
@@ -21,12 +21,12 @@ const MAX_LINES: usize = 20_000;
 
 /// Kinds of events that the page leaves out, because they say little about the
 /// servers: how the network is wired, and what threads wait for.
-const HIDDEN: [&str; 6] =
+const HIDDEN_EVENT_KINDS: [&str; 6] =
     ["timer", "alive", "make_end", "fault_connect", "fault_enable", "fault_delete_end"];
 
 /// Everything that the page shows.
 #[derive(Debug, Default, Serialize)]
-pub(crate) struct Data {
+pub(crate) struct PageData {
     /// `bundle.json`.
     bundle: Value,
     /// The lines of `servers.txt`.
@@ -39,9 +39,9 @@ pub(crate) struct Data {
     report: Vec<String>,
     /// `story.json`.
     story: Value,
-    /// The lines about the last stretch, if the story has one.
+    /// The report on the period without progress, if there is one.
     stretch: Vec<String>,
-    /// Whether something has not happened, so that no step is to blame.
+    /// Whether the run stopped making progress, so that no single step is to blame.
     is_stalled: bool,
     /// The times between which the page has all events.
     whole_from: u64,
@@ -50,7 +50,7 @@ pub(crate) struct Data {
     kinds: Vec<Vec<String>>,
     /// The names of the threads.
     threads: BTreeMap<u64, String>,
-    /// Lines of code.
+    /// Source locations.
     sites: Vec<String>,
     /// The events. Each has its time in nanoseconds, its thread, its server or null,
     /// the indexes of its kind and of its line of code, and the values of its fields.
@@ -58,7 +58,7 @@ pub(crate) struct Data {
     /// The calls. Of their events, `events` has only `send` and `deliver`, whose field `call` is
     /// an index in this list.
     calls: Vec<Call>,
-    /// The flag with which a call's reply seems to refuse, by the index of the call.
+    /// By call index: the reply flag that seems to signal a rejection.
     refusals: BTreeMap<usize, String>,
     /// The bit of the clients in the events of faults.
     clients_bit: usize,
@@ -68,21 +68,21 @@ pub(crate) struct Data {
     missing: Vec<String>,
 }
 
-impl Data {
+impl PageData {
     /// Reads the files of a bundle.
-    pub(crate) fn read(folder: &Path) -> io::Result<Data> {
-        let mut data = Data { clients_bit: CLIENTS_BIT, ..Data::default() };
-        data.bundle = data.json(folder, FACTS)?;
+    pub(crate) fn read(folder: &Path) -> io::Result<PageData> {
+        let mut data = PageData { clients_bit: CLIENTS_BIT, ..PageData::default() };
+        data.bundle = data.read_json(folder, FACTS)?;
         if let Some(format) = data.bundle["format"].as_u64().filter(|&its| its != u64::from(FORMAT))
         {
             data.missing.push(format!("The bundle has format {format}, not {FORMAT}."));
         }
         // Only labs with a checked history have operations.
         if folder.join(OPERATIONS).exists() {
-            data.operations = data.json(folder, OPERATIONS)?;
+            data.operations = data.read_json(folder, OPERATIONS)?;
         }
         if folder.join(STORY).exists() {
-            data.story = data.json(folder, STORY)?;
+            data.story = data.read_json(folder, STORY)?;
         }
         if let Some(story) = Story::deserialize(&data.story).ok().filter(|it| it.stretch.is_some())
         {
@@ -93,15 +93,17 @@ impl Data {
         }
         // A MapReduce job has no report.
         if folder.join(FAILURE).exists() {
-            data.report = data.lines(folder, FAILURE, MAX_LINES, |_| true, |_| true)?;
+            data.report = data.read_lines(folder, FAILURE, MAX_LINES, |_| true, |_| true)?;
         }
-        data.servers = data.lines(folder, SERVERS, usize::MAX, |_| true, |_| false)?;
-        data.last_states = data.servers.iter().filter_map(|line| states::of_line(line)).collect();
+        data.servers = data.read_lines(folder, SERVERS, usize::MAX, |_| true, |_| false)?;
+        data.last_states =
+            data.servers.iter().filter_map(|line| states::parse_line(line)).collect();
         let end = data.end_of_interest();
         // The page shows the messages themselves instead of the lines about them.
         let is_shown = |line: &str| !line.contains(" TRCE ");
-        let is_late = |line: &str| number(line).is_some_and(|tenths| tenths * 100_000 > end);
-        data.log = data.lines(folder, LOG, MAX_LINES, is_shown, is_late)?;
+        let is_late =
+            |line: &str| leading_number(line).is_some_and(|tenths| tenths * 100_000 > end);
+        data.log = data.read_lines(folder, LOG, MAX_LINES, is_shown, is_late)?;
         // In real time, only MapReduce jobs record events.
         if data.bundle["clock"] == "real" && !folder.join(TRACE).exists() {
             data.missing.push("A run in real time has no trace, so it has no messages.".to_owned());
@@ -111,23 +113,21 @@ impl Data {
         Ok(data)
     }
 
-    /// Returns the time in nanoseconds after which the run no longer matters: a second
-    /// after the end of the story, or after the first operation that fits no order. Without
-    /// either, the end of the run matters most.
+    /// Returns the time in nanoseconds after which the run no longer matters: a second after the
+    /// trace summary ends, or else after the first non-linearizable operation, or else never.
     fn end_of_interest(&self) -> u64 {
         let operations = self.operations.as_array().into_iter().flatten();
-        let misfits = operations.filter(|operation| operation["verdict"] == "misfit");
-        let first = misfits.filter_map(|operation| operation["ret"].as_u64()).min();
+        let illegal = operations.filter(|operation| operation["verdict"] == "misfit");
+        let first = illegal.filter_map(|operation| operation["ret"].as_u64()).min();
         let end = self.story["end"].as_u64().or(first);
         end.map_or(u64::MAX, |end| end.saturating_add(1_000_000_000))
     }
 
-    /// Reads a file with one JSON value.
-    fn json(&mut self, folder: &Path, name: &str) -> io::Result<Value> {
+    fn read_json(&mut self, folder: &Path, name: &str) -> io::Result<Value> {
         let Some(file) = self.open(folder, name)? else { return Ok(Value::Null) };
         match serde_json::from_reader(file) {
             Ok(value) => Ok(value),
-            Err(error) if error.is_io() => Err(unreadable(folder, name, &error.into())),
+            Err(error) if error.is_io() => Err(read_error(folder, name, &error.into())),
             Err(error) => {
                 self.missing.push(format!("{name} is damaged: {error}."));
                 Ok(Value::Null)
@@ -143,13 +143,13 @@ impl Data {
                 self.missing.push(format!("{name} is missing."));
                 Ok(None)
             }
-            Err(error) => Err(unreadable(folder, name, &error)),
+            Err(error) => Err(read_error(folder, name, &error)),
         }
     }
 
     /// Reads the lines of a file that `wanted` accepts. If there are more than `limit`,
     /// leaves out the lines that are late, and then the first lines.
-    fn lines(
+    fn read_lines(
         &mut self,
         folder: &Path,
         name: &str,
@@ -160,7 +160,7 @@ impl Data {
         let Some(file) = self.open(folder, name)? else { return Ok(Vec::new()) };
         let (mut kept, mut total) = (VecDeque::new(), 0);
         for line in lines_of(file) {
-            let line = line.map_err(|error| unreadable(folder, name, &error))?;
+            let line = line.map_err(|error| read_error(folder, name, &error))?;
             if !wanted(&line) {
                 continue;
             }
@@ -183,15 +183,15 @@ impl Data {
         let Some(file) = self.open(folder, TRACE)? else { return Ok(()) };
         let mut excerpt = Excerpt::default();
         for line in lines_of(file) {
-            let line = line.map_err(|error| unreadable(folder, TRACE, &error))?;
-            if kind_of(&line).is_none_or(|kind| !HIDDEN.contains(&kind)) {
+            let line = line.map_err(|error| read_error(folder, TRACE, &error))?;
+            if kind_of(&line).is_none_or(|kind| !HIDDEN_EVENT_KINDS.contains(&kind)) {
                 excerpt.add(line, end);
             }
         }
-        self.missing.extend(excerpt.sentences());
+        self.missing.extend(excerpt.omission_notes());
         self.whole_from = excerpt.from;
         self.whole_until = excerpt.until;
-        let (mut kinds, mut sites) = (Numbers::default(), Numbers::default());
+        let (mut kinds, mut sites) = (Interner::default(), Interner::default());
         let mut calls = Calls::default();
         let mut states = States::default();
         let mut damaged = 0;
@@ -199,8 +199,8 @@ impl Data {
             match serde_json::from_str::<Event>(line) {
                 Ok(mut event) => {
                     match calls.add(&event) {
-                        Some((place, Stage::Sent | Stage::Delivered)) => {
-                            event.fields["call"] = place.into();
+                        Some((index, Stage::Sent | Stage::Delivered)) => {
+                            event.fields["call"] = index.into();
                         }
                         _ if Calls::knows(&event.kind) => continue,
                         _ if event.kind == "state" => states.keep_changes(&mut event),
@@ -209,7 +209,7 @@ impl Data {
                     if let Some(Value::String(text)) = event.fields.get_mut("text") {
                         *text = story::plain(text);
                     }
-                    let row = self.row(event, &mut kinds, &mut sites);
+                    let row = self.event_row(event, &mut kinds, &mut sites);
                     self.events.push(row);
                 }
                 Err(_) => damaged += 1,
@@ -231,20 +231,20 @@ impl Data {
         Ok(())
     }
 
-    fn row(
+    fn event_row(
         &mut self,
         event: Event,
-        kinds: &mut Numbers<Vec<String>>,
-        sites: &mut Numbers<String>,
+        kinds: &mut Interner<Vec<String>>,
+        sites: &mut Interner<String>,
     ) -> Vec<Value> {
         let Event { t, thread, name, server, kind, site, fields } = event;
         if !name.is_empty() {
             self.threads.entry(thread).or_insert(name);
         }
         let (names, values): (Vec<String>, Vec<Value>) = fields.into_iter().unzip();
-        let kind = kinds.number([vec![kind], names].concat());
+        let kind = kinds.intern([vec![kind], names].concat());
         let mut row = vec![json!(t), json!(thread), json!(server), json!(kind)];
-        row.push(json!(sites.number(site)));
+        row.push(json!(sites.intern(site)));
         row.extend(values);
         row
     }
@@ -255,28 +255,27 @@ fn lines_of(file: impl BufRead) -> impl Iterator<Item = io::Result<String>> {
 }
 
 /// Returns the error of a read with the path of the file.
-fn unreadable(folder: &Path, name: &str, error: &io::Error) -> io::Error {
+fn read_error(folder: &Path, name: &str, error: &io::Error) -> io::Error {
     let path = folder.join(name);
     io::Error::new(error.kind(), format!("{}: cannot be read: {error}", path.display()))
 }
 
-/// Returns the number at the start of a text.
-fn number(text: &str) -> Option<u64> {
+fn leading_number(text: &str) -> Option<u64> {
     let end = text.find(|character: char| !character.is_ascii_digit()).unwrap_or(text.len());
     text[..end].parse().ok()
 }
 
 /// Gives each distinct value a number, from 0 in the order of first use.
-struct Numbers<T>(BTreeMap<T, usize>);
+struct Interner<T>(BTreeMap<T, usize>);
 
-impl<T: Ord> Default for Numbers<T> {
+impl<T: Ord> Default for Interner<T> {
     fn default() -> Self {
-        Numbers(BTreeMap::new())
+        Interner(BTreeMap::new())
     }
 }
 
-impl<T: Ord> Numbers<T> {
-    fn number(&mut self, value: T) -> usize {
+impl<T: Ord> Interner<T> {
+    fn intern(&mut self, value: T) -> usize {
         let next = self.0.len();
         *self.0.entry(value).or_insert(next)
     }
