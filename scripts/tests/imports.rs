@@ -40,13 +40,13 @@ const LAYERS: [&str; 7] = ["run", "rules", "faults", "cluster", "report", "drive
 /// The files that may import a higher folder.
 const UPWARDS: [(&str, &str); 5] = [
     // `LAB_EDITS` is checked with all other options, and names kinds of faults.
-    ("run/edits", "faults"),
+    ("run/overrides", "faults"),
     // These work on whole clusters.
-    ("faults/walk", "cluster"),
-    ("faults/twins", "cluster"),
+    ("faults/randomized", "cluster"),
+    ("faults/symmetric_leaders", "cluster"),
     ("faults/save_alarm", "cluster"),
     // A pause also stops the processes of servers.
-    ("faults/threads", "cluster"),
+    ("faults/stalls", "cluster"),
 ];
 
 #[test]

@@ -1,11 +1,11 @@
-//! The names of earlier releases. `docs/upgrading.md` explains why they stay.
+//! Deprecated names from earlier releases. `docs/upgrading.md` explains why they stay.
 
 use std::sync::Arc;
 
 use labrt::time::{Duration, Instant};
 
 use crate::faults::Faults;
-use crate::run::shared::Shared;
+use crate::run::locks::Shared;
 use crate::{CheckResult, Context, CrashPoint, Machine, Setup, TestNetwork};
 
 #[doc(hidden)]
@@ -97,6 +97,6 @@ impl Machines {
     }
 }
 
-// A release has promised these traits. The locks of the faults are not poisoned by a panic.
+// These traits are part of a released API. A panic does not poison the locks of `Faults`.
 impl std::panic::UnwindSafe for crate::LateRequests {}
 impl std::panic::RefUnwindSafe for crate::LateRequests {}

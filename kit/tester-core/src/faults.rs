@@ -1,10 +1,10 @@
-//! The faults of the torture tests: one model for all labs.
+//! Fault injection for the torture tests of all labs.
 //!
-//! A test creates its [`Faults`] before its network. Then every server runs on a [`Machine`],
-//! and every client end is a faulty link. Machines, links and threads obey the list of active
-//! [`Fault`]s, so the faults work with any code, whatever messages it sends. A [`Walk`] puts
-//! random faults on this list, and a scene puts chosen ones there. A [`sweep`] tries one fault
-//! after the other. The course's tests create no `Faults`, so they have only the course's faults.
+//! A test creates its [`Faults`] before its network. Every server then runs on a [`Machine`], and
+//! every client end is a faulty link. Machines, links and threads consult the list of active
+//! [`Fault`]s, so faults work with any code and any messages. A test can add faults itself,
+//! randomly with a [`Walk`], or systematically with a [`sweep`]. The course's tests create no
+//! `Faults`, so they have only the course's faults.
 //!
 //! ```
 //! use labrt::time::Duration;
@@ -26,41 +26,27 @@
 //! });
 //! ```
 //!
-//! | file | contents |
-//! |---|---|
-//! | `kinds` | the table of all kinds, and how a walk draws a fault of each |
-//! | `fault` | a fault as a value, and its trace events |
-//! | `fault_log`, `context` | what has happened in a run, and where the run keeps it |
-//! | `link` | what faults do to calls |
-//! | `held` | messages that wait until something happens |
-//! | `machine` | what faults do to saves, and crashes |
-//! | `threads` | what faults do to threads: stalls and pauses |
-//! | `walk` | chooses faults, restarts servers and heals |
-//! | [`sweep`] | repeats a short scene with each single fault |
-//! | `situations` | what a walk observes, for `dstest --coverage` |
-//! | `twins` | a scene with two leaders whose counters are equal |
-//! | `late`, `save_alarm` | repeated requests and a signal at a save, for scenes |
-//!
-//! To add a kind, add it to `kinds`, and give it its effect in `link`, `machine` or `threads`.
-//! Every walk then injects it, unless the lab has excluded the kind's [`Class`].
+//! To add a kind, declare it in `kinds`, and implement it in `link`, `machine` or `stalls`. Every
+//! randomized fault test then injects it, unless the lab excludes its [`Class`].
 
+mod cluster_observer;
 mod context;
 pub(crate) mod coverage;
 mod fault;
 pub(crate) mod fault_log;
-mod held;
+mod held_messages;
 mod kinds;
-mod late;
+mod late_requests;
 mod link;
 mod machine;
+mod randomized;
 mod save_alarm;
-mod situations;
+mod stalls;
+#[doc(alias = "systematic fault injection")]
 pub mod sweep;
+mod symmetric_leaders;
 #[cfg(test)]
 mod tests;
-mod threads;
-mod twins;
-mod walk;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -72,19 +58,19 @@ use labrt::trace;
 
 pub use self::fault::{Fault, Parties, one_of};
 pub use self::kinds::{Class, Kind};
-pub use self::late::LateRequests;
+pub use self::late_requests::LateRequests;
 #[doc(hidden)]
 pub use self::link::Request;
 pub use self::machine::{CrashPoint, Machine, Save};
+pub use self::randomized::{Crashes, Walk};
 pub use self::save_alarm::SaveAlarm;
-pub use self::twins::twins;
-pub use self::walk::{Crashes, Walk};
+pub use self::symmetric_leaders::twins;
 use crate::faults::coverage::Coverage;
 use crate::run::context::Context;
-use crate::run::shared::Shared;
+use crate::run::locks::Shared;
 use fault_log::{Incident, IncidentKind};
-use held::{Held, Trigger};
-use link::Link;
+use held_messages::{HeldMessages, Trigger};
+use link::FaultyLink;
 pub(crate) use link::is_late_request;
 
 /// The active faults of a run, and the machines of its servers. Clones share them.
@@ -94,45 +80,42 @@ pub struct Faults(Arc<State>);
 #[derive(Default)]
 struct State {
     /// Replaced as a whole, so that a call can keep the list while it waits.
-    active: Shared<Arc<[Active]>>,
+    active: Shared<Arc<[ActiveFault]>>,
     /// The machine of each server's latest incarnation, by the server's id.
     machines: Shared<BTreeMap<usize, Arc<Machine>>>,
-    held: Held,
-    threads: threads::Threads,
-    /// The scene of a sweep, while it runs.
-    scene: Shared<Option<sweep::Playing>>,
-    /// Chooses the requests that a scene loses.
-    filter: Shared<Option<Filter>>,
-    /// The number of links so far.
-    links: AtomicU64,
-    /// The number of the lab's moves so far.
-    moves: AtomicU64,
+    held: HeldMessages,
+    threads: stalls::StallState,
+    /// Set while the workload of systematic fault injection runs.
+    workload: Shared<Option<sweep::ActiveWorkload>>,
+    /// Selects the requests to drop.
+    filter: Shared<Option<DropFilter>>,
+    link_count: AtomicU64,
+    /// The number of calls of [`Faults::moved`].
+    transitions: AtomicU64,
     /// Set if the faults belong to a test, and not only to some ends.
     saves: Option<SaveAlarm>,
     coverage: Coverage,
     log: Arc<Shared<Vec<Incident>>>,
 }
 
-type Filter = Arc<dyn Fn(&Request<'_>) -> bool + Send + Sync>;
+type DropFilter = Arc<dyn Fn(&Request<'_>) -> bool + Send + Sync>;
 
-/// A fault that has begun.
 #[derive(Clone, Copy)]
-struct Active {
+struct ActiveFault {
     fault: Fault,
     /// The time on the run's clock at which the fault ends.
     until: Duration,
-    /// Decides which links or places the fault hits.
+    /// Determines which links or call sites the fault affects.
     salt: u64,
 }
 
-impl Active {
-    fn lasts(&self) -> bool {
+impl ActiveFault {
+    fn is_unexpired(&self) -> bool {
         time::peek() < self.until
     }
 
-    /// Returns whether the fault has chosen the link or place with this number. It chooses
-    /// one in `n`, and always the same ones.
-    fn chooses(&self, number: u64, n: u64) -> bool {
+    /// Returns whether the fault affects this link or call site: one in `n`, always the same ones.
+    fn affects(&self, number: u64, n: u64) -> bool {
         labrt::Generator::from_seed(self.salt ^ number).chance(1, n)
     }
 }
@@ -150,21 +133,22 @@ impl Faults {
         }));
         context.set_faults(faults.clone());
         let log = context.incidents();
-        let stalls = faults.0.threads.latest();
-        context
-            .describe_detail(move || [fault_log::latest(&log.get()), stalls()].concat().join("\n"));
+        let stalls = faults.0.threads.report_lines();
+        context.describe_detail(move || {
+            [fault_log::latest_lines(&log.get()), stalls()].concat().join("\n")
+        });
         faults
     }
 
     /// Makes each later end of a network a faulty link.
     pub fn attach(&self, network: &Network) {
         let faults = self.clone();
-        network.intercept(move |wire| Link::on_wire(&faults, wire));
+        network.intercept(move |wire| FaultyLink::from_wire(&faults, wire));
     }
 
     /// Returns a faulty link in front of an end that belongs to no simulated network.
     pub fn wrap(&self, end: &ClientEnd) -> ClientEnd {
-        Link::around(self, end)
+        FaultyLink::wrap(self, end)
     }
 
     /// Adds a fault that ends after this time.
@@ -178,13 +162,13 @@ impl Faults {
         self.0.log.with(|log| log.push(Incident::now(IncidentKind::Inject(fault))));
         self.add(fault, now.saturating_add(lasts));
         if matches!(fault.kind, Kind::Crash | Kind::Death) {
-            self.cover(fault.kind);
+            self.record_hit(fault.kind);
             fault.servers.ids().filter_map(|id| self.machine(id)).for_each(|one| one.fail());
         }
         if fault.kind == Kind::Pause && lasts < Duration::MAX {
             self.end_pause_after(lasts);
         }
-        self.watch_threads();
+        self.sync_thread_faults();
     }
 
     /// Replaces all faults by these, which last until the next change. Messages and threads
@@ -195,7 +179,7 @@ impl Faults {
         faults.into_iter().for_each(|fault| self.inject(fault, Duration::MAX));
     }
 
-    /// From now on, loses each request that `is_lost` chooses. It must not wait.
+    /// From now on, drops each request for which `is_lost` returns true. It must not block.
     #[doc(hidden)]
     pub fn lose_requests(&self, is_lost: impl Fn(&Request<'_>) -> bool + Send + Sync + 'static) {
         self.0.filter.with(|filter| *filter = Some(Arc::new(is_lost)));
@@ -210,11 +194,11 @@ impl Faults {
         labrt::stall::release();
     }
 
-    /// Says that the lab has made a move of its own, such as a new configuration or a finished
-    /// task. Some held messages arrive now.
+    /// Signals a lab-specific transition, such as a new configuration or a finished task. This
+    /// releases some held messages.
     pub fn moved(&self) {
-        self.0.moves.fetch_add(1, Relaxed);
-        self.0.held.signal(Trigger::Move);
+        self.0.transitions.fetch_add(1, Relaxed);
+        self.0.held.signal(Trigger::Transition);
     }
 
     /// Returns the machine of a server's latest incarnation. `id` is its
@@ -234,29 +218,30 @@ impl Faults {
     }
 
     fn add(&self, fault: Fault, until: Duration) {
-        let new = Active { fault, until, salt: labrt::rng().next_u64() };
+        let new = ActiveFault { fault, until, salt: labrt::rng().next_u64() };
         self.0.active.with(|active| *active = active.iter().copied().chain([new]).collect());
     }
 
     /// Ends the faults that `keeps` rejects.
-    fn retain(&self, keeps: impl Fn(&Active) -> bool) {
+    fn retain(&self, keeps: impl Fn(&ActiveFault) -> bool) {
         let active = self.0.active.get();
         if !active.iter().all(&keeps) {
-            let (kept, ended): (Vec<Active>, Vec<Active>) = active.iter().partition(|a| keeps(a));
+            let (kept, ended): (Vec<ActiveFault>, Vec<ActiveFault>) =
+                active.iter().partition(|a| keeps(a));
             self.0.active.with(|active| *active = kept.into());
             ended.iter().for_each(|active| trace::event(active.fault.end_event()));
-            self.watch_threads();
+            self.sync_thread_faults();
         }
     }
 
     /// Returns the faults that are active now.
-    fn active(&self) -> impl Iterator<Item = Active> + use<> {
+    fn active(&self) -> impl Iterator<Item = ActiveFault> + use<> {
         let active = self.0.active.get();
-        (0..active.len()).map(move |i| active[i]).filter(Active::lasts)
+        (0..active.len()).map(move |i| active[i]).filter(ActiveFault::is_unexpired)
     }
 
-    /// Notes that a fault of this kind has taken effect.
-    fn cover(&self, kind: Kind) {
+    /// Records that a fault of this kind took effect.
+    fn record_hit(&self, kind: Kind) {
         self.0.coverage.fault(kind, true);
     }
 }

@@ -1,12 +1,12 @@
-//! The part of the tester that every lab needs. Tests use it through the package `tester`, which
-//! adds what the labs with clients share. So these labs do not compile this part again.
+//! The test driver that all labs share. Tests use it through the `tester` package, which adds
+//! support for labs with clients. The split saves those labs from recompiling this crate.
 //!
 //! | folder | contents |
 //! |---|---|
 //! | `run` | what all parts of a run share: its options and its [`Context`] |
 //! | `cluster` | the servers of a test and their network; also as [`processes`] |
 //! | [`faults`] | randomized and systematic fault injection for the torture tests |
-//! | [`rules`] | the numbered rules of the labs, and their checks at each step |
+//! | [`rules`] | invariants, checked after each step |
 //! | `report` | what a run prints, and the files that it writes |
 //! | `driver` | runs a test, and repeats it for its report; uses all of the above |
 //! | [`scenario`] | runs in which a script advances each clock and delivers each message |
@@ -25,8 +25,8 @@ mod run;
 pub mod scenario;
 
 pub use cluster::clerk::ClerkEnds;
+pub use cluster::client_links::Links;
 pub use cluster::factory::Factory;
-pub use cluster::links::Links;
 pub use cluster::node::{Node, Setup, Watch, watch};
 #[doc(hidden)]
 pub use cluster::optional;
@@ -42,7 +42,9 @@ pub use faults::{CrashPoint, LateRequests, Machine, SaveAlarm};
 pub use record::{FailureKind, Finding};
 pub use report::logging::lab_logs;
 pub use run::allocator::CountingAllocator;
-pub use run::amounts::Amount;
+pub use run::annotations::{note_action, note_change, note_result, note_wait};
+#[doc(hidden)]
+pub use run::annotations::{note_call, note_detail, trace_call};
 pub use run::child_test::{ChildOutput, ChildTest};
 pub use run::context::{Context, Helper};
 #[doc(hidden)]
@@ -51,25 +53,23 @@ pub use run::findings::raise;
 #[doc(hidden)]
 pub use run::lab_test::run_body;
 pub use run::libtest::is_uncaptured;
-pub use run::notes::{note_action, note_change, note_result, note_wait};
-#[doc(hidden)]
-pub use run::notes::{note_call, note_detail, trace_call};
 pub use run::options::RunOptions;
 pub use run::output::Columns;
-pub use run::parts::assert_parts;
+pub use run::part_filters::assert_parts;
 pub use run::post_run::CheckResult;
 pub use run::random::{rand_value, randstring};
+pub use run::size_limits::Amount;
 pub use run::stopwatch::{Stopwatch, Taken};
 pub use run::waiting::{ms, wait_for, wait_for_ok};
 
-/// What only the suites of `tester` need.
+/// Internals for the test suites in `tester`.
 #[doc(hidden)]
 pub mod for_suites {
     pub use crate::cluster::wiring::Wiring;
     pub use crate::faults::fault_log::{FAULTS, Incident, IncidentKind};
-    pub use crate::run::context::nanos;
-    pub use crate::run::notes::{
+    pub use crate::run::annotations::{
         note_access, note_interrupted_write, note_operation, note_rejection, note_without_key,
     };
-    pub use crate::run::shared::Shared;
+    pub use crate::run::context::nanos;
+    pub use crate::run::locks::Shared;
 }

@@ -1,4 +1,4 @@
-//! Scenarios: runs in which nothing happens by itself.
+//! Scenarios: runs in which a script controls every clock and message.
 //!
 //! Each server has a [clock](labrt::clocks) that stands still, and each [`Message`] waits. Commands
 //! run single clocks and deliver single messages. They know neither the messages nor the timeouts of
@@ -6,57 +6,43 @@
 //!
 //! A lab implements [`Lab`] beside its harness. Each command is a method of the [`Stage`] or of the
 //! lab, and fails the test if it cannot reach its goal. So a scenario can also be Rust code.
-//!
-//! | file | contents |
-//! |---|---|
-//! | `party` | the numbers and names of servers and clients |
-//! | `mail` | the waiting messages |
-//! | `stage` | the commands for messages, and direct calls of servers |
-//! | `exchange` | the commands that run clocks |
-//! | `lab` | what a lab adds, and the commands that need its cluster |
-//! | `form`, `script` | read a line, and a file |
-//! | `commands` | the table of the commands that all labs have |
-//! | `player` | plays a file |
-//! | `transcript` | what has happened in a line |
-//! | `as_test`, `request` | run the player for `cargo test`, and for `lab play` |
-//! | `moves`, `tries` | draw random lines, and play them for `lab search` |
 
-mod as_test;
+mod clock_commands;
 mod commands;
-mod exchange;
-mod form;
+mod controller;
+mod interactive;
 mod lab;
-mod mail;
-mod moves;
-mod party;
+mod parser;
+mod participants;
+mod pending_messages;
 mod player;
-mod request;
+mod random_commands;
+mod random_search;
 mod script;
-mod stage;
+mod test_runner;
 #[cfg(test)]
 mod tests;
 mod transcript;
-mod tries;
 
-#[doc(hidden)]
-pub use as_test::test_cases;
-pub use as_test::{test_own, test_text};
+pub use clock_commands::{Fate, Limit};
 pub use commands::Command;
-pub use exchange::{Fate, Limit};
-pub use form::Arguments;
+pub use controller::Stage;
 pub use lab::{Lab, States};
 pub use labrpc::Message;
-pub use mail::Messages;
+pub use parser::Arguments;
+pub use participants::{client, name};
+pub use pending_messages::Messages;
 #[doc(hidden)]
-pub use moves::Moves;
-pub use party::{client, name};
-pub use stage::Stage;
+pub use random_commands::Moves;
+#[doc(hidden)]
+pub use test_runner::test_cases;
+pub use test_runner::{test_own, test_text};
 
 /// Defines a `#[test]` that plays a file of the lab's folder `scenarios`. The arguments are the
 /// test's name, its [rules](crate::Context::checks_rules), the [`Lab`], and the file's name without
 /// `.scenario`. The call must be in the folder of the lab's `main.rs`.
 ///
-/// The test program contains the file, because a grader's sandbox has no sources.
+/// The file is embedded in the test binary, because a grader's sandbox has no sources.
 #[macro_export]
 macro_rules! scenario_test {
     ($name:ident, rules = $rules:literal, $lab:ty, $file:literal $(,)?) => {

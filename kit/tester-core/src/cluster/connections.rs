@@ -1,4 +1,4 @@
-//! The connections of a cluster's servers, and the faults of these connections.
+//! Connects, disconnects and partitions the servers of a cluster.
 
 use labrt::trace;
 
@@ -19,7 +19,7 @@ impl<N: Node> Cluster<N> {
     /// Connects server `i` to every connected server and to itself.
     pub fn connect(&self, i: usize) {
         trace::event(events::Connect { peer: self.server_id(i) });
-        self.note(i, IncidentKind::Connect);
+        self.log_incident(i, IncidentKind::Connect);
         log::info!(target: "TEST", "S{} is connected", self.server_id(i));
         let connected = self.status.with(|status| {
             status.connected[i] = true;
@@ -33,7 +33,7 @@ impl<N: Node> Cluster<N> {
     /// Disconnects server `i` from every server.
     pub fn disconnect(&self, i: usize) {
         trace::event(events::Disconnect { peer: self.server_id(i) });
-        self.note(i, IncidentKind::Disconnect);
+        self.log_incident(i, IncidentKind::Disconnect);
         log::info!(target: "TEST", "S{} is cut off", self.server_id(i));
         if self.is_alive(i) {
             self.context().coverage().fault(Kind::Partition, true);
@@ -87,7 +87,7 @@ impl<N: Node> Cluster<N> {
     pub fn set_reliable(&self, reliable: bool) {
         log::info!(target: "TEST", "the network is {}reliable", if reliable { "" } else { "un" });
         if !reliable {
-            self.context().coverage().lossy();
+            self.context().coverage().record_lossy();
         }
         self.network().set_reliable(reliable);
     }
@@ -98,19 +98,17 @@ impl<N: Node> Cluster<N> {
         (0..self.n()).for_each(|i| self.set_server_reliable(i, reliable));
     }
 
-    /// Makes server `i` reliable or unreliable from now on. This remains when the
-    /// server restarts.
+    /// Makes server `i` reliable or unreliable. The setting survives restarts.
     pub fn set_server_reliable(&self, i: usize, reliable: bool) {
         let un = if reliable { "" } else { "un" };
         log::info!(target: "TEST", "S{} is {un}reliable", self.server_id(i));
         if !reliable {
-            self.context().coverage().lossy();
+            self.context().coverage().record_lossy();
         }
         self.network().set_server_reliable(self.names()[i].clone(), reliable);
     }
 
-    /// Makes server `i` deaf, or ends this. No new request reaches a deaf server,
-    /// not even its own.
+    /// Sets whether server `i` is deaf: no new request reaches it, not even its own.
     pub fn set_deaf(&self, i: usize, deaf: bool) {
         let state = if deaf { "is deaf" } else { "hears again" };
         log::info!(target: "TEST", "S{} {state}", self.server_id(i));

@@ -20,7 +20,7 @@ labrt::trace_events! {
     /// The server has the name in `text`.
     Named = "name" { peer: usize }
 
-    /// The machine of a server fails: nothing leaves it any more.
+    /// A server's machine fails, and sends no more messages.
     MachineFails = "machine_fails" { peer: usize }
 
     /// The test calls a server's `kill`.

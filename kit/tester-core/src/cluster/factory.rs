@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use crate::cluster::node::Setup;
 
-/// Makes servers under test: the lab's own servers, or servers with a planted
-/// mistake.
+/// Constructs servers under test: the lab's own, or ones with a seeded bug.
 ///
 /// The body of a test takes a factory. So the same body can test the lab's own
 /// servers and broken servers. `S` is the type of server that the lab's harness

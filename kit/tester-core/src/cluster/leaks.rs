@@ -8,27 +8,25 @@ use crate::cluster::node::Watch;
 use crate::faults::is_late_request;
 use crate::run::context::{Context, OnLeak};
 use crate::run::findings::with_waiters;
+use crate::run::locks::Shared;
 use crate::run::output::Warning;
-use crate::run::shared::Shared;
 
-/// How long the tester waits at the end of a test until all killed servers are
-/// freed, on the run's clock. A thread of a killed server may still wait for a
-/// call to a dead server. Such a call can take 7 seconds, so this time must be
-/// longer.
+/// How long killed servers have to be freed after a test, on the run's clock. This must exceed the
+/// 7 seconds that a pending call to a dead server can take.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Most threads of a killed server have ended after this time. Only calls take longer.
-const USUAL_TIME: Duration = Duration::from_secs(1);
+const QUICK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The shortest interval at which the tester checks whether killed servers are freed.
-const SHUTDOWN_POLL: Duration = Duration::from_millis(5);
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// What the check asks for, beyond the course.
-const RULE: &str =
+/// The requirement that this check adds to the course's.
+const LEAK_RULE: &str =
     "the course allows this, but our rule is that no thread outlives a killed server";
 
-/// The hint of a report that cannot name a thread.
-const NO_THREAD: &str = "a caller that has not returned or a cycle of `Arc`s may hold the server";
+const NO_THREAD_HINT: &str =
+    "a caller that has not returned or a cycle of `Arc`s may hold the server";
 
 /// An object of a server that must be freed after the server is killed.
 pub(super) struct WatchedObject {
@@ -52,7 +50,7 @@ pub(super) fn wait_until_freed(
     let mut servers = watched.with(|all| Vec::from_iter(all.iter().map(|it| first_id + it.server)));
     servers.sort_unstable();
     servers.dedup();
-    let left = || {
+    let leak = || {
         let held = watched.with(|watched| {
             watched.retain(|object| object.watch.strong_count() > 0);
             watched.first().map(|first| (first_id + first.server, Some(first.incarnation)))
@@ -64,21 +62,21 @@ pub(super) fn wait_until_freed(
         let server = servers.iter().find(|&&server| !threads_of(server).is_empty())?;
         Some((*server, None))
     };
-    if left_after(USUAL_TIME, left).is_none() {
+    if leak_after(QUICK_TIMEOUT, leak).is_none() {
         return;
     }
-    // One run of a sweep gives the warning. Leaked threads would slow down all the others.
+    // One trial of systematic fault injection warns. Waiting for leaks would slow down the rest.
     if context.trial().with(|trial| trial.has_leaked) {
         return;
     }
     let earlier = Vec::from_iter(servers.iter().copied().flat_map(threads_of));
-    let Some((server, incarnation)) = left_after(SHUTDOWN_TIMEOUT - USUAL_TIME, left) else {
+    let Some((server, incarnation)) = leak_after(SHUTDOWN_TIMEOUT - QUICK_TIMEOUT, leak) else {
         return;
     };
-    let threads = holders(threads_of(server), &earlier);
+    let threads = leaking_threads(threads_of(server), &earlier);
     let mut finding = with_waiters(FailureKind::OutlivesKill, &threads).check(file!(), line!());
     if threads.is_empty() {
-        finding = finding.servers([server]).waiting("the server to be freed").hint(NO_THREAD);
+        finding = finding.servers([server]).waiting("the server to be freed").hint(NO_THREAD_HINT);
     }
     let what = match incarnation {
         Some(incarnation) => format!("server {server} (incarnation {incarnation})"),
@@ -88,13 +86,14 @@ pub(super) fn wait_until_freed(
         true => "the test finds no thread of this server".to_owned(),
         false => finding.waiting.join("\n  "),
     };
-    let mut message =
-        format!("{what} is still there {SHUTDOWN_TIMEOUT:?} after its kill:\n  {holders}\n{RULE}");
+    let mut message = format!(
+        "{what} is still there {SHUTDOWN_TIMEOUT:?} after its kill:\n  {holders}\n{LEAK_RULE}"
+    );
     if on_leak != OnLeak::Warn {
         crate::raise(finding, message);
     }
     message.extend(finding.hints.iter().map(|hint| format!("\nhint: {hint}")));
-    context.warn_about(Warning::OF_LEAK.to_owned(), &message);
+    context.warn_about(Warning::LEAK_SUBJECT.to_owned(), &message);
     context.ignore_leaks();
 }
 
@@ -105,22 +104,22 @@ fn threads_of(server: usize) -> Vec<Waiter> {
     threads
 }
 
-/// Waits until nothing is left. After `limit`, returns what is left.
-fn left_after<T>(limit: Duration, left: impl Fn() -> Option<T>) -> Option<T> {
+/// Polls until there is no leak. Returns the leak that remains after `limit`, if any.
+fn leak_after<T>(limit: Duration, leak: impl Fn() -> Option<T>) -> Option<T> {
     let begin = Instant::now();
     loop {
-        let left = left()?;
+        let leak = leak()?;
         let waited = begin.elapsed();
         if waited > limit {
-            return Some(left);
+            return Some(leak);
         }
-        thread::sleep((waited / 8).min(limit - waited).max(SHUTDOWN_POLL));
+        thread::sleep((waited / 8).min(limit - waited).max(MIN_POLL_INTERVAL));
     }
 }
 
-/// Chooses the threads that keep a server alive: those that were there `earlier` too, and not the
-/// short-lived ones that they start. The oldest thread at a line stands for all that wait there.
-fn holders(threads: Vec<Waiter>, earlier: &[Waiter]) -> Vec<Waiter> {
+/// Selects the threads that keep a server alive: those that already existed `earlier`, not the
+/// short-lived ones that they spawn. Keeps only the oldest thread for each call site.
+fn leaking_threads(threads: Vec<Waiter>, earlier: &[Waiter]) -> Vec<Waiter> {
     let (old, new): (Vec<_>, Vec<_>) =
         threads.into_iter().partition(|now| earlier.iter().any(|then| then.thread == now.thread));
     let lasting = if old.is_empty() { new } else { old };

@@ -1,4 +1,4 @@
-//! The trait of a server under test.
+//! The [`Node`] trait, through which the tester controls a server under test.
 
 use std::any::Any;
 use std::sync::{Arc, Weak};
@@ -42,7 +42,7 @@ pub trait Node: Send + Sync + 'static {
     fn is_leader(&self) -> bool;
 
     /// The objects that must be freed after the server is killed. Usually this
-    /// is the lab's own server object. A mistake in the lab can keep this
+    /// is the lab's own server object. A bug in the lab can keep this
     /// object alive forever, for example in a timer or a thread. The cluster
     /// always watches the node itself.
     fn watch(&self) -> Vec<Watch> {

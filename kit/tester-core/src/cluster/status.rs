@@ -1,12 +1,11 @@
-//! The status of a cluster's servers.
+//! Tracks which servers of a cluster are alive and connected.
 
 use std::fmt;
 
 /// The status of each server of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Status {
-    /// Whether each server is running: it was started, and has not crashed
-    /// after that.
+    /// Whether each server has been started and has not crashed since.
     pub alive: Vec<bool>,
     /// Whether each server is connected. A partition does not change this.
     pub connected: Vec<bool>,
@@ -20,19 +19,18 @@ impl Status {
         Status { alive: vec![false; n], connected: vec![false; n], incarnations: vec![0; n] }
     }
 
-    /// Returns the indices of the marked servers, in order.
-    fn marked(marks: &[bool]) -> Vec<usize> {
-        marks.iter().enumerate().filter_map(|(server, &mark)| mark.then_some(server)).collect()
+    fn true_indices(flags: &[bool]) -> Vec<usize> {
+        flags.iter().enumerate().filter_map(|(server, &flag)| flag.then_some(server)).collect()
     }
 
     /// The connected servers, in order.
     pub fn connected_servers(&self) -> Vec<usize> {
-        Self::marked(&self.connected)
+        Self::true_indices(&self.connected)
     }
 
     /// The living servers, in order.
     pub fn living_servers(&self) -> Vec<usize> {
-        Self::marked(&self.alive)
+        Self::true_indices(&self.alive)
     }
 }
 

@@ -10,12 +10,12 @@ use labrt::{Clock, thread};
 
 use crate::cluster::wiring::{Net, fresh_end};
 use crate::run::context::Context;
+use crate::run::locks::Shared;
 use crate::run::options::RunOptions;
 use crate::run::output::Totals;
-use crate::run::shared::Shared;
 
 /// How long a server gets `None` from the servers of other clusters, after the network has closed.
-const GRACE: Duration = Duration::from_secs(2);
+const GRACE_PERIOD: Duration = Duration::from_secs(2);
 
 /// The simulated network of a test, with one or several clusters.
 ///
@@ -36,7 +36,7 @@ impl TestNetwork {
         let network = Network::new();
         network.set_reliable(net != Net::Unreliable);
         if net == Net::Unreliable {
-            context.coverage().lossy();
+            context.coverage().record_lossy();
         }
         let edits = RunOptions::edits();
         network.limit_calls(edits.calls.unwrap_or(u64::MAX));
@@ -55,7 +55,7 @@ impl TestNetwork {
             network.deliver_manually(inbox);
         }
         let counted = network.clone();
-        context.count_by(move || Totals {
+        context.add_counter(move || Totals {
             rpcs: counted.total_count(),
             bytes: counted.total_bytes(),
             ..Totals::default()
@@ -126,10 +126,10 @@ impl SharedNetwork {
             return;
         }
         let peers = self.peers.get();
-        let end_of_grace = time::peek() + GRACE;
+        let end_of_grace = time::peek() + GRACE_PERIOD;
         self.network.cleanup_except(move |called| {
-            let of_caller = thread::server().and_then(|id| peers.get(id));
-            of_caller.is_some_and(|peers| peers.contains(called) || time::peek() < end_of_grace)
+            let own_cluster = thread::server().and_then(|id| peers.get(id));
+            own_cluster.is_some_and(|peers| peers.contains(called) || time::peek() < end_of_grace)
         });
     }
 }

@@ -10,8 +10,8 @@ use crate::cluster::events::Partition;
 use crate::faults::fault_log::Incident;
 use crate::faults::{Kind, Parties};
 use crate::run::context::Context;
+use crate::run::locks::Shared;
 use crate::run::random::randstring;
-use crate::run::shared::Shared;
 
 /// The length of a random end name, as in the course.
 const NAME_LENGTH: usize = 20;
@@ -110,7 +110,7 @@ impl Wiring {
     /// Connects the servers within each group, and disconnects the groups from
     /// each other. Adds this to the fault log of the test.
     pub fn partition(&self, context: &Context, groups: &[&[usize]]) {
-        context.note(Incident::partition(groups));
+        context.log_incident(Incident::partition(groups));
         context.coverage().fault(Kind::Partition, groups.len() > 1);
         let name = |&i: &usize| format!("S{}", self.server_id(i));
         let names = |group: &&[usize]| group.iter().map(name).collect::<Vec<_>>().join(" ");
@@ -118,7 +118,7 @@ impl Wiring {
         log::info!(target: "TEST", "the partitions are {}", parts.join(" | "));
         let group_of = |server: usize| groups.iter().position(|group| group.contains(&server));
         let n = self.servers.len();
-        // A server without a group is a side of its own, and an empty group is no side.
+        // A server in no group forms its own side, and empty groups are ignored.
         let mut sides = Vec::from_iter(groups.iter().map(|group| group.to_vec()));
         sides.extend((0..n).filter(|&i| group_of(i).is_none()).map(|i| vec![i]));
         sides.retain(|members| !members.is_empty());

@@ -23,7 +23,7 @@ use record::{FailureKind, Finding};
 
 /// The time that the watchdog waits after the limit. It is long enough for the
 /// servers to shut down on a slow machine.
-const GRACE: Duration = Duration::from_secs(30);
+const GRACE_PERIOD: Duration = Duration::from_secs(30);
 
 /// Like [`labrt::run_with_cause`], but also returns if the run hangs. The test may change its limit
 /// while it runs.
@@ -32,7 +32,7 @@ pub(crate) fn run(
     config: &Config,
     body: impl FnOnce() + Send + 'static,
 ) -> (Run<()>, Cause) {
-    run_within(|| limit() + GRACE, config, body)
+    run_within(|| limit() + GRACE_PERIOD, config, body)
 }
 
 fn run_within(
@@ -53,10 +53,10 @@ fn run_within(
             return runner.join().unwrap_or_else(|payload| std::panic::resume_unwind(payload));
         }
     }
-    hanging(limit())
+    timed_out_run(limit())
 }
 
-fn hanging(limit: Duration) -> (Run<()>, Cause) {
+fn timed_out_run(limit: Duration) -> (Run<()>, Cause) {
     let mut message = format!("the test hangs: still running after {limit:?}");
     let mut finding = Finding::new(FailureKind::TimeLimit);
     for line in labrt::describe_waiting_threads() {

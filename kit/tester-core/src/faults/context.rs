@@ -1,4 +1,4 @@
-//! What the context of a run keeps about faults.
+//! Stores a run's faults, fault log and coverage in its [`Context`].
 
 use std::sync::Arc;
 
@@ -6,12 +6,12 @@ use super::Faults;
 use super::coverage::Coverage;
 use super::fault_log::{Incident, IncidentKind};
 use super::sweep::Trial;
+use crate::run::annotations;
 use crate::run::context::Context;
-use crate::run::notes;
-use crate::run::shared::Shared;
+use crate::run::locks::Shared;
 
 #[derive(Default)]
-struct OfRun {
+struct RunFaults {
     faults: Shared<Option<Faults>>,
     incidents: Arc<Shared<Vec<Incident>>>,
     coverage: Coverage,
@@ -19,19 +19,18 @@ struct OfRun {
 }
 
 impl Context {
-    /// Adds an incident to the fault log.
-    pub(crate) fn note(&self, incident: Incident) {
-        self.part::<OfRun>().incidents.with(|incidents| incidents.push(incident));
+    pub(crate) fn log_incident(&self, incident: Incident) {
+        self.extension::<RunFaults>().incidents.with(|incidents| incidents.push(incident));
     }
 
     /// Runs a step of the test, and returns its result. The page of the history shows
     /// the step on a lane of this name. A lane has one step at a time.
     pub fn step<T>(&self, lane: &str, text: impl Into<String>, run: impl FnOnce() -> T) -> T {
         let text = text.into();
-        notes::note_action(|| text.clone());
-        self.note(Incident::now(IncidentKind::Begin(lane.to_owned(), text)));
+        annotations::note_action(|| text.clone());
+        self.log_incident(Incident::now(IncidentKind::Begin(lane.to_owned(), text)));
         let result = run();
-        self.note(Incident::now(IncidentKind::End(lane.to_owned())));
+        self.log_incident(Incident::now(IncidentKind::End(lane.to_owned())));
         result
     }
 
@@ -39,36 +38,35 @@ impl Context {
     /// object of the test holds the log, there is no reference cycle.
     #[doc(hidden)]
     pub fn incidents(&self) -> Arc<Shared<Vec<Incident>>> {
-        Arc::clone(&self.part::<OfRun>().incidents)
+        Arc::clone(&self.extension::<RunFaults>().incidents)
     }
 
     /// Returns the faults of the test, if it has created them.
     pub fn faults(&self) -> Option<Faults> {
-        self.part::<OfRun>().faults.get()
+        self.extension::<RunFaults>().faults.get()
     }
 
     pub(crate) fn set_faults(&self, faults: Faults) {
-        let earlier = self.part::<OfRun>().faults.with(|slot| slot.replace(faults));
+        let earlier = self.extension::<RunFaults>().faults.with(|slot| slot.replace(faults));
         assert!(earlier.is_none(), "a test creates its faults once");
     }
 
-    /// What a sweep asks of this run, and what the run has found.
+    /// This run's inputs and results for systematic fault injection.
     pub(crate) fn trial(&self) -> &Shared<Trial> {
-        &self.part::<OfRun>().trial
+        &self.extension::<RunFaults>().trial
     }
 
-    /// Notes that the test has looked for a situation, and whether it has found it.
-    /// `dstest --coverage` prints in how many runs it has happened.
+    /// Records whether a situation occurred. `dstest --coverage` counts the runs in which it did.
     pub fn cover(&self, situation: &'static str, happened: bool) {
-        self.part::<OfRun>().coverage.situation(situation, happened);
+        self.extension::<RunFaults>().coverage.situation(situation, happened);
     }
 
     pub(crate) fn coverage(&self) -> &Coverage {
-        &self.part::<OfRun>().coverage
+        &self.extension::<RunFaults>().coverage
     }
 
     /// The context outlives the run, but the channels of the faults must not.
     pub(crate) fn drop_faults(&self) {
-        drop(self.part::<OfRun>().faults.with(Option::take));
+        drop(self.extension::<RunFaults>().faults.with(Option::take));
     }
 }

@@ -1,4 +1,4 @@
-//! A fault as a value, and its trace events.
+//! Defines a [`Fault`], the set of servers that it affects, and its trace events.
 
 use std::fmt;
 use std::ops::{BitAnd, BitOr, Not};
@@ -22,7 +22,7 @@ labrt::trace_events! {
     /// A fault loses, holds or repeats the request or the reply of the thread's call.
     Hit = "fault_hit" { fault: Kind, to: Option<usize> }
 
-    /// The reply that the thread has got last does not reach its code, because of a fault.
+    /// A fault keeps the thread's latest reply from reaching its code.
     Withheld = "fault_withhold" {}
 }
 
@@ -44,7 +44,7 @@ impl Parties {
         self & Parties::from(server.unwrap_or(CLIENTS)) != Parties::NONE
     }
 
-    /// Returns the set as trace events have it.
+    /// Returns the bitmask that trace events use.
     pub(crate) fn bits(self) -> u64 {
         self.0
     }
@@ -168,15 +168,14 @@ impl Fault {
         labrt::rng().chance(self.per_mille.min(1000), 1000)
     }
 
-    /// Draws a delay.
-    pub(super) fn delay(&self) -> Duration {
-        below(self.time)
+    pub(super) fn sample_delay(&self) -> Duration {
+        random_time(self.time)
     }
 
-    /// Draws a delay of any size: half of the delays are shorter by a factor of up to 1024.
-    pub(super) fn any_delay(&self) -> Duration {
+    /// Samples a delay of any magnitude: half of the delays shrink by a factor of up to 1024.
+    pub(super) fn sample_wide_delay(&self) -> Duration {
         let mut rng = labrt::rng();
-        below(self.time / if rng.chance(1, 2) { 1 } else { 1 << rng.between(1, 10) })
+        random_time(self.time / if rng.chance(1, 2) { 1 } else { 1 << rng.between(1, 10) })
     }
 
     pub(super) fn event(&self) -> Begin {
@@ -203,12 +202,11 @@ impl fmt::Display for Fault {
     }
 }
 
-/// Draws a time below this limit.
-pub(super) fn below(limit: Duration) -> Duration {
+pub(super) fn random_time(limit: Duration) -> Duration {
     Duration::from_micros(labrt::rng().below(limit.as_micros().max(1) as u64))
 }
 
-/// Draws one of these values.
+/// Picks one of these values at random.
 pub fn one_of<T: Copy>(values: &[T]) -> T {
     values[labrt::rng().below(values.len() as u64) as usize]
 }

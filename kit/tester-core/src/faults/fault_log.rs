@@ -1,13 +1,12 @@
-//! The fault log: what the tester did to the servers, and when. Reports and the page of a history
-//! are made from it. Unlike the trace, it also exists in real time.
+//! Logs the faults that the tester injects, for reports and the history visualization. Unlike the
+//! trace, this log also exists in real time.
 
 use labrpc::Name;
 use labrt::time::{self, Duration};
 
 use super::Fault;
 
-/// How many of the latest faults a failure report lists.
-const REPORTED: usize = 4;
+const MAX_REPORTED_FAULTS: usize = 4;
 
 /// One entry of the fault log.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,13 +33,13 @@ pub enum IncidentKind {
     Partition(Vec<Vec<usize>>),
     /// Makes a fault active.
     Inject(Fault),
-    /// Chooses a fault for a walk.
+    /// Chooses a fault in a randomized fault test.
     Walk(Fault),
-    /// Begins the fault of a sweep that has this name, and does what the text says.
+    /// Begins a systematically injected fault, which `text` describes.
     Sweep { name: String, text: String },
-    /// Ends such a fault, because the scene has reached a state.
+    /// Ends such a fault, because the workload has reached a state.
     Reached { name: String, state: String },
-    /// Ends the faults of a walk, or a sweep's fault that takes no time.
+    /// Ends all random faults, or an instantaneous systematic one.
     Heal,
     /// Begins a step of the test, which has a lane and a text.
     Begin(String, String),
@@ -61,10 +60,10 @@ impl Incident {
     }
 }
 
-/// The lane of a walk's faults.
+/// The lane that shows random faults.
 pub const FAULTS: &str = "faults";
 
-/// Counts the faults in a log. The cut that belongs to a crash does not count.
+/// Counts the faults in a log. The disconnection that accompanies a crash does not count.
 pub(crate) fn count_faults(log: &[Incident]) -> u64 {
     let before = [None].into_iter().chain(log.iter().map(|incident| Some(&incident.kind)));
     let is_fault = |(incident, before): &(&Incident, Option<&IncidentKind>)| match &incident.kind {
@@ -78,18 +77,18 @@ pub(crate) fn count_faults(log: &[Incident]) -> u64 {
 }
 
 /// Returns a line for each of the latest faults that have become active.
-pub(super) fn latest(log: &[Incident]) -> Vec<String> {
+pub(super) fn latest_lines(log: &[Incident]) -> Vec<String> {
     let mut lines = Vec::new();
     for Incident { at, kind } in log {
         if let IncidentKind::Inject(fault) = kind {
             lines.push(format!("fault at {at:.3?}: {fault}"));
         }
     }
-    lines.split_off(lines.len().saturating_sub(REPORTED))
+    lines.split_off(lines.len().saturating_sub(MAX_REPORTED_FAULTS))
 }
 
-/// Returns the lines that say what the faults of a sweep have done, and when they have ended.
-pub(crate) fn swept(log: &[Incident]) -> Vec<String> {
+/// Describes the systematically injected faults, and when they ended.
+pub(crate) fn injection_lines(log: &[Incident]) -> Vec<String> {
     let mut lines = Vec::new();
     for Incident { at, kind } in log {
         lines.push(match kind {

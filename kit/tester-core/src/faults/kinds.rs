@@ -1,11 +1,11 @@
-//! The table of all kinds of faults, and how a walk draws a fault of each kind.
+//! Declares all kinds of faults, and samples a random fault of each kind.
 
 use labrt::time::Duration;
 use labrt::trace::{Form, Traced};
 
-use super::fault::{Fault, Parties, below, one_of};
+use super::fault::{Fault, Parties, one_of, random_time};
 
-/// What the rules of a lab must allow for a kind of fault.
+/// A class of faults, which a lab's failure model allows or excludes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Class {
     /// Servers crash, and start again with what they have saved.
@@ -18,12 +18,12 @@ pub enum Class {
     Delays,
     /// A request arrives although its call has returned.
     Repeats,
-    /// A copy of a request overtakes the request. A service that does not recognise copies would
-    /// refuse the request, although it has taken effect.
+    /// A copy of a request overtakes the original. A service without duplicate detection would
+    /// reject the original, although it has taken effect.
     Doubles,
 }
 
-/// Declares the kinds: name, class, and how often a walk chooses the kind.
+/// Declares each kind with its name, class and sampling weight.
 macro_rules! kinds {
     ($($(#[$doc:meta])+ $kind:ident = $name:literal, $class:ident, $weight:literal;)+) => {
         /// A kind of fault. `servers`, `others` and the delay are those of the [`Fault`].
@@ -90,10 +90,10 @@ kinds! {
     HeldRequests = "held requests", Delays, 2;
     /// A reply waits like a held request.
     HeldReplies = "held replies", Delays, 3;
-    /// Threads wait at a few places in the source, before a lock, a send or their start.
+    /// Threads stall at a few call sites, before a lock, a send or their start.
     Stall = "stalls", Delays, 4;
-    /// For a moment, every thread that reaches one of a few places waits there for long. A walk
-    /// then cuts off a server, so that much has changed when these threads go on.
+    /// Briefly, every thread that reaches one of a few call sites begins a long stall. The test
+    /// then partitions a server away, so that much has changed when the threads resume.
     Freeze = "frozen threads", Delays, 4;
     /// All threads of the servers wait until the fault ends. So do those of one client.
     Pause = "pause", Delays, 2;
@@ -117,8 +117,8 @@ impl Traced for Kind {
     }
 }
 
-/// The parties among which a walk draws a fault.
-pub(super) struct Scope {
+/// The candidate targets of a random fault.
+pub(super) struct Targets {
     /// One server, often a leader.
     pub(super) victim: Parties,
     /// The servers of the victim's cluster.
@@ -137,17 +137,17 @@ impl Kind {
         Kind::NAMES[self as usize]
     }
 
-    /// Draws a fault and how long it lasts. `strength` is 0, 1 or 2.
-    pub(super) fn draw(self, scope: &Scope, strength: usize) -> (Fault, Duration) {
-        let &Scope { victim, cluster, group, servers, callers } = scope;
+    /// Samples a fault and its duration. `strength` is 0, 1 or 2.
+    pub(super) fn sample(self, scope: &Targets, strength: usize) -> (Fault, Duration) {
+        let &Targets { victim, cluster, group, servers, callers } = scope;
         let ms = Duration::from_millis;
         let some = |parties: Parties| parties.ids().filter(|_| labrt::rng().chance(1, 2)).collect();
         // A fault that stops servers is often shorter than an election, and often longer.
-        let short = below(ms(one_of(&[100, 1000, 1500, 3000])));
-        let long = ms(500) + below(ms(3000));
+        let short = random_time(ms(one_of(&[100, 1000, 1500, 3000])));
+        let long = ms(500) + random_time(ms(3000));
         let side = one_of(&[victim, victim, victim | some(group), group]);
-        // Clients mostly reach both sides, so that they can talk to a deposed leader. A cut may
-        // also spare the other clusters, or the own one.
+        // Clients usually reach both sides, so that they can talk to a deposed leader. A partition
+        // may also spare the other clusters, or the victim's own.
         let peers = !Parties::CLIENTS;
         let rests =
             [peers, peers, Parties::ALL, cluster, peers & !cluster].map(|r| r & callers & !side);
@@ -181,8 +181,8 @@ impl Kind {
             Kind::Scatter => (self.of(servers).against(callers & Parties::CLIENTS), long),
             Kind::LostRequests | Kind::LostReplies => (chance([50, 150, 400]).up_to(ms(30)), long),
             Kind::SlowRequests | Kind::SlowReplies => {
-                let (per_mille, most) = [(1000, 30), (500, 200), (200, 2000)][strength];
-                (messages.per_mille(per_mille).up_to(ms(most)), long)
+                let (per_mille, max_ms) = [(1000, 30), (500, 200), (200, 2000)][strength];
+                (messages.per_mille(per_mille).up_to(ms(max_ms)), long)
             }
             Kind::Bursts => (messages.up_to(ms([5, 20, 100][strength])), long),
             Kind::HeldRequests | Kind::HeldReplies | Kind::HeldCopies => {
@@ -195,7 +195,7 @@ impl Kind {
             }
             Kind::Freeze => {
                 let threads = self.of(one_of(&[victim, group]));
-                (threads.up_to(ms([1500, 2000, 3000][strength])), below(ms(300)))
+                (threads.up_to(ms([1500, 2000, 3000][strength])), random_time(ms(300)))
             }
             Kind::Pause => (self.of(one_of(&[victim, side, callers & Parties::CLIENTS])), short),
             Kind::Late | Kind::Repeated | Kind::Doubled => {

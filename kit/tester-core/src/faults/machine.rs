@@ -1,7 +1,7 @@
-//! The machine of a server, which can fail at a save.
+//! Simulates a server's machine, which can fail just before or after it saves state.
 //!
 //! [`Cluster::crash`](crate::Cluster::crash) stops a server between two steps of the test. Many
-//! mistakes show only if a server crashes right before or right after it saves its state. For
+//! bugs show only if a server crashes right before or right after it saves its state. For
 //! such a crash, the server's machine fails while a thread of the server saves. From that
 //! moment on, the machine saves nothing, and no message leaves or reaches it. The server's code
 //! still runs until the cluster stops it, but no other server and no client can notice this.
@@ -12,11 +12,11 @@ use std::sync::{Arc, Weak};
 use labrt::storage::{Change, Persister, SaveObserver};
 use labrt::time::Duration;
 
-use super::held::Trigger;
+use super::held_messages::Trigger;
 use super::sweep::{Injection, Point};
 use super::{Faults, Kind};
-use crate::run::notes::note_interrupted_write;
-use crate::run::shared::Shared;
+use crate::run::annotations::note_interrupted_write;
+use crate::run::locks::Shared;
 
 /// A crash at one of the next saves of a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,16 +42,16 @@ pub struct Machine {
     /// The cluster's storage for this server. A machine outlives it, and must not keep it.
     disk: Weak<Persister>,
     has_failed: AtomicBool,
-    /// Whether a thread is still running the actions of the failure.
+    /// Whether a thread is still running the `at_failure` callbacks.
     is_failing: AtomicBool,
     crash_point: Shared<Option<CrashPoint>>,
     /// The size of the latest snapshot.
     snapshot: AtomicUsize,
     /// `None` after the end of this incarnation, so that no cycle of references is left.
-    running: Shared<Option<Running>>,
+    running: Shared<Option<LiveState>>,
 }
 
-struct Running {
+struct LiveState {
     faults: Faults,
     at_failure: Vec<Box<dyn FnOnce() + Send>>,
 }
@@ -67,7 +67,7 @@ impl Faults {
             is_failing: AtomicBool::new(false),
             crash_point: Shared::default(),
             snapshot: AtomicUsize::new(disk.snapshot_size()),
-            running: Shared::new(Some(Running { faults: self.clone(), at_failure: Vec::new() })),
+            running: Shared::new(Some(LiveState { faults: self.clone(), at_failure: Vec::new() })),
         });
         if self.0.machines.with(|all| all.insert(server, Arc::clone(&machine))).is_some() {
             self.0.held.signal(Trigger::Restart);
@@ -106,8 +106,8 @@ impl Machine {
         self.crash_point.get().is_some()
     }
 
-    /// Makes a save, with all faults of disks. `write` changes the disk. It is not called if
-    /// the machine has failed before. The [`Persister`] of a server uses this method itself.
+    /// Performs a save, subject to disk faults. `write` changes the disk, and is skipped if the
+    /// machine has already failed. A server's [`Persister`] calls this method itself.
     pub fn save<R>(&self, write: impl FnOnce(Save) -> R) -> Option<R> {
         let faults = self.faults()?;
         let mut crash = self.crash_point.with(|point| match point {
@@ -117,8 +117,8 @@ impl Machine {
                 None
             }
         });
-        if let Some(Injection { kind, .. }) = faults.pass(Point::Save(self.server)) {
-            // This only shows the fault in the trace: no later save must crash.
+        if let Some(Injection { kind, .. }) = faults.visit_point(Point::Save(self.server)) {
+            // Zero duration: this only records the fault in the trace, and later saves succeed.
             faults.inject(kind.of(self.server), Duration::ZERO);
             crash = Some(kind == Kind::CrashAfterSave);
         }
@@ -126,8 +126,8 @@ impl Machine {
             match fault.kind {
                 _ if !fault.servers.has(Some(self.server)) => {}
                 Kind::SlowDisk if fault.hits() => {
-                    faults.cover(fault.kind);
-                    labrt::thread::sleep(fault.delay());
+                    faults.record_hit(fault.kind);
+                    labrt::thread::sleep(fault.sample_delay());
                 }
                 Kind::CrashBeforeSave if fault.hits() => crash = Some(false),
                 Kind::CrashAfterSave if fault.hits() => crash = Some(true),
@@ -139,7 +139,7 @@ impl Machine {
         }
         let result = write(if crash == Some(false) { Save::Interrupted } else { Save::Whole });
         if let Some(saved) = crash {
-            faults.cover(if saved { Kind::CrashAfterSave } else { Kind::CrashBeforeSave });
+            faults.record_hit(if saved { Kind::CrashAfterSave } else { Kind::CrashBeforeSave });
             self.fail();
         }
         faults.saves().count();

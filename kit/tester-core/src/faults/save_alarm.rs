@@ -17,16 +17,16 @@ pub struct SaveAlarm(Arc<Alarm>);
 
 struct Alarm {
     /// The number of saves until the alarm rings, or 0 if the alarm is off.
-    left: AtomicU64,
-    ring: Sender<()>,
-    rings: Receiver<()>,
+    saves_left: AtomicU64,
+    sender: Sender<()>,
+    receiver: Receiver<()>,
 }
 
 impl SaveAlarm {
     /// Creates an alarm that watches no server.
     pub fn new() -> Self {
-        let (ring, rings) = bounded(1);
-        SaveAlarm(Arc::new(Alarm { left: AtomicU64::new(0), ring, rings }))
+        let (sender, receiver) = bounded(1);
+        SaveAlarm(Arc::new(Alarm { saves_left: AtomicU64::new(0), sender, receiver }))
     }
 
     /// Returns a factory that makes the same servers, and counts the saves of
@@ -44,10 +44,10 @@ impl SaveAlarm {
     /// after the save have not arrived yet.
     pub fn wait_for_save(&self, n: u64, timeout: Duration) {
         // Discard a ring that came after the timeout of an earlier call.
-        let _ = self.0.rings.try_recv();
-        self.0.left.store(n, Ordering::Relaxed);
-        let _ = self.0.rings.recv_timeout(timeout);
-        self.0.left.store(0, Ordering::Relaxed);
+        let _ = self.0.receiver.try_recv();
+        self.0.saves_left.store(n, Ordering::Relaxed);
+        let _ = self.0.receiver.recv_timeout(timeout);
+        self.0.saves_left.store(0, Ordering::Relaxed);
     }
 
     /// Counts a save.
@@ -73,11 +73,11 @@ impl SaveObserver for Alarm {
 impl Alarm {
     #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
     fn count(&self) {
-        let count = |left: u64| left.checked_sub(1);
-        if self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count) == Ok(1) {
+        let count = |saves_left: u64| saves_left.checked_sub(1);
+        if self.saves_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count) == Ok(1) {
             // An error means that the channel is full. Then an earlier ring wakes the
             // test.
-            let _ = self.ring.try_send(());
+            let _ = self.sender.try_send(());
         }
     }
 }

@@ -1,10 +1,10 @@
-//! Sweeps: one short scene, run again and again, each time with one other fault.
+//! Systematic fault injection: reruns a short workload, each time with a different fault.
 //!
-//! A [`Walk`] finds a mistake if the right fault happens to meet the right moment. A sweep needs
-//! less luck. The tester runs the test once, and lists the *points* of its scene: each lock, send,
-//! start of a thread, request, reply and save. Then it runs the whole test again with the same
-//! seed for each point and each fault that fits there. So the points come from the code under
-//! test, and each run is equal to the first one up to its fault.
+//! A randomized fault test ([`Walk`]) finds a bug only if the right fault hits at the right time. A
+//! sweep needs less luck. The tester runs the test once, and lists the workload's *injection
+//! points*: each lock, send, thread start, request, reply and save. It then reruns the test with
+//! the same seed for each point and each applicable fault. The points thus come from the code under
+//! test, and each run matches the first up to its fault.
 //!
 //! ```
 //! use tester::faults::{Crashes, Faults, Walk};
@@ -37,79 +37,78 @@
 //! | a reply | it is lost or held; its request arrives again; its link fails in one direction; its sender crashes |
 //! | a save | the server crashes before it, or after it |
 //!
-//! The walk decides what is allowed, with [`over`](Walk::over), [`without`](Walk::without) and
-//! [`sparing`](Walk::sparing). A server that has crashed starts again at once, or stays dead if
-//! its cluster has [`Crashes::Minority`](super::Crashes::Minority). A fault that takes time has
-//! several runs: it ends after 20 ms, at each later [`Scene::move_on`], and at the end of the
-//! scene. None lasts longer than five seconds.
+//! [`Walk::over`], [`Walk::without`] and [`Walk::sparing`] determine the allowed faults. A crashed
+//! server restarts at once, or stays down with [`Crashes::Minority`](super::Crashes::Minority). A
+//! fault with a duration gets several runs: it ends after 20 ms, at each later [`Scene::move_on`],
+//! and at the end of the workload. None lasts longer than five seconds.
 //!
 //! # Late copies
 //!
-//! If the walk allows [`Class::Repeats`](super::Class::Repeats), there is one more run for each RPC
+//! If [`Class::Repeats`](super::Class::Repeats) is allowed, there is one more run for each RPC
 //! method and each step after its first reply. At that step, the method's answered requests of the
-//! last five seconds arrive again, before [`Scene::move_on`] returns. The end of the scene is a step
-//! too, and so is a restart of the leaders after it, where servers may restart. A later write could
-//! hide what the copies have changed, so [`Walk::sweep_with_readers`] reads the data first.
+//! last five seconds arrive again, before [`Scene::move_on`] returns. The end of the workload is
+//! also a step, as is a subsequent restart of the leaders, where allowed. A later write could hide
+//! the copies' effect, so [`Walk::sweep_with_readers`] reads the data first.
 //!
-//! # Write a scene
+//! # Write a workload
 //!
-//! * A fault may keep any step from happening. So demand no progress inside the scene, and make
+//! * A fault may keep any step from happening. So the workload must demand no progress, and make
 //!   no call there that waits for the servers: give each client a thread.
 //! * Each situation has a condition. If the run without faults misses one, the test warns: a correct
 //!   design may avoid it. `LAB_SWEEP=scene` makes only this run, and fails instead.
 //! * Each run repeats the whole test, and costs about 1 ms for each virtual second of three
-//!   servers. Prefer [`Scene::wait_until`] to a long wait, also before and after the scene.
+//!   servers. Prefer [`Scene::wait_until`] to a long wait, also before and after the workload.
 //! * Points inside a test's own code come last. Its first thread never stalls.
 //!
 //! # The budget
 //!
-//! Many points have the same *place*. That of a stall is its line, that of a message is its method,
-//! and that of a save is its line together with the thread's lock before it. A sweep first tries
-//! each place of the code under test with each kind of fault, both for a moment and for longer.
-//! The seed chooses the points.
+//! Many points share a *site*: the source line of a stall, the method of a message, or the line of
+//! a save together with the thread's preceding lock. A sweep first tries each kind of fault at each
+//! site in the code under test, both briefly and for longer. The seed chooses the points.
 //!
-//! Then it spends the runs that the test asks for. Stalls between two locks of a thread come most
-//! often, because no other fault has their effect. So do the messages of clients and of other
-//! clusters. A fifth of these runs is kept for pairs of faults. The test prints what it has tried.
-//! A number in `LAB_SWEEP` limits all runs, so a small one leaves places out.
+//! It then spends the runs that the test requests. It favours stalls between two locks of a thread,
+//! because no other fault has their effect, and messages of clients and other clusters. A fifth of
+//! these runs is reserved for pairs of faults. The test prints what it has tried. A number in
+//! `LAB_SWEEP` limits the total, so a small one skips some sites.
 //!
 //! The first run that fails is the failure of the test, and its replay command has its faults in
 //! `LAB_EDITS`. With this variable, and in real time, the test makes only one run.
 
-mod copies;
 mod injection;
+mod injection_points;
+mod late_copies;
 mod order;
-mod points;
 mod trial;
 
 use std::cell::RefCell;
 
 use labrt::time::{self, Duration};
 
-pub(super) use self::copies::Answered;
 pub(crate) use self::injection::Injection;
-pub(super) use self::points::{Playing, Point, Scope};
+pub(super) use self::injection_points::{ActiveWorkload, Point, Scope};
+pub(super) use self::late_copies::AnsweredRequest;
 pub(crate) use self::trial::Trial;
-use super::walk::LOOK;
+use super::randomized::POLL_INTERVAL;
 use super::{Kind, Parties, Walk};
 use crate::{Helper, wait_for};
 
 /// How long the shortest faults last. Other messages overtake them, but no timer expires.
-const MOMENT: Duration = Duration::from_millis(20);
+const BRIEF_DURATION: Duration = Duration::from_millis(20);
 
-/// The longest time of a fault. A stalled thread may hold a lock that the scene needs to go on.
-const LONGEST: Duration = Duration::from_secs(5);
+/// Faults must end, because a stalled thread may hold a lock that the workload needs.
+const MAX_DURATION: Duration = Duration::from_secs(5);
 
 /// How long late copies wait for a restarted leader to win an election.
-const ELECTION: Duration = Duration::from_secs(2);
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How long a step waits for its readers. The scene itself may have made the service unavailable.
-const READING: Duration = Duration::from_secs(2);
+/// How long a step waits for its readers. The workload may have made the service unavailable.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long the labs' rules allow a call to take after the last fault.
 const RECOVERY: Duration = Duration::from_secs(60);
 
-/// The scene of a [`sweep`](Walk::sweep), while it runs.
+/// The running workload of [systematic fault injection](Walk::sweep).
+#[doc(alias = "workload")]
 pub struct Scene<'a> {
     walk: &'a Walk<'a>,
     spawn_readers: &'a dyn Fn() -> Vec<Helper<()>>,
@@ -117,9 +116,9 @@ pub struct Scene<'a> {
 }
 
 impl Walk<'_> {
-    /// Plays a scene, [heals](Self::heal), and returns the result of `scene`. If the test passes,
-    /// the tester repeats it with each kind of fault at each place, and up to `runs` more times
-    /// with one or two faults. [The module](self) has an example.
+    /// Runs a workload under systematic fault injection, [heals](Self::heal), and returns its
+    /// result. If the test passes, the tester reruns it with each kind of fault at each site, and
+    /// up to `runs` more times with one or two faults. [The module](self) has an example.
     ///
     /// # Panics
     ///
@@ -130,8 +129,8 @@ impl Walk<'_> {
 
     /// Like [`sweep`](Self::sweep), but checks the data right after [late copies](self#late-copies).
     ///
-    /// `spawn_readers` starts the threads that do this. The scene waits up to two seconds for them,
-    /// and they must finish within a minute after the faults have ended.
+    /// `spawn_readers` starts the checking threads. The workload waits up to two seconds for them,
+    /// and they must finish within a minute after the faults end.
     ///
     /// # Panics
     ///
@@ -142,19 +141,19 @@ impl Walk<'_> {
         spawn_readers: impl Fn() -> Vec<Helper<()>>,
         play: impl FnOnce(&Scene<'_>) -> T,
     ) -> T {
-        self.faults().begin_scene(self.scope_of_sweep(), runs);
+        self.faults().begin_workload(self.injection_scope(), runs);
         let scene =
             Scene { walk: self, spawn_readers: &spawn_readers, readers: RefCell::default() };
         let result = play(&scene);
-        if self.faults().reach("the workload is over") {
-            scene.run(LOOK);
-            scene.read();
+        if self.faults().advance_step("the workload is over") {
+            scene.run(POLL_INTERVAL);
+            scene.run_readers();
         }
         let leaders = self.restartable_leaders();
-        if !leaders.is_empty() && self.faults().offer_restart() {
+        if !leaders.is_empty() && self.faults().add_restart_step() {
             scene.restart(&leaders);
         }
-        self.faults().end_scene();
+        self.faults().end_workload();
         self.heal();
         for reader in scene.readers.into_inner() {
             wait_for("the reply to a client, after the last fault", RECOVERY, || {
@@ -173,7 +172,7 @@ impl Scene<'_> {
     }
 
     /// Lets time pass until a situation holds, but not longer than `limit`. Returns whether it
-    /// holds, which it [should](self#write-a-scene) in the run without faults.
+    /// holds, which it [should](self#write-a-workload) in the run without faults.
     #[track_caller]
     pub fn wait_until(
         &self,
@@ -183,7 +182,7 @@ impl Scene<'_> {
     ) -> bool {
         let is_seen = self.poll(limit, holds);
         if !is_seen {
-            self.walk.faults().miss(situation);
+            self.walk.faults().report_missed(situation);
         }
         is_seen
     }
@@ -191,13 +190,13 @@ impl Scene<'_> {
     /// Begins the next step, as in `move_on("another server leads", leader != old)`. A fault may
     /// end here, and has 10 ms to take effect. Call this whenever a late thread or message would
     /// meet a new state. If the test has seen the situation, a report prints it after "when". The
-    /// run without faults [should](self#write-a-scene) have it.
+    /// run without faults [should](self#write-a-workload) have it.
     #[track_caller]
     pub fn move_on(&self, situation: &str, is_seen: bool) {
         if is_seen {
             self.step(situation);
         } else {
-            self.walk.faults().miss(situation);
+            self.walk.faults().report_missed(situation);
             self.step("the workload moves on");
         }
     }
@@ -227,11 +226,13 @@ impl Scene<'_> {
         let faults = self.walk.faults();
         for &(leader, cluster) in leaders {
             faults.inject(Kind::Crash.of(leader), Duration::ZERO);
-            faults
-                .inject(Kind::Deaf.of(cluster).against(cluster & !Parties::from(leader)), ELECTION);
+            faults.inject(
+                Kind::Deaf.of(cluster).against(cluster & !Parties::from(leader)),
+                ELECTION_TIMEOUT,
+            );
         }
-        self.run(LOOK);
-        self.poll(ELECTION, || self.walk.restartable_leaders() == leaders);
+        self.run(POLL_INTERVAL);
+        self.poll(ELECTION_TIMEOUT, || self.walk.restartable_leaders() == leaders);
         self.step("each leader has restarted");
     }
 
@@ -241,22 +242,22 @@ impl Scene<'_> {
             if time::peek() >= end {
                 return false;
             }
-            self.run(LOOK);
+            self.run(POLL_INTERVAL);
         }
         true
     }
 
     fn step(&self, state: &str) {
-        let has_copies = self.walk.faults().reach(state);
-        self.run(LOOK);
+        let has_copies = self.walk.faults().advance_step(state);
+        self.run(POLL_INTERVAL);
         if has_copies {
-            self.read();
+            self.run_readers();
         }
     }
 
-    fn read(&self) {
+    fn run_readers(&self) {
         let readers = (self.spawn_readers)();
-        self.poll(READING, || readers.iter().all(Helper::is_finished));
+        self.poll(READ_TIMEOUT, || readers.iter().all(Helper::is_finished));
         self.readers.borrow_mut().extend(readers);
     }
 }

@@ -1,4 +1,4 @@
-//! Checks that a walk can inject every kind, and respects what a lab excludes.
+//! Checks that a randomized fault test can inject every kind, and respects exclusions.
 
 use labrpc::Service;
 use labrt::thread::{go, sleep};
@@ -7,9 +7,9 @@ use super::*;
 use crate::{Cluster, Net, Node, Setup};
 
 /// A server that saves at each request, and calls its peers until it is killed.
-struct Chatty(Arc<Setup>);
+struct ChattyServer(Arc<Setup>);
 
-impl Node for Chatty {
+impl Node for ChattyServer {
     fn services(&self) -> Vec<Service> {
         let (disk, alive) = (Arc::clone(&self.0.persister), Arc::downgrade(&self.0));
         go("caller", move || {
@@ -32,13 +32,14 @@ fn chat(ends: &[ClientEnd]) {
     sleep(Duration::from_millis(20));
 }
 
-/// Returns the kinds that have taken effect in some rounds of a walk.
-fn kinds_of(seed: u64, crashes: Crashes, limit: fn(Walk<'_>) -> Walk<'_>) -> Vec<String> {
+/// Returns the kinds that took effect in a round of random faults.
+fn injected_kinds(seed: u64, crashes: Crashes, limit: fn(Walk<'_>) -> Walk<'_>) -> Vec<String> {
     let run = labrt::run(&labrt::Config { seed, ..labrt::Config::default() }, move || {
         let context = Context::new(Arc::default());
         context.begin();
         Faults::new(&context);
-        let cluster = Cluster::new(&context, 3, Net::Reliable, |setup| Chatty(Arc::new(setup)));
+        let cluster =
+            Cluster::new(&context, 3, Net::Reliable, |setup| ChattyServer(Arc::new(setup)));
         let clerk = cluster.clerk_ends();
         clerk.connect(0..3);
         go("client", move || {
@@ -59,7 +60,7 @@ fn kinds_of(seed: u64, crashes: Crashes, limit: fn(Walk<'_>) -> Walk<'_>) -> Vec
 #[test]
 fn each_run_has_some_kinds_and_all_runs_together_have_all() {
     let crashes = |seed| if seed % 2 == 0 { Crashes::Restart } else { Crashes::Minority };
-    let runs = Vec::from_iter((0..40).map(|seed| kinds_of(seed, crashes(seed), |walk| walk)));
+    let runs = Vec::from_iter((0..40).map(|seed| injected_kinds(seed, crashes(seed), |walk| walk)));
     for name in Kind::ALL.iter().map(|kind| kind.name()) {
         let count = runs.iter().filter(|kinds| kinds.iter().any(|kind| kind == name)).count();
         assert!((1..runs.len()).contains(&count), "{name} in {count} runs");
@@ -69,7 +70,7 @@ fn each_run_has_some_kinds_and_all_runs_together_have_all() {
 #[test]
 fn excluded_kinds_never_happen() {
     for seed in 0..10 {
-        let kinds = kinds_of(seed, Crashes::Never, |walk| walk.without(Class::Losses));
+        let kinds = injected_kinds(seed, Crashes::Never, |walk| walk.without(Class::Losses));
         for name in ["crash", "crash after a save", "death", "partition", "lost replies"] {
             assert!(!kinds.iter().any(|kind| kind == name), "seed {seed}: {kinds:?}");
         }
@@ -82,7 +83,8 @@ fn a_slow_failure_does_not_reach_the_next_incarnation() {
         let context = Context::new(Arc::default());
         context.begin();
         Faults::new(&context);
-        let cluster = Cluster::new(&context, 3, Net::Reliable, |setup| Chatty(Arc::new(setup)));
+        let cluster =
+            Cluster::new(&context, 3, Net::Reliable, |setup| ChattyServer(Arc::new(setup)));
         let (clerk, machine) = (cluster.clerk_ends(), cluster.machine(0).unwrap());
         let stall =
             |stop: &labrt::stall::Stop| Duration::from_millis(50) * (stop.server == Some(0)).into();

@@ -21,18 +21,17 @@ use record::draft::DraftFolder;
 
 use crate::platform;
 use crate::report::outcome::Outcome;
+use crate::run::locks::Shared;
 use crate::run::options::RunOptions;
-use crate::run::shared::Shared;
-use crate::run::{between_lines, early_exit};
+use crate::run::{console, early_exit};
 
-/// The largest size of a bundle, in bytes.
-const LIMIT: u64 = 64 << 20;
+const MAX_BUNDLE_BYTES: u64 = 64 << 20;
 
-/// The part of the limit that attachments leave to the page.
-const FOR_PAGE: u64 = 16 << 20;
+/// The space that attachments must leave for the timeline page.
+const PAGE_RESERVE_BYTES: u64 = 16 << 20;
 
-/// Shortens a text that the code under test can make as long as it likes, such as a panic's message.
-pub(crate) fn bounded(text: &str) -> String {
+/// Truncates text whose length the code under test controls, such as a panic message.
+pub(crate) fn truncate(text: &str) -> String {
     printing::without_middle(text, 250_000)
 }
 
@@ -68,56 +67,54 @@ pub(crate) struct Draft {
     folder: PathBuf,
     /// The final name of the bundle in the folder.
     name: String,
-    hidden: Shared<Option<DraftFolder>>,
-    /// The folder in `hidden` that becomes the bundle.
-    working: PathBuf,
+    temp_dir: Shared<Option<DraftFolder>>,
+    /// The folder in `temp_dir` that becomes the bundle.
+    staging_dir: PathBuf,
 }
 
 impl Draft {
     /// Creates an empty draft for a run.
     pub(crate) fn new(folder: &Path, run: &Outcome) -> io::Result<Self> {
-        let hidden = DraftFolder::new(folder)?;
-        let working = hidden.path().join("new");
-        fs::create_dir(&working)?;
-        let hidden = Shared::new(Some(hidden));
-        Ok(Draft { folder: folder.to_owned(), name: name(run), hidden, working })
+        let temp_dir = DraftFolder::new(folder)?;
+        let staging_dir = temp_dir.path().join("new");
+        fs::create_dir(&staging_dir)?;
+        let temp_dir = Shared::new(Some(temp_dir));
+        Ok(Draft { folder: folder.to_owned(), name: name(run), temp_dir, staging_dir })
     }
 
     /// Writes a file of the bundle.
     pub(crate) fn write(&self, name: &str, contents: impl AsRef<[u8]>) -> io::Result<()> {
-        fs::write(self.working.join(name), contents)
+        fs::write(self.staging_dir.join(name), contents)
     }
 
-    /// Writes a file whose size has no limit of its own. Returns whether it has had room.
+    /// Writes a file of unbounded size if it fits in the bundle. Returns whether it did.
     pub(crate) fn attach(&self, name: &str, contents: &[u8]) -> io::Result<bool> {
-        self.write_within(LIMIT - FOR_PAGE, name, contents)
+        self.write_within(MAX_BUNDLE_BYTES - PAGE_RESERVE_BYTES, name, contents)
     }
 
     fn write_within(&self, limit: u64, name: &str, contents: &[u8]) -> io::Result<bool> {
         let mut size = contents.len() as u64;
-        for entry in fs::read_dir(&self.working)? {
+        for entry in fs::read_dir(&self.staging_dir)? {
             size += entry?.metadata()?.len();
         }
         if size > limit {
             let size = contents.len().div_ceil(1 << 20);
-            between_lines::print(format!(
-                "warning: the bundle has no room for {name} ({size} MiB)\n"
-            ));
+            console::print(format!("warning: the bundle has no room for {name} ({size} MiB)\n"));
             return Ok(false);
         }
         self.write(name, contents).map(|()| true)
     }
 
-    /// Writes the page that shows the other files. Call this last. Returns whether it has had room.
+    /// Writes the page that shows the other files. Call this last. Returns whether it fit.
     pub(crate) fn write_timeline(&self) -> io::Result<bool> {
         let mut page = Vec::new();
-        timeline::Page::read(&self.working)?.write(&mut page)?;
-        self.write_within(LIMIT, PAGE, &page)
+        timeline::Page::read(&self.staging_dir)?.write(&mut page)?;
+        self.write_within(MAX_BUNDLE_BYTES, PAGE, &page)
     }
 
     /// Returns the names of the files, in alphabetical order.
     fn files(&self) -> io::Result<Vec<String>> {
-        let entries = fs::read_dir(&self.working)?;
+        let entries = fs::read_dir(&self.staging_dir)?;
         let name =
             |entry: io::Result<fs::DirEntry>| Ok(entry?.file_name().to_string_lossy().into_owned());
         let mut names = entries.map(name).collect::<io::Result<Vec<String>>>()?;
@@ -131,14 +128,14 @@ impl Draft {
     /// `latest` cannot be changed, the bundle is still complete.
     pub(crate) fn finish(&self) -> io::Result<(PathBuf, io::Result<()>)> {
         let path = self.folder.join(&self.name);
-        let old = self.working.with_file_name("old");
+        let old = self.staging_dir.with_file_name("old");
         loop {
             remove(&old)?;
             match fs::rename(&path, &old) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 _ => {}
             }
-            match fs::rename(&self.working, &path) {
+            match fs::rename(&self.staging_dir, &path) {
                 // Meanwhile, another process has written a bundle of the same name. Replace
                 // that bundle.
                 Err(error) if is_occupied(&error) => {}
@@ -147,7 +144,7 @@ impl Draft {
         }
         let pointed = self.point_latest_here();
         // After a stuck run, the process ends without dropping the draft.
-        drop(self.hidden.with(Option::take));
+        drop(self.temp_dir.with(Option::take));
         Ok((path, pointed))
     }
 
@@ -156,7 +153,7 @@ impl Draft {
         if !platform::may_be_link(&latest) {
             return Err(io::Error::other("not a symlink; left unchanged"));
         }
-        let link = self.working.with_file_name(LATEST);
+        let link = self.staging_dir.with_file_name(LATEST);
         platform::link(&self.name, &link)?;
         fs::rename(link, latest)
     }
@@ -177,7 +174,7 @@ fn remove(folder: &Path) -> io::Result<()> {
 
 /// Writes `bundle.json`. Call this after all files except the timeline are
 /// written, because `bundle.json` lists them.
-pub(crate) fn write_facts(
+pub(crate) fn write_metadata(
     draft: &Draft,
     outcome: &Outcome,
     left_out: Vec<String>,
@@ -200,7 +197,7 @@ pub(crate) fn write_facts(
         seed: Some(format!("{:#x}", options.config.seed)),
         clock: if is_virtual { "virtual" } else { "real" }.to_owned(),
         verdict: Some(failure.map_or("passed", |_| "failed").to_owned()),
-        message: Some(bounded(failure.map_or("the test has passed", |it| &it.message))),
+        message: Some(truncate(failure.map_or("the test has passed", |it| &it.message))),
         place: failure.and_then(|it| it.location.clone()),
         thread: failure.map(|it| it.thread.clone()),
         time_s: failure.map(|it| it.time.as_secs_f64()),

@@ -1,4 +1,4 @@
-//! Debug lines in the format that `dslogs` reads.
+//! The tester's logger, which writes debug lines in the format that `dslogs` reads.
 //!
 //! `VERBOSE=1` shows the records of the crate `log` down to the level `debug`.
 //! `VERBOSE=2` also shows the level `trace`. `RUST_LOG` adds the lines that its
@@ -29,11 +29,11 @@ use log::{LevelFilter, Log, Metadata, Record};
 use real_lazy_static::lazy_static;
 
 use crate::report::bundle::Tail;
-use crate::report::own_logger;
+use crate::report::logger_conflict;
 use crate::run::allocator::outside_run;
+use crate::run::locks::{RunLock, Shared};
 use crate::run::options::RunOptions;
-use crate::run::shared::{Shared, Turn};
-use crate::run::{between_lines, libtest};
+use crate::run::{console, libtest};
 
 lazy_static! {
     static ref RUST_LOG: Filter = Filter::from_env();
@@ -42,29 +42,29 @@ lazy_static! {
 /// Whether the process has the tester's logger; `None` until the tester tries to install it.
 static INSTALLED: Shared<Option<bool>> = Shared::new(None);
 
-/// Runs at the usual level share this turn. Take it before that of a recording.
-pub(crate) static LEVEL: Turn = Turn::new();
+/// Runs at the default log level share this lock. Acquire it before the recording lock.
+pub(crate) static LEVEL_LOCK: RunLock = RunLock::new();
 
 /// Whether lines are dropped instead of shown.
 static IS_MUTED: Shared<bool> = Shared::new(false);
 
 /// Lines of the running test that are not written yet.
-static LINES: Shared<Vec<u8>> = Shared::new(Vec::new());
+static PENDING_LINES: Shared<Vec<u8>> = Shared::new(Vec::new());
 
 /// The clock's time at the start of the run. In virtual time it is zero.
-static START: Shared<Duration> = Shared::new(Duration::ZERO);
+static START_TIME: Shared<Duration> = Shared::new(Duration::ZERO);
 
 /// The log of the run that is being recorded.
-static RECORDED: Shared<Option<Tail>> = Shared::new(None);
+static REPLAY_LOG: Shared<Option<Tail>> = Shared::new(None);
 
-/// Whether the recorded run is in the part whose lines can remain.
-static KEEPS_REPLAYED: Shared<bool> = Shared::new(false);
+/// Whether the replay is in the part whose lines the bundle may keep.
+static CAPTURES_REPLAY: Shared<bool> = Shared::new(false);
 
 /// Whether that part has the lines of all levels.
 static RECORDS_ALL_LEVELS: Shared<bool> = Shared::new(false);
 
 /// The last lines of a real-time run, at all levels, if it may need a bundle.
-static TAIL: Shared<Option<VecDeque<u8>>> = Shared::new(None);
+static REAL_TIME_TAIL: Shared<Option<VecDeque<u8>>> = Shared::new(None);
 
 /// The topics of the lines that the code under test has written.
 static LAB_TOPICS: Shared<BTreeSet<String>> = Shared::new(BTreeSet::new());
@@ -94,22 +94,22 @@ pub(crate) const TAIL_BYTES: usize = 8 << 20;
 /// Returns the time since the start of the run. Reading the time does not affect
 /// the run.
 fn since_start() -> Duration {
-    labrt::time::peek().saturating_sub(START.get())
+    labrt::time::peek().saturating_sub(START_TIME.get())
 }
 
 /// Keeps a line for a bundle.
-fn keep(bytes: &[u8]) {
+fn capture_line(bytes: &[u8]) {
     if labrt::replaying() {
         let t = since_start().as_nanos() as u64;
-        RECORDED.with(|recorded| {
+        REPLAY_LOG.with(|recorded| {
             let Some(log) = recorded else { return };
             log.add(t, bytes);
             if log.has_ended() {
-                keep_replayed(false);
+                set_replay_capture(false);
             }
         });
     } else {
-        TAIL.with(|tail| {
+        REAL_TIME_TAIL.with(|tail| {
             let Some(tail) = tail else { return };
             let excess = (tail.len() + bytes.len()).saturating_sub(TAIL_BYTES);
             tail.drain(..excess.min(tail.len()));
@@ -121,14 +121,14 @@ fn keep(bytes: &[u8]) {
 /// The logger of the process. It keeps the lines of a replay for the bundle,
 /// and shows all other lines. The lowest level of the kept lines can differ
 /// from the lowest level of the shown lines.
-struct Dispatcher {
+struct TestLogger {
     /// The lowest level that `VERBOSE` shows.
     verbose: LevelFilter,
     /// Whether the shown lines are written immediately.
     streams: bool,
 }
 
-impl Log for Dispatcher {
+impl Log for TestLogger {
     fn enabled(&self, _: &Metadata<'_>) -> bool {
         true
     }
@@ -138,10 +138,11 @@ impl Log for Dispatcher {
         let _line = labrt::beside::Line::begin();
         remember_topic(record);
         let replaying = labrt::replaying();
-        let is_kept = if replaying { KEEPS_REPLAYED.get() } else { TAIL.with(|it| it.is_some()) };
+        let is_kept =
+            if replaying { CAPTURES_REPLAY.get() } else { REAL_TIME_TAIL.with(|it| it.is_some()) };
         if is_kept {
             let line = line(since_start(), record);
-            outside_run(|| keep(line.as_bytes()));
+            outside_run(|| capture_line(line.as_bytes()));
         }
         let is_new = if replaying { !labrt::beside::is_repeated() } else { !IS_MUTED.get() };
         if is_new && (record.level() <= self.verbose || RUST_LOG.matches(record)) {
@@ -149,7 +150,9 @@ impl Log for Dispatcher {
             if self.streams {
                 printing::to_stderr(line);
             } else {
-                outside_run(|| LINES.with(|lines| lines.extend_from_slice(line.as_bytes())));
+                outside_run(|| {
+                    PENDING_LINES.with(|lines| lines.extend_from_slice(line.as_bytes()));
+                });
             }
         }
     }
@@ -158,18 +161,18 @@ impl Log for Dispatcher {
 }
 
 /// Returns whether the user has asked for debug lines.
-pub(crate) fn shows(options: &RunOptions) -> bool {
+pub(crate) fn is_enabled(options: &RunOptions) -> bool {
     level(options) != LevelFilter::Off
 }
 
 /// Returns whether debug lines are written immediately.
-pub(crate) fn streams(options: &RunOptions) -> bool {
-    shows(options) && libtest::is_uncaptured()
+pub(crate) fn is_streaming(options: &RunOptions) -> bool {
+    is_enabled(options) && libtest::is_uncaptured()
 }
 
 /// Installs the logger, once per process and only if the options ask for lines.
 pub(crate) fn install(options: &RunOptions) {
-    if shows(options) || options.bundle.is_some() {
+    if is_enabled(options) || options.bundle.is_some() {
         INSTALLED.with(|installed| _ = installed.get_or_insert_with(|| try_install(options)));
     }
 }
@@ -178,28 +181,26 @@ pub(crate) fn install(options: &RunOptions) {
 fn try_install(options: &RunOptions) -> bool {
     // Many environments set `RUST_LOG` for other programs, so it must not make a test fail.
     let is_optional = options.verbose == 0 && options.bundle.is_none();
-    if is_optional && own_logger::is_expected() {
+    if is_optional && logger_conflict::is_expected() {
         return false;
     }
-    let logger = Dispatcher { verbose: verbose_level(options), streams: streams(options) };
+    let logger = TestLogger { verbose: verbose_level(options), streams: is_streaming(options) };
     if log::set_boxed_logger(Box::new(logger)).is_err() {
         if is_optional {
             return false;
         }
-        between_lines::print(
+        console::print(
             "warning: the test has its own logger, so VERBOSE shows no debug lines, and the \
              log.txt of a bundle is empty\n",
         );
         return false;
     }
-    if shows(options) && !libtest::is_uncaptured() && !libtest::shows_output() {
-        between_lines::print(
-            "note: add `-- --nocapture` to see the debug lines of tests that pass\n",
-        );
+    if is_enabled(options) && !libtest::is_uncaptured() && !libtest::shows_output() {
+        console::print("note: add `-- --nocapture` to see the debug lines of tests that pass\n");
     }
     log::set_max_level(level(options));
     if is_optional {
-        own_logger::make_way();
+        logger_conflict::restart_on_conflict();
     }
     true
 }
@@ -214,7 +215,7 @@ fn set_level(level: LevelFilter) {
 /// Runs `work` without showing the lines that would be written immediately. Their arguments are
 /// still evaluated, as in a replay. A test with such lines runs alone.
 pub(crate) fn muted<T>(options: &RunOptions, work: impl FnOnce() -> T) -> T {
-    IS_MUTED.with(|is_muted| *is_muted = streams(options));
+    IS_MUTED.with(|is_muted| *is_muted = is_streaming(options));
     let result = work();
     IS_MUTED.with(|is_muted| *is_muted = false);
     result
@@ -235,39 +236,39 @@ fn verbose_level(options: &RunOptions) -> LevelFilter {
 
 /// Returns whether a run keeps its lines for a bundle. This is necessary in
 /// real time, because there a failed run cannot be repeated.
-pub(crate) fn keeps_all(options: &RunOptions) -> bool {
+pub(crate) fn captures_tail(options: &RunOptions) -> bool {
     options.bundle.is_some() && options.config.clock == Clock::Real
 }
 
-/// Keeps the lines of all levels until this is dropped. The caller has [`LEVEL`] to itself.
-pub(crate) struct Keeping(());
+/// Keeps the lines of all levels until this is dropped. The caller has [`LEVEL_LOCK`] to itself.
+pub(crate) struct TailCapture(());
 
-impl Keeping {
+impl TailCapture {
     pub(crate) fn start() -> Self {
-        TAIL.with(|tail| *tail = Some(VecDeque::new()));
+        REAL_TIME_TAIL.with(|tail| *tail = Some(VecDeque::new()));
         set_level(LevelFilter::Trace);
-        Keeping(())
+        TailCapture(())
     }
 }
 
-impl Drop for Keeping {
+impl Drop for TailCapture {
     fn drop(&mut self) {
-        TAIL.with(Option::take);
+        REAL_TIME_TAIL.with(Option::take);
         set_level(level(RunOptions::from_env()));
     }
 }
 
-/// Starts to write the lines of a replay to this file. The caller has [`LEVEL`] to itself.
+/// Starts to write the lines of a replay to this file. The caller has [`LEVEL_LOCK`] to itself.
 /// Without `has_all_levels`, the replay has only the lines that the first run had.
 pub(crate) fn record(log: Tail, has_all_levels: bool) -> Recording {
-    RECORDED.with(|recorded| *recorded = Some(log));
+    REPLAY_LOG.with(|recorded| *recorded = Some(log));
     RECORDS_ALL_LEVELS.with(|records| *records = has_all_levels);
     Recording(())
 }
 
 /// Sets whether the lines of a replay are formatted and kept.
-pub(crate) fn keep_replayed(is_on: bool) {
-    KEEPS_REPLAYED.with(|keeps| *keeps = is_on);
+pub(crate) fn set_replay_capture(is_on: bool) {
+    CAPTURES_REPLAY.with(|keeps| *keeps = is_on);
     let has_all = is_on && RECORDS_ALL_LEVELS.get();
     set_level(if has_all { LevelFilter::Trace } else { level(RunOptions::from_env()) });
 }
@@ -278,38 +279,38 @@ pub(crate) struct Recording(());
 impl Recording {
     /// Ends the recording, and returns its lines.
     pub(crate) fn take(&self) -> Tail {
-        RECORDED.with(Option::take).expect("a recording ends once")
+        REPLAY_LOG.with(Option::take).expect("a recording ends once")
     }
 }
 
 impl Drop for Recording {
     fn drop(&mut self) {
-        RECORDED.with(Option::take);
-        keep_replayed(false);
+        REPLAY_LOG.with(Option::take);
+        set_replay_capture(false);
     }
 }
 
 /// Takes the last lines of the real-time run that has just ended.
-pub(crate) fn tail() -> Vec<u8> {
-    TAIL.with(|tail| tail.as_mut().map(std::mem::take)).unwrap_or_default().into()
+pub(crate) fn take_tail() -> Vec<u8> {
+    REAL_TIME_TAIL.with(|tail| tail.as_mut().map(std::mem::take)).unwrap_or_default().into()
 }
 
 /// Begins a run, and drops the lines of the previous run.
 pub(crate) fn start(options: &RunOptions) {
-    LINES.with(Vec::clear);
+    PENDING_LINES.with(Vec::clear);
     if options.config.clock == Clock::Real {
-        TAIL.with(|tail| tail.as_mut().map(VecDeque::clear));
-        START.with(|start| *start = labrt::time::peek());
+        REAL_TIME_TAIL.with(|tail| tail.as_mut().map(VecDeque::clear));
+        START_TIME.with(|start| *start = labrt::time::peek());
     }
 }
 
 /// The memory in bytes of the debug lines that are kept for a failure.
 pub(crate) fn kept_log_bytes() -> usize {
-    LINES.with(|lines| lines.capacity())
-        + TAIL.with(|tail| tail.as_ref().map_or(0, VecDeque::capacity))
+    PENDING_LINES.with(|lines| lines.capacity())
+        + REAL_TIME_TAIL.with(|tail| tail.as_ref().map_or(0, VecDeque::capacity))
 }
 
 /// Takes the lines of the run that has just ended.
-pub(crate) fn take() -> String {
-    String::from_utf8_lossy(&LINES.with(std::mem::take)).into_owned()
+pub(crate) fn take_lines() -> String {
+    String::from_utf8_lossy(&PENDING_LINES.with(std::mem::take)).into_owned()
 }

@@ -1,4 +1,4 @@
-//! The memory of a run, without its output and without what earlier runs have left.
+//! Measures a run's heap usage, excluding its output and the leftovers of earlier runs.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
@@ -47,7 +47,7 @@ impl CountingAllocator {
     /// ```
     pub fn settled_bytes(&self) -> usize {
         sleep(Duration::from_millis(500));
-        let of_process = || allocator::live_bytes() - kept_log_bytes();
-        crate::processes::live_bytes() + allocator::bytes_of_run().unwrap_or_else(of_process)
+        let process_bytes = || allocator::live_bytes() - kept_log_bytes();
+        crate::processes::live_bytes() + allocator::run_bytes().unwrap_or_else(process_bytes)
     }
 }

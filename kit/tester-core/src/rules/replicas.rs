@@ -1,22 +1,22 @@
-//! The rule that replicas which have applied the same index have the same state.
+//! Checks that replicas which have applied the same index have the same state.
 //!
-//! A state may have megabytes, so the tester writes it out only within a budget: at each step
-//! while states are small, and later now and then. If one replica has shown an index, all do.
+//! A state can be megabytes long, so formatting has a budget: every step while states are small,
+//! then occasional samples. Once one replica is sampled at an index, all are.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Write};
 
 use record::debug::canonical;
 
-use super::watch::Read;
+use super::monitor::ReadView;
 use super::{Broken, Rules, Servers, Step};
 use crate::run::budget::Budget;
 use crate::run::context::Context;
-use crate::run::difference::{changes, narrowed};
-use crate::run::shared::Shared;
+use crate::run::difference::{changes, excerpts};
+use crate::run::locks::Shared;
 
-/// The bytes of text that a cluster may cost from its start.
-const FIRST_BYTES: usize = 100_000;
+/// A cluster's initial budget for formatted states.
+const INITIAL_BYTES: usize = 100_000;
 
 /// The same in the replay of a course's test, which looks for the first index that differs.
 const REPLAY_BYTES: usize = 3_000_000;
@@ -27,29 +27,29 @@ const BYTES_PER_STEP: usize = 2;
 /// Gets the index that a replica has applied, and its state.
 pub type Show<'a> = &'a mut dyn FnMut(u64, &dyn Debug);
 
-/// The index that a replica has applied, and its state. `None` if the budget was not enough. Most
-/// views of a long run are `None`: they are equal, so they cost no step.
-type Replica = Option<(u64, String)>;
+/// A replica's applied index and state, or `None` if over budget. Most views of a long run are
+/// `None`; these compare equal, so they trigger no check.
+type ReplicaView = Option<(u64, String)>;
 
 /// For each index, the first step that has shown its state, and all servers that have.
-type Memory = BTreeMap<u64, (Step<Replica>, Vec<usize>)>;
+type History = BTreeMap<u64, (Step<ReplicaView>, Vec<usize>)>;
 
-/// Decides which states are written out.
+/// Formats states within the budget.
 #[derive(Default)]
-struct Texts {
+struct StateFormatter {
     budget: Budget,
     /// The length of the latest text.
-    length: usize,
+    last_length: usize,
     /// For each index with a text, the servers that have shown it.
     shown: BTreeMap<u64, Vec<usize>>,
     /// For each server, the latest index at which the budget was not enough.
     skipped: BTreeMap<usize, u64>,
 }
 
-impl Texts {
+impl StateFormatter {
     fn text(&mut self, server: usize, index: u64, state: &dyn Debug) -> Option<String> {
         self.budget.earn(BYTES_PER_STEP);
-        // A later look at the same index would blame a step that has changed nothing.
+        // Sampling the same index later would blame a step that changed nothing.
         if self.skipped.get(&server) == Some(&index) {
             return None;
         }
@@ -59,19 +59,19 @@ impl Texts {
     }
 
     fn write(&mut self, server: usize, index: u64, state: &dyn Debug) -> Option<String> {
-        let left = self.budget.left();
+        let left = self.budget.remaining();
         let is_due = self.shown.get(&index).is_some_and(|servers| !servers.contains(&server));
-        if !is_due && !self.budget.allows(self.length + 1, labrt::time::peek) {
+        if !is_due && !self.budget.allows(self.last_length + 1, labrt::time::peek) {
             return None;
         }
         // A wrong state may be longer than the right one, but not without a limit.
-        let mut text = Limited(
+        let mut text = BoundedString(
             String::new(),
-            if is_due { 3 * FIRST_BYTES + self.budget.earned() } else { left },
+            if is_due { 3 * INITIAL_BYTES + self.budget.earned() } else { left },
         );
         let is_whole = write!(text, "{state:?}").is_ok();
         self.budget.spend(text.0.len());
-        self.length = if is_whole { text.0.len() } else { 2 * text.1 };
+        self.last_length = if is_whole { text.0.len() } else { 2 * text.1 };
         if is_due || is_whole && !self.shown.contains_key(&index) {
             self.shown.entry(index).or_default().push(server);
         }
@@ -79,10 +79,10 @@ impl Texts {
     }
 }
 
-/// A text with a largest length.
-struct Limited(String, usize);
+/// A string and its maximum length.
+struct BoundedString(String, usize);
 
-impl Write for Limited {
+impl Write for BoundedString {
     fn write_str(&mut self, more: &str) -> fmt::Result {
         let fits = self.0.len() + more.len() <= self.1;
         fits.then(|| self.0.push_str(more)).ok_or(fmt::Error)
@@ -94,44 +94,44 @@ pub(crate) fn rule(
     context: &Context,
     name: &'static str,
     show: impl Fn(usize, Show<'_>) + Send + 'static,
-) -> (Rules<Replica, Memory>, Read<Replica>) {
-    // Where a broken rule ends the run, a replay must not find it sooner.
+) -> (Rules<ReplicaView, History>, ReadView<ReplicaView>) {
+    // If a violation ends the run, a replay must not find it earlier than the first run did.
     let is_thorough = labrt::replaying() && context.checks().is_lenient();
-    let budget = Budget::new(if is_thorough { REPLAY_BYTES } else { FIRST_BYTES });
+    let budget = Budget::new(if is_thorough { REPLAY_BYTES } else { INITIAL_BYTES });
     let effect = "replicas were compared only now and then";
     context.describe_detail(context.sampler().add_budget(&budget, effect));
-    let texts = Shared::new(Texts { budget, ..Texts::default() });
+    let formatter = Shared::new(StateFormatter { budget, ..StateFormatter::default() });
     let read = move |server| {
         let mut view = None;
         show(server, &mut |index, state| {
-            let state = texts.with(|texts| texts.text(server, index, state));
+            let state = formatter.with(|formatter| formatter.text(server, index, state));
             view = Some(state.map(|state| (index, state)));
         });
         view
     };
-    (Rules::new(Memory::new()).rule(name, replicas_agree).remember(remember), Box::new(read))
+    (Rules::new(History::new()).rule(name, replicas_agree).remember(remember), Box::new(read))
 }
 
-fn remember(memory: &mut Memory, step: &Step<Replica>) {
+fn remember(history: &mut History, step: &Step<ReplicaView>) {
     if let Some((index, _)) = step.after() {
-        memory.entry(*index).or_insert_with(|| (step.clone(), Vec::new())).1.push(step.server);
+        history.entry(*index).or_insert_with(|| (step.clone(), Vec::new())).1.push(step.server);
     }
 }
 
 fn replicas_agree(
-    memory: &Memory,
-    step: &Step<Replica>,
-    _: &Servers<'_, Replica>,
+    history: &History,
+    step: &Step<ReplicaView>,
+    _: &Servers<'_, ReplicaView>,
 ) -> Result<(), Broken> {
     let Some((index, state)) = step.after() else { return Ok(()) };
-    let Some((first, _)) = memory.get(index) else { return Ok(()) };
+    let Some((first, _)) = history.get(index) else { return Ok(()) };
     let (_, earlier) = first.after().as_ref().expect("the memory has only steps with a state");
     let Some([theirs, ours]) = difference(earlier, state) else { return Ok(()) };
     let (other, seconds) = (first.origin.id, first.origin.time.as_secs_f64());
     let mut text = format!(
         "at index {index} it has {ours}, but S{other} had {theirs} there, at {seconds:.3} s"
     );
-    let mut earlier = memory.range(..index).rev().filter(|_| first.server != step.server);
+    let mut earlier = history.range(..index).rev().filter(|_| first.server != step.server);
     match earlier.find(|(_, (_, all))| all.contains(&first.server) && all.contains(&step.server)) {
         Some((equal, _)) if equal + 1 == *index => text += "; this is the first index that differs",
         Some((equal, _)) => text += &format!("; they were last seen equal at index {equal}"),
@@ -155,12 +155,12 @@ fn difference(one: &str, other: &str) -> Option<[String; 2]> {
     if one == other {
         return None;
     }
-    // Times are no changes, but replicas must agree on them too.
+    // `changes` ignores time values, but replicas must agree on those too.
     let Some(change) = changes(&one, &other).into_iter().next() else {
-        return Some(narrowed([&one, &other]));
+        return Some(excerpts([&one, &other]));
     };
     let path = change.path;
-    Some(narrowed([&change.old, &change.new]).map(|value| {
+    Some(excerpts([&change.old, &change.new]).map(|value| {
         match (value.is_empty(), change.is_of_items) {
             (true, _) => "no such item".to_owned(),
             (false, true) => format!("{value} in {path}"),

@@ -11,46 +11,46 @@ use std::sync::atomic::{AtomicIsize, AtomicUsize, Ordering::Relaxed};
 
 /// The number of bytes allocated and not freed. A server's process reports it to the test, and
 /// does not know the name of its allocator.
-static LIVE: AtomicUsize = AtomicUsize::new(0);
+static LIVE_BYTES: AtomicUsize = AtomicUsize::new(0);
 
 /// The owner of the blocks that belong to no run.
-const NOBODY: usize = 0;
+const NO_RUN: usize = 0;
 
 /// The number of the current run.
-static RUN: AtomicUsize = AtomicUsize::new(NOBODY);
+static CURRENT_RUN: AtomicUsize = AtomicUsize::new(NO_RUN);
 
-/// The part of [`LIVE`] that this run owns. It is signed, because a thread of the previous run may
-/// free a block just as this one begins.
-static OF_RUN: AtomicIsize = AtomicIsize::new(0);
+/// The part of [`LIVE_BYTES`] that this run owns. It is signed, because a thread of the previous
+/// run may free a block just as this one begins.
+static RUN_BYTES: AtomicIsize = AtomicIsize::new(0);
 
 thread_local! {
     /// Whether the new blocks of this thread belong to no run.
-    static IS_OUTSIDE: Cell<bool> = const { Cell::new(false) };
+    static IS_OUTSIDE_RUN: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Begins to count a new run. A run has its own threads, so the calling thread stays outside.
 pub(crate) fn begin_run() {
-    IS_OUTSIDE.set(true);
-    RUN.fetch_add(1, Relaxed);
-    OF_RUN.store(0, Relaxed);
+    IS_OUTSIDE_RUN.set(true);
+    CURRENT_RUN.fetch_add(1, Relaxed);
+    RUN_BYTES.store(0, Relaxed);
 }
 
 /// Calls `work`, whose new blocks belong to no run. It must make no labrt operation.
 pub(crate) fn outside_run(work: impl FnOnce()) {
-    let was_outside = IS_OUTSIDE.replace(true);
+    let was_outside = IS_OUTSIDE_RUN.replace(true);
     work();
-    IS_OUTSIDE.set(was_outside);
+    IS_OUTSIDE_RUN.set(was_outside);
 }
 
 /// Returns the number of bytes that the current run has allocated and not freed, if one has begun.
-pub(crate) fn bytes_of_run() -> Option<usize> {
-    let bytes = OF_RUN.load(Relaxed).max(0).cast_unsigned();
-    (RUN.load(Relaxed) != NOBODY).then_some(bytes)
+pub(crate) fn run_bytes() -> Option<usize> {
+    let bytes = RUN_BYTES.load(Relaxed).max(0).cast_unsigned();
+    (CURRENT_RUN.load(Relaxed) != NO_RUN).then_some(bytes)
 }
 
 /// Returns the number of bytes on the heap, if the program has a [`CountingAllocator`].
 pub(crate) fn live_bytes() -> usize {
-    LIVE.load(Relaxed)
+    LIVE_BYTES.load(Relaxed)
 }
 
 /// The system's allocator with counters. A test binary that measures memory
@@ -68,7 +68,7 @@ pub(crate) fn live_bytes() -> usize {
 /// ```
 #[derive(Debug, Default)]
 pub struct CountingAllocator {
-    /// The largest value of [`LIVE`] so far.
+    /// The largest value of [`LIVE_BYTES`] so far.
     peak: AtomicUsize,
 }
 
@@ -89,17 +89,17 @@ impl CountingAllocator {
     }
 
     fn add(&self, owner: usize, bytes: usize) {
-        let live = LIVE.fetch_add(bytes, Relaxed) + bytes;
+        let live = LIVE_BYTES.fetch_add(bytes, Relaxed) + bytes;
         self.peak.fetch_max(live, Relaxed);
-        if owner == RUN.load(Relaxed) {
-            OF_RUN.fetch_add(bytes.cast_signed(), Relaxed);
+        if owner == CURRENT_RUN.load(Relaxed) {
+            RUN_BYTES.fetch_add(bytes.cast_signed(), Relaxed);
         }
     }
 
     fn subtract(&self, owner: usize, bytes: usize) {
-        LIVE.fetch_sub(bytes, Relaxed);
-        if owner == RUN.load(Relaxed) {
-            OF_RUN.fetch_sub(bytes.cast_signed(), Relaxed);
+        LIVE_BYTES.fetch_sub(bytes, Relaxed);
+        if owner == CURRENT_RUN.load(Relaxed) {
+            RUN_BYTES.fetch_sub(bytes.cast_signed(), Relaxed);
         }
     }
 }
@@ -119,9 +119,9 @@ unsafe impl GlobalAlloc for CountingAllocator {
         };
         // Only the main thread can find the heap empty. There libtest collects the results.
         if live_bytes() == 0 {
-            IS_OUTSIDE.set(true);
+            IS_OUTSIDE_RUN.set(true);
         }
-        let owner = if IS_OUTSIDE.get() { NOBODY } else { RUN.load(Relaxed) };
+        let owner = if IS_OUTSIDE_RUN.get() { NO_RUN } else { CURRENT_RUN.load(Relaxed) };
         // SAFETY: `whole` is not empty, begins with a `usize`, and contains `offset`.
         unsafe {
             let block = System.alloc(whole);

@@ -5,15 +5,14 @@ use std::sync::Arc;
 
 use labrt::time::Duration;
 
-use crate::run::shared::Once;
+use crate::run::locks::Once;
 
-/// An amount that readings use up. It remembers when it has first been too small.
-/// A clone shares this memory.
+/// An allowance that reads consume. Clones share the time at which it first ran out.
 #[derive(Clone, Default)]
 pub(crate) struct Budget {
     earned: usize,
     spent: usize,
-    ran_out: Arc<Once<Duration>>,
+    exhausted_at: Arc<Once<Duration>>,
 }
 
 impl Budget {
@@ -33,19 +32,19 @@ impl Budget {
         self.earned
     }
 
-    pub(crate) fn left(&self) -> usize {
+    pub(crate) fn remaining(&self) -> usize {
         self.earned.saturating_sub(self.spent)
     }
 
     /// Returns whether this much is left.
     pub(crate) fn allows(&self, cost: usize, now: impl FnOnce() -> Duration) -> bool {
-        if cost > self.left() {
-            self.ran_out.get_or_init(now);
+        if cost > self.remaining() {
+            self.exhausted_at.get_or_init(now);
         }
-        cost <= self.left()
+        cost <= self.remaining()
     }
 
-    pub(crate) fn ran_out(&self) -> Option<Duration> {
-        self.ran_out.get().copied()
+    pub(crate) fn exhausted_at(&self) -> Option<Duration> {
+        self.exhausted_at.get().copied()
     }
 }

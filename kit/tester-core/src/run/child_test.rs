@@ -26,18 +26,18 @@
 use std::ffi::OsString;
 use std::process::Command;
 
-use crate::run::name::TestName;
+use crate::run::test_name::TestName;
 
 /// The variable that marks a child process. Its name does not begin with
 /// `LAB_`, because labrt rejects unknown `LAB_` names.
-const MARKER: &str = "TESTER_SPECIMEN";
+const CHILD_ENV_VAR: &str = "TESTER_SPECIMEN";
 
 /// The default seed of child tests.
-const SEED: &str = "0x2a";
+const DEFAULT_SEED: &str = "0x2a";
 
 /// Returns whether this process runs the body of a [`ChildTest`].
 pub(crate) fn is_child() -> bool {
-    std::env::var_os(MARKER).is_some()
+    std::env::var_os(CHILD_ENV_VAR).is_some()
 }
 
 /// Runs a part of the calling test in a child process.
@@ -57,7 +57,7 @@ impl Default for ChildTest {
 impl ChildTest {
     /// Creates a child test in virtual time with a fixed seed.
     pub fn new() -> Self {
-        ChildTest { variables: Vec::new(), arguments: Vec::new() }.env("LAB_SEED", SEED)
+        ChildTest { variables: Vec::new(), arguments: Vec::new() }.env("LAB_SEED", DEFAULT_SEED)
     }
 
     /// Creates a child test for broken servers, which must fail within this
@@ -101,7 +101,7 @@ impl ChildTest {
             std::any::type_name::<F>().contains("::{{closure}}"),
             "the body of a child test must be a closure made in its test"
         );
-        let path = TestName::of(std::any::type_name::<F>(), "").path;
+        let path = TestName::current(std::any::type_name::<F>(), "").path;
         let output = self.command(&path).output().expect("the system can start a process");
         let child = ChildOutput {
             stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
@@ -116,8 +116,8 @@ impl ChildTest {
 
     /// Returns the command that runs the test of this path in a child process.
     fn command(self, path: &str) -> Command {
-        let mut command = crate::platform::own_program();
-        command.args([path, "--exact"]).args(super::name::ignored_flag()).args(self.arguments);
+        let mut command = crate::platform::self_command();
+        command.args([path, "--exact"]).args(super::test_name::ignored_flag()).args(self.arguments);
         for (name, _) in std::env::vars_os() {
             let text = name.to_string_lossy();
             if text.starts_with("LAB_") || text.starts_with("RUST_") || text == "VERBOSE" {
@@ -126,7 +126,7 @@ impl ChildTest {
         }
         // The parent looks for phrases, which a wrapped line would split.
         command.env("COLUMNS", u32::MAX.to_string());
-        command.env(MARKER, "1").envs(self.variables);
+        command.env(CHILD_ENV_VAR, "1").envs(self.variables);
         command
     }
 }
@@ -182,7 +182,7 @@ mod tests {
 
     #[test]
     fn the_child_runs_the_body_and_starts_no_process() {
-        let child = || std::env::var_os(MARKER).is_some();
+        let child = || std::env::var_os(CHILD_ENV_VAR).is_some();
         let child_test = || ChildTest::new().arg("--nocapture");
         let Some(output) = child_test().run(|| printing::error_line!("in the child: {}", child()))
         else {

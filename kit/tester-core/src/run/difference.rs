@@ -1,5 +1,5 @@
-//! Says how two values differ, by their `Debug` texts. A report cuts the middle out of a long
-//! value, so the difference must stand by itself.
+//! Describes how two values differ, based on their `Debug` output. Reports truncate long values, so
+//! the description must make sense on its own.
 
 use std::fmt::{Arguments, Debug};
 
@@ -8,15 +8,15 @@ use record::debug::canonical;
 use record::description::{self, Change};
 
 /// Values of at most this many characters are shown whole.
-const SHORT: usize = 60;
+const MAX_FULL_CHARS: usize = 60;
 
 /// The number of equal characters before a difference in longer values.
-const CONTEXT: usize = 20;
+const CONTEXT_CHARS: usize = 20;
 
 /// After the difference, each value keeps this many characters at each end.
-const KEPT: usize = 85;
+const EDGE_CHARS: usize = 85;
 
-/// Returns the message of a check that has found another value than it expects.
+/// Formats the message of a failed equality check.
 pub fn unequal(what: Arguments<'_>, expected: &dyn Debug, found: &dyn Debug) -> String {
     let [expected, found] = [expected, found].map(|value| format!("{value:?}"));
     if is_short([&expected, &found]) {
@@ -25,21 +25,21 @@ pub fn unequal(what: Arguments<'_>, expected: &dyn Debug, found: &dyn Debug) -> 
     let changes = changes(&expected, &found);
     let mut difference = match changes.first() {
         Some(Change { path, old, new, .. }) => {
-            let [old, new] = narrowed([old, new]).map(or_nothing);
-            // A value without fields gets the name of a server's state.
+            let [old, new] = excerpts([old, new]).map(or_nothing);
+            // `changes` calls a value without fields "state", which is wrong here.
             let path =
                 path.strip_prefix("state").filter(|_| !found.contains("state")).unwrap_or(path);
             format!("expected {}, found {new}", format!("{path} {old}").trim_start())
         }
         None => {
-            let [old, new] = narrowed([&expected, &found]);
+            let [old, new] = excerpts([&expected, &found]);
             format!("expected {old}, found {new}")
         }
     };
     if changes.len() > 1 {
         difference += &format!(" (the first of {} differences)", changes.len());
     }
-    let [expected, found] = [expected, found].map(|text| without_middle(&text, KEPT));
+    let [expected, found] = [expected, found].map(|text| without_middle(&text, EDGE_CHARS));
     format!("{what}: {difference}\n  expected {expected}\n  found    {found}")
 }
 
@@ -48,20 +48,20 @@ pub(crate) fn changes(one: &str, other: &str) -> Vec<Change> {
     description::changes(&canonical(one), &canonical(other))
 }
 
-/// Of long texts, returns the parts in which they begin to differ.
-pub(crate) fn narrowed(texts @ [one, other]: [&String; 2]) -> [String; 2] {
+/// Truncates long texts to the region where they first differ.
+pub(crate) fn excerpts(texts @ [one, other]: [&String; 2]) -> [String; 2] {
     let equal = one.chars().zip(other.chars()).take_while(|(a, b)| a == b).count();
-    let skipped = if is_short(texts) { 0 } else { equal.saturating_sub(CONTEXT) };
+    let skipped = if is_short(texts) { 0 } else { equal.saturating_sub(CONTEXT_CHARS) };
     texts.map(|text| {
-        let part = String::from_iter(text.chars().skip(skipped).take(SHORT));
+        let part = String::from_iter(text.chars().skip(skipped).take(MAX_FULL_CHARS));
         let before = if skipped > 0 { "…" } else { "" };
-        let after = if text.chars().count() > skipped + SHORT { "…" } else { "" };
+        let after = if text.chars().count() > skipped + MAX_FULL_CHARS { "…" } else { "" };
         format!("{before}{part}{after}")
     })
 }
 
 fn is_short(texts: [&String; 2]) -> bool {
-    texts.iter().all(|text| text.chars().count() <= SHORT)
+    texts.iter().all(|text| text.chars().count() <= MAX_FULL_CHARS)
 }
 
 fn or_nothing(text: String) -> String {

@@ -1,17 +1,17 @@
-//! Gives each failure its [`Finding`]: the kind, and what the check knew.
+//! Attaches a structured [`Finding`] to each failure: its kind and its evidence.
 //!
 //! A check states both with the macros here. All other failures get their finding from
 //! [`labrt::Cause`]. Nothing reads a message, so a check may word it freely.
 //!
-//! A message states only what the check has observed. A possible cause goes into the witness `hint`.
+//! A message states only what the check observed. A possible cause goes into the `hint` field.
 
 use std::sync::Arc;
 
 use labrt::{Cause, Failure, Waiter};
 use record::{FailureKind, Finding};
 
-/// Makes a [`Finding`] from a [kind](crate::FailureKind) and witnesses. Each
-/// witness has the name of a method of `Finding`, and is only borrowed.
+/// Builds a [`Finding`] from a [kind](crate::FailureKind) and evidence fields. Each field names a
+/// method of `Finding`, and its value is only borrowed.
 ///
 /// ```
 /// let (index, first, second) = (7, 0, 2);
@@ -20,10 +20,10 @@ use record::{FailureKind, Finding};
 /// ```
 #[macro_export]
 macro_rules! finding {
-    ($kind:ident $({ $($witness:ident $(: $value:expr)?),* $(,)? })?) => {
+    ($kind:ident $({ $($field:ident $(: $value:expr)?),* $(,)? })?) => {
         $crate::Finding::new($crate::FailureKind::$kind)
             .check(file!(), line!())
-            $($(.$witness($crate::finding!(@first $($value,)? $witness)))*)?
+            $($(.$field($crate::finding!(@first $($value,)? $field)))*)?
     };
     (@first $value:expr $(, $name:expr)?) => {
         &$value
@@ -37,8 +37,8 @@ macro_rules! finding {
 /// ```
 #[macro_export]
 macro_rules! fail {
-    ($kind:ident $({ $($witnesses:tt)* })?, $($message:tt)+) => {
-        $crate::raise($crate::finding!($kind $({ $($witnesses)* })?), format!($($message)+))
+    ($kind:ident $({ $($fields:tt)* })?, $($message:tt)+) => {
+        $crate::raise($crate::finding!($kind $({ $($fields)* })?), format!($($message)+))
     };
 }
 
@@ -58,8 +58,8 @@ macro_rules! ensure {
     }};
 }
 
-/// Checks that a value is the expected one. Both become witnesses, and end the message; of long
-/// values, the difference comes first. Without a message, the code of the first value stands in.
+/// Checks that a value equals the expected one. Both become evidence and end the message; for long
+/// values, the difference comes first. The default message is the first expression.
 ///
 /// ```
 /// let (key, value) = ("k", "ab");
@@ -67,14 +67,14 @@ macro_rules! ensure {
 /// ```
 #[macro_export]
 macro_rules! ensure_eq {
-    ($found:expr, $expected:expr, $kind:ident $({ $($witnesses:tt)* })? $(,)?) => {
-        $crate::ensure_eq!($found, $expected, $kind $({ $($witnesses)* })?, "{}", stringify!($found))
+    ($found:expr, $expected:expr, $kind:ident $({ $($fields:tt)* })? $(,)?) => {
+        $crate::ensure_eq!($found, $expected, $kind $({ $($fields)* })?, "{}", stringify!($found))
     };
-    ($found:expr, $expected:expr, $kind:ident $({ $($witnesses:tt)* })?, $($message:tt)+) => {
+    ($found:expr, $expected:expr, $kind:ident $({ $($fields:tt)* })?, $($message:tt)+) => {
         match (&$found, &$expected) {
             (found, expected) if *found == *expected => {}
             (found, expected) => $crate::raise(
-                $crate::finding!($kind $({ $($witnesses)* })?).expected(expected).found(found),
+                $crate::finding!($kind $({ $($fields)* })?).expected(expected).found(found),
                 $crate::unequal(format_args!($($message)+), &expected, &found),
             ),
         }
@@ -92,7 +92,7 @@ pub fn raise(finding: Finding, message: String) -> ! {
 }
 
 /// Returns the tester's own value in a cause, if it has this type.
-pub(crate) fn own<T: 'static>(cause: &Cause) -> Option<&T> {
+pub(crate) fn downcast<T: 'static>(cause: &Cause) -> Option<&T> {
     match cause {
         Cause::Own(value) => value.downcast_ref(),
         _ => None,
@@ -100,12 +100,12 @@ pub(crate) fn own<T: 'static>(cause: &Cause) -> Option<&T> {
 }
 
 /// Returns the finding of a failure that labrt has reported.
-pub(crate) fn of_run(failure: &Failure, cause: &Cause) -> Finding {
+pub(crate) fn from_cause(failure: &Failure, cause: &Cause) -> Finding {
     match cause {
         Cause::Deadlock(threads) => with_waiters(FailureKind::Deadlock, threads),
         Cause::TimeLimit(threads) => with_waiters(FailureKind::TimeLimit, threads),
         Cause::TooManyThreads => Finding::new(FailureKind::TooManyThreads),
-        _ => own(cause).cloned().unwrap_or_else(|| of_panic(failure)),
+        _ => downcast(cause).cloned().unwrap_or_else(|| from_panic(failure)),
     }
 }
 
@@ -121,7 +121,7 @@ pub(crate) fn with_waiters(kind: FailureKind, threads: &[Waiter]) -> Finding {
 }
 
 /// Returns the finding of a plain panic. One in a folder `tests` is an assertion of the test.
-pub(crate) fn of_panic(failure: &Failure) -> Finding {
+pub(crate) fn from_panic(failure: &Failure) -> Finding {
     let place = failure.location.as_deref().unwrap_or_default();
     let folder_of_code = place.split(['/', '\\']).rfind(|name| ["src", "tests"].contains(name));
     match failure.todo() {

@@ -1,4 +1,4 @@
-//! What the user has asked of libtest.
+//! Detects libtest's output options, such as `--nocapture`.
 
 /// Returns whether the user has asked for all output at once, with `--nocapture`.
 pub fn is_uncaptured() -> bool {

@@ -50,7 +50,7 @@ pub(crate) fn run_all(
     let mut found = None;
     for PostRunCheck { check, location } in checks {
         let (result, finding) = catch_unwind(AssertUnwindSafe(check)).unwrap_or_else(|payload| {
-            let message = format!("a post-run check panicked: {}", text(&*payload));
+            let message = format!("a post-run check panicked: {}", panic_message(&*payload));
             (CheckResult::Failed(message), Finding::new(FailureKind::Assertion))
         });
         match result {
@@ -75,8 +75,7 @@ pub(crate) fn run_all(
     (unknown, found)
 }
 
-/// Returns the message of a panic.
-fn text(payload: &(dyn std::any::Any + Send)) -> &str {
+fn panic_message(payload: &(dyn std::any::Any + Send)) -> &str {
     let text = payload.downcast_ref::<&str>().copied();
     text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("no message")
 }

@@ -1,4 +1,4 @@
-//! The course's random strings.
+//! Generates random strings like those of MIT's Go tests.
 
 /// The alphabet of URL-safe base64: one character for each value of six bits.
 const BASE64: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";

@@ -1,8 +1,8 @@
-//! Reads the states of servers while they run: for the rules, for the comparison of replicas, and
-//! for the story. It also knows what these have not seen.
+//! Reads the states of running servers for invariant checks, replica comparison and the trace
+//! summary, and tracks what they missed.
 //!
-//! Each reader has its own budget. Only a replay has a story, and with a common budget its rules
-//! would see other steps than those of the failed run.
+//! Each reader has its own budget. Only a replay builds a summary, so with a shared budget its
+//! invariant checks would see different steps than in the failed run.
 
 use std::sync::Arc;
 
@@ -10,23 +10,23 @@ use labrt::sync::{if_unlocked, peek_at};
 use labrt::time::Duration;
 
 use crate::run::budget::Budget;
-use crate::run::shared::{Once, Shared};
+use crate::run::locks::{Once, Shared};
 
 /// The form in which a server shows its state.
 #[derive(Clone, Copy)]
-pub(crate) enum Form {
-    /// A value for the rules.
+pub(crate) enum StateForm {
+    /// A value for invariant checks.
     View,
-    /// A text for the story.
+    /// Text for the trace summary.
     Description,
 }
 
 /// The sampler of a run. Clones refer to the same one, and do not keep the run alive.
 #[derive(Clone, Default)]
-pub(crate) struct Sampler(Arc<Gaps>);
+pub(crate) struct Sampler(Arc<MissedStates>);
 
 #[derive(Default)]
-struct Gaps {
+struct MissedStates {
     /// For each form, the line about its first panic.
     panics: [Once<String>; 2],
     budgets: Shared<Vec<Budget>>,
@@ -37,7 +37,7 @@ impl Sampler {
     /// locked, or panics.
     pub(crate) fn sample<T>(
         &self,
-        form: Form,
+        form: StateForm,
         server: usize,
         now: Duration,
         read: impl FnOnce() -> Option<T>,
@@ -52,10 +52,10 @@ impl Sampler {
         }
     }
 
-    fn note_panic(&self, form: Form, server: usize, now: Duration, message: &str) {
+    fn note_panic(&self, form: StateForm, server: usize, now: Duration, message: &str) {
         let (what, effect) = match form {
-            Form::View => ("view", "the rules miss steps"),
-            Form::Description => ("description", "this report lacks states"),
+            StateForm::View => ("view", "the rules miss steps"),
+            StateForm::Description => ("description", "this report lacks states"),
         };
         let at = now.as_secs_f64();
         self.0.panics[form as usize].get_or_init(|| {
@@ -64,7 +64,7 @@ impl Sampler {
     }
 
     /// Returns the line about the first panic in this form.
-    pub(crate) fn panic_of(&self, form: Form) -> Option<&String> {
+    pub(crate) fn panic_of(&self, form: StateForm) -> Option<&String> {
         self.0.panics[form as usize].get()
     }
 
@@ -77,13 +77,13 @@ impl Sampler {
     ) -> impl Fn() -> String + use<> {
         let budget = budget.clone();
         self.0.budgets.with(|all| all.push(budget.clone()));
-        move || match budget.ran_out().as_ref().map(Duration::as_secs_f64) {
+        move || match budget.exhausted_at().as_ref().map(Duration::as_secs_f64) {
             Some(at) => format!("note: after {at:.3} s, {effect}: the budget for that was spent"),
             None => String::new(),
         }
     }
 
-    pub(crate) fn has_spent_a_budget(&self) -> bool {
-        self.0.budgets.with(|all| all.iter().any(|budget| budget.ran_out().is_some()))
+    pub(crate) fn any_budget_spent(&self) -> bool {
+        self.0.budgets.with(|all| all.iter().any(|budget| budget.exhausted_at().is_some()))
     }
 }

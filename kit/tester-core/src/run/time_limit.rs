@@ -9,13 +9,13 @@ use labrt::time::Duration;
 use crate::run::context::Context;
 
 /// The course's limit since 2018.
-const USUAL: Duration = Duration::from_secs(120);
+const DEFAULT_LIMIT: Duration = Duration::from_secs(120);
 
 /// The default timeout of `go test`.
-const LONGEST: Duration = Duration::from_secs(600);
+const MAX_LIMIT: Duration = Duration::from_secs(600);
 
 /// How long a test may continue after its last progress.
-const PATIENCE: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The time limit of one run. All times count from the start of the run.
 #[derive(Default)]
@@ -30,7 +30,7 @@ pub(super) struct TimeLimit {
 
 impl TimeLimit {
     fn current(&self) -> Duration {
-        self.fixed.unwrap_or(self.extended.max(USUAL))
+        self.fixed.unwrap_or(self.extended.max(DEFAULT_LIMIT))
     }
 
     fn call_begins(&mut self, start: Duration) {
@@ -51,7 +51,7 @@ impl TimeLimit {
         let before = self.current();
         // Busy clients must not prolong a test in which one client is stuck.
         let progress = self.pending.first().unwrap_or(&now);
-        self.extended = LONGEST.min(Duration::from_secs(progress.as_secs()) + PATIENCE);
+        self.extended = MAX_LIMIT.min(Duration::from_secs(progress.as_secs()) + IDLE_TIMEOUT);
         (self.current() != before).then(|| self.current())
     }
 }
@@ -71,7 +71,7 @@ impl Context {
 
     /// The time limit without the extensions for progress.
     pub(crate) fn planned_limit(&self) -> Duration {
-        self.time_limit().with(|limit| limit.fixed.unwrap_or(USUAL))
+        self.time_limit().with(|limit| limit.fixed.unwrap_or(DEFAULT_LIMIT))
     }
 
     /// Lets the test run for up to ten minutes while it makes progress.

@@ -1,5 +1,4 @@
-//! Checks a condition again and again, because no event reports that the
-//! condition holds.
+//! Polls with a timeout for conditions that no event signals.
 
 use std::panic::Location;
 
@@ -9,8 +8,7 @@ use record::{FailureKind, Finding};
 
 use crate::run::findings::raise;
 
-/// The time between two calls of `find`.
-const POLL: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A duration in milliseconds.
 pub const fn ms(milliseconds: u64) -> Duration {
@@ -26,7 +24,7 @@ pub const fn ms(milliseconds: u64) -> Duration {
 #[track_caller]
 pub fn wait_for<T>(what: &str, limit: Duration, mut find: impl FnMut() -> Option<T>) -> T {
     let Ok(found) = poll(limit, || find().ok_or(())) else {
-        raise(in_vain(what), format!("timeout: waited {limit:?} for {what}"))
+        raise(timeout_finding(what), format!("timeout: waited {limit:?} for {what}"))
     };
     found
 }
@@ -42,14 +40,14 @@ pub fn wait_for_ok<T>(what: &str, limit: Duration, find: impl FnMut() -> Result<
         Ok(found) => found,
         Err(seen) => {
             let message = format!("timeout: waited {limit:?} for {what}, but {seen}");
-            raise(in_vain(what), message)
+            raise(timeout_finding(what), message)
         }
     }
 }
 
-/// Returns the finding of a wait. The check is the caller, because each waits for something else.
+/// Attributes a timeout to the caller, because each caller waits for something different.
 #[track_caller]
-fn in_vain(what: &str) -> Finding {
+fn timeout_finding(what: &str) -> Finding {
     let caller = Location::caller();
     Finding::new(FailureKind::NoProgress).check(caller.file(), caller.line()).waiting(what)
 }
@@ -59,7 +57,7 @@ fn poll<T, E>(limit: Duration, mut find: impl FnMut() -> Result<T, E>) -> Result
     let begin = Instant::now();
     loop {
         match find() {
-            Err(_) if begin.elapsed() < limit => thread::sleep(POLL),
+            Err(_) if begin.elapsed() < limit => thread::sleep(POLL_INTERVAL),
             result => return result,
         }
     }

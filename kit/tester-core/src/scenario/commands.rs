@@ -1,8 +1,8 @@
-//! The table of the commands that all labs have.
+//! Defines the scenario commands that all labs share.
 
-use super::form::Arguments;
 use super::lab::Lab;
-use super::mail::Messages;
+use super::parser::Arguments;
+use super::pending_messages::Messages;
 
 /// A command of the scenarios of a lab.
 #[derive(Debug)]
@@ -20,7 +20,7 @@ pub struct Command<L> {
 pub(super) const SHOW: &str = "show";
 
 /// Returns all commands of a lab.
-pub(super) fn of<L: Lab>() -> Vec<Command<L>> {
+pub(super) fn all<L: Lab>() -> Vec<Command<L>> {
     let mut all: Vec<Command<L>> = vec![
         Command {
             form: "tick PARTY",
@@ -80,7 +80,7 @@ pub(super) fn of<L: Lab>() -> Vec<Command<L>> {
         Command {
             form: record::search::ALLOW_REFUSALS,
             help: "pass at the first command that cannot reach its goal",
-            run: |lab, _| lab.stage().allows_refusals.with(|allows| *allows = true),
+            run: |lab, _| lab.stage().may_stop_early.with(|allows| *allows = true),
         },
         Command { form: SHOW, help: "print the states and the messages", run: |lab, _| show(lab) },
     ];
@@ -90,8 +90,8 @@ pub(super) fn of<L: Lab>() -> Vec<Command<L>> {
 
 fn show(lab: &impl Lab) {
     let stage = lab.stage();
-    stage.mail.with(|mail| match &mail.letters[..] {
+    stage.queue.with(|queue| match &queue.envelopes[..] {
         [] => stage.say("no message waits"),
-        letters => stage.note(&|transcript| transcript.add_waiting(letters)),
+        envelopes => stage.record(&|transcript| transcript.add_waiting(envelopes)),
     });
 }

@@ -1,22 +1,21 @@
-//! Reads a whole scenario before any of it runs.
+//! Parses and validates a whole scenario before any of it runs.
 
 use record::scenario::Invalid;
 
-use super::form::{self, Arguments};
-use super::party::{Cast, MOST_SERVERS};
+use super::parser::{self, Arguments};
+use super::participants::{Cast, MAX_SERVERS};
 
-const MOST_COMMANDS: usize = 1000;
+const MAX_COMMANDS: usize = 1000;
 
-/// The most characters of a command.
-const LONGEST_COMMAND: usize = 500;
+const MAX_COMMAND_CHARS: usize = 500;
 
-const SERVERS: &str = "servers NUMBER";
-const SEED: &str = "seed NUMBER";
+const SERVERS_PATTERN: &str = "servers NUMBER";
+const SEED_PATTERN: &str = "seed NUMBER";
 
 /// The forms that come before all others, and their help.
-pub(super) const OPENING: [(&str, &str); 2] = [
-    (SERVERS, "start the cluster; this comes first"),
-    (SEED, "before `servers`: always play with this seed"),
+pub(super) const SETUP_COMMANDS: [(&str, &str); 2] = [
+    (SERVERS_PATTERN, "start the cluster; this comes first"),
+    (SEED_PATTERN, "before `servers`: always play with this seed"),
 ];
 
 /// A scenario whose lines are all commands.
@@ -41,10 +40,10 @@ pub(super) struct Line {
 }
 
 impl Line {
-    /// Returns its words if its command begins with `origin`, perhaps after `try`.
-    fn introduced(&self, origin: &str) -> &[String] {
+    /// Returns its words if its command begins with `definer`, perhaps after `try`.
+    fn defined_words(&self, definer: &str) -> &[String] {
         match self.text.split(' ').find(|word| !word.eq_ignore_ascii_case("try")) {
-            Some(first) if first.eq_ignore_ascii_case(origin) => &self.arguments.words,
+            Some(first) if first.eq_ignore_ascii_case(definer) => &self.arguments.words,
             _ => &[],
         }
     }
@@ -58,7 +57,7 @@ impl Script {
         forms: &[&str],
         clients: usize,
     ) -> Result<Self, Invalid> {
-        let forms = [forms, &[SERVERS, SEED]].concat();
+        let forms = [forms, &[SERVERS_PATTERN, SEED_PATTERN]].concat();
         let mut script = Script { name: name.to_owned(), ..Script::default() };
         for (number, line) in (1..).zip(record::scenario::lines(text)) {
             let words = record::scenario::words(line);
@@ -75,15 +74,16 @@ impl Script {
         Some(self.lines.first()?.arguments.number as usize)
     }
 
-    /// Looks for words that no command `origin` introduces: a check for the absence of such a word
+    /// Looks for words that no command `definer` introduces: a check for the absence of such a word
     /// could never fail. If the file may be old, this is only a warning, because it must still play.
-    pub(super) fn check_words(&mut self, origin: &str, may_be_old: bool) -> Result<(), Invalid> {
-        let all = Vec::from_iter(self.lines.iter().flat_map(|it| it.introduced(origin)).cloned());
+    pub(super) fn check_words(&mut self, definer: &str, may_be_old: bool) -> Result<(), Invalid> {
+        let all =
+            Vec::from_iter(self.lines.iter().flat_map(|it| it.defined_words(definer)).cloned());
         let mut so_far = 0;
         for line in &mut self.lines {
-            so_far += line.introduced(origin).len();
+            so_far += line.defined_words(definer).len();
             if let Some(word) = line.arguments.words.iter().find(|word| !all.contains(word)) {
-                let mut message = format!("no `{origin}` has `{word}`");
+                let mut message = format!("no `{definer}` has `{word}`");
                 let nearest = all.iter().min_by_key(|it| strsim::damerau_levenshtein(it, word));
                 if let Some(nearest) = nearest {
                     message += &format!("; did you mean `{nearest}`?");
@@ -95,7 +95,7 @@ impl Script {
             } else if let Some(word) =
                 line.arguments.words.iter().find(|word| !all[..so_far].contains(word))
             {
-                line.warning = Some(format!("only a later `{origin}` has `{word}`"));
+                line.warning = Some(format!("only a later `{definer}` has `{word}`"));
             }
         }
         Ok(())
@@ -109,22 +109,22 @@ impl Script {
         clients: usize,
     ) -> Result<(), String> {
         let text = words.join(" ");
-        if text.chars().count() > LONGEST_COMMAND {
-            return Err(format!("a command has at most {LONGEST_COMMAND} characters"));
+        if text.chars().count() > MAX_COMMAND_CHARS {
+            return Err(format!("a command has at most {MAX_COMMAND_CHARS} characters"));
         }
-        if self.lines.len() == MOST_COMMANDS {
-            return Err(format!("a scenario has at most {MOST_COMMANDS} commands"));
+        if self.lines.len() == MAX_COMMANDS {
+            return Err(format!("a scenario has at most {MAX_COMMANDS} commands"));
         }
-        let cast = Cast { servers: self.servers().unwrap_or(MOST_SERVERS), clients };
-        let (command, arguments) = form::read(forms, words, cast)?;
+        let cast = Cast { servers: self.servers().unwrap_or(MAX_SERVERS), clients };
+        let (command, arguments) = parser::parse(forms, words, cast)?;
         match (forms[command], self.servers()) {
-            (SEED, None) => self.seed = Some(arguments.number),
-            (SEED, Some(_)) => return Err("`seed` must come before `servers`".into()),
-            (SERVERS, Some(_)) => return Err("the cluster has been started already".into()),
-            (SERVERS, None) if !(1..=MOST_SERVERS as u64).contains(&arguments.number) => {
-                return Err(format!("a cluster has 1 to {MOST_SERVERS} servers"));
+            (SEED_PATTERN, None) => self.seed = Some(arguments.number),
+            (SEED_PATTERN, Some(_)) => return Err("`seed` must come before `servers`".into()),
+            (SERVERS_PATTERN, Some(_)) => return Err("the cluster has been started already".into()),
+            (SERVERS_PATTERN, None) if !(1..=MAX_SERVERS as u64).contains(&arguments.number) => {
+                return Err(format!("a cluster has 1 to {MAX_SERVERS} servers"));
             }
-            (SERVERS, None) | (_, Some(_)) => {
+            (SERVERS_PATTERN, None) | (_, Some(_)) => {
                 self.lines.push(Line { number, text, command, arguments, warning: None });
             }
             (_, None) => return Err("start the cluster first, for example with `servers 3`".into()),

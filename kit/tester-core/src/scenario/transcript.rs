@@ -1,28 +1,28 @@
-//! What has happened in the current line of a scenario. Only a recorded run has these texts.
+//! Collects the output of a scenario's current line. Only recorded runs produce it.
 
-use super::mail::Letter;
+use super::pending_messages::Envelope;
 
 /// A line shows at most this many different messages that have arrived or were lost.
-const MOST_MESSAGES: usize = 40;
+const MAX_MESSAGES: usize = 40;
 
-/// Why a command could not go on.
+/// Why a command was aborted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Refusal {
+pub(super) enum AbortReason {
     /// It cannot reach its goal. That can happen to correct servers.
-    OfGoal,
+    GoalUnreachable,
     /// The scenario has exceeded a limit.
-    OfLimit,
+    LimitExceeded,
 }
 
 #[derive(Default)]
 pub(super) struct Transcript {
     /// Why the run has failed, unless a check has.
-    pub(super) refusal: Option<Refusal>,
+    pub(super) abort_reason: Option<AbortReason>,
     /// `FILE:LINE: command`, unless the scenario is Rust code or a failure has named it already.
-    pub(super) place: Option<String>,
+    pub(super) location: Option<String>,
     /// Each text with the number of times that it has happened.
     messages: Vec<(String, usize)>,
-    left_out: usize,
+    omitted: usize,
     /// The latest reply that has arrived from each party.
     replies: Vec<(usize, String)>,
     /// The distinct calls whose requests were dropped.
@@ -36,30 +36,33 @@ impl Transcript {
         let text = format!("{what:7} {message}");
         if let Some((_, count)) = self.messages.iter_mut().find(|(known, _)| *known == text) {
             *count += 1;
-        } else if self.messages.len() < MOST_MESSAGES {
+        } else if self.messages.len() < MAX_MESSAGES {
             self.messages.push((text, 1));
         } else {
-            self.left_out += 1;
+            self.omitted += 1;
         }
     }
 
-    pub(super) fn add_reply(&mut self, reply: &Letter) {
+    pub(super) fn add_reply(&mut self, reply: &Envelope) {
         let (from, _) = reply.link();
         self.replies.retain(|(party, _)| *party != from);
         self.replies.push((from, format!("last reply: {}", reply.to_string().trim_start())));
     }
 
-    pub(super) fn add_dropped(&mut self, letter: &Letter) {
-        self.add("lost", &letter.heading());
-        let call = letter.label();
-        if !letter.message.is_reply() && !self.dropped.contains(&call) {
+    pub(super) fn add_dropped(&mut self, envelope: &Envelope) {
+        self.add("lost", &envelope.heading());
+        let call = envelope.label();
+        if !envelope.message.is_reply() && !self.dropped.contains(&call) {
             self.dropped.push(call);
         }
     }
 
-    pub(super) fn add_waiting(&mut self, letters: &[Letter]) {
-        for letter in letters {
-            self.remark(format!("{:7} {letter}", if letter.is_held { "held" } else { "waits" }));
+    pub(super) fn add_waiting(&mut self, envelopes: &[Envelope]) {
+        for envelope in envelopes {
+            self.remark(format!(
+                "{:7} {envelope}",
+                if envelope.is_held { "held" } else { "waits" }
+            ));
         }
     }
 
@@ -76,15 +79,15 @@ impl Transcript {
         lines
     }
 
-    /// Returns the text, and begins anew.
+    /// Returns the lines and resets the transcript.
     pub(super) fn take(&mut self) -> Vec<String> {
-        let Transcript { messages, left_out, remarks, .. } = std::mem::take(self);
+        let Transcript { messages, omitted, remarks, .. } = std::mem::take(self);
         let mut lines = Vec::new();
         for (text, count) in messages {
             lines.push(if count > 1 { format!("{text} ({count} times)") } else { text });
         }
-        if left_out > 0 {
-            lines.push(format!("... and {left_out} more messages"));
+        if omitted > 0 {
+            lines.push(format!("... and {omitted} more messages"));
         }
         lines.extend(remarks);
         lines

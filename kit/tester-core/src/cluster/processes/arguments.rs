@@ -1,5 +1,5 @@
-//! How the arguments of a function reach a child. Data is copied. Ends and storage stay in the
-//! test's process, and the child gets stand-ins for them.
+//! Passes a constructor's arguments to a server process. Data is copied; client ends and storage
+//! stay in the test's process, and the child gets proxies for them.
 
 use std::sync::Arc;
 
@@ -9,9 +9,9 @@ use labrt::storage::{Change, Persister, SaveObserver};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::link::{Address, Link, Message, end_to};
+use super::socket::{Address, Link, Message, direct_end};
 use crate::cluster::node::Setup;
-use crate::run::shared::Shared;
+use crate::run::locks::Shared;
 
 type MakeEnd = Arc<dyn Fn(&str) -> ClientEnd + Send + Sync>;
 
@@ -40,9 +40,9 @@ impl Outgoing {
         self.values.push(codec::encode(value).into());
     }
 
-    /// Adds a service that the child calls past the network. It receives a [`ClientEnd`].
+    /// Adds a service that the child calls directly, through a [`ClientEnd`] outside the network.
     pub fn service(&mut self, service: Service) {
-        end_to(vec![service]).send(self);
+        direct_end(vec![service]).send(self);
     }
 }
 
@@ -64,9 +64,9 @@ impl Incoming {
     }
 }
 
-macro_rules! data {
-    ($($data:ty),+) => {$(
-        impl Argument for $data {
+macro_rules! impl_by_value {
+    ($($impl_by_value:ty),+) => {$(
+        impl Argument for $impl_by_value {
             fn send(self, to: &mut Outgoing) {
                 to.value(&self);
             }
@@ -78,7 +78,7 @@ macro_rules! data {
     )+};
 }
 
-data!(u64, usize, Option<usize>);
+impl_by_value!(u64, usize, Option<usize>);
 
 impl Argument for ClientEnd {
     fn send(self, to: &mut Outgoing) {
@@ -131,19 +131,19 @@ impl Argument for Setup {
         let persister = Arc::new(Persister::new());
         persister.save_delta(&head, 0, Some(snapshot.clone()), |new| new.extend_from_slice(&log));
         let link = Arc::clone(&from.link);
-        persister.observe(Arc::new(Mirror { link, snapshot: Shared::new(snapshot) }));
+        persister.observe(Arc::new(SaveForwarder { link, snapshot: Shared::new(snapshot) }));
         Setup { ends: Vec::receive(from), me: from.value(), persister, incarnation: from.value() }
     }
 }
 
 /// Sends the saves of a child to the test.
-struct Mirror {
+struct SaveForwarder {
     link: Arc<Link>,
     /// The snapshot that the test has. Most servers pass it again with every save.
     snapshot: Shared<Bytes>,
 }
 
-impl SaveObserver for Mirror {
+impl SaveObserver for SaveForwarder {
     fn before(&self, _: &Change<'_>) {}
 
     fn after(&self, change: &Change<'_>) {

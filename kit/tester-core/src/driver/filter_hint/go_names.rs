@@ -12,20 +12,19 @@ pub(super) fn is_go_name(filter: &str) -> bool {
 }
 
 /// Reduces the path of a test to the form that Go and Rust share: `figure82c`.
-pub(super) fn letters(name: &str) -> String {
+pub(super) fn normalize(name: &str) -> String {
     record::name::normalize(leaf(name))
 }
 
 /// Returns the course's tests that a filter selects.
 pub(super) fn select<'a>(filter: &str, tests: &'a [String]) -> Vec<&'a str> {
-    let wanted = letters(filter);
+    let wanted = normalize(filter);
     let is_whole_name = filter.contains("Test") || filter.contains("::");
-    // Where a match may begin. Go's filters are case-sensitive, so `Reliable` is no part of
-    // `Unreliable`.
+    // Matches begin at a word: Go's filters are case-sensitive, so `Reliable` skips `Unreliable`.
     let endings = |test: &str| -> Vec<String> {
         let words: Vec<&str> = leaf(test).split('_').collect();
         let starts = if is_whole_name { 1 } else { words.len() };
-        (0..starts).map(|start| letters(&words[start..].concat())).collect()
+        (0..starts).map(|start| normalize(&words[start..].concat())).collect()
     };
     let select = |matches: &dyn Fn(&str, &str) -> bool| -> Vec<&str> {
         let is_selected = |test: &&str| {

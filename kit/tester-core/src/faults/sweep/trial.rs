@@ -1,22 +1,22 @@
-//! One run of a sweep.
+//! Describes a trial: one run of systematic fault injection.
 
 use super::Injection;
-use super::order::Listing;
+use super::order::Candidates;
 use crate::run::options::RunOptions;
 
-/// What a sweep asks of one run, and what this run has found.
+/// The faults planned for one run, and the injection points that it found.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Trial {
     /// The faults of the run, in the order of their points.
     pub(crate) faults: Vec<Injection>,
     /// Whether the run lists the points after its last fault.
-    pub(crate) lists: bool,
-    /// How many of the faults have found their point.
+    pub(crate) lists_points: bool,
+    /// The number of faults injected so far.
     pub(crate) injected: usize,
-    /// The budget that the test has asked for; `None` if it has no sweep.
+    /// The test's run budget; `None` if it does not use systematic fault injection.
     pub(crate) runs: Option<u64>,
-    pub(crate) listing: Listing,
-    /// Whether an earlier run of the sweep has warned of a leak.
+    pub(crate) candidates: Candidates,
+    /// Whether an earlier trial warned of a leak.
     pub(crate) has_leaked: bool,
 }
 
@@ -26,13 +26,13 @@ impl Trial {
         let edits = RunOptions::edits();
         Trial {
             faults: edits.faults.clone(),
-            lists: edits.text.is_empty() || edits.sweeps,
+            lists_points: edits.text.is_empty() || edits.sweeps,
             ..Trial::default()
         }
     }
 
     /// Returns a run with the same faults.
-    pub(crate) fn again(&self) -> Self {
+    pub(crate) fn for_replay(&self) -> Self {
         Trial { faults: self.faults.clone(), has_leaked: self.has_leaked, ..Trial::default() }
     }
 

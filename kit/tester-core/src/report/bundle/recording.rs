@@ -1,4 +1,4 @@
-//! The trace and the log of a run that is repeated for its bundle.
+//! Records the trace and the log of a replay for its failure bundle.
 
 use std::io;
 use std::sync::Arc;
@@ -12,13 +12,13 @@ use super::tail::Tail;
 use super::trace::TraceFile;
 use crate::report::logging;
 use crate::report::outcome::Outcome;
-use crate::run::shared::Shared;
+use crate::run::locks::Shared;
 
 /// The events of more calls do not fit into a trace, so earlier ones are not even formatted.
-const CALLS: u64 = 40_000;
+const MAX_RECORDED_CALLS: u64 = 40_000;
 
 /// The step that fails ends within this time.
-const LAST_STEP: Duration = Duration::from_millis(1);
+const END_MARGIN: Duration = Duration::from_millis(1);
 
 pub(crate) struct Recording {
     /// `finish` takes it, because Windows does not remove a folder with an open file.
@@ -36,12 +36,12 @@ impl Recording {
         end: Duration,
         has_all_levels: bool,
     ) -> io::Result<Self> {
-        let end = end + LAST_STEP;
-        // The first run does not say how many of its calls were before an early witness.
+        let end = end + END_MARGIN;
+        // If the evidence ends before the run does, the number of calls up to it is unknown.
         let totals = first.totals.filter(|_| first.run.stats.lab_time <= end);
-        let skipped = totals.map_or(0, |totals| totals.rpcs.saturating_sub(CALLS));
+        let skipped = totals.map_or(0, |totals| totals.rpcs.saturating_sub(MAX_RECORDED_CALLS));
         let until = end.as_nanos() as u64;
-        let scratch = draft.working.parent().expect("it is in the hidden folder");
+        let scratch = draft.staging_dir.parent().expect("it is in the hidden folder");
         let trace = Arc::new(Shared::new(Some(TraceFile::new(scratch, until)?)));
         let log = Tail::new(scratch.join(LOG), logging::TAIL_BYTES, until)?;
         let log = logging::record(log, has_all_levels);
@@ -52,7 +52,7 @@ impl Recording {
     pub(crate) fn recorder(&self) -> Recorder {
         let trace = Arc::clone(&self.trace);
         let mut to_skip = self.skipped;
-        logging::keep_replayed(to_skip == 0);
+        logging::set_replay_capture(to_skip == 0);
         Box::new(move |moment| {
             trace.with(|trace| {
                 if let Some(trace) = trace {
@@ -62,7 +62,7 @@ impl Recording {
             if to_skip > 0 && moment.event.kind.name() == "send" {
                 to_skip -= 1;
                 if to_skip == 0 {
-                    logging::keep_replayed(true);
+                    logging::set_replay_capture(true);
                 }
             }
         })

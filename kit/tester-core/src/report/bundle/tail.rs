@@ -1,4 +1,4 @@
-//! Files of a bundle that could grow without limit. Only the part before the failure is kept.
+//! Bounds the size of a log or trace file by keeping the lines that lead up to the failure.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
@@ -6,8 +6,7 @@ use std::path::PathBuf;
 
 /// Keeps the last lines up to a time, and later ones if there is room.
 ///
-/// The lines wait on the disk, because some tests measure memory. When `file` is full, it replaces
-/// the earlier part, and a new `file` begins.
+/// Lines are buffered on disk, because some tests measure memory. A full `file` is rotated.
 #[derive(Debug)]
 pub(crate) struct Tail {
     path: PathBuf,
@@ -17,17 +16,16 @@ pub(crate) struct Tail {
     limit: usize,
     /// The time in nanoseconds after which no line replaces an earlier one.
     until: u64,
-    has_earlier: bool,
+    has_rotated: bool,
     ends_at: Option<u64>,
     /// The first error.
     result: io::Result<()>,
 }
 
-/// What a [`Tail`] has kept.
-pub(super) struct Kept {
+pub(super) struct RetainedLines {
     pub(super) lines: String,
     pub(super) lacks_beginning: bool,
-    /// The time of the first late line that has had no room.
+    /// The time of the first line after `until` that did not fit.
     pub(super) ends_at: Option<u64>,
 }
 
@@ -36,7 +34,7 @@ impl Tail {
     pub(super) fn new(path: PathBuf, limit: usize, until: u64) -> io::Result<Self> {
         let file = BufWriter::new(File::create(&path)?);
         let result = Ok(());
-        Ok(Tail { path, file, length: 0, limit, until, has_earlier: false, ends_at: None, result })
+        Ok(Tail { path, file, length: 0, limit, until, has_rotated: false, ends_at: None, result })
     }
 
     /// Returns whether all further lines will be dropped.
@@ -46,7 +44,7 @@ impl Tail {
 
     /// Adds a line of the time `t`. [`finish`](Self::finish) returns the first error.
     pub(crate) fn add(&mut self, t: u64, line: &[u8]) {
-        if t > self.until && (self.has_earlier || self.length + line.len() > self.limit) {
+        if t > self.until && (self.has_rotated || self.length + line.len() > self.limit) {
             self.ends_at.get_or_insert(t);
         }
         if !self.has_ended() {
@@ -57,32 +55,31 @@ impl Tail {
     fn try_add(&mut self, line: &[u8]) -> io::Result<()> {
         if self.length >= self.limit {
             self.file.flush()?;
-            fs::rename(&self.path, self.earlier())?;
+            fs::rename(&self.path, self.rotated_path())?;
             self.file = BufWriter::new(File::create(&self.path)?);
-            self.has_earlier = true;
+            self.has_rotated = true;
             self.length = 0;
         }
         self.length += line.len();
         self.file.write_all(line)
     }
 
-    /// Returns the path of the earlier part.
-    fn earlier(&self) -> PathBuf {
+    fn rotated_path(&self) -> PathBuf {
         self.path.with_extension("earlier")
     }
 
     /// Returns the lines that remain.
-    pub(super) fn finish(&mut self) -> io::Result<Kept> {
+    pub(super) fn finish(&mut self) -> io::Result<RetainedLines> {
         std::mem::replace(&mut self.result, Ok(()))?;
         self.file.flush()?;
-        let mut bytes = if self.has_earlier { fs::read(self.earlier())? } else { Vec::new() };
+        let mut bytes = if self.has_rotated { fs::read(self.rotated_path())? } else { Vec::new() };
         bytes.extend(fs::read(&self.path)?);
         let mut start = bytes.len().saturating_sub(self.limit);
         while 0 < start && start < bytes.len() && bytes[start - 1] != b'\n' {
             start += 1;
         }
         let lines = String::from_utf8_lossy(&bytes[start..]).into_owned();
-        Ok(Kept { lines, lacks_beginning: start > 0, ends_at: self.ends_at })
+        Ok(RetainedLines { lines, lacks_beginning: start > 0, ends_at: self.ends_at })
     }
 }
 

@@ -9,18 +9,17 @@ use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use super::tail::Tail;
 
-/// The room for the part of a trace that has all events.
-const BYTES: usize = 20 << 20;
+/// The size limit for the part of a trace that has all events.
+const MAX_TAIL_BYTES: usize = 20 << 20;
 
-/// The number of characters that the trace keeps of a message.
-const LONGEST: usize = 400;
+const MAX_MESSAGE_CHARS: usize = 400;
 
 /// The events of a simulation: all of the last ones, and an outline of the others.
 pub(super) struct TraceFile {
-    last: Tail,
+    tail: Tail,
     outline: Outline,
-    of_outline: Tail,
-    /// The time of the latest event that was not offered to `last`.
+    outline_lines: Tail,
+    /// The time of the latest event that was not offered to `tail`.
     skipped: Option<u64>,
 }
 
@@ -28,9 +27,9 @@ impl TraceFile {
     /// Creates an empty trace, with temporary files in a folder. For `until`, see [`Tail`].
     pub(super) fn new(folder: &Path, until: u64) -> io::Result<Self> {
         Ok(TraceFile {
-            last: Tail::new(folder.join("last"), BYTES, until)?,
+            tail: Tail::new(folder.join("last"), MAX_TAIL_BYTES, until)?,
             outline: Outline::default(),
-            of_outline: Tail::new(folder.join("outline"), usize::MAX, u64::MAX)?,
+            outline_lines: Tail::new(folder.join("outline"), usize::MAX, u64::MAX)?,
             skipped: None,
         })
     }
@@ -40,52 +39,52 @@ impl TraceFile {
     pub(super) fn add(&mut self, moment: &Moment<'_>, is_early: bool) {
         let kind = moment.event.kind.name();
         let t = moment.event.nanos;
-        if moment.origin == Origin::Schedule || self.last.has_ended() {
+        if moment.origin == Origin::Schedule || self.tail.has_ended() {
             return;
         }
         if is_early {
             self.skipped = Some(t);
         }
-        if (is_early && !self.outline.has(kind, u64::MAX)) || is_of_story(kind) {
+        if (is_early && !self.outline.has(kind, u64::MAX)) || is_summary_only(kind) {
             return;
         }
-        let line = line_of(moment);
+        let line = json_line(moment);
         if self.outline.add(kind, t, line.len()) {
-            self.of_outline.add(t, line.as_bytes());
+            self.outline_lines.add(t, line.as_bytes());
         }
         if !is_early {
-            self.last.add(t, line.as_bytes());
+            self.tail.add(t, line.as_bytes());
         }
     }
 
     /// Returns the contents of the file.
     pub(super) fn finish(&mut self) -> io::Result<String> {
-        let last = self.last.finish()?;
-        let dropped = last.lacks_beginning.then(|| time_of(&last.lines).unwrap_or_default());
+        let tail = self.tail.finish()?;
+        let dropped = tail.lacks_beginning.then(|| time_of(&tail.lines).unwrap_or_default());
         let mut text = match dropped.or(self.skipped) {
-            Some(t) => self.after_outline(&last.lines, t + 1)?,
-            None => last.lines,
+            Some(t) => self.prepend_outline(&tail.lines, t + 1)?,
+            None => tail.lines,
         };
-        text.extend(last.ends_at.map(|t| cut(t, "")));
+        text.extend(tail.ends_at.map(|t| omission_marker(t, "")));
         Ok(text)
     }
 
-    /// Returns the outline before the time `until`, and the `last` lines from then on.
-    fn after_outline(&mut self, last: &str, until: u64) -> io::Result<String> {
+    /// Returns the outline before the time `until`, and the `tail` lines from then on.
+    fn prepend_outline(&mut self, tail: &str, until: u64) -> io::Result<String> {
         let missing = self.outline.missing(until).join(" ");
-        let mut text = cut(0, &format!(r#","until":{until},"missing":"{missing}""#));
-        for line in self.of_outline.finish()?.lines.split_inclusive('\n') {
+        let mut text = omission_marker(0, &format!(r#","until":{until},"missing":"{missing}""#));
+        for line in self.outline_lines.finish()?.lines.split_inclusive('\n') {
             let kind = kind_of(line).unwrap_or_default();
             if time_of(line) < Some(until) && self.outline.has(kind, until) {
                 text += line;
             }
         }
-        text.extend(last.split_inclusive('\n').skip_while(|line| time_of(line) < Some(until)));
+        text.extend(tail.split_inclusive('\n').skip_while(|line| time_of(line) < Some(until)));
         Ok(text)
     }
 }
 
-fn is_of_story(kind: &str) -> bool {
+fn is_summary_only(kind: &str) -> bool {
     story::Steps::OWN_EVENTS.contains(&kind)
         || matches!(
             kind,
@@ -101,12 +100,12 @@ fn is_of_story(kind: &str) -> bool {
 }
 
 /// Returns the line that marks removed events.
-fn cut(t: u64, fields: &str) -> String {
+fn omission_marker(t: u64, fields: &str) -> String {
     format!(r#"{{"t":{t},"thread":0,"server":null,"kind":"cut"{fields}}}"#) + "\n"
 }
 
-fn line_of(moment: &Moment<'_>) -> String {
-    let limit = if moment.event.kind.name() == "state" { usize::MAX } else { LONGEST };
+fn json_line(moment: &Moment<'_>) -> String {
+    let limit = if moment.event.kind.name() == "state" { usize::MAX } else { MAX_MESSAGE_CHARS };
     let cut = moment.text.and_then(|text| Some(&text[..text.char_indices().nth(limit)?.0]));
     let cut = cut.map(|begin| format!("{begin}..."));
     let fields = Fields(moment.event, cut.as_deref().or(moment.text));
@@ -181,7 +180,7 @@ mod tests {
         let numbers = event.numbers();
         let event = Event { nanos: 81, thread: 12, kind: E::KIND, numbers, site: None };
         let moment = Moment { event: &event, origin: Origin::Event, name, server, text: None };
-        line_of(&moment).trim_end().to_owned()
+        json_line(&moment).trim_end().to_owned()
     }
 
     #[test]

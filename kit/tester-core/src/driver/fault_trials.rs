@@ -1,0 +1,137 @@
+//! Runs the trials of systematic fault injection: single faults, then late copies, then pairs.
+
+use labrt::{Clock, Generator};
+
+use crate::faults::sweep::{Injection, Trial};
+use crate::report::outcome::Outcome;
+use crate::report::warnings;
+use crate::run::options::{RunOptions, TrialBudget};
+use crate::run::output::Warning;
+
+/// One run in this many is reserved for pairs of faults.
+const PAIR_BUDGET_DIVISOR: u64 = 5;
+
+/// The minimum for each first fault, because listing its second faults costs a run.
+const MIN_SECOND_FAULTS: u64 = 8;
+
+/// Injects faults after a seed's first run has passed. `run` executes one trial.
+///
+/// Adds the cost and coverage of all trials to `baseline`. Returns a summary line, if the test uses
+/// systematic fault injection.
+///
+/// # Errors
+///
+/// The outcome of the first run that fails.
+pub(crate) fn run_trials(
+    baseline: &mut Outcome,
+    run: impl FnMut(Trial) -> Outcome,
+) -> Result<Option<String>, Box<Outcome>> {
+    if !baseline.trial.has_all_faults() {
+        return Ok(Some("this run has no injection point for a fault of LAB_EDITS".to_owned()));
+    }
+    let Some(runs) = baseline.trial.runs else { return Ok(None) };
+    if baseline.options.config.clock == Clock::Real {
+        return Ok(Some("one run without faults: injection needs the virtual clock".to_owned()));
+    }
+    if !baseline.trial.lists_points {
+        return Ok(Some("only the run of LAB_EDITS, and no other injection point".to_owned()));
+    }
+    let rng = Generator::from_seed(baseline.options.config.seed);
+    FaultSearch { baseline, run, rng, runs_left: runs }.run_all().map(Some)
+}
+
+struct FaultSearch<'a, R> {
+    baseline: &'a mut Outcome,
+    run: R,
+    rng: Generator,
+    runs_left: u64,
+}
+
+impl<R: FnMut(Trial) -> Outcome> FaultSearch<'_, R> {
+    fn run_all(mut self) -> Result<String, Box<Outcome>> {
+        let candidates = &self.baseline.trial.candidates;
+        let (singles, needed) = candidates.coverage_first(&mut self.rng);
+        let copies = candidates.late_copies();
+        let all = singles.len() as u64;
+        let max_runs = match RunOptions::trial_budget() {
+            None => {
+                let pairs = self.runs_left / PAIR_BUDGET_DIVISOR;
+                self.runs_left = self.runs_left.saturating_add(needed);
+                self.runs_left - pairs
+            }
+            Some(TrialBudget::FaultFree) => {
+                return Ok("the fault-free run covers all situations".to_owned());
+            }
+            Some(TrialBudget::AtMost(runs)) => {
+                self.runs_left = runs;
+                runs - runs / PAIR_BUDGET_DIVISOR
+            }
+            Some(TrialBudget::All) => {
+                self.runs_left = self.runs_left.saturating_add(all);
+                all
+            }
+        };
+        let passed = self.try_each(&[], &singles, max_runs)?;
+        if !matches!(RunOptions::trial_budget(), Some(TrialBudget::AtMost(_))) {
+            self.runs_left = self.runs_left.saturating_add(copies.len() as u64);
+        }
+        let late = self.try_each(&[], &copies, u64::MAX)?;
+        let mut pairs = 0;
+        for (done, &single) in singles.iter().enumerate() {
+            if self.runs_left < 2 {
+                break;
+            }
+            let second_faults = self.try_one(vec![single], true)?.candidates.ordered(&mut self.rng);
+            let share = self.runs_left.div_ceil((singles.len() - done) as u64);
+            pairs += self.try_each(&[single], &second_faults, share.max(MIN_SECOND_FAULTS))?;
+        }
+        let [passed, all, pairs, late] = [passed, all, pairs, late].map(with_commas);
+        Ok(format!(
+            "all runs pass: {passed} with one fault (of {all} possible), {pairs} with two, and \
+             {late} with late copies"
+        ))
+    }
+
+    /// Adds each fault to `before` in turn, for up to `max_runs` runs. Returns the number of runs
+    /// that injected all their faults: nondeterministic code may miss an injection point.
+    fn try_each(
+        &mut self,
+        before: &[Injection],
+        faults: &[Injection],
+        max_runs: u64,
+    ) -> Result<u64, Box<Outcome>> {
+        let mut passed = 0;
+        for (&fault, _) in faults.iter().zip(0..max_runs.min(self.runs_left)) {
+            let trial = self.try_one([before, &[fault]].concat(), false)?;
+            passed += u64::from(trial.has_all_faults());
+        }
+        Ok(passed)
+    }
+
+    fn try_one(
+        &mut self,
+        faults: Vec<Injection>,
+        lists_points: bool,
+    ) -> Result<Trial, Box<Outcome>> {
+        self.runs_left -= 1;
+        let has_leaked =
+            self.baseline.warnings.iter().any(|it| it.subject == Warning::LEAK_SUBJECT);
+        let outcome = (self.run)(Trial { faults, lists_points, has_leaked, ..Trial::default() });
+        if outcome.failure().is_some() {
+            return Err(Box::new(outcome));
+        }
+        self.baseline.run.stats.cpu += outcome.run.stats.cpu;
+        warnings::merge(&mut self.baseline.warnings, &outcome.warnings);
+        self.baseline.unknown += outcome.unknown;
+        crate::faults::coverage::merge(&mut self.baseline.covered, &outcome.covered);
+        Ok(outcome.trial)
+    }
+}
+
+/// Formats a number as `1,842`.
+fn with_commas(number: u64) -> String {
+    match number / 1000 {
+        0 => number.to_string(),
+        thousands => format!("{},{:03}", with_commas(thousands), number % 1000),
+    }
+}

@@ -1,0 +1,326 @@
+//! Replays a failed run to build the trace summary for its report, or any run for `LAB_GREP`.
+
+use std::sync::Arc;
+
+use labrt::time::Duration;
+use labrt::trace::{Moment, Origin};
+use record::matches::Matches;
+use record::step::{Fault, Step, What};
+use record::story::Story;
+use record::{FailureKind, Finding};
+use story::{Progress, Search, Steps, Told};
+
+use crate::driver::recording::RECORDING_LOCK;
+use crate::driver::single_run::{Replay, StuckReporter, Test, run_once};
+use crate::report::function_names::with_functions;
+use crate::report::outcome::Outcome;
+use crate::report::server_states::{Coverage, Window};
+use crate::report::{failure_report, json_lines, search, warnings};
+use crate::rules::handbook;
+use crate::run::context::Context;
+use crate::run::custom_report::Account;
+use crate::run::locks::Shared;
+use crate::run::options::RunOptions;
+use crate::run::steps::{SourceFiles, to_step};
+use crate::run::{console, early_exit};
+
+const STATE_BUDGET_BYTES: usize = 16 << 20;
+
+/// A no-progress report mostly needs the last messages, so those before this tail are truncated.
+const FULL_TAIL_BYTES: u64 = 4 << 20;
+
+/// The steps of a longer run would need too much memory, so its calls are only counted.
+const MAX_STORED_RPCS: u64 = 300_000;
+
+const NONDETERMINISM_NOTE: &str =
+    "no steps to show: the seed gives a different run; try LAB_CHECK=1";
+const SIDE_EFFECT_NOTE: &str =
+    "no states to show, because `describe` or `is_leader` has side effects: make it read-only";
+const UNNUMBERED_NOTE: &str =
+    "note: these steps have no numbers, because the report has read fewer states in this range";
+
+/// Returns the part of a failed run whose states matter.
+pub(crate) fn window(failed: &Outcome, budget: usize) -> Window {
+    let from = RunOptions::edits().states.unwrap_or_default();
+    let until = Duration::from_nanos(end_nanos(failed));
+    Window { from, until, budget, follows_roles: false, has_leaders: false, coverage: None }
+}
+
+fn end_nanos(failed: &Outcome) -> u64 {
+    let noticed = failed.failure().map_or(failed.run.stats.lab_time, |failure| failure.time);
+    story::end(&failed.finding, noticed.as_nanos() as u64)
+}
+
+/// Replays a run that failed in virtual time, and adds its trace summary and fuller explanations.
+pub(crate) fn add(test: &Test, failed: &mut Outcome) {
+    use FailureKind::{NotDeterministic, NotRun, Todo};
+    test.progress.mark_failed();
+    // If the test has a custom report, only a bundle needs the steps.
+    let needs_steps = failed.story.is_none() || failed.options.bundle.is_some();
+    let has_steps = RunOptions::summaries_enabled() && failed.totals.is_some() && needs_steps;
+    let summarize = has_steps && !matches!(failed.finding.kind, Todo | NotRun | NotDeterministic);
+    if !summarize && !failed.replay_explains && RunOptions::query().is_none() {
+        return;
+    }
+    let _guard = RECORDING_LOCK.lock();
+    replay(test, failed, summarize);
+}
+
+/// Replays a passing run if the user searches its steps.
+pub(super) fn search_passed(test: &Test, passed: &mut Outcome) {
+    let can_repeat = passed.options.config.clock == labrt::Clock::Virtual && !test.needs_child();
+    if RunOptions::query().is_some() && passed.failure().is_none() && can_repeat {
+        let _guard = RECORDING_LOCK.lock();
+        replay(&Test { trial: passed.trial.for_replay(), ..test.clone() }, passed, false);
+    }
+}
+
+/// Adds the test's custom failure report, if it has one.
+pub(super) fn add_custom_report(context: &Context, outcome: &mut Outcome) {
+    let reporter = context.reporter().with(Option::take);
+    let is_wanted = outcome.finding.kind != FailureKind::Todo && RunOptions::edits().stop.is_none();
+    let (Some(reporter), Err(failure), true) = (reporter, &mut outcome.run.result, is_wanted)
+    else {
+        return;
+    };
+    let account =
+        labrt::sync::peek_at(outcome.run.stats.lab_time, reporter).unwrap_or_else(|why| Account {
+            lines: vec![format!("no further details: {why}")],
+            ..Account::default()
+        });
+    // The line of a check says nothing about the code under test.
+    failure.location.take_if(|_| outcome.finding.check.is_some());
+    outcome.finding.breach = account.breach(failure.time.as_nanos() as u64);
+    let indent = if account.rule.is_some() { "  " } else { "" };
+    if let Some(rule) = &account.rule {
+        outcome.breach.push(handbook::broken_sentence(rule, account.sentence));
+    }
+    outcome.finding.needs_linux = account.needs_linux;
+    outcome.suggested_search = account.search;
+    // The custom report already lists the relevant faults.
+    outcome.demands.clear();
+    outcome.breach.extend(account.fact.iter().map(|line| format!("{indent}{line}")));
+    let mut story = Story::default();
+    story.end = failure.time.as_nanos() as u64;
+    story.account = account.lines;
+    outcome.story = Some(Arc::new(Told::of_account(story, Steps::default())));
+}
+
+fn replay(test: &Test, failed: &mut Outcome, summarize: bool) {
+    let has_leaders = !Progress::explains(&failed.finding);
+    let coverage = RunOptions::query().map(|query| Arc::new(Coverage::new(query.nanos())));
+    for states in
+        [Some(Window { has_leaders, coverage, ..window(failed, STATE_BUDGET_BYTES) }), None]
+    {
+        let (again, mut consumers) = replay_once(test, failed, states.clone());
+        if again.run.stats.hash != failed.run.stats.hash {
+            continue;
+        }
+        failed.offer.clone_from(&again.offer);
+        warnings::merge(&mut failed.warnings, &again.warnings);
+        if failed.finding.breach.is_none() && again.finding.breach.is_some() {
+            // Only the replay compared the replicas. The summary must end where they diverge.
+            failed.finding.breach = again.finding.breach;
+            failed.finding.hints = again.finding.hints;
+            failed.breach = again.breach;
+            return replay(test, failed, summarize);
+        }
+        if again.failure() == failed.failure() && failed.replay_explains {
+            failed.run.notes = again.run.notes;
+            failed.finding = again.finding;
+            failed.breach = again.breach;
+        }
+        if let Some(search) = consumers.search.take() {
+            failed.matches = search::deliver(finish_search(test, failed, search, states.as_ref()));
+        }
+        if summarize && (consumers.steps.is_some() || consumers.progress.is_some()) {
+            failed.files.clone_from(&consumers.files);
+            let mut summary = match &failed.story {
+                Some(own) => {
+                    Told::of_account(own.story.clone(), consumers.steps.unwrap_or_default())
+                }
+                None => consumers.into_summary(&failed.finding),
+            };
+            summary.story.place = failure_location(failed);
+            // Only the test's process can read the sources, and tools show these texts.
+            let texts = summary.story.steps.iter_mut().map(|step| &mut step.text);
+            for text in texts.chain(&mut summary.story.place) {
+                *text = with_functions(text, &[]);
+            }
+            // A violation at startup has no source location, and the server has applied no command.
+            if failed.finding.breach.as_ref().is_some_and(|it| it.diverged && it.place.is_some())
+                && let Some(layer) = summary.layer_below()
+            {
+                let hint = format!(
+                    "{layer} may have applied different commands at one index: run its tests too"
+                );
+                failed.finding.hints.insert(0, hint);
+            }
+            failed.story = Some(Arc::new(summary));
+        }
+        failed.has_states = states.is_some();
+        failed.descriptions.extend(states.is_none().then(|| SIDE_EFFECT_NOTE.to_owned()));
+        return;
+    }
+    failed.descriptions.push(NONDETERMINISM_NOTE.to_owned());
+}
+
+/// Returns the result of a search. If it has skipped states in its time range, searches again with
+/// the whole budget in that range.
+fn finish_search(
+    test: &Test,
+    failed: &Outcome,
+    search: Search,
+    states: Option<&Window>,
+) -> Matches {
+    let mut matches = search.into_matches(true);
+    let Some(window @ Window { coverage: Some(coverage), .. }) = states else {
+        matches.notes.push(SIDE_EFFECT_NOTE.to_owned());
+        return matches;
+    };
+    matches.notes = coverage.notes();
+    if let Some(focused) = coverage.focused(end_nanos(failed)).map(Arc::new) {
+        let window = Window { coverage: Some(Arc::clone(&focused)), ..*window };
+        let (again, consumers) = replay_once(test, failed, Some(window));
+        if let Some(search) = consumers.search
+            && again.run.stats.hash == failed.run.stats.hash
+        {
+            matches = search.into_matches(false);
+            matches.notes = focused.notes();
+            if !matches.first.is_empty() {
+                matches.notes.push(UNNUMBERED_NOTE.to_owned());
+            }
+        }
+    }
+    matches
+}
+
+fn failure_location(failed: &Outcome) -> Option<String> {
+    let is_own = matches!(failed.finding.kind, FailureKind::Panic | FailureKind::BrokenRule);
+    let failure = failed.failure().filter(|_| is_own)?;
+    Some(format!("in thread {} {}", failure.thread, failure_report::location(failed, failure)?))
+}
+
+fn replay_once(test: &Test, failed: &Outcome, states: Option<Window>) -> (Outcome, StepConsumers) {
+    let options = RunOptions { verbose: 0, bundle: None, ..failed.options.clone() };
+    let consumers = Arc::new(Shared::new(StepConsumers::new(failed)));
+    let shared = Arc::clone(&consumers);
+    let needs_resumes = consumers.with(|it| it.measures_speed || !it.threads.is_empty());
+    let recorder = Box::new(move |moment: &Moment<'_>| {
+        if matches!(moment.origin, Origin::Schedule) && !needs_resumes {
+            return;
+        }
+        if let Some(step) = to_step(moment) {
+            shared.with(|consumers| consumers.consume(step));
+        }
+    });
+    // A `describe` that never returns ends the process, but must not hide the failure.
+    let first = failed.clone();
+    let on_stuck: StuckReporter = Box::new(move |_| {
+        first
+            .failure()
+            .into_iter()
+            .for_each(|it| console::print(failure_report::full_text(&first, it)));
+        json_lines::append(&first);
+        early_exit::print_final_output();
+    });
+    let is_brief = Progress::explains(&failed.finding) && RunOptions::query().is_none();
+    let totals = failed.totals.filter(|_| is_brief);
+    let truncated_bytes = totals.map_or(0, |totals| totals.bytes.saturating_sub(FULL_TAIL_BYTES));
+    let replay = Replay { recorder, states, truncated_bytes };
+    let again = run_once(test, &options, Arc::default(), Some(replay), Some(on_stuck));
+    (again, consumers.with(std::mem::take))
+}
+
+/// The consumers of a replay's steps.
+#[derive(Default)]
+struct StepConsumers {
+    steps: Option<Steps>,
+    progress: Option<Progress>,
+    search: Option<Search>,
+    /// The threads for which every resumption counts as a step.
+    threads: Vec<u64>,
+    /// The files whose locks guard the states.
+    files: Vec<String>,
+    sources: SourceFiles,
+    /// Whether `progress` needs the resumptions of all threads.
+    measures_speed: bool,
+    /// Outside the course, the sizes of saved state and snapshots are meaningless.
+    hides_sizes: bool,
+}
+
+impl StepConsumers {
+    fn new(failed: &Outcome) -> Self {
+        let is_long = failed.totals.is_some_and(|totals| totals.rpcs > MAX_STORED_RPCS);
+        let is_counted = is_long || Progress::explains(&failed.finding);
+        // A bundle lists all steps.
+        let has_bundle = failed.options.bundle.is_some();
+        let has_steps = !is_long && (!is_counted || has_bundle);
+        let query = RunOptions::query().cloned();
+        let has_summary = query.is_none() || has_bundle;
+        let progress = (has_summary && is_counted)
+            .then(|| Progress::until(end_nanos(failed), &failed.finding));
+        StepConsumers {
+            search: query
+                .map(|it| Search::new(it, end_nanos(failed), |text| with_functions(text, &[]))),
+            steps: (has_summary && has_steps)
+                .then(|| Steps::until(end_nanos(failed)).with_details(has_bundle)),
+            threads: if is_counted { Vec::new() } else { failed.finding.threads.clone() },
+            files: Vec::new(),
+            sources: SourceFiles::default(),
+            measures_speed: progress.as_ref().is_some_and(Progress::is_about_speed),
+            progress,
+            hides_sizes: failed.is_outside_course,
+        }
+    }
+
+    fn consume(&mut self, mut step: Step<'_>) {
+        let is_wanted = match step.what {
+            What::Resume { .. } => {
+                self.threads.contains(&step.thread) && self.sources.is_user_code(&step)
+            }
+            What::Fault(Fault::Stall { .. }) => self.sources.is_user_code(&step),
+            _ => true,
+        };
+        if !(is_wanted || self.measures_speed && matches!(step.what, What::Resume { .. })) {
+            return;
+        }
+        if let (What::State { .. }, Some(site)) = (step.what, step.site) {
+            let file = printing::with_slashes(site.file);
+            if !self.files.iter().any(|known| *known == file) {
+                self.files.push(file.into_owned());
+            }
+        }
+        if let Some(steps) = self.steps.as_mut().filter(|_| is_wanted) {
+            steps.take(&step);
+        }
+        if let Some(search) = self.search.as_mut().filter(|_| is_wanted) {
+            search.take(&step);
+        }
+        if let Some(progress) = &mut self.progress {
+            use What::{Alive, Resume, Spawn, Timer, Wrote};
+            if matches!(step.what, Alive { .. } | Resume { .. } | Spawn { .. } | Timer | Wrote)
+                && !self.sources.is_under_test(&step)
+            {
+                if matches!(step.what, Timer | Wrote) && !self.measures_speed {
+                    return;
+                }
+                step.site = None;
+            }
+            if matches!(step.what, What::Call { .. }) && !self.sources.is_user_code(&step) {
+                step.site = None;
+            }
+            if !(self.hides_sizes && matches!(step.what, What::Save { .. })) {
+                progress.take(&step);
+            }
+        }
+    }
+
+    fn into_summary(self, finding: &Finding) -> Told {
+        let steps = self.steps.unwrap_or_default();
+        match self.progress {
+            Some(progress) => Told::of_stretch(progress, steps),
+            None => Told::new(steps, finding),
+        }
+    }
+}

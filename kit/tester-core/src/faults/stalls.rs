@@ -1,0 +1,128 @@
+//! Stalls and pauses threads according to the active faults. This needs the virtual clock, except
+//! for pausing a server that runs as a process.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use labrt::stall::{self, Stop};
+use labrt::time::{self, Duration};
+
+use super::sweep::Point;
+use super::{ActiveFault, Faults, Kind};
+use crate::processes;
+use crate::run::locks::Shared;
+
+/// A fault stalls threads at one in this many call sites.
+const STALL_ONE_IN: u64 = 4;
+
+/// The same for freezes. With more frozen call sites, a server would rarely do anything else.
+const FREEZE_ONE_IN: u64 = 6;
+
+/// A failure report lists the latest stalls at this many call sites.
+const MAX_REPORTED_STALLS: usize = 3;
+
+#[derive(Default)]
+pub(super) struct StallState {
+    /// The salt of the latest pause of a client, and the process that it has caught.
+    paused_client: Shared<(u64, usize)>,
+    /// The latest stalls, each with its beginning and its length.
+    latest: Arc<Shared<VecDeque<(Stop, Duration, Duration)>>>,
+}
+
+impl StallState {
+    /// Returns a function that describes the latest stalls, for the failure report.
+    pub(super) fn report_lines(&self) -> impl Fn() -> Vec<String> + use<> {
+        let latest = Arc::clone(&self.latest);
+        move || {
+            let line = |(stop, at, time): (Stop, Duration, Duration)| {
+                let who = stop.server.map_or("a client".to_owned(), |id| format!("S{id}"));
+                let (file, line) = (printing::with_slashes(stop.site.file()), stop.site.line());
+                format!("stall at {at:.3?}: a thread of {who}, for {time:.0?} before {file}:{line}")
+            };
+            latest.get().into_iter().map(line).collect()
+        }
+    }
+}
+
+impl Faults {
+    /// Installs the simulator's stall hook only while a fault needs it, and updates paused
+    /// processes.
+    pub(super) fn sync_thread_faults(&self) {
+        let is_needed = self.active().any(|active| active.fault.kind.affects_threads())
+            || self.0.workload.with(|workload| workload.is_some());
+        let faults = self.clone();
+        stall::set(
+            is_needed.then(|| Arc::new(move |stop: &Stop| faults.stall_duration(stop)) as _),
+        );
+        let pauses = |active: ActiveFault, id| {
+            active.fault.kind == Kind::Pause && active.fault.servers.has(Some(id))
+        };
+        if processes::are_on() && processes::pause_only(&|id| self.active().any(|a| pauses(a, id)))
+        {
+            self.record_hit(Kind::Pause);
+        }
+    }
+
+    /// Lets paused processes continue after this time. The test's own thread cannot do that,
+    /// because it may wait for one of them.
+    pub(super) fn end_pause_after(&self, lasts: Duration) {
+        if processes::are_on() {
+            let faults = self.clone();
+            labrt::thread::go_after(lasts, "end of a pause", move || faults.sync_thread_faults());
+        }
+    }
+
+    fn stall_duration(&self, stop: &Stop) -> Duration {
+        let active = self.active().filter(|active| active.fault.servers.has(stop.server));
+        let times = active.filter_map(|active| {
+            let fault = active.fault;
+            let hits =
+                |n| stop.place.is_some_and(|at| active.affects(at as u64, n) && fault.hits());
+            let time = match fault.kind {
+                Kind::Pause if self.pauses(&active, stop) => active.until - time::peek(),
+                Kind::Stall if hits(STALL_ONE_IN) => {
+                    self.log_stall(stop, fault.sample_wide_delay())
+                }
+                Kind::Freeze if hits(FREEZE_ONE_IN) => {
+                    self.log_stall(stop, fault.time - fault.sample_delay() / 2)
+                }
+                _ => return None,
+            };
+            self.record_hit(fault.kind);
+            Some(time)
+        });
+        let injected = self.visit_point(Point::Stop(stop)).map(|injection| injection.limit());
+        times.chain(injected).max().unwrap_or_default()
+    }
+
+    /// Returns whether a pause includes this thread. Of the clients, it takes the first one
+    /// that makes a call.
+    fn pauses(&self, pause: &ActiveFault, stop: &Stop) -> bool {
+        stop.server.is_some()
+            || self.0.threads.paused_client.with(|paused| {
+                if paused.0 != pause.salt && stop.place.is_none() {
+                    *paused = (pause.salt, stop.process);
+                }
+                *paused == (pause.salt, stop.process)
+            })
+    }
+
+    /// Keeps a stall for the failure report, and returns its time.
+    fn log_stall(&self, stop: &Stop, time: Duration) -> Duration {
+        if !labrt::is_framework(stop.site.file()) {
+            self.0.threads.latest.with(|latest| {
+                latest.retain(|(other, ..)| other.place != stop.place);
+                latest.push_back((*stop, time::peek(), time));
+                latest.drain(..latest.len().saturating_sub(MAX_REPORTED_STALLS));
+            });
+        }
+        time
+    }
+}
+
+impl Kind {
+    /// Returns whether this module implements the kind.
+    pub(super) fn affects_threads(self) -> bool {
+        matches!(self, Kind::Stall | Kind::Freeze | Kind::Pause)
+    }
+}

@@ -1,0 +1,40 @@
+//! Redelivers the earlier requests of one RPC method at a later step of a workload.
+//!
+//! A copy of a random request seldom matters: it may be a heartbeat, or go to a follower, and one
+//! method may carry all phases of a protocol. So one run repeats every distinct request.
+
+use std::collections::BTreeSet;
+
+use labrt::time::{self, Duration};
+
+use super::MAX_DURATION;
+
+/// The time between two copies, unless they would take longer than [`MAX_BURST_TIME`] together.
+const COPY_INTERVAL: Duration = Duration::from_millis(1);
+
+const MAX_BURST_TIME: Duration = Duration::from_millis(100);
+
+pub(in crate::faults) struct AnsweredRequest {
+    pub(in crate::faults) at: Duration,
+    pub(in crate::faults) to: Option<usize>,
+    pub(in crate::faults) bytes: Vec<u8>,
+    /// Sends a copy, and does not wait for the reply.
+    pub(in crate::faults) resend: Box<dyn FnOnce() + Send>,
+}
+
+/// Sends the copies, newest first, so that no newer request repairs the damage of an older one.
+pub(super) fn deliver(requests: Vec<AnsweredRequest>) {
+    let mut seen = BTreeSet::new();
+    let mut copies = Vec::new();
+    for AnsweredRequest { at, to, bytes, resend } in requests.into_iter().rev() {
+        // The rules say "seconds later", so a server need not recognise a request forever.
+        if time::peek() + MAX_BURST_TIME < at + MAX_DURATION && seen.insert((to, bytes)) {
+            copies.push(resend);
+        }
+    }
+    let count = copies.len() as u32;
+    for resend in copies {
+        resend();
+        labrt::thread::sleep(COPY_INTERVAL.min(MAX_BURST_TIME / count));
+    }
+}

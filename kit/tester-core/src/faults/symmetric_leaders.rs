@@ -1,0 +1,39 @@
+//! Sets up two competing leaders whose clients have identical counters.
+
+use labrt::thread::sleep;
+use labrt::time::Duration;
+
+use crate::cluster::Cluster;
+use crate::cluster::node::Node;
+use crate::run::size_limits::Amount;
+use crate::run::waiting::wait_for;
+
+/// How long servers without faults may take to elect a leader.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Sets up symmetric leaders. Restarts all servers to reset their counters, disconnects the leader,
+/// and waits for the next one. `start` takes a leader, and starts a client that reaches only that
+/// server. Both leaders get the same number of clients, so their requests have equal numbers and
+/// log indexes. The partition heals while the old leader's clients still wait.
+///
+/// Returns the results of `start`. The caller connects these clients to all servers.
+#[track_caller]
+#[doc(alias = "symmetric leaders")]
+pub fn twins<N: Node, T>(cluster: &Cluster<N>, mut start: impl FnMut(usize) -> T) -> Vec<T> {
+    let all = 0..cluster.n();
+    all.clone().for_each(|i| cluster.start(i));
+    cluster.connect_living();
+    sleep(Duration::from_secs(1));
+    let old = wait_for("a leader", ELECTION_TIMEOUT, || cluster.leader());
+    cluster.disconnect(old);
+    let new = wait_for("a leader of the majority", ELECTION_TIMEOUT, || cluster.leader());
+    let has_two = cluster.node(old).is_some_and(|node| node.is_leader());
+    cluster.context().cover("two leaders have clients with equal counters", has_two);
+    let pairs = Amount::Clients.up_to(2 * labrt::rng().between(1, 4) as usize).div_ceil(2);
+    let clients = (0..pairs).flat_map(|_| [old, new]).map(&mut start).collect();
+    sleep(Duration::from_millis(labrt::rng().between(50, 350)));
+    cluster.connect(old);
+    // The old leader's clients stay with it until it has the new leader's entries.
+    sleep(Duration::from_millis(300));
+    clients
+}

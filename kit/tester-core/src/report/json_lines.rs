@@ -1,0 +1,177 @@
+//! Writes machine-readable results: a JSON [`record::line`] per run, and a batch summary.
+
+use std::fs::{File, OpenOptions};
+use std::io::{self, Write};
+use std::path::Path;
+
+use labrt::time::Duration;
+use record::line::{self, Line};
+
+use crate::report::outcome::Outcome;
+use crate::run::early_exit;
+use crate::run::locks::Shared;
+use crate::run::options::RunOptions;
+use crate::run::test_name::TestName;
+
+/// The report, once it is open.
+static REPORT: Shared<Option<ReportFile>> = Shared::new(None);
+
+/// The file of `LAB_REPORT`, and the key that was in it.
+#[derive(Debug)]
+struct ReportFile {
+    file: File,
+    key: Option<String>,
+}
+
+fn result_line(outcome: &Outcome) -> Line {
+    let totals = outcome.totals.unwrap_or_default();
+    let stats = &outcome.run.stats;
+    let failure = outcome.failure().map(|failure| line::Failure {
+        message: failure.message.clone(),
+        place: failure.location.clone(),
+        finding: outcome.finding.clone(),
+    });
+    let mut line = Line::new(&outcome.test.path, outcome.options.config.seed, failure);
+    line.clock = Some(match outcome.options.config.clock {
+        labrt::Clock::Virtual => line::Clock::Virtual,
+        labrt::Clock::Real => line::Clock::Real,
+    });
+    line.virtual_s = outcome.taken.unwrap_or(stats.lab_time).as_secs_f64();
+    line.cpu_s = stats.cpu.as_secs_f64();
+    line.peers = totals.peers;
+    line.rpcs = totals.rpcs;
+    line.bytes = totals.bytes;
+    line.ops = outcome.ops;
+    line.faults = outcome.faults;
+    line.unknown = outcome.unknown;
+    line.peak_threads = stats.peak_threads;
+    line.hash = format!("{:#018x}", stats.hash);
+    line.coverage = outcome.covered.clone();
+    line.edits = outcome.trial.edits();
+    line
+}
+
+/// Opens the report before any test runs, if the options name a report. Ends
+/// the process if the file is not writable.
+pub(crate) fn open(options: &RunOptions) {
+    let Some(path) = &options.report else { return };
+    REPORT.with(|report| {
+        report.get_or_insert_with(|| {
+            let file = OpenOptions::new().create(true).append(true).open(path);
+            let opened = file.and_then(|file| Ok(ReportFile { key: take_key(path, &file)?, file }));
+            opened.unwrap_or_else(|error| exit_unwritable(path, &error))
+        });
+    });
+}
+
+/// Returns whether a grader reads the report, which must be [open]: only a grader sets a key.
+pub(crate) fn is_graded() -> bool {
+    REPORT.with(|report| report.as_ref().is_some_and(|report| report.key.is_some()))
+}
+
+/// Takes the key from the report, and then keeps other processes from reading it in memory.
+fn take_key(path: &Path, report: &File) -> io::Result<Option<String>> {
+    Ok(line::take_key(path, report)?.inspect(|_| crate::platform::hide_memory()))
+}
+
+/// Adds a run to the report. Each line is a single write in append mode, so
+/// that lines of parallel tests and processes do not mix.
+pub(crate) fn append(outcome: &Outcome) {
+    let Some(path) = &outcome.options.report else { return };
+    let write = |report: &mut ReportFile| {
+        let line = result_line(outcome).text(report.key.as_deref());
+        report.file.write_all(line.as_bytes())
+    };
+    let written = REPORT.with(|report| report.as_mut().map_or(Ok(()), write));
+    if let Err(error) = written {
+        exit_unwritable(path, &error);
+    }
+}
+
+fn exit_unwritable(path: &Path, error: &io::Error) -> ! {
+    printing::to_stderr(format!(
+        "error: LAB_REPORT={}: cannot be written: {error}\n",
+        path.display()
+    ));
+    early_exit::end_process(2)
+}
+
+/// The totals of a batch.
+#[derive(Debug, Default)]
+pub(crate) struct Summary {
+    runs: u64,
+    failures: u64,
+    unknown: u64,
+    warnings: u64,
+    lab_time: Duration,
+    cpu: Duration,
+}
+
+impl Summary {
+    /// Counts one run.
+    pub(crate) fn add(&mut self, outcome: &Outcome) {
+        self.runs += 1;
+        self.failures += u64::from(outcome.failure().is_some());
+        self.unknown += outcome.unknown;
+        self.warnings += outcome.warnings.len() as u64;
+        self.lab_time += outcome.run.stats.lab_time;
+        self.cpu += outcome.run.stats.cpu;
+    }
+
+    /// Returns one line of `key=value` pairs.
+    pub(crate) fn line(&self, name: &TestName) -> String {
+        let (lab, cpu) = (self.lab_time.as_secs_f64(), self.cpu.as_secs_f64());
+        // The CPU time can be 0, because the clock cannot measure very short tests.
+        let speed = if cpu > 0.0 { lab / cpu } else { 0.0 };
+        format!(
+            "summary test={} runs={} failures={} unknown={} warnings={} virtual_s={lab:.1} \
+             cpu_s={cpu:.3} virtual_s_per_cpu_s={speed:.0}\n",
+            name.path, self.runs, self.failures, self.unknown, self.warnings
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use labrt::Failure;
+
+    #[test]
+    fn entry_is_one_line_of_json() {
+        let failure = Failure {
+            message: "two\n\"lines\"".to_owned(),
+            location: None,
+            thread: "main".to_owned(),
+            time: Duration::ZERO,
+        };
+        let mut outcome = Outcome { ops: 7, ..Outcome::example(Err(failure)) };
+        outcome.options.config.seed = u64::MAX;
+        outcome.run.stats.peak_threads = 12;
+        let line = result_line(&outcome).text(None);
+        assert_eq!(line.matches('\n').count(), 1);
+        let value: serde_json::Value = serde_json::from_str(&line).expect("the line is valid JSON");
+        assert_eq!(value["test"], "election::x_2A");
+        assert_eq!(value["seed"], "0xffffffffffffffff");
+        assert_eq!(value["verdict"], "failed");
+        assert_eq!(value["ops"], 7);
+        assert_eq!(value["peak_threads"], 12);
+        assert_eq!(value["panic"], "two\n\"lines\"");
+        assert!(value["place"].is_null());
+        assert!(value.get("key").is_none());
+    }
+
+    #[test]
+    fn summary_adds_up_all_runs() {
+        let mut summary = Summary::default();
+        let mut outcome = Outcome::example(Ok(()));
+        outcome.run.stats.lab_time = Duration::from_secs(30);
+        outcome.run.stats.cpu = Duration::from_millis(10);
+        summary.add(&outcome);
+        summary.add(&outcome);
+        assert_eq!(
+            summary.line(&outcome.test),
+            "summary test=election::x_2A runs=2 failures=0 unknown=0 warnings=0 virtual_s=60.0 cpu_s=0.020 \
+             virtual_s_per_cpu_s=3000\n"
+        );
+    }
+}

@@ -1,0 +1,88 @@
+//! Serde's [remote derives](https://serde.rs/remote-derive.html) for the parts of an outcome whose
+//! crates do not use serde. The compiler checks that no field is missing.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+type TestRun = labrt::Run<()>;
+type TestResult = Result<(), labrt::Failure>;
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "TestRun")]
+pub(super) struct Run {
+    #[serde(with = "ResultDef")]
+    result: TestResult,
+    callers: Vec<String>,
+    notes: Vec<String>,
+    #[serde(with = "Stats")]
+    stats: labrt::Stats,
+    /// The child compares its own runs.
+    #[serde(skip)]
+    events: Vec<labrt::trace::Event>,
+    #[serde(with = "backtraces")]
+    backtraces: Vec<labrt::Backtrace>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "TestResult")]
+enum ResultDef {
+    Ok(()),
+    Err(#[serde(with = "Failure")] labrt::Failure),
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "labrt::Failure")]
+struct Failure {
+    message: String,
+    location: Option<String>,
+    thread: String,
+    time: Duration,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "labrt::Stats")]
+struct Stats {
+    lab_time: Duration,
+    cpu: Duration,
+    hash: u64,
+    events: u64,
+    decisions: u64,
+    operations: u64,
+    spawns: u64,
+    peak_threads: usize,
+    leaked: usize,
+}
+
+mod backtraces {
+    use super::*;
+    use labrt::Backtrace;
+
+    pub(super) fn serialize<S: Serializer>(all: &[Backtrace], to: S) -> Result<S::Ok, S::Error> {
+        to.collect_seq(all.iter().map(|it| (&it.thread, it.panicked, &it.frames)))
+    }
+
+    pub(super) fn deserialize<'a, D: Deserializer<'a>>(
+        from: D,
+    ) -> Result<Vec<Backtrace>, D::Error> {
+        let all = Vec::deserialize(from)?.into_iter();
+        Ok(all.map(|(thread, panicked, frames)| Backtrace { thread, panicked, frames }).collect())
+    }
+}
+
+/// Leaves out the steps: only a bundle needs them, and the child writes that.
+pub(super) mod summary {
+    use super::*;
+    use std::sync::Arc;
+    use story::{Steps, Told};
+
+    type Field = Option<Arc<Told>>;
+
+    pub(crate) fn serialize<S: Serializer>(summary: &Field, to: S) -> Result<S::Ok, S::Error> {
+        summary.as_ref().map(|summary| &summary.story).serialize(to)
+    }
+
+    pub(crate) fn deserialize<'a, D: Deserializer<'a>>(from: D) -> Result<Field, D::Error> {
+        Ok(Option::deserialize(from)?.map(|it| Arc::new(Told::of_account(it, Steps::default()))))
+    }
+}

@@ -1,0 +1,271 @@
+//! Records each server's state changes during a replay. The states come from
+//! [`Node::describe`](crate::Node::describe), so this works with any implementation.
+
+mod coverage;
+
+use std::collections::BTreeMap;
+use std::panic::Location;
+use std::sync::Arc;
+
+use labrt::time::Duration;
+use labrt::trace::{Declared, Event, Moment, Origin, Recorder};
+use record::step::{Step, What};
+
+pub(crate) use self::coverage::Coverage;
+use crate::run::annotations::Change;
+use crate::run::budget::Budget;
+use crate::run::context::Context;
+use crate::run::sampler::StateForm;
+use crate::run::steps::{SourceFiles, to_step};
+
+labrt::trace_events! {
+    /// Under the lock at `site`, the thread has changed the state of a server, which is now `text`.
+    /// If `is_mixed`, other steps may have made some of the changes.
+    State = "state" { peer: usize, is_mixed: bool }
+}
+
+/// The average cost of sampling once the budget is spent.
+const BYTES_PER_STEP: usize = 100;
+
+/// This close to the end of the window, all states are read regardless of cost.
+const END_MARGIN: Duration = Duration::from_micros(100);
+
+/// The time range and budget for recording states.
+#[derive(Clone, Debug)]
+pub(crate) struct Window {
+    pub(crate) from: Duration,
+    pub(crate) until: Duration,
+    /// A long log makes each description slow. So all steps get one only for this many bytes at
+    /// the beginning, and for about as many before the end.
+    pub(crate) budget: usize,
+    /// Whether a state is also read for each new role, because a page shows both together.
+    pub(crate) follows_roles: bool,
+    /// Whether to record [leader changes](super::leader_changes) too.
+    pub(crate) has_leaders: bool,
+    /// Set only for a search.
+    pub(crate) coverage: Option<Arc<Coverage>>,
+}
+
+/// A server's last recorded state, and what has happened since.
+#[derive(Default)]
+struct TrackedState {
+    text: String,
+    /// The first thread that has written since `text`, and whether there have been other steps.
+    unread_write: Option<(u32, bool)>,
+    /// The thread and the line of the lock that has hidden the state since `text`.
+    blocker: Option<(u32, Option<&'static Location<'static>>)>,
+    skipped: usize,
+    /// Whether the budget did not allow a reading after the latest write.
+    is_over_budget: bool,
+    /// The time of the first reading since `text` that found the state locked.
+    locked_since: Option<u64>,
+    /// Whether `text` is from the end of the window.
+    is_final: bool,
+}
+
+struct StateRecorder {
+    context: Context,
+    window: Window,
+    servers: BTreeMap<usize, TrackedState>,
+    files: SourceFiles,
+    steps: usize,
+    budget: Budget,
+}
+
+/// Returns a recorder that also gives the states to `record`.
+pub(crate) fn recorder(context: Context, window: Window, mut record: Recorder) -> Recorder {
+    if window.has_leaders {
+        record = super::leader_changes::recorder(context.clone(), record);
+    }
+    let budget = Budget::new(window.budget);
+    let effect = "states were read only now and then";
+    context.describe_detail(context.sampler().add_budget(&budget, effect));
+    let files = SourceFiles::default();
+    let mut states =
+        StateRecorder { context, window, servers: BTreeMap::new(), files, steps: 0, budget };
+    let end = states.window.until.saturating_sub(END_MARGIN).as_nanos() as u64;
+    Box::new(move |moment| {
+        if moment.event.kind.name() == Change::KIND.name() {
+            return states.on_noted_change(moment, &mut record);
+        }
+        record(moment);
+        if states.window.follows_roles && matches!(moment.event.kind.name(), "role" | "view_role") {
+            states.on_role_change(moment, &mut record);
+        }
+        // Before the end, `changed_by` and `needing_final_read` ignore all other kinds.
+        let kind = moment.event.kind.name();
+        if moment.event.nanos < end
+            && !matches!(kind, "wrote" | "started" | "fault_add_server" | "stopping")
+        {
+            return;
+        }
+        let Some(step) = to_step(moment) else { return };
+        for peer in states.changed_by(&step) {
+            if states.is_due(peer, moment.event) {
+                states.record_state(peer, moment, &mut record);
+            }
+        }
+        for peer in states.needing_final_read(&step) {
+            states.servers.entry(peer).or_default().unread_write =
+                Some((moment.event.thread, true));
+            states.record_state(peer, moment, &mut record);
+        }
+    })
+}
+
+impl StateRecorder {
+    /// Returns the servers that may have a new state after this step.
+    fn changed_by(&mut self, step: &Step<'_>) -> Vec<usize> {
+        match (step.what, step.server) {
+            (What::Started { .. } | What::Listen { .. }, Some(server)) => vec![server as usize],
+            (What::Wrote, Some(server)) if self.files.is_user_code(step) => vec![server as usize],
+            // The test may call any server directly.
+            (What::Wrote, None) if self.files.is_user_code(step) => {
+                self.servers.keys().copied().collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the servers whose state may not be readable after this step.
+    #[expect(clippy::disallowed_methods, reason = "a recorder must not use the simulator")]
+    fn needing_final_read(&self, step: &Step<'_>) -> Vec<usize> {
+        match step.what {
+            // A `describe` that panicked now would abort the process.
+            _ if std::thread::panicking() => Vec::new(),
+            What::Stopping { peer } => vec![peer as usize],
+            _ if self.is_at_end(Duration::from_nanos(step.t)) => self
+                .servers
+                .iter()
+                .filter(|(_, tracked)| !tracked.is_final)
+                .map(|(&id, _)| id)
+                .collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Reads the state of a server with a new role: now, or else when it releases its lock.
+    fn on_role_change(&mut self, moment: &Moment<'_>, record: &mut Recorder) {
+        let Some(peer) = moment.server else { return };
+        let Some(tracked) = self.servers.get_mut(&peer) else { return };
+        tracked.skipped = tracked.text.len();
+        if tracked.unread_write.is_some() {
+            self.record_state(peer, moment, record);
+        }
+    }
+
+    /// Reads a state after [`note_change`](crate::note_change), without blaming that call site.
+    fn on_noted_change(&mut self, moment: &Moment<'_>, record: &mut Recorder) {
+        if let Some(peer) = moment.server
+            && self.is_due(peer, moment.event)
+        {
+            let event = Event { site: None, ..*moment.event };
+            self.record_state(peer, &Moment { event: &event, ..*moment }, record);
+        }
+    }
+
+    fn is_at_end(&self, now: Duration) -> bool {
+        now.abs_diff(self.window.until) <= END_MARGIN
+    }
+
+    /// Notes that a thread may have changed a server, and returns whether to read its state.
+    fn is_due(&mut self, peer: usize, event: &Event) -> bool {
+        let now = Duration::from_nanos(event.nanos);
+        let is_at_end = self.is_at_end(now);
+        self.steps += 1;
+        let tracked = self.servers.entry(peer).or_default();
+        tracked.skipped += 1;
+        let size = tracked.text.len();
+        let is_due = is_at_end
+            || tracked.skipped * BYTES_PER_STEP > size
+            || self.can_afford(peer, size, event.nanos);
+        let tracked = self.servers.entry(peer).or_default();
+        tracked.is_over_budget |= !is_due;
+        if let Some(coverage) = &self.window.coverage {
+            if event.nanos < *coverage.range.start() && !coverage.is_focused {
+                coverage.last_writes.with(|last| last.insert(peer, self.steps));
+            } else if !is_due && coverage.range.contains(&event.nanos) {
+                coverage.skipped.with(|servers| servers.insert(peer));
+            }
+        }
+        let (first, is_mixed) = tracked.unread_write.get_or_insert((event.thread, false));
+        *is_mixed |= *first != event.thread || !is_due;
+        is_due
+    }
+
+    /// Returns whether the budget allows reading a state of this size.
+    fn can_afford(&self, peer: usize, size: usize, nanos: u64) -> bool {
+        let now = Duration::from_nanos(nanos);
+        let mut until = self.window.until;
+        if let Some(focus) = self.focus() {
+            if nanos < *focus.range.start() {
+                return focus.last_writes.with(|last| last.get(&peer) == Some(&self.steps));
+            }
+            if focus.range.contains(&nanos) {
+                until = until.min(Duration::from_nanos(*focus.range.end()));
+            }
+        }
+        let projected =
+            (self.steps * size) as f64 * until.saturating_sub(now).div_duration_f64(now);
+        (projected as usize) < self.window.budget || self.budget.allows(1, || now)
+    }
+
+    fn focus(&self) -> Option<&Coverage> {
+        self.window.coverage.as_deref().filter(|coverage| coverage.is_focused)
+    }
+
+    /// Records the state of a server if it has changed, and once at the end in any case.
+    fn record_state(&mut self, peer: usize, moment: &Moment<'_>, record: &mut Recorder) {
+        let nanos = moment.event.nanos;
+        let now = Duration::from_nanos(nanos);
+        let is_final = self.is_at_end(now);
+        if !is_final && !(self.window.from..=self.window.until).contains(&now) {
+            return;
+        }
+        let sampler = self.context.sampler();
+        let state =
+            sampler.sample(StateForm::Description, peer, now, || self.context.state_of(peer));
+        let tracked = self.servers.entry(peer).or_default();
+        // Hidden writes belong to a later step only if they were made under that step's lock.
+        let lock = match state {
+            Some(_) => Some((moment.event.thread, moment.event.site)),
+            None => labrt::sync::blocker().map(|(thread, site)| (thread, Some(site))),
+        };
+        if let Some((_, is_mixed)) = &mut tracked.unread_write {
+            *is_mixed |= lock.is_none() || tracked.blocker.is_some_and(|known| Some(known) != lock);
+        }
+        tracked.blocker = lock;
+        let is_mixed = tracked.unread_write.is_some_and(|(_, is_mixed)| is_mixed);
+        if let Some(coverage) = &self.window.coverage {
+            if std::mem::take(&mut tracked.is_over_budget) && coverage.range.contains(&nanos) {
+                coverage.skipped.with(|servers| servers.insert(peer));
+            }
+            if let (Some(since), Some(text)) = (tracked.locked_since, &state)
+                && since <= *coverage.range.end()
+                && nanos >= *coverage.range.start()
+                && is_mixed
+                && !tracked.text.is_empty()
+                && tracked.text != *text
+            {
+                coverage.locked.with(|servers| servers.insert(peer));
+            }
+        }
+        let Some(text) = state else {
+            // A server that is down or starting has no state either.
+            if lock.is_some() {
+                tracked.locked_since.get_or_insert(nanos);
+            }
+            return;
+        };
+        let size = text.len();
+        if tracked.text != text || tracked.is_final != is_final {
+            let numbers = State { peer, is_mixed }.numbers();
+            let event = Event { kind: State::KIND, numbers, ..*moment.event };
+            record(&Moment { event: &event, origin: Origin::Event, text: Some(&text), ..*moment });
+        }
+        *tracked = TrackedState { text, is_final, ..TrackedState::default() };
+        if self.focus().is_none_or(|focus| nanos >= *focus.range.start()) {
+            self.budget.spend(size);
+        }
+    }
+}

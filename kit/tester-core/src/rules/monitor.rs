@@ -1,0 +1,353 @@
+//! Reads the state views of a cluster's servers after each step, and checks its invariants.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
+use std::sync::Arc;
+
+use labrt::steps::What;
+use labrt::time::Duration;
+
+use super::Rules;
+use super::step::{Broken, Kind, Origin, Site, Step};
+
+/// The number of a server's latest steps whose handlers may still reply.
+const MAX_UNREPLIED: usize = 8;
+
+/// After this many failed reads, the servers are assumed to have no view.
+const MAX_FAILED_READS: u32 = 100;
+
+/// Reads the view of the server with this index. `None` if it is locked, or does not run.
+pub(crate) type ReadView<V> = Box<dyn Fn(usize) -> Option<V> + Send>;
+
+/// Returns whether a server's machine has failed. Its threads may still run, but their steps are
+/// invisible to others, so they may violate any invariant.
+pub(crate) type HasFailed = Box<dyn Fn(usize) -> bool + Send>;
+
+/// What has happened to a server.
+#[derive(Clone, Copy)]
+pub(crate) enum Event {
+    Boot,
+    /// The thread with this number has done something.
+    Thread(u32, What),
+    /// The server is about to crash.
+    Stop,
+}
+
+/// Why a monitor stops checking.
+pub(super) enum StopReason {
+    Broken(&'static str, Broken),
+    /// A view must be wrong, for this reason.
+    Impossible(String),
+    NoViews,
+    OverBudget,
+}
+
+/// A [`ClusterMonitor`] with its view type erased.
+pub(super) trait Monitor: Send {
+    /// Handles an event of the server with this id, which may belong to a different cluster.
+    fn on_event(&mut self, id: usize, event: Event) -> Result<(), StopReason>;
+
+    /// Returns the name of a rule if no server has shown a view.
+    fn unused_rule(&self) -> Option<&'static str>;
+}
+
+/// What the rules know of all servers of the cluster.
+pub struct Servers<'a, V> {
+    all: &'a [Server<V>],
+    read: &'a ReadView<V>,
+    has_failed: &'a HasFailed,
+}
+
+struct Server<V> {
+    view: Option<Arc<V>>,
+    lifecycle: Lifecycle,
+    /// The latest steps, with the numbers of their threads.
+    unreplied: VecDeque<(u32, Step<V>)>,
+    /// The thread and call site of a save whose step has not ended.
+    saved: Option<(u32, Site)>,
+    /// Where the server has last read its saved state.
+    loaded: Option<Site>,
+    /// The verdict on the step during whose save the machine has failed.
+    interrupted: Option<Result<(), StopReason>>,
+    /// In a recorded run: the latest step of each thread, even if it has not changed the view.
+    thread_steps: BTreeMap<u32, Step<V>>,
+    /// The latest of these steps whose handler has replied.
+    replied: Option<Step<V>>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Lifecycle {
+    /// The server runs, but has not shown a view since its start.
+    Starting {
+        missed_steps: bool,
+    },
+    Running,
+    /// The server has crashed in the state of its latest view, or has never run.
+    Down,
+    /// The server has crashed, and its last steps were not observed.
+    DownUnseen,
+}
+
+impl<V: PartialEq> Servers<'_, V> {
+    /// The indexes of all servers.
+    pub fn all(&self) -> std::ops::Range<usize> {
+        0..self.all.len()
+    }
+
+    /// The smallest number of servers that is a majority.
+    pub fn majority(&self) -> usize {
+        self.all.len() / 2 + 1
+    }
+
+    /// The latest view of a server, even if it has crashed since.
+    pub fn view(&self, server: usize) -> Option<&V> {
+        self.all[server].view.as_deref()
+    }
+
+    /// Returns whether the rules have seen all steps of a server. If not, it may have done
+    /// anything since its latest view. This reads the view again, so ask it last.
+    pub fn is_known(&self, server: usize) -> bool {
+        match self.all[server].lifecycle {
+            Lifecycle::Running if (self.has_failed)(server) => false,
+            Lifecycle::Running => {
+                (self.read)(server).is_some_and(|now| self.view(server) == Some(&now))
+            }
+            Lifecycle::Down => true,
+            Lifecycle::Starting { .. } | Lifecycle::DownUnseen => false,
+        }
+    }
+
+    /// Returns the servers for which `holds` is true. If they are fewer than `enough`, adds those
+    /// that are not [known](Self::is_known).
+    pub fn may_hold(&self, enough: usize, holds: impl Fn(usize) -> bool) -> Vec<usize> {
+        let certain = Vec::from_iter(self.all().filter(|&server| holds(server)));
+        if certain.len() >= enough {
+            return certain;
+        }
+        self.all().filter(|server| certain.contains(server) || !self.is_known(*server)).collect()
+    }
+
+    /// Returns the step of the latest handler that has replied since a time, on any server but
+    /// these. It may have changed nothing. Only the replay of a failure knows such steps, so use
+    /// the result only for [`Broken::or`].
+    pub fn latest_reply(&self, since: Duration, except: &[usize]) -> Option<&Step<V>> {
+        let replies = self.all.iter().filter_map(|server| server.replied.as_ref());
+        replies
+            .filter(|step| step.time() >= since && !except.contains(&step.server))
+            .max_by_key(|step| step.time())
+    }
+}
+
+impl<V> fmt::Debug for Servers<'_, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Servers").field("count", &self.all.len()).finish_non_exhaustive()
+    }
+}
+
+/// A cluster's invariants, and the latest views of its servers.
+pub(crate) struct ClusterMonitor<V, M> {
+    pub(super) rules: Rules<V, M>,
+    read: ReadView<V>,
+    has_failed: HasFailed,
+    /// The id of server 0.
+    first_id: usize,
+    servers: Vec<Server<V>>,
+    /// The number of attempts to read a view, until the first success.
+    failed_reads: Option<u32>,
+}
+
+impl<V: PartialEq, M> ClusterMonitor<V, M> {
+    pub(crate) fn new(
+        rules: Rules<V, M>,
+        read: ReadView<V>,
+        has_failed: HasFailed,
+        first_id: usize,
+        count: usize,
+    ) -> Self {
+        let server = |_| Server {
+            view: None,
+            lifecycle: Lifecycle::Down,
+            unreplied: VecDeque::new(),
+            saved: None,
+            loaded: None,
+            interrupted: None,
+            thread_steps: BTreeMap::new(),
+            replied: None,
+        };
+        let servers = (0..count).map(server).collect();
+        ClusterMonitor { rules, read, has_failed, first_id, servers, failed_reads: Some(0) }
+    }
+
+    /// Reads a server's view. Returns its step, if it has made one.
+    fn read_step(
+        &mut self,
+        i: usize,
+        lock: Option<Site>,
+        saved: Option<Site>,
+    ) -> Result<Option<Step<V>>, StopReason> {
+        let (kind, follows_gap) = match self.servers[i].lifecycle {
+            _ if (self.has_failed)(i) => return Ok(None),
+            Lifecycle::Starting { missed_steps } => (Kind::Start, missed_steps),
+            Lifecycle::Running => (Kind::Change, false),
+            Lifecycle::Down | Lifecycle::DownUnseen => return Ok(None),
+        };
+        let Some(view) = (self.read)(i) else {
+            self.failed_reads = self.failed_reads.map(|failed_reads| failed_reads + 1);
+            return if self.failed_reads > Some(MAX_FAILED_READS) {
+                Err(StopReason::NoViews)
+            } else {
+                Ok(None)
+            };
+        };
+        self.failed_reads = None;
+        let size = (self.rules.size)(&view);
+        if !self.rules.budget.allows(size, labrt::time::peek) {
+            return Err(StopReason::OverBudget);
+        }
+        self.rules.budget.spend(size);
+        if kind == Kind::Change && self.servers[i].view.as_deref() == Some(&view) {
+            return Ok(None);
+        }
+        let id = self.first_id + i;
+        // The first view may become readable only at a later lock, even one in a lower layer.
+        let lock = lock.filter(|_| kind != Kind::Start);
+        let (server, after) = (&mut self.servers[i], Arc::new(view));
+        server.lifecycle = Lifecycle::Running;
+        let before = server.view.replace(Arc::clone(&after));
+        Ok(Some(Step {
+            server: i,
+            kind,
+            follows_gap,
+            before,
+            after,
+            origin: Origin::capture(id, lock, saved),
+        }))
+    }
+
+    /// Returns a step of the calling thread from a server's latest view to this one.
+    fn step_to(&self, i: usize, after: Arc<V>, lock: Site, saved: Option<Site>) -> Step<V> {
+        let before = self.servers[i].view.clone();
+        let origin = Origin::capture(self.first_id + i, Some(lock), saved);
+        Step { server: i, kind: Kind::Change, follows_gap: false, before, after, origin }
+    }
+
+    fn all(&self) -> Servers<'_, V> {
+        Servers { all: &self.servers, read: &self.read, has_failed: &self.has_failed }
+    }
+
+    fn check_possible(&self, step: &Step<V>) -> Result<(), StopReason> {
+        let Some(why) = (self.rules.sanity_check)(step.after(), self.servers.len()) else {
+            return Ok(());
+        };
+        if step.before().is_none() {
+            let id = step.origin.id;
+            return Err(StopReason::Impossible(format!("the view of S{id} is impossible: {why}")));
+        }
+        let broken = step.broke_in(why, |_| String::new());
+        let broken = broken.or_wrong_view("it must show the state on which the server acts");
+        Err(StopReason::Broken("a server's state stays possible", broken))
+    }
+
+    fn evaluate(&self, step: &Step<V>) -> Result<(), StopReason> {
+        let servers = self.all();
+        let loaded = self.servers[step.server].loaded.filter(|_| step.origin.lock.is_none());
+        self.rules.checks.iter().try_for_each(|(name, check)| {
+            check(&self.rules.memory, step, &servers)
+                .map_err(|it| StopReason::Broken(name, Broken { loaded, ..it }))
+        })
+    }
+
+    fn check(&mut self, step: &Step<V>) -> Result<(), StopReason> {
+        self.check_possible(step)?;
+        let verdict = self.evaluate(step);
+        (self.rules.remember)(&mut self.rules.memory, step);
+        match self.servers[step.server].interrupted.take_if(|_| step.kind == Kind::Start) {
+            // The start has only restored what that step has saved.
+            Some(Err(cause)) if verdict.is_err() => Err(cause),
+            _ => verdict,
+        }
+    }
+
+    /// Checks the step that was saving when the machine failed. The save may have reached the disk.
+    fn check_interrupted(&mut self, i: usize, lock: Site, saved: Site) {
+        if self.servers[i].lifecycle == Lifecycle::Running
+            && self.servers[i].interrupted.is_none()
+            && let Some(view) = (self.read)(i)
+        {
+            let step = self.step_to(i, Arc::new(view), lock, Some(saved));
+            let verdict = self.check_possible(&step).and_then(|()| self.evaluate(&step));
+            self.servers[i].interrupted = Some(verdict);
+        }
+    }
+
+    /// Checks what a thread has done under a lock.
+    fn on_unlock(&mut self, i: usize, thread: u32, lock: Site) -> Result<(), StopReason> {
+        let saved = self.servers[i].saved.filter(|&(its, _)| its == thread).map(|(_, site)| site);
+        if let Some(saved) = saved
+            && (self.has_failed)(i)
+        {
+            self.check_interrupted(i, lock, saved);
+        }
+        let step = self.read_step(i, Some(lock), saved)?;
+        if labrt::trace::is_recorded()
+            && let Some(view) = self.servers[i].view.clone()
+        {
+            let latest = step.clone().unwrap_or_else(|| self.step_to(i, view, lock, saved));
+            let thread_steps = &mut self.servers[i].thread_steps;
+            thread_steps.insert(thread, latest);
+            if thread_steps.len() > MAX_UNREPLIED {
+                thread_steps.pop_first();
+            }
+        }
+        let Some(step) = step else { return Ok(()) };
+        self.check(&step)?;
+        self.servers[i].saved = None;
+        let unreplied = &mut self.servers[i].unreplied;
+        if unreplied.len() == MAX_UNREPLIED {
+            unreplied.pop_front();
+        }
+        unreplied.extend((step.kind == Kind::Change).then_some((thread, step)));
+        Ok(())
+    }
+}
+
+impl<V: PartialEq + Send + Sync, M: Send> Monitor for ClusterMonitor<V, M> {
+    fn on_event(&mut self, id: usize, event: Event) -> Result<(), StopReason> {
+        let Some(i) = id.checked_sub(self.first_id).filter(|&i| i < self.servers.len()) else {
+            return Ok(());
+        };
+        match event {
+            Event::Boot => {
+                let missed_steps = self.servers[i].lifecycle == Lifecycle::DownUnseen;
+                self.servers[i].lifecycle = Lifecycle::Starting { missed_steps };
+                self.read_step(i, None, None)?.map_or(Ok(()), |step| self.check(&step))?;
+            }
+            Event::Thread(thread, What::Unlock(lock)) => self.on_unlock(i, thread, lock)?,
+            Event::Thread(thread, What::Save(site)) => self.servers[i].saved = Some((thread, site)),
+            Event::Thread(_, What::Load(site)) => self.servers[i].loaded = Some(site),
+            Event::Thread(thread, What::Reply) => {
+                if let Some(step) = self.servers[i].thread_steps.remove(&thread) {
+                    self.servers[i].replied = Some(step);
+                }
+                let is_its = |(its, _): &(u32, _)| *its == thread;
+                while let Some(at) = self.servers[i].unreplied.iter().position(is_its) {
+                    let (_, step) = self.servers[i].unreplied.remove(at).expect("it is there");
+                    self.check(&Step { kind: Kind::Reply, ..step })?;
+                }
+            }
+            Event::Thread(..) => {}
+            Event::Stop => {
+                let is_known = self.all().is_known(i);
+                self.servers[i].lifecycle =
+                    if is_known { Lifecycle::Down } else { Lifecycle::DownUnseen };
+                self.servers[i].unreplied.clear();
+            }
+        }
+        Ok(())
+    }
+
+    fn unused_rule(&self) -> Option<&'static str> {
+        self.failed_reads?;
+        self.rules.checks.first().map(|(name, _)| *name)
+    }
+}

@@ -1,0 +1,285 @@
+//! Dispatches server events to invariant monitors, and turns violations into failures or warnings.
+
+use std::collections::BTreeMap;
+use std::panic::Location;
+use std::sync::Arc;
+
+use labrt::Clock;
+use labrt::steps::What;
+use record::debug::without_middle;
+use record::{Breach, FailureKind, Finding, Rule};
+
+use super::handbook;
+use super::monitor::{ClusterMonitor, Event, Monitor, StopReason};
+use super::step::{Alternative, Broken};
+use crate::run::context::Context;
+use crate::run::locks::Shared;
+use crate::run::options::RunOptions;
+use crate::run::output::Warning;
+
+/// The number of characters that a report keeps at each end of a view or a message.
+const EDGE_CHARS: usize = 150;
+
+/// Follows each verdict that rests on views, because the tester cannot check them.
+pub(crate) const VIEW_CAVEAT: &str =
+    "this verdict assumes that each state view is correct and up to date; LAB_VIEWS=0 ignores them";
+
+/// The checks of all clusters of a run.
+#[derive(Default)]
+pub(crate) struct Checks(Shared<State>);
+
+#[derive(Default)]
+struct State {
+    /// The numbered rules that the test checks.
+    cited_rules: Vec<Rule>,
+    monitors: Vec<Box<dyn Monitor>>,
+    /// Whether a violation is only a warning.
+    is_lenient: bool,
+    /// Whether only a replay compares the replicas.
+    defers_replicas: bool,
+    /// Caches whether a file is framework code, keyed by the address of its name.
+    framework_cache: BTreeMap<usize, bool>,
+    /// A rule that could not be checked, because the servers show no view.
+    unchecked: Option<&'static str>,
+    /// Whether some server has shown a view.
+    has_view: bool,
+    /// The violation and its report lines.
+    breach: Option<(Breach, Vec<String>)>,
+}
+
+impl Context {
+    /// Names the numbered rules that this test checks, as in `raft-2a:1,4 raft-2b:3`. Before each
+    /// colon stands a chapter in `book/src/labs`. The finding of a failure lists them.
+    ///
+    /// # Panics
+    ///
+    /// If the list is malformed.
+    pub fn checks_rules(&self, list: &str) {
+        let cited_rules = handbook::parse(list);
+        self.checks().0.with(|state| state.cited_rules.extend(cited_rules));
+    }
+
+    /// The rules passed to [`checks_rules`](Self::checks_rules).
+    pub(crate) fn rules(&self) -> Vec<Rule> {
+        self.checks().0.with(|state| state.cited_rules.clone())
+    }
+
+    pub(crate) fn checks(&self) -> &Checks {
+        self.extension()
+    }
+}
+
+impl Checks {
+    /// Downgrades violations to warnings, because the course grades only what clients can see.
+    pub(crate) fn be_lenient(&self) {
+        self.0.with(|state| state.is_lenient = true);
+    }
+
+    pub(crate) fn is_lenient(&self) -> bool {
+        self.0.with(|state| state.is_lenient)
+    }
+
+    /// Leaves the comparison of replicas to the replay of a failure, because it is slow.
+    pub(crate) fn defer_replicas(&self) {
+        self.0.with(|state| state.defers_replicas = true);
+    }
+
+    pub(crate) fn defers_replicas(&self) -> bool {
+        self.0.with(|state| state.defers_replicas)
+    }
+
+    /// Returns the violation and its report lines.
+    pub(crate) fn violation(&self) -> Option<(Breach, Vec<String>)> {
+        self.0.with(|state| state.breach.clone())
+    }
+
+    /// Returns the hint to implement a state view, if no server has one.
+    pub(crate) fn view_hint(&self) -> Option<String> {
+        let rule = self.0.with(|state| {
+            if state.has_view
+                || state.monitors.iter().any(|monitor| monitor.unused_rule().is_none())
+            {
+                return None;
+            }
+            state
+                .unchecked
+                .or_else(|| state.monitors.iter().find_map(|monitor| monitor.unused_rule()))
+        });
+        let page = handbook::chapter_path(&handbook::rule(rule?)?);
+        Some(format!("with a view, the tests could name the step that breaks a rule: see {page}"))
+    }
+}
+
+/// Starts checking a cluster's invariants, if enabled. `living` has the ids of running servers.
+pub(crate) fn add_monitor<V, M>(
+    context: &Context,
+    mut monitor: ClusterMonitor<V, M>,
+    mut living: impl Iterator<Item = usize>,
+) where
+    V: PartialEq + Send + Sync + 'static,
+    M: Send + 'static,
+{
+    if labrt::clock() != Clock::Virtual || !RunOptions::views_enabled() {
+        return;
+    }
+    context.describe(context.sampler().add_budget(&monitor.rules.budget, "no rules were checked"));
+    if let Some(end) = living.find_map(|id| monitor.on_event(id, Event::Boot).err()) {
+        return handle_stop(context, end);
+    }
+    context.checks().0.with(|state| state.monitors.push(Box::new(monitor)));
+    let context = context.clone();
+    labrt::steps::watch(Some(Arc::new(move |action| {
+        on_event(&context, action.server, Event::Thread(action.thread, action.what));
+    })));
+}
+
+/// Passes a server's event to the monitors.
+///
+/// # Panics
+///
+/// If a rule is broken, except in a test of the course.
+pub(crate) fn on_event(context: &Context, id: usize, event: Event) {
+    let Err(end) = context.checks().0.with(|state| state.on_event(id, event)) else { return };
+    if context.checks().0.with(|state| state.monitors.is_empty()) {
+        labrt::steps::watch(None);
+    }
+    handle_stop(context, end);
+}
+
+fn handle_stop(context: &Context, end: StopReason) {
+    match end {
+        StopReason::Broken(rule, broken) => report_violation(context, rule, &broken),
+        StopReason::Impossible(why) => {
+            context.warn(&format!("{why}; so the rules are not checked"));
+        }
+        StopReason::NoViews | StopReason::OverBudget => {}
+    }
+}
+
+impl State {
+    /// Passes an event to the monitors, and removes one that stops.
+    fn on_event(&mut self, id: usize, event: Event) -> Result<(), StopReason> {
+        if matches!(event, Event::Thread(_, What::Unlock(at) | What::Save(at)) if self.ignores(at))
+        {
+            return Ok(());
+        }
+        let mut results =
+            self.monitors.iter_mut().map(|monitor| monitor.on_event(id, event)).enumerate();
+        let Some((at, Err(end))) = results.find(|(_, result)| result.is_err()) else {
+            return Ok(());
+        };
+        let unchecked = self.monitors.remove(at).unused_rule();
+        self.has_view |= unchecked.is_none();
+        self.unchecked = self.unchecked.or(unchecked);
+        if matches!(end, StopReason::Broken(..)) {
+            // Whatever follows may be a consequence.
+            self.monitors.clear();
+        }
+        Err(end)
+    }
+
+    fn ignores(&mut self, lock: &Location<'_>) -> bool {
+        let address = lock.file().as_ptr().addr();
+        *self.framework_cache.entry(address).or_insert_with(|| labrt::is_framework(lock.file()))
+    }
+}
+
+fn report_violation(context: &Context, rule: &'static str, broken: &Broken) {
+    let origin = &broken.origin;
+    let mut breach = Breach::default();
+    breach.rule = rule.to_owned();
+    breach.server = origin.id as u64;
+    breach.nanos = origin.time.as_nanos() as u64;
+    breach.noticed = labrt::time::peek().as_nanos() as u64;
+    breach.place = origin.lock.map(location);
+    breach.diverged = broken.diverged;
+    breach.from_view = true;
+    let mut lines = violation_lines(rule, broken);
+    lines.push(VIEW_CAVEAT.to_owned());
+    if let Some(doubt) = &broken.doubt {
+        context.hint(describe_alternative(doubt));
+    }
+    // Only a recorded run has the thread and the contents of the message.
+    context.explain_in_replay();
+    let subject = Warning::subject_of(&breach);
+    let is_lenient = context.checks().0.with(|state| {
+        state.breach = Some((breach, lines.clone()));
+        state.is_lenient
+    });
+    if is_lenient {
+        let location =
+            origin.lock.map(|lock| format!(" (at {})", location(lock))).unwrap_or_default();
+        return context.warn_about(subject, &format!("{}{location}\n{VIEW_CAVEAT}", lines[0]));
+    }
+    let mut finding = Finding::new(FailureKind::BrokenRule).servers([origin.id]);
+    finding.check = origin.lock.map(location);
+    crate::raise(finding, lines[0].clone());
+}
+
+/// Describes a violation. The first line does not depend on whether the run is recorded.
+fn violation_lines(rule: &str, broken: &Broken) -> Vec<String> {
+    let Broken { text, origin, before, after, loaded, .. } = broken;
+    let numbered = handbook::rule(rule);
+    let name = numbered.as_ref().map_or_else(
+        || format!("the rule that {rule}"),
+        |rule| format!("rule {} of {}", rule.number, handbook::chapter_path(rule)),
+    );
+    let thread = origin.thread.as_ref().map(|name| format!("thread {name}, ")).unwrap_or_default();
+    let step = match origin.lock {
+        Some(lock) => format!("{thread}under the lock at {}", location(lock)),
+        None => "its start".to_owned(),
+    };
+    let step = format!("at {:.3} s, {step}", origin.time.as_secs_f64());
+    let short = |text: &String| without_middle(text, EDGE_CHARS);
+    let saved =
+        origin.saved.map_or("nothing in this step".into(), |at| format!("at {}", location(at)));
+    let details = [
+        ("rule", numbered.and_then(|rule| handbook::text(&rule))),
+        ("step", Some(step)),
+        ("message", origin.lock.and(origin.message.as_ref()).map(|it| short(&plain_message(it)))),
+        ("before", before.as_ref().filter(|view| !view.is_empty()).map(short)),
+        ("after", Some(after).filter(|view| !view.is_empty()).map(short)),
+        ("saved", loaded.and(origin.lock).map(|_| saved)),
+        ("loaded", loaded.map(|site| format!("at {}", location(site)))),
+    ];
+    let line = |(label, text): (&str, Option<String>)| Some(format!("  {label:7} {}", text?));
+    let first = format!("S{} breaks {name}: {text}", origin.id);
+    let mut all = vec![first];
+    all.extend(details.into_iter().filter_map(line));
+    all
+}
+
+fn describe_alternative(doubt: &Alternative) -> String {
+    match doubt {
+        Alternative::View(advice) => format!("the view itself may be wrong: {advice}"),
+        Alternative::Step(rule, other) => {
+            format!("perhaps {}", violation_lines(rule, other).join("\n"))
+        }
+    }
+}
+
+/// Reformats the JSON in a message's description in the style of a trace summary.
+fn plain_message(text: &str) -> String {
+    match (text.find('{'), text.rfind('}')) {
+        (Some(from), Some(to)) if from < to => {
+            format!("{}{}{}", &text[..=from], story::message(&text[from..=to]), &text[to..])
+        }
+        _ => text.to_owned(),
+    }
+}
+
+fn location(lock: &Location<'_>) -> String {
+    format!("{}:{}", printing::with_slashes(lock.file()), lock.line())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_contents_of_a_message_lose_their_json() {
+        let json = r#"the reply {"ok":true} of S0 to A.B {"key":"a:b","nr":[1,2]}, sent at a.rs:3"#;
+        let plain = r#"the reply {ok=true} of S0 to A.B {key="a:b", nr=[1, 2]}, sent at a.rs:3"#;
+        assert_eq!(plain_message(json), plain);
+    }
+}

@@ -1,0 +1,49 @@
+//! Lets a test write its own failure report when its harness knows more than the trace shows.
+
+use record::Breach;
+
+use crate::run::context::Context;
+
+/// A custom failure report, which replaces the trace summary.
+#[derive(Debug, Default)]
+#[doc(alias = "custom report")]
+pub struct Account {
+    /// The rule that broke first, as in `paxos:3`.
+    pub rule: Option<String>,
+    /// The index of its sentence that is broken.
+    pub sentence: usize,
+    /// Whether the seed reproduces the run only on Linux.
+    pub needs_linux: bool,
+    /// The line of the code under test that broke it.
+    pub place: Option<String>,
+    /// The value of `LAB_GREP` that the report suggests.
+    pub search: Option<String>,
+    /// The lines that begin the report: the first thing that went wrong.
+    pub fact: Vec<String>,
+    /// The lines that follow the message of the failure.
+    pub lines: Vec<String>,
+}
+
+/// Builds the custom report after the run.
+pub(crate) type Reporter = Box<dyn FnOnce() -> Account + Send>;
+
+impl Context {
+    /// Sets the custom reporter. It runs like the callbacks of [`describe`](Self::describe).
+    #[doc(hidden)]
+    pub fn tell_by(&self, reporter: impl FnOnce() -> Account + Send + 'static) {
+        // The earlier function may own objects of the simulation, so drop it without the lock.
+        drop(self.reporter().with(|slot| slot.replace(Box::new(reporter))));
+    }
+}
+
+impl Account {
+    /// Converts the broken rule for a finding. `nanos` is the time of the failure.
+    pub(crate) fn breach(&self, nanos: u64) -> Option<Breach> {
+        let mut breach = Breach::default();
+        breach.rule = self.rule.clone()?;
+        breach.place.clone_from(&self.place);
+        breach.nanos = nanos;
+        breach.noticed = nanos;
+        Some(breach)
+    }
+}

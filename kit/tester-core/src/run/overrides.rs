@@ -1,0 +1,128 @@
+//! Parses `LAB_EDITS`, which modifies the run that a seed produces. `lab explain` sets it to shrink
+//! a failure; see `docs/bundle.md`.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use labrt::thread::sleep;
+use labrt::time::{self, Duration};
+use labrt::{Cause, Variables};
+
+use crate::faults::sweep::Injection;
+use crate::run::context::Context;
+use crate::run::options::RunOptions;
+use crate::run::size_limits::Amount;
+
+/// The cause with which a run ends early. It is not a failure: the history is checked now.
+pub(crate) struct EarlyEnd;
+
+impl EarlyEnd {
+    pub(crate) fn raise(self) -> ! {
+        Cause::Own(Arc::new(self)).raise("the run has ended early".to_owned())
+    }
+}
+
+/// The edits of a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Edits {
+    /// The value of the variable.
+    pub(crate) text: String,
+    /// See [`labrt::fork`].
+    pub(crate) forks: Vec<(Duration, u64)>,
+    /// The indexes of the random faults to skip.
+    pub(crate) skipped: Vec<u64>,
+    /// Whether a bundle needs only the trace summary, which saves a replay.
+    pub(crate) is_only_told: bool,
+    /// Whether systematic fault injection runs all its trials despite the edits.
+    pub(crate) sweeps: bool,
+    /// The faults to inject into the workload.
+    pub(crate) faults: Vec<Injection>,
+    /// Whether an unreliable network only delays messages.
+    pub(crate) is_lossless: bool,
+    /// The largest numbers of servers, clients and operations.
+    pub(crate) limits: BTreeMap<Amount, NonZeroUsize>,
+    /// From this time on, no recorded call begins.
+    end: Option<Duration>,
+    /// The clients that make no calls, if there is an `end`.
+    muted: Vec<u64>,
+    /// Marks a shrinking attempt, which stops at this time and prints no report.
+    pub stop: Option<Duration>,
+    /// A shrinking attempt stops after this many calls.
+    pub(crate) calls: Option<u64>,
+    /// From this time on, the trace has the states of the servers.
+    pub(crate) states: Option<Duration>,
+    /// The low bits of the run's trace hash when `lab explain` found it.
+    pub(crate) hash: Option<u32>,
+}
+
+impl Context {
+    /// Returns whether the clients should begin no more calls, because `lab explain` wants to
+    /// know if the history is already wrong. Ask this in a test that records its history
+    /// itself. Has no effect on the run.
+    pub fn ends_early(&self) -> bool {
+        RunOptions::edits().end.is_some_and(|end| time::peek() >= end)
+    }
+}
+
+impl Edits {
+    /// Reads the variable.
+    pub(crate) fn read(variables: &mut Variables) -> Result<Self, String> {
+        let edits = variables.read("LAB_EDITS", "what `lab explain` has printed", Self::parse)?;
+        Ok(edits.unwrap_or_default())
+    }
+
+    fn parse(text: &str) -> Option<Self> {
+        let time = |text: &str| text.parse().ok().map(Duration::from_micros);
+        let mut edits = Edits { text: text.to_owned(), ..Edits::default() };
+        for edit in text.split_terminator(',') {
+            match Vec::from_iter(edit.split(':'))[..] {
+                ["fork", at, seed] => edits.forks.push((time(at)?, seed.parse().ok()?)),
+                ["skip", fault] => edits.skipped.push(fault.parse().ok()?),
+                ["fault", point, kind, steps] => {
+                    edits.faults.push(Injection::parse(point, kind, steps)?);
+                }
+                ["story"] => edits.is_only_told = true,
+                ["sweep"] => edits.sweeps = true,
+                ["lossless"] => edits.is_lossless = true,
+                ["servers", max] => _ = edits.limits.insert(Amount::Servers, max.parse().ok()?),
+                ["clients", max] => _ = edits.limits.insert(Amount::Clients, max.parse().ok()?),
+                ["ops", max] => _ = edits.limits.insert(Amount::Operations, max.parse().ok()?),
+                ["end", at] => edits.end = Some(time(at)?),
+                ["mute", client] => edits.muted.push(client.parse().ok()?),
+                ["stop", at] => edits.stop = Some(time(at)?),
+                ["calls", max] => edits.calls = Some(max.parse().ok()?),
+                ["states", at] => edits.states = Some(time(at)?),
+                ["hash", hash] => edits.hash = Some(u32::from_str_radix(hash, 16).ok()?),
+                _ => return None,
+            }
+        }
+        Some(edits)
+    }
+
+    /// Returns whether shrinking left only single servers, which completed no operation. Such a
+    /// failure is ignored: many Raft implementations do nothing without peers, which would look
+    /// like any other lack of progress.
+    pub(crate) fn is_stuck_without_peers(&self, context: &Context) -> bool {
+        self.stop.is_some()
+            && self.limits.get(&Amount::Servers) == Some(&NonZeroUsize::MIN)
+            && context.totals().is_some_and(|totals| totals.peers == 1)
+            && context.ops() == 0
+    }
+
+    /// Returns if a client may begin a recorded call. Otherwise ends the run as soon as no
+    /// call is in progress, because only then is the history complete.
+    pub fn admit(&self, client: usize, in_progress: &AtomicU64) {
+        let Some(end) = self.end else { return };
+        if self.muted.contains(&(client as u64)) {
+            sleep(end.saturating_sub(time::peek()));
+        }
+        if time::peek() >= end {
+            while in_progress.load(Relaxed) > 0 {
+                sleep(Duration::from_millis(1));
+            }
+            EarlyEnd.raise();
+        }
+    }
+}

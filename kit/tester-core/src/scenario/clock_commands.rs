@@ -1,0 +1,216 @@
+//! Implements the scenario commands that advance time. Each is an *exchange*: some clocks run while
+//! a policy delivers, drops or keeps each message.
+
+use labrpc::Message;
+use labrt::time::Duration;
+use labrt::{clocks, thread};
+
+use super::controller::Stage;
+use super::participants::name;
+use super::pending_messages::Envelope;
+use crate::ms;
+
+/// The clocks run in steps of this length, and a message takes one step.
+const CLOCK_STEP: Duration = ms(5);
+
+/// An exchange is quiet if it has only repeated its messages for this time.
+const QUIET_PERIOD: Duration = ms(1000);
+
+/// The limit of a command that waits for a message or for silence.
+const COMMAND_TIMEOUT: Duration = ms(10_000);
+
+/// A delivery decision: what an exchange does with a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(alias = "delivery decision")]
+pub enum Fate {
+    /// The message is delivered.
+    Arrives,
+    /// The message is lost.
+    Lost,
+    /// The message stays.
+    Waits,
+}
+
+impl Fate {
+    /// Returns a policy that delivers one party's calls to `peers` and to itself, with their
+    /// replies, and drops its other calls. `others` applies to the calls of all other parties.
+    pub fn of_calls(caller: usize, peers: &[usize], others: Fate) -> impl Fn(&Message) -> Fate {
+        move |message| match message.callee() {
+            _ if message.caller() != Some(caller) => others,
+            Some(callee) if callee == caller || peers.contains(&callee) => Fate::Arrives,
+            _ => Fate::Lost,
+        }
+    }
+}
+
+/// When an exchange ends without its goal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Limit {
+    /// When its clocks have run for this time.
+    Time(Duration),
+    /// When its messages have only repeated for a second, or else after ten seconds.
+    Quiet,
+}
+
+/// What has arrived in an exchange.
+#[derive(Default)]
+struct Traffic {
+    /// The distinct messages, each with its link.
+    seen: Vec<((usize, usize), Vec<u8>)>,
+    /// The time since the latest of them.
+    silence: Duration,
+    has_failed_calls: bool,
+}
+
+impl Traffic {
+    fn add(&mut self, envelope: &Envelope) {
+        let message = (envelope.link(), envelope.message.bytes());
+        if !self.seen.contains(&message) {
+            self.seen.push(message);
+            self.silence = Duration::ZERO;
+        }
+    }
+}
+
+impl Stage {
+    /// Runs a party's clock until it sends a message.
+    pub fn tick(&self, party: usize) {
+        let before = self.count_sent(party);
+        let has_sent =
+            self.exchange(&[party], Limit::Time(COMMAND_TIMEOUT), &|_| Fate::Waits, &|| {
+                self.count_sent(party) > before
+            });
+        if !has_sent {
+            let party = name(party);
+            self.refuse(&format!(
+                "{party} has sent nothing to a running server in {COMMAND_TIMEOUT:?}"
+            ));
+        }
+        self.assign_ids();
+    }
+
+    /// Runs a party's clock for this time.
+    pub fn tick_for(&self, party: usize, time: Duration) {
+        self.exchange(&[party], Limit::Time(time), &|_| Fate::Waits, &|| false);
+        self.assign_ids();
+    }
+
+    /// Runs all clocks for this time, and delivers all messages that are not held.
+    pub fn run(&self, time: Duration) {
+        let mut parties = self.cast.all();
+        self.is_down.with(|is_down| parties.retain(|&party| is_down.get(party) != Some(&true)));
+        self.exchange(&parties, Limit::Time(time), &|_| Fate::Arrives, &|| false);
+        self.assign_ids();
+    }
+
+    /// Runs the clocks of these parties, and gives each message that is not held its `fate`. Returns
+    /// true as soon as `goal` does, and false at the limit. The remaining messages still wait.
+    ///
+    /// Some servers make one call at a time, so a held message would block its link. If no call has
+    /// come on such a link when the exchange gets quiet, the held call fails.
+    pub fn exchange(
+        &self,
+        parties: &[usize],
+        limit: Limit,
+        fate: &dyn Fn(&Message) -> Fate,
+        goal: &dyn Fn() -> bool,
+    ) -> bool {
+        parties.iter().for_each(|&party| self.check_up(party));
+        let mut left = if let Limit::Time(time) = limit { time } else { COMMAND_TIMEOUT };
+        let mut traffic = Traffic::default();
+        while !goal() && !self.route_pending(&mut traffic, fate, goal) {
+            if traffic.silence >= QUIET_PERIOD {
+                self.unblock(&mut traffic, fate);
+            }
+            if left.is_zero() || (limit == Limit::Quiet && traffic.silence >= QUIET_PERIOD) {
+                return false;
+            }
+            let step = left.min(CLOCK_STEP);
+            self.advance(parties, step);
+            left -= step;
+            traffic.silence += step;
+        }
+        true
+    }
+
+    /// Exchanges a server's calls with some peers, for up to twelve seconds. A peer may reject them
+    /// until its own timeout expires, so the peers' clocks also run every three seconds.
+    pub fn persuade(
+        &self,
+        server: usize,
+        peers: &[usize],
+        others: Fate,
+        goal: &dyn Fn() -> bool,
+    ) -> bool {
+        peers.iter().for_each(|&peer| self.check_up(peer));
+        let fate = Fate::of_calls(server, peers, others);
+        for round in 0..4 {
+            if round == 1 {
+                self.say("this takes long, so the clocks of the peers run now and then");
+            }
+            if round > 0 {
+                self.advance(peers, ms(500));
+            }
+            if self.exchange(&[server], Limit::Time(ms(3000)), &fate, goal) {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Lets the held calls of a party fail, and returns whether there were any. A server may go on
+    /// with its heartbeats while its real work waits for such a call.
+    pub fn fail_held_calls_of(&self, party: usize) -> bool {
+        self.fail_held_calls(&|held| held.endpoints().0 == party)
+    }
+
+    /// Applies `fate` to the pending messages. Stops and returns true once `goal` holds.
+    fn route_pending(
+        &self,
+        traffic: &mut Traffic,
+        fate: &dyn Fn(&Message) -> Fate,
+        goal: &dyn Fn() -> bool,
+    ) -> bool {
+        self.lose_all(&|envelope| fate(&envelope.message) == Fate::Lost);
+        let mut arriving = self.queue.with(|queue| {
+            queue.take(&|envelope| !envelope.is_held && fate(&envelope.message) == Fate::Arrives)
+        });
+        while let Some(first) = (0..arriving.len()).min_by_key(|&i| arriving[i].link()) {
+            let envelope = arriving.remove(first);
+            traffic.add(&envelope);
+            self.deliver_one(envelope);
+            if goal() {
+                self.queue.with(|queue| _ = queue.envelopes.splice(..0, arriving));
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Fails the held calls that may block a link of the exchange, once.
+    fn unblock(&self, traffic: &mut Traffic, fate: &dyn Fn(&Message) -> Fate) {
+        if std::mem::replace(&mut traffic.has_failed_calls, true) {
+            return;
+        }
+        if self.fail_held_calls(&|held| {
+            fate(&held.message) == Fate::Arrives
+                && traffic.seen.iter().all(|(link, _)| *link != held.endpoints())
+        }) {
+            traffic.silence = Duration::ZERO;
+        }
+    }
+
+    /// Runs some clocks, and waits until all threads wait.
+    pub(super) fn advance(&self, parties: &[usize], time: Duration) {
+        parties.iter().copied().for_each(clocks::resume);
+        thread::sleep(time);
+        parties.iter().copied().for_each(clocks::stop);
+        self.settle();
+    }
+
+    fn count_sent(&self, party: usize) -> usize {
+        self.queue.with(|queue| {
+            queue.envelopes.iter().filter(|envelope| envelope.link().0 == party).count()
+        })
+    }
+}

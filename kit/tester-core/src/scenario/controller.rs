@@ -1,0 +1,392 @@
+//! Controls a scenario's messages (deliver, drop, copy, hold), and calls its servers directly.
+
+use std::fmt;
+use std::sync::Arc;
+
+use labrt::time::Duration;
+use labrt::{Clock, clocks, thread, trace};
+use record::Finding;
+
+use super::participants::{Cast, MAX_SERVERS, name};
+use super::pending_messages::{Envelope, MessageQueue, Messages};
+use super::transcript::{AbortReason, Transcript};
+use crate::rules::handbook;
+use crate::run::context::{Context, OnLeak};
+use crate::run::locks::Shared;
+use crate::run::overrides::EarlyEnd;
+use crate::{finding, ms};
+
+/// The limit of a scenario on the run's clock. The simulator's own limit is 600 s.
+const TIME_LIMIT: Duration = Duration::from_secs(500);
+
+/// Each pending message occupies a thread.
+const MAX_PENDING: usize = 1000;
+
+const POLL_INTERVAL: Duration = Duration::from_micros(100);
+
+/// A server that is still busy after this many polls (100,000 operations) is spinning.
+const MAX_POLLS: usize = 1000;
+
+/// How many milliseconds of its server's clock a direct call may take.
+const CALL_TIMEOUT_MS: u64 = 1000;
+
+/// The scenario controller, which owns the clocks and pending messages. Parties are identified by
+/// [number](super::client).
+///
+/// When the stage is dropped, all clocks run again. Drop it before the cluster, whose servers may
+/// need their clocks to stop.
+#[doc(alias = "scenario controller")]
+pub struct Stage {
+    context: Context,
+    pub(super) cast: Cast,
+    pub(super) queue: Arc<Shared<MessageQueue>>,
+    pub(super) is_down: Shared<Vec<bool>>,
+    pub(super) may_stop_early: Shared<bool>,
+    /// The limit for the whole scenario.
+    pub(super) max_messages: u64,
+    /// The lab's [`REPLY_RULE`](super::Lab::REPLY_RULE).
+    pub(super) reply_rule: Option<&'static str>,
+    /// The first callback that was dropped. Often only a later command fails for lack of it.
+    dropped_callback: Shared<Option<String>>,
+    transcript: Arc<Shared<Transcript>>,
+}
+
+impl Stage {
+    /// Creates a stage that gets all messages of the test's next network.
+    pub(super) fn new(context: &Context, cast: Cast, transcript: Arc<Shared<Transcript>>) -> Self {
+        assert!(
+            labrt::clock() == Clock::Virtual,
+            "a scenario needs `tester::test_in_virtual_time`"
+        );
+        assert!(cast.servers <= MAX_SERVERS, "a scenario has at most {MAX_SERVERS} servers");
+        // The check in `settle` comes first, and has the better message.
+        context.set_limit(TIME_LIMIT + Duration::from_secs(10));
+        // Scenarios are also for unfinished code, and other tests check this.
+        context.on_leak().with(|on_leak| *on_leak = OnLeak::Ignore);
+        let queue = Arc::<Shared<MessageQueue>>::default();
+        // The network outlives the run, but its messages must not.
+        let inbox = Arc::downgrade(&queue);
+        let receive = Box::new(move |message| {
+            if let Some(queue) = inbox.upgrade() {
+                queue.with(|queue| {
+                    queue.count += 1;
+                    queue.envelopes.push(Envelope::new(message));
+                });
+            }
+        });
+        context.inbox().with(|inbox| *inbox = Some(receive));
+        let is_down = Shared::new(vec![false; cast.servers]);
+        Stage {
+            context: context.clone(),
+            cast,
+            queue,
+            is_down,
+            may_stop_early: Shared::new(false),
+            max_messages: u64::MAX,
+            reply_rule: None,
+            dropped_callback: Shared::new(None),
+            transcript,
+        }
+    }
+
+    /// The test.
+    pub fn context(&self) -> &Context {
+        &self.context
+    }
+
+    /// The number of servers, including those that are down.
+    pub fn servers(&self) -> usize {
+        self.cast.servers
+    }
+
+    /// Delivers waiting messages, the oldest first. The replies to requests wait in turn.
+    pub fn deliver(&self, messages: Messages) {
+        self.take(messages).into_iter().for_each(|envelope| self.deliver_one(envelope));
+        self.assign_ids();
+    }
+
+    /// Loses waiting messages. Their calls fail when the clocks of the callers run.
+    pub fn drop(&self, messages: Messages) {
+        match messages {
+            Messages::Number(_) => self.take(messages).into_iter().for_each(|it| self.lose(it)),
+            _ => self.lose_all(&|envelope| envelope.matches(messages)),
+        }
+    }
+
+    /// Adds a copy of each of these requests.
+    pub fn copy(&self, messages: Messages) {
+        let mut envelopes = self.take(messages);
+        let copies =
+            Vec::from_iter(envelopes.iter().filter_map(|envelope| envelope.message.copy()));
+        if copies.is_empty() {
+            self.refuse("only a request can be copied, because a call returns only once");
+        }
+        envelopes.extend(
+            copies.into_iter().map(|copy| Envelope { is_copy: true, ..Envelope::new(copy) }),
+        );
+        self.queue.with(|queue| queue.envelopes.extend(envelopes));
+        self.settle();
+        self.assign_ids();
+    }
+
+    /// Puts waiting messages aside. Other commands then touch them only by their numbers.
+    pub fn hold(&self, messages: Messages) {
+        for envelope in self.take(messages) {
+            self.record(&|transcript| transcript.add("held", &envelope.heading()));
+            self.queue.with(|queue| queue.envelopes.push(Envelope { is_held: true, ..envelope }));
+        }
+        self.assign_ids();
+    }
+
+    /// Delivers held messages.
+    pub fn release(&self, messages: Messages) {
+        let held = self.queue.with(|queue| queue.take(&|it| it.is_held && it.matches(messages)));
+        if held.is_empty() {
+            self.refuse("no such message is held; `show` lists the messages");
+        }
+        held.into_iter().for_each(|envelope| self.deliver_one(envelope));
+        self.assign_ids();
+    }
+
+    /// Returns whether such a message waits, and is not held.
+    pub fn is_waiting(&self, is_wanted: &dyn Fn(&labrpc::Message) -> bool) -> bool {
+        self.queue
+            .with(|queue| queue.envelopes.iter().any(|it| !it.is_held && is_wanted(&it.message)))
+    }
+
+    /// Returns whether a message of one of this party's calls is held.
+    #[doc(hidden)]
+    pub fn holds_call_of(&self, party: usize) -> bool {
+        self.queue
+            .with(|queue| queue.envelopes.iter().any(|it| it.is_held && it.endpoints().0 == party))
+    }
+
+    /// Starts a thread of a party, and waits until all threads wait.
+    pub fn spawn(&self, party: usize, work: impl FnOnce() + Send + 'static) {
+        let server = (party < self.cast.servers).then_some(party);
+        thread::on_behalf_of(server, || {
+            thread::go(name(party), move || {
+                clocks::adopt(party);
+                work();
+            });
+        });
+        self.settle();
+    }
+
+    /// Calls a method of a server, and returns its result. The server's clock runs only if the
+    /// method waits.
+    pub fn call<T: Send + 'static>(
+        &self,
+        server: usize,
+        method: &str,
+        call: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
+        let result = Arc::new(Shared::new(None));
+        let slot = Arc::clone(&result);
+        self.spawn(server, move || {
+            let returned = call();
+            slot.with(|slot| *slot = Some(returned));
+        });
+        self.wait_for_call(server, method, &|| result.with(|result| result.is_some()));
+        result.with(Option::take).expect("the call has returned")
+    }
+
+    fn wait_for_call(&self, server: usize, method: &str, has_returned: &dyn Fn() -> bool) {
+        for _ in 0..CALL_TIMEOUT_MS {
+            if has_returned() {
+                return;
+            }
+            self.advance(&[server], ms(1));
+        }
+        thread::threads_of(server).into_iter().for_each(|thread| self.context.explain(thread.text));
+        let why = format!("`{method}` of S{server} does not return while the messages wait");
+        self.fail(finding!(Deadlock { servers: [server] }), &why)
+    }
+
+    /// Adds a line to what `lab play` prints.
+    pub fn say(&self, text: &str) {
+        self.record(&|transcript| transcript.remark(text.to_owned()));
+    }
+
+    /// Fails the test because a command cannot reach its goal. The report has the latest replies
+    /// and the dropped calls.
+    /// After `allow refusals`, the test ends here instead, and passes.
+    #[track_caller]
+    pub fn refuse(&self, why: &str) -> ! {
+        if self.may_stop_early.get() {
+            let note = format!("note: the scenario ends at this line, and passes: {why}");
+            self.say(&note);
+            let location = self.transcript.with(|transcript| transcript.location.clone());
+            self.context.print(&format!("{}\n    {note}", location.unwrap_or_default()));
+            EarlyEnd.raise();
+        }
+        self.abort(AbortReason::GoalUnreachable, why)
+    }
+
+    #[track_caller]
+    fn abort(&self, abort_reason: AbortReason, why: &str) -> ! {
+        self.transcript.with(|transcript| transcript.abort_reason = Some(abort_reason));
+        self.context.explain_in_replay();
+        for line in self.transcript.with(|transcript| transcript.evidence()) {
+            self.context.explain(line);
+        }
+        self.fail(finding!(NoProgress), why)
+    }
+
+    /// Fails the test unless `found` is `expected`. `what` is the first line of the failure.
+    #[track_caller]
+    pub fn expect(&self, what: &str, expected: &str, found: &str) {
+        if found != expected {
+            self.mismatch(what, expected, found);
+        }
+    }
+
+    /// Fails the test because an expectation is wrong.
+    #[track_caller]
+    pub fn mismatch(&self, what: &str, expected: &str, found: &str) -> ! {
+        let message = format!("{what}\nexpected: {expected}\nfound:    {found}");
+        self.fail(finding!(WrongResult { expected, found }), &message)
+    }
+
+    #[track_caller]
+    fn fail(&self, finding: Finding, message: &str) -> ! {
+        let waiting = self
+            .queue
+            .with(|queue| queue.envelopes.iter().find(|it| it.is_callback).map(Envelope::label));
+        if let Some(call) = self.dropped_callback.get().or(waiting)
+            && let Some(rule) = self.reply_rule.and_then(handbook::rule)
+        {
+            self.context.hint(format!(
+                "the scenario did not deliver {call}. If it is an answer, make it a return \
+                 value: see rule {} of {}",
+                rule.number,
+                handbook::chapter_path(&rule)
+            ));
+        }
+        match self.transcript.with(|transcript| transcript.location.take()) {
+            Some(location) => crate::raise(finding, format!("{location}: {message}")),
+            None => crate::raise(finding, message.to_owned()),
+        }
+    }
+
+    /// Fails the test if this party is a server that is down.
+    pub fn check_up(&self, party: usize) {
+        if self.is_down.with(|is_down| is_down.get(party) == Some(&true)) {
+            self.refuse(&format!("S{party} is down; `restart S{party}` starts it"));
+        }
+    }
+
+    /// Waits until all other threads wait.
+    pub(super) fn settle(&self) {
+        for poll in 0.. {
+            thread::sleep(POLL_INTERVAL);
+            self.context.check();
+            if self.queue.with(|queue| queue.envelopes.len()) > MAX_PENDING {
+                let why = format!("more than {MAX_PENDING} messages wait, which is the limit");
+                self.abort(AbortReason::LimitExceeded, &why);
+            }
+            if self.queue.with(|queue| queue.count) > self.max_messages {
+                self.abort(AbortReason::LimitExceeded, "the servers have sent too many messages");
+            }
+            let Some(busy) = clocks::busy_threads().pop() else { break };
+            if poll == MAX_POLLS {
+                self.context.explain(busy.text);
+                let party = busy.server.map_or("a client".to_owned(), name);
+                let hint = "wait with a sleep, a condition variable or a channel";
+                self.fail(finding!(TooCostly { hint }), &format!("{party} never rests"));
+            }
+        }
+        if labrt::time::peek() > TIME_LIMIT {
+            let why = format!("the clocks have run for {TIME_LIMIT:?}, which is the limit");
+            self.abort(AbortReason::LimitExceeded, &why);
+        }
+    }
+
+    pub(super) fn assign_ids(&self) {
+        self.queue.with(|queue| {
+            let new = queue.assign_ids();
+            self.record(&|transcript| transcript.add_waiting(new));
+        });
+    }
+
+    /// Removes the selected messages. Fails the command if there are none.
+    fn take(&self, messages: Messages) -> Vec<Envelope> {
+        self.assign_ids();
+        let takes_held = matches!(messages, Messages::Number(_));
+        let envelopes = self.queue.with(|queue| {
+            queue.take(&|envelope| envelope.matches(messages) && (takes_held || !envelope.is_held))
+        });
+        if envelopes.is_empty() {
+            self.refuse(
+                "no such message waits; `show` lists the messages, and `tick` makes new ones",
+            );
+        }
+        envelopes
+    }
+
+    /// Delivers a message, and lets its receiver handle it.
+    pub(super) fn deliver_one(&self, envelope: Envelope) {
+        let text = if trace::is_recorded() { envelope.to_string() } else { String::new() };
+        let mut obstacle = "the server is down";
+        if envelope.message.is_reply() {
+            self.record(&|transcript| transcript.add_reply(&envelope));
+            obstacle = "no call waits for it";
+        }
+        let (caller, callee) = envelope.endpoints();
+        let is_request = !envelope.message.is_reply();
+        let earlier = self.queue.with(|queue| queue.envelopes.len());
+        match envelope.message.deliver() {
+            true => self.record(&|transcript| transcript.add("arrives", &text)),
+            false => self.record(&|it| it.add("lost", &format!("{text} ({obstacle})"))),
+        }
+        self.settle();
+        self.queue.with(|queue| {
+            for new in &mut queue.envelopes[earlier..] {
+                new.is_callback =
+                    is_request && !new.message.is_reply() && new.endpoints() == (callee, caller);
+            }
+        });
+    }
+
+    pub(super) fn lose(&self, envelope: Envelope) {
+        self.record(&|transcript| transcript.add_dropped(&envelope));
+        if envelope.is_callback {
+            self.dropped_callback.with(|first| _ = first.get_or_insert_with(|| envelope.label()));
+        }
+        envelope.message.lose();
+    }
+
+    /// Loses the chosen messages, except those that are held.
+    pub(super) fn lose_all(&self, is_chosen: &dyn Fn(&Envelope) -> bool) {
+        for envelope in self.queue.with(|queue| queue.take(&|it| !it.is_held && is_chosen(it))) {
+            self.lose(envelope);
+        }
+    }
+
+    /// Lets the calls of the chosen held messages fail. Returns whether there are any.
+    pub(super) fn fail_held_calls(&self, is_chosen: &dyn Fn(&Envelope) -> bool) -> bool {
+        let mut held = self.queue.with(|queue| queue.take(&|it| it.is_held && is_chosen(it)));
+        held.iter_mut().for_each(|envelope| envelope.message.fail_call());
+        let has_any = !held.is_empty();
+        self.queue.with(|queue| queue.envelopes.extend(held));
+        has_any
+    }
+
+    pub(super) fn record(&self, write: &dyn Fn(&mut Transcript)) {
+        if trace::is_recorded() {
+            self.transcript.with(write);
+        }
+    }
+}
+
+impl Drop for Stage {
+    fn drop(&mut self) {
+        self.cast.all().into_iter().for_each(clocks::resume);
+    }
+}
+
+impl fmt::Debug for Stage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Stage").field("cast", &self.cast).finish_non_exhaustive()
+    }
+}

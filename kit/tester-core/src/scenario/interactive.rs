@@ -1,0 +1,142 @@
+//! Plays a scenario for `lab play`; [`record::scenario`] has the protocol.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use record::FailureKind;
+use record::bundle::{FACTS, FAILURE, FINDING, FORMAT, Facts, SERVERS};
+use record::scenario::{Ending, Event, Request};
+
+use super::player::{Observer, Player};
+use super::test_runner;
+use crate::driver::recording;
+use crate::driver::single_run::{Replay, StuckReporter, Test, run_once};
+use crate::report::bundle::Draft;
+use crate::report::hints;
+use crate::report::outcome::Outcome;
+use crate::report::{failure_report, logging};
+use crate::run::test_name::TestName;
+
+/// Answers the request in a file. With `LAB_BUNDLE`, also writes a bundle.
+pub(super) fn serve(name: TestName, player: &Player, request: &Path) {
+    let request = std::fs::read_to_string(request).expect("`lab play` has written its request");
+    let request: Request = serde_json::from_str(&request).expect("`lab play` has the same version");
+    send(&Event::Commands(player.help()));
+    let mut script = match player.read(&request.name, &request.text) {
+        Ok(script) => script,
+        Err(invalid) => return send(&Event::Invalid(invalid)),
+    };
+    let mut options = test_runner::options();
+    script.seed = request.seed.or(script.seed);
+    options.config.seed = script.seed.unwrap_or(options.config.seed);
+    send(&Event::Seed(options.config.seed));
+    let play = player.play;
+    let observer = Observer { listener: Some(send), ..Observer::default() };
+    let [run_observer, stuck_observer] = [observer.clone(), observer.clone()];
+    let test = test_runner::build_test(name, vec![script], move |context, script| {
+        play(context, script, &run_observer);
+    });
+    logging::install(&options);
+    // Only a recorded run has the contents of the messages.
+    let replay = Replay { recorder: Box::new(|_| {}), states: None, truncated_bytes: 0 };
+    let on_stuck: StuckReporter =
+        Box::new(move |outcome| _ = send_result(&stuck_observer, &outcome));
+    labrt::beside::show_replayed(true);
+    let outcome = run_once(&test, &options, Arc::default(), Some(replay), Some(on_stuck));
+    labrt::beside::show_replayed(false);
+    let report = send_result(&observer, &outcome);
+    if let Some(folder) = &options.bundle {
+        let written = write_bundle(folder, &test, &outcome, &request.name, &report);
+        written.expect("`lab play` has made the folder");
+    }
+}
+
+/// Writes the trace and the log of a replay.
+fn record(
+    draft: &Draft,
+    test: &Test,
+    first: &Outcome,
+    has_all_levels: bool,
+) -> io::Result<Outcome> {
+    let (recording, replay) = recording::start(draft, first, true, has_all_levels)?;
+    let again = run_once(test, &first.options, Arc::default(), Some(replay), None);
+    recording.finish(draft)?;
+    Ok(again)
+}
+
+/// Repeats a run for its timeline. Unlike a test's bundle, this one is about the file `name`.
+fn write_bundle(
+    folder: &Path,
+    test: &Test,
+    outcome: &Outcome,
+    name: &str,
+    report: &str,
+) -> io::Result<()> {
+    let mut draft = Draft::new(folder, outcome)?;
+    let again = record(&draft, test, outcome, true)?;
+    let mut warning = None;
+    if again.run.stats.hash != outcome.run.stats.hash {
+        warning = Some(recording::reduced_log_warning(&again));
+        draft = Draft::new(folder, outcome)?;
+        record(&draft, test, outcome, false)?;
+    }
+    draft.write(SERVERS, "")?;
+    let failure = outcome.failure();
+    if failure.is_some() {
+        draft.write(FAILURE, report)?;
+        draft.write(FINDING, outcome.finding.file())?;
+    }
+    let facts = Facts {
+        format: FORMAT,
+        package: Some(test.name.package.clone()),
+        test: name.to_owned(),
+        seed: Some(format!("{:#x}", outcome.options.config.seed)),
+        clock: "virtual".to_owned(),
+        verdict: Some(failure.map_or("passed", |_| "failed").to_owned()),
+        message: Some(failure.map_or("all lines have passed", |it| &it.message).to_owned()),
+        time_s: failure.map(|failure| failure.time.as_secs_f64()),
+        servers: outcome.totals.map(|totals| totals.servers),
+        warning,
+        ..Facts::default()
+    };
+    draft.write(FACTS, facts.text())?;
+    draft.write_timeline()?;
+    draft.finish().map(drop)
+}
+
+/// Sends the result and returns its report, which is short because the transcript has the steps.
+fn send_result(observer: &Observer, outcome: &Outcome) -> String {
+    let mut report = Vec::new();
+    if let Some(failure) = outcome.failure() {
+        report.extend(observer.transcript.with(|transcript| transcript.location.take()));
+        observer.flush();
+        match outcome.finding.kind {
+            FailureKind::BrokenRule => report.extend_from_slice(&outcome.breach),
+            _ => report.push(failure.message.clone()),
+        }
+        report.extend_from_slice(&outcome.run.notes);
+        if matches!(
+            outcome.finding.kind,
+            FailureKind::Panic | FailureKind::Todo | FailureKind::Stuck
+        ) {
+            report.extend(failure_report::location(outcome, failure));
+        }
+        report.extend(hints::for_finding(&outcome.finding));
+    } else {
+        // A line that stopped under `allow refusals` has not been flushed.
+        observer.flush();
+    }
+    let report = report.join("\n");
+    send(&Event::End(Ending {
+        seed: outcome.options.config.seed,
+        hash: outcome.run.stats.hash,
+        failure: outcome.failure().map(|_| outcome.finding.kind),
+        report: report.clone(),
+    }));
+    report
+}
+
+fn send(event: &Event) {
+    printing::raw_to_stderr(&event.line());
+}

@@ -1,0 +1,115 @@
+//! Stores a scenario's undelivered messages.
+
+use std::fmt;
+
+use labrpc::Message;
+
+use super::participants::name;
+
+/// The number of characters that a line keeps at each end of a message.
+const EDGE_CHARS: usize = 80;
+
+/// Selects pending messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Messages {
+    /// The message with this number.
+    Number(u64),
+    /// The requests and replies from the first party to the second.
+    Link(usize, usize),
+    /// The messages that `copy` has made.
+    Copies,
+    /// All messages.
+    All,
+}
+
+/// A message, and what the scenario knows about it.
+pub(super) struct Envelope {
+    pub(super) message: Message,
+    /// Only a message that outlasts a command gets a number. So the numbers stay small.
+    pub(super) number: Option<u64>,
+    pub(super) is_held: bool,
+    pub(super) is_copy: bool,
+    /// Whether this is a request that a callee has sent to its caller while it handled the call.
+    pub(super) is_callback: bool,
+}
+
+impl Envelope {
+    pub(super) fn new(message: Message) -> Self {
+        Envelope { message, number: None, is_held: false, is_copy: false, is_callback: false }
+    }
+
+    /// Returns the caller and the callee.
+    pub(super) fn endpoints(&self) -> (usize, usize) {
+        let parties = self.message.caller().zip(self.message.callee());
+        parties.expect("in a scenario, only servers and the clients of `Stage::spawn` make calls")
+    }
+
+    /// Returns the sender and the receiver.
+    pub(super) fn link(&self) -> (usize, usize) {
+        let (caller, callee) = self.endpoints();
+        if self.message.is_reply() { (callee, caller) } else { (caller, callee) }
+    }
+
+    pub(super) fn matches(&self, messages: Messages) -> bool {
+        match messages {
+            Messages::Number(number) => self.number == Some(number),
+            Messages::Link(from, to) => self.link() == (from, to),
+            Messages::Copies => self.is_copy,
+            Messages::All => true,
+        }
+    }
+
+    /// Describes the message without its content.
+    pub(super) fn heading(&self) -> String {
+        let number = self.number.map(|number| number.to_string()).unwrap_or_default();
+        format!("{number:>3} {}", self.label())
+    }
+
+    /// Names the sender, the receiver and the method.
+    pub(super) fn label(&self) -> String {
+        let (from, to) = self.link();
+        let request = self.message.content().filter(|_| !self.message.is_reply());
+        let (method, _) =
+            record::variant::named(self.message.method(), request.unwrap_or_default());
+        let method = method.rsplit('.').next().unwrap_or_default();
+        let reply = if self.message.is_reply() { " reply" } else { "" };
+        format!("{} → {} {method}{reply}", name(from), name(to))
+    }
+}
+
+impl fmt::Display for Envelope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let content = story::message(self.message.content().unwrap_or_default());
+        write!(f, "{}: {}", self.heading(), printing::without_middle(&content, EDGE_CHARS))
+    }
+}
+
+/// The pending messages, oldest first. Dropping one is a simulator operation, so no method does.
+#[derive(Default)]
+pub(super) struct MessageQueue {
+    pub(super) envelopes: Vec<Envelope>,
+    /// How many messages there have been.
+    pub(super) count: u64,
+    last_number: u64,
+}
+
+impl MessageQueue {
+    /// Removes the chosen messages.
+    pub(super) fn take(&mut self, is_chosen: &dyn Fn(&Envelope) -> bool) -> Vec<Envelope> {
+        self.envelopes.extract_if(.., |envelope| is_chosen(envelope)).collect()
+    }
+
+    /// Numbers the new messages and returns them. The order of the senders' threads depends on the
+    /// seed, so the numbers follow the links.
+    pub(super) fn assign_ids(&mut self) -> &[Envelope] {
+        self.envelopes
+            .sort_by_key(|envelope| (envelope.number.unwrap_or(u64::MAX), envelope.link()));
+        let first = self.envelopes.partition_point(|envelope| envelope.number.is_some());
+        for envelope in &mut self.envelopes[first..] {
+            self.last_number += 1;
+            envelope.number = Some(self.last_number);
+        }
+        &self.envelopes[first..]
+    }
+}

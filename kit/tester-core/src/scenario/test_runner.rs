@@ -1,0 +1,169 @@
+//! Runs scenarios as tests.
+
+use std::io::{self, ErrorKind};
+use std::panic::Location;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use labrt::Clock;
+use record::scenario::{EMPTY, EXTENSION, FOLDER, Invalid, OWN_FOLDER, REQUEST};
+
+use super::Lab;
+use super::player::{Observer, Player};
+use super::script::Script;
+use super::{interactive, random_search};
+use crate::driver::scenario_queue::ScenarioQueue;
+use crate::driver::single_run::Test;
+use crate::driver::{must_be_alone, run_test};
+use crate::run::context::Context;
+use crate::run::options::RunOptions;
+use crate::run::test_name::TestName;
+
+/// Runs the test of a [`scenario_test!`](crate::scenario_test!). `test` is the test function.
+///
+/// # Panics
+///
+/// As for [`test`](crate::test()).
+#[track_caller]
+pub fn test_text<L: Lab>(test: impl Fn(), rules: &'static str, file: &str, text: &str) {
+    let name =
+        TestName::current(std::any::type_name_of_val(&test), &format!("Test: scenario {file}"));
+    let path = lab_folder().join(FOLDER).join(format!("{file}.{EXTENSION}"));
+    run(name, rules, &Player::new::<L>(), vec![(path, text.to_owned())]);
+}
+
+/// Runs the test that plays all files in a lab's folder `scenarios/mine`, up to the first failure.
+/// `test` is the test function, which must be in the folder of the lab's `main.rs`. If its name is
+/// `my_scenarios`, `lab play` and `lab search` use it as their player.
+///
+/// # Panics
+///
+/// As for [`test`](crate::test()).
+#[track_caller]
+pub fn test_own<L: Lab>(test: impl Fn()) {
+    let name = TestName::current(std::any::type_name_of_val(&test), "Test: your own scenarios");
+    match std::env::var_os(REQUEST) {
+        _ if std::env::var_os(record::search::SERVE).is_some() => random_search::serve::<L>(&name),
+        Some(path) => interactive::serve(name, &Player::new::<L>(), Path::new(&path)),
+        None => run_student_files(name, &Player::new::<L>(), &lab_folder()),
+    }
+}
+
+/// Runs a test that plays a scenario in Rust for each case, up to the first failure.
+///
+/// # Panics
+///
+/// As for [`test`](crate::test()).
+pub fn test_cases<C, F>(title: &str, cases: Vec<C>, play: F)
+where
+    C: Copy + Send + Sync + 'static,
+    F: Fn(&Context, C) + Send + Sync + 'static,
+{
+    let name = TestName::current(std::any::type_name::<F>(), title);
+    let scenarios = Arc::new(ScenarioQueue::new(vec![None; cases.len()]));
+    let own = Arc::clone(&scenarios);
+    let body = Arc::new(move |context: &Context| play(context, cases[own.current()]));
+    let test = Test { scenarios: Some(scenarios), ..Test::new(name, body) };
+    run_test(&test, &options(), must_be_alone(RunOptions::from_env()));
+}
+
+/// Returns the folder of the caller's lab, from the top of the workspace.
+#[track_caller]
+fn lab_folder() -> PathBuf {
+    let mut folder = PathBuf::new();
+    // Other packages compile a lab's tests too, by paths with `..`.
+    for name in &Path::new(Location::caller().file()).join("../../..") {
+        if name != ".." || !folder.pop() {
+            folder.push(name);
+        }
+    }
+    folder
+}
+
+fn run_student_files(mut name: TestName, player: &Player, lab: &Path) {
+    let here = std::env::current_dir().unwrap_or_default();
+    let root = here.ancestors().find(|root| root.join(lab).join(FOLDER).is_dir()).unwrap_or(&here);
+    let folder = lab.join(OWN_FOLDER);
+    let mut files = Vec::new();
+    match collect_files(root, &folder, &mut files) {
+        Err(error) if error.kind() != ErrorKind::NotFound => {
+            panic!("{}: {error}", folder.display())
+        }
+        _ => name.title += &format!(" ({} in {})", files.len(), folder.display()),
+    }
+    run(name, "", player, files);
+}
+
+/// Adds the paths and texts of the scenarios below a folder, in the order of their paths.
+fn collect_files(root: &Path, folder: &Path, files: &mut Vec<(PathBuf, String)>) -> io::Result<()> {
+    for entry in std::fs::read_dir(root.join(folder))? {
+        let entry = entry?;
+        let path = folder.join(entry.file_name());
+        // Editors and macOS put hidden files with the same extension beside a file.
+        let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
+        if entry.file_type()?.is_dir() {
+            collect_files(root, &path, files)?;
+        } else if !is_hidden
+            && path.extension().is_some_and(|it| it.eq_ignore_ascii_case(EXTENSION))
+        {
+            let text = std::fs::read_to_string(entry.path());
+            let text = text.unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+            files.insert(files.partition_point(|(other, _)| *other < path), (path, text));
+        }
+    }
+    Ok(())
+}
+
+fn run(name: TestName, rules: &'static str, player: &Player, files: Vec<(PathBuf, String)>) {
+    let mut scripts = Vec::new();
+    for (path, text) in files {
+        let path = printing::with_slashes(&path.to_string_lossy()).into_owned();
+        match player.read(&path, &text) {
+            Ok(script) if script.lines.is_empty() => panic!("{path}: {EMPTY}"),
+            Ok(script) => scripts.push(script),
+            Err(Invalid { line, message }) => {
+                panic!("{path}:{line}: {}", printing::escaped(&message))
+            }
+        }
+    }
+    let play = player.play;
+    let test = build_test(name, scripts, move |context, script| {
+        if RunOptions::has_processes() {
+            context.print("note: a scenario runs in the simulator, so its servers are threads");
+        }
+        for line in &script.lines {
+            if let Some(warning) = &line.warning {
+                let location = format!("{}:{}", script.name, line.number);
+                let text = format!("{location}: {}", printing::escaped(warning));
+                context.warn_about(location, &text);
+            }
+        }
+        context.checks_rules(rules);
+        play(context, script, &Observer::default());
+    });
+    run_test(&test, &options(), must_be_alone(RunOptions::from_env()));
+}
+
+/// Returns a test that calls `play` with each script.
+pub(super) fn build_test(
+    name: TestName,
+    scripts: Vec<Script>,
+    play: impl Fn(&Context, &Script) + Send + Sync + 'static,
+) -> Test {
+    let scenarios =
+        Arc::new(ScenarioQueue::new(scripts.iter().map(|script| script.seed).collect()));
+    let own = Arc::clone(&scenarios);
+    let body = Arc::new(move |context: &Context| {
+        if let Some(script) = scripts.get(own.current()) {
+            play(context, script);
+        }
+    });
+    Test { scenarios: Some(scenarios), ..Test::new(name, body) }
+}
+
+/// Returns the options of the environment, with the virtual clock.
+pub(super) fn options() -> RunOptions {
+    let mut options = RunOptions::from_env().clone();
+    options.config.clock = Clock::Virtual;
+    options
+}
