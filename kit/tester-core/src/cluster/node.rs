@@ -41,10 +41,8 @@ pub trait Node: Send + Sync + 'static {
     /// also asks [replicas](Self::replica_rule) between two steps, unless they would have to wait.
     fn is_leader(&self) -> bool;
 
-    /// The objects that must be freed after the server is killed. Usually this
-    /// is the lab's own server object. A bug in the lab can keep this
-    /// object alive forever, for example in a timer or a thread. The cluster
-    /// always watches the node itself.
+    /// The objects that must be freed after the server is killed: usually the lab's server object,
+    /// which a stray timer or thread can leak. The cluster always watches the node itself.
     fn watch(&self) -> Vec<Watch> {
         Vec::new()
     }

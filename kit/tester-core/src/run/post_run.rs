@@ -1,9 +1,7 @@
 //! Checks that run after the simulation.
 //!
-//! The check of a history can take longer than the run that recorded the
-//! history. This check needs nothing from the simulation. So it runs after the
-//! simulation, on the test's own thread. If the check finds an error, the run
-//! still fails.
+//! Checking a history can take longer than recording it, and needs nothing from the simulation. So
+//! it runs afterwards, on the test's own thread, and can still fail the run.
 
 use std::panic::{AssertUnwindSafe, Location, catch_unwind};
 

@@ -19,10 +19,9 @@ pub(crate) struct TestName {
 }
 
 impl TestName {
-    /// Returns the name of the running test, whose body has this type. libtest
-    /// names the thread after the test. If all tests share the main thread, the
-    /// name comes from the type. The body is a closure, and its type
-    /// contains the name of the test function.
+    /// Returns the running test's name, which libtest gives to its thread. If all tests share the
+    /// main thread, falls back to the type name of the body's closure, which includes the test
+    /// function.
     pub(crate) fn current(type_name: &str, title: &str) -> Self {
         let mut name = Self::parse(type_name, std::env::var("CARGO_PKG_NAME").ok(), title);
         if let Some(path) = std::thread::current().name().filter(|path| *path != "main") {
@@ -31,10 +30,8 @@ impl TestName {
         name
     }
 
-    /// Creates a name from the path of a closure's type. `package` is the value
-    /// of `CARGO_PKG_NAME`, which Cargo sets for the processes that it starts.
-    /// If there is no such value, the name of the binary's crate is used as the
-    /// package.
+    /// Parses a closure's type name. `package` is `CARGO_PKG_NAME`, which is set only under Cargo,
+    /// and defaults to the binary's crate name.
     fn parse(type_name: &str, package: Option<String>, title: &str) -> Self {
         let path = type_name.split("::{{closure}}").next().unwrap_or(type_name);
         let (binary, path) = path.split_once("::").unwrap_or((path, path));
