@@ -26,13 +26,13 @@
 //! | `chapter` | finds the commands in a chapter, and replaces their output |
 //! | `links` | checks the links between Markdown files |
 //! | `output` | compares the output with the text |
-//! | `shell` | finds commands that cannot be pasted into zsh |
+//! | `shell_comments` | finds commands that cannot be pasted into zsh |
 //! | `workspace` | the workspaces in which the commands run |
 
 mod chapter;
 mod links;
 mod output;
-mod shell;
+mod shell_comments;
 mod workspace;
 
 use std::path::{Path, PathBuf};
@@ -41,11 +41,10 @@ use std::process::ExitCode;
 use anyhow::{Error, Result, bail};
 use clap::Parser;
 
-use chapter::{Chapter, Example, Place};
+use chapter::{Chapter, Example, WorkspaceKind};
 use workspace::Workspaces;
 
-/// The folder of the chapters in this repository.
-const CHAPTERS: &str = "book/src";
+const CHAPTERS_DIR: &str = "book/src";
 
 /// The page outside of the book that counts as a chapter.
 const README: &str = "README.md";
@@ -53,7 +52,7 @@ const README: &str = "README.md";
 /// Runs the commands in the handbook and the README, and compares their output with the text.
 /// Also checks the links in all Markdown files of this repository.
 #[derive(Debug, Parser)]
-#[command(name = "handbook", version, after_help = AFTER)]
+#[command(name = "handbook", version, after_help = AFTER_HELP)]
 struct Options {
     /// Chapters to check, such as raft-2a or README [default: all].
     #[arg(value_name = "CHAPTER")]
@@ -65,8 +64,7 @@ struct Options {
     write: bool,
 }
 
-/// The help text below the list of options.
-const AFTER: &str = "\
+const AFTER_HELP: &str = "\
 The commands run in copies of this repository, in target/book. The first run builds these copies, \
 which takes some minutes.
 
@@ -75,12 +73,11 @@ To build the pages: mdbook build book (cargo install --locked mdbook).
 Exit status: 0 if the text is right; 1 if an output or a link is wrong; 2 if handbook could not \
 run the commands.";
 
-/// The exit status after an error.
-const FAILED: u8 = 2;
+const EXIT_ERROR: u8 = 2;
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let options: Options = arguments::parse(std::env::args_os(), FAILED.into());
+    let options: Options = arguments::parse(std::env::args_os(), EXIT_ERROR.into());
     match run(&options) {
         Ok(0) => ExitCode::SUCCESS,
         Ok(wrong) => {
@@ -89,12 +86,12 @@ pub fn main() -> ExitCode {
         }
         Err(error) => {
             printing::error_line!("error: {error:#}");
-            ExitCode::from(FAILED)
+            ExitCode::from(EXIT_ERROR)
         }
     }
 }
 
-/// Checks the chapters, and returns the number of wrong places.
+/// Checks the chapters, and returns the number of errors.
 fn run(options: &Options) -> Result<usize> {
     crate::platform::need_unix("handbook")?;
     let root = crate::root::find()?.folder;
@@ -104,43 +101,43 @@ fn run(options: &Options) -> Result<usize> {
     }
     let mut chapters = read_chapters(&root, &options.chapters)?;
     let mut wrong = links::check(&root)?;
-    wrong.extend(shell::check(&root)?);
+    wrong.extend(shell_comments::check(&root)?);
     wrong.iter().for_each(|error| printing::error_line!("{error}"));
 
     let mut examples: Vec<Example> = chapters.iter().flat_map(Chapter::examples).collect();
     // Examples with the same bug follow each other, so that each bug is built only once.
-    examples.sort_by(|a, b| a.place.cmp(&b.place));
+    examples.sort_by(|a, b| a.workspace.cmp(&b.workspace));
     let mut workspaces = Workspaces::new(&root)?;
     let mut chapter = PathBuf::new();
     for example in examples {
         if chapter != example.chapter {
-            workspaces.tidy()?;
+            workspaces.remove_extra_folders()?;
             chapter.clone_from(&example.chapter);
         }
-        let printed = workspaces.run(&example.place, &example.command)?;
-        let printed = output::clean(&printed);
-        let place = format!("{}:{}", example.chapter.display(), example.line);
+        let printed = workspaces.run(&example.workspace, &example.command)?;
+        let printed = output::strip_noise(&printed);
+        let location = format!("{}:{}", example.chapter.display(), example.line);
         let report = |problem: &str| {
             let command = &example.command;
-            printing::to_stderr(format!("{place}: $ {command}\n{problem}:\n{printed}\n\n"));
+            printing::to_stderr(format!("{location}: $ {command}\n{problem}:\n{printed}\n\n"));
         };
-        let is_reference = example.place == Place::Reference;
-        if output::is_unbuilt(&printed) || is_reference && output::has_failed(&printed) {
+        let is_reference = example.workspace == WorkspaceKind::Reference;
+        if output::build_failed(&printed) || is_reference && output::has_failed(&printed) {
             report("this must not fail");
-            wrong.push(place);
+            wrong.push(location);
             continue;
         }
         let Err(difference) = output::compare(&example.output, &printed) else { continue };
         if options.write {
-            printing::error_line!("{place}: new output");
+            printing::error_line!("{location}: new output");
             let chapter = chapters.iter_mut().find(|chapter| chapter.path == example.chapter);
             let chapter = chapter.expect("the example is from a chapter");
-            chapter.replace(&example, output::shorten(&printed));
+            chapter.replace_output(&example, output::abridge(&printed));
             // Write now, so that an interruption does not lose the output.
             chapter.write(&root)?;
         } else {
             report(&format!("{difference}\nit printed"));
-            wrong.push(place);
+            wrong.push(location);
         }
     }
     Ok(wrong.len())
@@ -150,7 +147,7 @@ fn run(options: &Options) -> Result<usize> {
 fn read_chapters(root: &Path, names: &[String]) -> Result<Vec<Chapter>> {
     let is_chapter = |path: &PathBuf| {
         let is_page = path.extension().is_some_and(|extension| extension == "md");
-        path == Path::new(README) || path.starts_with(CHAPTERS) && is_page
+        path == Path::new(README) || path.starts_with(CHAPTERS_DIR) && is_page
     };
     let mut paths: Vec<PathBuf> = handout::git::files(root).map_err(Error::msg)?;
     paths.retain(is_chapter);

@@ -32,12 +32,11 @@ use std::process::ExitCode;
 use anyhow::Result;
 use options::{Cli, Subcommands};
 
-/// The exit status after an error.
-const FAILED: u8 = 2;
+const EXIT_ERROR: u8 = 2;
 
 /// How a command ends without an error, and its exit status.
 #[derive(Clone, Copy, Debug)]
-enum Ending {
+enum Exit {
     Done = 0,
     /// Some submissions have no grade, a scenario has failed, no step matches, or the user has
     /// interrupted tests.
@@ -48,17 +47,17 @@ enum Ending {
 /// submissions, a scenario has failed or no step matches, and 2 after an error.
 pub fn main() -> ExitCode {
     crate::runner::environment::print_if_runner();
-    let cli: Cli = arguments::parse(grep::command_line(), FAILED.into());
+    let cli: Cli = arguments::parse(grep::command_line(), EXIT_ERROR.into());
     run(cli.command).map_or_else(
         |error| {
             printing::error_line!("error: {error:#}");
-            ExitCode::from(FAILED)
+            ExitCode::from(EXIT_ERROR)
         },
         |ending| ExitCode::from(ending as u8),
     )
 }
 
-fn run(command: Subcommands) -> Result<Ending> {
+fn run(command: Subcommands) -> Result<Exit> {
     let done = match command {
         Subcommands::Cluster(options) => cluster::run(options),
         Subcommands::Status => progress::status(),
@@ -68,11 +67,11 @@ fn run(command: Subcommands) -> Result<Ending> {
         Subcommands::Grep(options) => return grep::run(&options),
         Subcommands::Explain(options) => crate::explain::run(&options),
         Subcommands::Play(options) => {
-            return Ok(if crate::play::run(&options)? { Ending::Done } else { Ending::Incomplete });
+            return Ok(if crate::play::run(&options)? { Exit::Done } else { Exit::Incomplete });
         }
         Subcommands::Search(options) => {
             let has_found = crate::play::search::run(&options)?;
-            return Ok(if has_found { Ending::Incomplete } else { Ending::Done });
+            return Ok(if has_found { Exit::Incomplete } else { Exit::Done });
         }
         #[cfg(feature = "grade")]
         Subcommands::Grade(options) => return grader::grade(&options),
@@ -83,14 +82,14 @@ fn run(command: Subcommands) -> Result<Ending> {
         #[cfg(feature = "grade")]
         Subcommands::Gradescope(options) => grader::gradescope(&options),
         #[cfg(not(feature = "grade"))]
-        _ => hand_over(),
+        _ => exec_full_lab(),
     };
-    done.map(|()| Ending::Done)
+    done.map(|()| Exit::Done)
 }
 
-/// Lets the kit's program do the work, because a student's `lab` has no grader.
+/// Runs the kit's `lab-full` binary instead, because a student's `lab` has no grader.
 #[cfg(not(feature = "grade"))]
-fn hand_over() -> Result<()> {
+fn exec_full_lab() -> Result<()> {
     let mut command = crate::cargo::command("run");
     command.arg("--manifest-path").arg(crate::root::kit()?.join("Cargo.toml"));
     command.args(["-p", "scripts", "--no-default-features", "--features", "grade"]);

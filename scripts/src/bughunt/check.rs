@@ -1,4 +1,4 @@
-//! `--check`: checks that every patch applies in one place, and that some of them compile.
+//! `bughunt --check` checks that every patch applies unambiguously, and that a sample compiles.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use anyhow::{Context, Error, Result, anyhow, bail};
 
 use super::hunks;
 use super::options::Options;
-use super::tree::Tree;
+use super::temp_copy::TempCopy;
 use super::unless_interrupted;
 use crate::catalogue::{self, Patch};
 use crate::runner::stop::Stop;
@@ -28,7 +28,7 @@ pub(crate) fn applies(root: &Path, patches: &[Patch]) -> Result<()> {
 /// after the code has moved.
 pub(crate) fn unambiguous(root: &Path, patches: &[Patch]) -> Result<()> {
     for patch in patches {
-        if let Some((path, line)) = hunks::ambiguous(root, &patch.text)? {
+        if let Some((path, line)) = hunks::find_ambiguous(root, &patch.text)? {
             bail!(
                 "{}: the hunk for {path}:{line} matches in several places; \
                  give it more context with bughunt --refresh",
@@ -57,17 +57,16 @@ pub(crate) fn compile(
     catalogue::shuffle(&mut bugs, &String::from_utf8_lossy(&commit));
     bugs.truncate(options.compile.unwrap_or(0));
     if !bugs.is_empty() {
-        let copy = Tree::copy(root, options.folder.as_deref())?;
-        copy.seed(&Workspace::at(root))?;
-        // Sort the bugs by package: Cargo builds less if the next bug is in the same
-        // package.
+        let copy = TempCopy::copy(root, options.folder.as_deref())?;
+        copy.reuse_build(&Workspace::at(root))?;
+        // Sort by package: Cargo builds less if the next bug is in the same package.
         bugs.sort_by(|one, other| one.name.cmp(&other.name));
         for bug in &bugs {
-            let planted = copy.plant(&bug.text)?;
+            let applied = copy.apply(&bug.text)?;
             let checked = copy.workspace().check(&bug.package);
             let checked = checked.with_context(|| format!("{} does not compile", bug.name));
             unless_interrupted(stop, checked)?;
-            planted.remove()?;
+            applied.revert()?;
         }
     }
     let names: Vec<&str> = bugs.iter().map(|bug| &*bug.name).collect();

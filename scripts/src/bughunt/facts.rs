@@ -1,5 +1,5 @@
-//! Looks for facts in the text of a report. The score is about what a student sees, so the data of
-//! the finding does not count.
+//! Checks that a failure report mentions the details that a patch lists under `Facts:`. The score
+//! measures what a student sees, so only the text counts, not the structured finding.
 
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -59,9 +59,9 @@ impl Functions {
 }
 
 impl Function {
-    /// Returns whether a text has a place inside this function, such as `src/raft.rs:143`.
-    fn has_place_in(&self, text: &str) -> bool {
-        for word in text.split(|it| !is_in_word(it) && !"/-.:".contains(it)) {
+    /// Returns whether `text` cites a line of this function, such as `src/raft.rs:143`.
+    fn is_cited_in(&self, text: &str) -> bool {
+        for word in text.split(|it| !is_word_char(it) && !"/-.:".contains(it)) {
             let mut parts = word.trim_end_matches('.').split(':');
             if let Some(file) = parts.next()
                 && let Some(Ok(line)) = parts.next().map(str::parse)
@@ -76,8 +76,7 @@ impl Function {
     }
 }
 
-/// Returns whether a report has a fact.
-pub(super) fn has(report: &str, fact: &Fact, functions: &Functions) -> bool {
+pub(super) fn has_fact(report: &str, fact: &Fact, functions: &Functions) -> bool {
     let mut count = 0;
     for line in report.lines() {
         if fact.choices.iter().any(|terms| terms.iter().all(|it| has_term(line, it, functions))) {
@@ -86,14 +85,14 @@ pub(super) fn has(report: &str, fact: &Fact, functions: &Functions) -> bool {
     }
     match fact.times {
         Times::Never => count == 0,
-        Times::AtLeast(least) => count >= least,
+        Times::AtLeast(min) => count >= min,
     }
 }
 
 fn has_term(line: &str, term: &Term, functions: &Functions) -> bool {
     match term {
         Term::Function(name) => {
-            functions.0.iter().any(|it| it.name == *name && it.has_place_in(line))
+            functions.0.iter().any(|it| it.name == *name && it.is_cited_in(line))
         }
         Term::Words(words) => line.match_indices(words).any(|(start, _)| {
             !is_inside_word(line, start) && !is_inside_word(line, start + words.len())
@@ -102,10 +101,10 @@ fn has_term(line: &str, term: &Term, functions: &Functions) -> bool {
 }
 
 fn is_inside_word(line: &str, at: usize) -> bool {
-    line[..at].ends_with(is_in_word) && line[at..].starts_with(is_in_word)
+    line[..at].ends_with(is_word_char) && line[at..].starts_with(is_word_char)
 }
 
-fn is_in_word(character: char) -> bool {
+fn is_word_char(character: char) -> bool {
     character.is_alphanumeric() || character == '_'
 }
 
@@ -132,8 +131,8 @@ mod tests {
             ("never saved", "unsaved", "not saved"),
         ] {
             let fact = Fact::parse(fact).unwrap();
-            assert!(has(with, &fact, &functions), "{with}");
-            assert!(!has(without, &fact, &functions), "{without}");
+            assert!(has_fact(with, &fact, &functions), "{with}");
+            assert!(!has_fact(without, &fact, &functions), "{without}");
         }
         let error = functions.check(&Fact::parse("a | fn veto").unwrap()).unwrap_err();
         assert_eq!(error.to_string(), "the patched files have no function `veto`");

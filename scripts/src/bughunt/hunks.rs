@@ -1,5 +1,5 @@
-//! Where the hunks of a patch match. If a hunk matches in several places, `git apply` takes the
-//! one that is nearest to its line number, without a word.
+//! Parses a patch into hunks, and finds the lines at which they match. If a hunk matches more than
+//! once, `git apply` silently takes the match nearest to its line number.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +8,6 @@ use anyhow::{Context, Result};
 
 use crate::files::cannot;
 
-/// The changes of one file.
 #[derive(Debug, Default)]
 pub(super) struct FileDiff<'a> {
     pub(super) path: &'a str,
@@ -18,7 +17,6 @@ pub(super) struct FileDiff<'a> {
     pub(super) hunks: Vec<Hunk<'a>>,
 }
 
-/// One part of a diff.
 #[derive(Debug)]
 pub(super) struct Hunk<'a> {
     /// The number of its first line in the old file.
@@ -27,8 +25,7 @@ pub(super) struct Hunk<'a> {
     lines: Vec<&'a str>,
 }
 
-/// Returns the files of a patch.
-pub(super) fn files(patch: &str) -> Vec<FileDiff<'_>> {
+pub(super) fn parse(patch: &str) -> Vec<FileDiff<'_>> {
     let mut files = Vec::new();
     for diff in patch.split("diff --git a/").skip(1) {
         let mut parts = diff.split("\n@@ -");
@@ -57,11 +54,11 @@ pub(super) fn files(patch: &str) -> Vec<FileDiff<'_>> {
 }
 
 /// Returns the path and the line of the first hunk that matches in several places.
-pub(super) fn ambiguous(root: &Path, patch: &str) -> Result<Option<(String, usize)>> {
-    for file in files(patch).iter().filter(|file| !file.hunks.is_empty()) {
+pub(super) fn find_ambiguous(root: &Path, patch: &str) -> Result<Option<(String, usize)>> {
+    for file in parse(patch).iter().filter(|file| !file.hunks.is_empty()) {
         let path = root.join(file.path);
         let code = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
-        if let Some(hunk) = file.hunks.iter().find(|hunk| hunk.places(&code).len() > 1) {
+        if let Some(hunk) = file.hunks.iter().find(|hunk| hunk.match_lines(&code).len() > 1) {
             return Ok(Some((file.path.to_owned(), hunk.start)));
         }
     }
@@ -70,16 +67,16 @@ pub(super) fn ambiguous(root: &Path, patch: &str) -> Result<Option<(String, usiz
 
 impl Hunk<'_> {
     /// Returns the lines at which the hunk matches.
-    pub(super) fn places(&self, code: &str) -> Vec<usize> {
-        find(&old_lines(&self.lines), code)
+    pub(super) fn match_lines(&self, code: &str) -> Vec<usize> {
+        find_lines(&old_lines(&self.lines), code)
     }
 
     /// Returns the lines at which the hunk matches without the context around it. A hunk that
     /// only adds lines matches nowhere.
-    pub(super) fn places_without_context(&self, code: &str) -> Vec<usize> {
+    pub(super) fn match_lines_without_context(&self, code: &str) -> Vec<usize> {
         let first = self.lines.iter().position(|line| is_change(line)).unwrap_or_default();
         let end = self.lines.iter().rposition(|line| is_change(line)).map_or(0, |last| last + 1);
-        find(&old_lines(&self.lines[first..end]), code)
+        find_lines(&old_lines(&self.lines[first..end]), code)
     }
 }
 
@@ -94,13 +91,13 @@ fn old_lines<'a>(lines: &[&'a str]) -> Vec<&'a str> {
 }
 
 /// Returns the numbers of the lines at which `code` has these lines.
-fn find(lines: &[&str], code: &str) -> Vec<usize> {
+fn find_lines(lines: &[&str], code: &str) -> Vec<usize> {
     let code: Vec<&str> = code.lines().collect();
-    let mut places = Vec::new();
+    let mut match_lines = Vec::new();
     for index in 0..code.len() {
         if !lines.is_empty() && code[index..].starts_with(lines) {
-            places.push(index + 1);
+            match_lines.push(index + 1);
         }
     }
-    places
+    match_lines
 }

@@ -17,21 +17,20 @@ use std::process::ExitCode;
 use anyhow::{Context, Error, Result, bail};
 
 use super::hunks::{self, FileDiff, Hunk};
-use super::tree::Tree;
-use super::{ESCAPED, unless_interrupted};
+use super::temp_copy::TempCopy;
+use super::{EXIT_UNEXPECTED, unless_interrupted};
 use crate::catalogue::Patch;
 use crate::files::cannot;
 use crate::runner::stop::Stop;
 use crate::stdout;
 use handout::git;
 
-/// Commits the copied files. The options replace settings that the user may have made in
-/// Git.
-const COMMIT: &str = "-c user.name=bughunt -c user.email=bughunt -c commit.gpgSign=false \
+/// Commits the copied files, overriding the user's Git settings.
+const COMMIT_ARGS: &str = "-c user.name=bughunt -c user.email=bughunt -c commit.gpgSign=false \
                       commit --quiet --no-verify --message copy";
 
-/// Prints the new patch. The options replace settings that the user may have made in Git.
-const DIFF: &str = "diff --no-color --no-ext-diff --src-prefix=a/ --dst-prefix=b/ HEAD";
+/// Prints the new patch, overriding the user's Git settings.
+const DIFF_ARGS: &str = "diff --no-color --no-ext-diff --src-prefix=a/ --dst-prefix=b/ HEAD";
 
 /// Rebases the patches and prints the results. The exit status is 1 if the user must
 /// rebase a patch by hand.
@@ -41,11 +40,10 @@ pub(crate) fn run(
     patches: &[Patch],
     stop: &Stop,
 ) -> Result<ExitCode> {
-    let copy = Tree::copy(root, folder)?;
+    let copy = TempCopy::copy(root, folder)?;
     let repository = copy.root();
-    commit(root, &repository)?;
-    let rebased: Vec<_> =
-        patches.iter().map(|patch| (patch, rebased(&repository, patch))).collect();
+    init_repository(root, &repository)?;
+    let rebased: Vec<_> = patches.iter().map(|patch| (patch, rebase(&repository, patch))).collect();
     let (mut rewritten, mut conflicts) = (0, 0);
     for (patch, text) in unless_interrupted(stop, Ok(rebased))? {
         match text {
@@ -64,57 +62,57 @@ pub(crate) fn run(
     let unchanged = patches.len() - rewritten - conflicts;
     let counts = format!("{unchanged} unchanged, {rewritten} rewritten, {conflicts} in conflict\n");
     stdout::print(counts)?;
-    Ok(if conflicts > 0 { ExitCode::from(ESCAPED) } else { ExitCode::SUCCESS })
+    Ok(if conflicts > 0 { ExitCode::from(EXIT_UNEXPECTED) } else { ExitCode::SUCCESS })
 }
 
 /// Makes a new repository of the copied files. A merge also needs older versions of these
 /// files, so the new repository can read them from the clone's repository.
-fn commit(root: &Path, repository: &Path) -> Result<()> {
+fn init_repository(root: &Path, repository: &Path) -> Result<()> {
     let objects = "rev-parse --path-format=absolute --git-path objects";
     let objects = run_git(root, objects.split(' '))?;
     run_git(repository, ["init", "--quiet"])?;
     let alternates = repository.join(".git/objects/info/alternates");
     fs::write(&alternates, objects).with_context(|| cannot("write", &alternates))?;
     run_git(repository, ["add", "--all"])?;
-    run_git(repository, COMMIT.split(' ')).map(|_| ())
+    run_git(repository, COMMIT_ARGS.split(' ')).map(|_| ())
 }
 
-/// A file that a patch changes.
-struct File<'a> {
+struct PatchedFile<'a> {
     diff: FileDiff<'a>,
     /// The code that the patch was made for, if Git has it.
     old: Option<String>,
     new: String,
 }
 
-impl File<'_> {
+impl PatchedFile<'_> {
     /// Returns whether each hunk passes a check in the new code, and in the old code if it is known.
-    fn always(&self, check: impl Fn(&Hunk<'_>, &str) -> bool) -> bool {
+    fn all_hunks(&self, check: impl Fn(&Hunk<'_>, &str) -> bool) -> bool {
         let mut versions = self.old.iter().chain([&self.new]);
         versions.all(|code| self.diff.hunks.iter().all(|hunk| check(hunk, code)))
     }
 
-    /// Returns whether the old code has each hunk in a certain place. Otherwise `--3way` would
-    /// guess, or silently search the new code.
+    /// Returns whether each hunk has an unambiguous position in the old code. Otherwise `--3way`
+    /// would guess, or silently search the new code.
     fn can_merge(&self) -> bool {
         self.diff.hunks.iter().all(|hunk| {
-            let places = hunk.places(self.old.as_deref().unwrap_or_default());
-            places.len() == 1 || places.contains(&hunk.start)
+            let match_lines = hunk.match_lines(self.old.as_deref().unwrap_or_default());
+            match_lines.len() == 1 || match_lines.contains(&hunk.start)
         })
     }
 }
 
 /// Returns the text of a patch that applies to the files of the repository.
-fn rebased(repository: &Path, patch: &Patch) -> Result<String> {
+fn rebase(repository: &Path, patch: &Patch) -> Result<String> {
     let mut files = Vec::new();
-    for diff in hunks::files(&patch.text) {
+    for diff in hunks::parse(&patch.text) {
         let old = diff.base.and_then(|hash| run_git(repository, ["cat-file", "blob", hash]).ok());
         let old = old.map(String::from_utf8).transpose()?;
         // Git reports a missing file.
         let new = fs::read_to_string(repository.join(diff.path)).unwrap_or_default();
-        files.push(File { diff, old, new });
+        files.push(PatchedFile { diff, old, new });
     }
-    let is_unique = |file: &File<'_>| file.always(|hunk, code| hunk.places(code).len() <= 1);
+    let is_unique =
+        |file: &PatchedFile<'_>| file.all_hunks(|hunk, code| hunk.match_lines(code).len() <= 1);
     if files.iter().all(is_unique) && git::apply(repository, &["--check"], &patch.text).is_ok() {
         return Ok(patch.text.clone());
     }
@@ -124,9 +122,9 @@ fn rebased(repository: &Path, patch: &Patch) -> Result<String> {
 }
 
 /// Applies a patch whose context has changed, or matches in several places.
-fn apply(repository: &Path, patch: &Patch, files: &[File<'_>]) -> Result<()> {
+fn apply(repository: &Path, patch: &Patch, files: &[PatchedFile<'_>]) -> Result<()> {
     let mut error = "the position of a hunk is ambiguous".to_owned();
-    if files.iter().all(File::can_merge) {
+    if files.iter().all(PatchedFile::can_merge) {
         match git::apply(repository, &["--3way"], &patch.text) {
             Ok(()) => return Ok(()),
             Err(conflict) => error = conflict,
@@ -134,10 +132,10 @@ fn apply(repository: &Path, patch: &Patch, files: &[File<'_>]) -> Result<()> {
         reset(repository)?;
     }
     // Git reduces the context only for the hunks that do not match with it.
-    let is_certain = |file: &File<'_>| {
-        file.always(|hunk, code| match hunk.places(&file.new).len() {
-            0 => hunk.places_without_context(code).len() == 1,
-            _ => hunk.places(code).len() == 1,
+    let is_certain = |file: &PatchedFile<'_>| {
+        file.all_hunks(|hunk, code| match hunk.match_lines(&file.new).len() {
+            0 => hunk.match_lines_without_context(code).len() == 1,
+            _ => hunk.match_lines(code).len() == 1,
         })
     };
     if !files.iter().all(is_certain) {
@@ -147,16 +145,16 @@ fn apply(repository: &Path, patch: &Patch, files: &[File<'_>]) -> Result<()> {
 }
 
 /// Returns the changes in the repository, each file with the least context that is unique.
-fn diff(repository: &Path, files: &[File<'_>]) -> Result<String> {
+fn diff(repository: &Path, files: &[PatchedFile<'_>]) -> Result<String> {
     let mut all = String::new();
     for file in files {
-        // This ends, because a hunk with the whole file has only one place.
+        // This terminates, because a hunk that contains the whole file matches only once.
         for lines in 1.. {
             let context = format!("-U{lines}");
-            let arguments = DIFF.split(' ').chain([&*context, "--", file.diff.path]);
+            let arguments = DIFF_ARGS.split(' ').chain([&*context, "--", file.diff.path]);
             let diff = String::from_utf8(run_git(repository, arguments)?)?;
-            let mut hunks = hunks::files(&diff).into_iter().flat_map(|file| file.hunks);
-            if hunks.all(|hunk| hunk.places(&file.new).len() <= 1) {
+            let mut hunks = hunks::parse(&diff).into_iter().flat_map(|file| file.hunks);
+            if hunks.all(|hunk| hunk.match_lines(&file.new).len() <= 1) {
                 all += &diff;
                 break;
             }

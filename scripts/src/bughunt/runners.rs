@@ -1,4 +1,4 @@
-//! How bughunt runs simulations, and which of their failures count.
+//! Configures bughunt's test runners, and decides which failures count as catching a bug.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::options::Options;
 use crate::runner::stop::Stop;
 use crate::runner::{Clock, Runner};
 
-/// The runners of simulations.
+/// Runs simulations with and without the state views that invariant checks read.
 #[derive(Debug)]
 pub(super) struct Runners {
     pub(super) with_views: Runner,
@@ -18,7 +18,7 @@ pub(super) struct Runners {
 }
 
 impl Runners {
-    /// `timeout` holds unless the user has set one. `virtual_limit` is in seconds.
+    /// `timeout` applies unless the user has set one. `virtual_limit` is in seconds.
     pub(super) fn new(
         options: &Options,
         timeout: Duration,
@@ -39,14 +39,14 @@ impl Runners {
 
     /// Returns the runner for a second search, if a view has caused this failure. Views do not
     /// change a run, so any other failure happens without them too.
-    pub(super) fn second(&self, kind: FailureKind) -> Option<&Runner> {
+    pub(super) fn for_retry(&self, kind: FailureKind) -> Option<&Runner> {
         self.without_views.as_ref().filter(|_| kind == FailureKind::BrokenRule)
     }
 }
 
 /// Returns whether a failure is a verdict on the code. If our timeout or the machine has ended
 /// the run, the test has noticed nothing.
-pub(super) fn is_catch(kind: FailureKind) -> bool {
+pub(super) fn counts_as_caught(kind: FailureKind) -> bool {
     !matches!(kind, FailureKind::TimedOut | FailureKind::Shortage | FailureKind::NotRun)
 }
 

@@ -1,4 +1,4 @@
-//! The table of the hunt, for a terminal and in Markdown.
+//! Formats the table of which tests caught each bug, for a terminal and in Markdown.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -6,30 +6,26 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use comfy_table::{ContentArrangement, Table, presets};
 
-use super::hunt::{Caught, ENOUGH_SEEDS, Finding, Verdict};
+use super::hunt::{MIN_SEEDS, Outcome, TestFailure, Verdict};
 use crate::catalogue::{Bug, Kind};
 use crate::files::cannot;
 use crate::wording::counted;
 
-/// The lines before and after the table in a document.
-const MARKS: [&str; 2] = ["<!-- bughunt: begin -->", "<!-- bughunt: end -->"];
+const MARKERS: [&str; 2] = ["<!-- bughunt: begin -->", "<!-- bughunt: end -->"];
 
-/// The titles of the columns.
 const HEADER: [&str; 6] =
     ["Bug", "Breaks", "Kind", "The course's tests", "Torture tests", "First line of the failure"];
 
 /// How the cell of a suite begins if all its runs passed: with enough seeds, and with fewer.
-const MISSED: &str = "missed in ";
-const UNDECIDED: &str = "not decided in ";
+const MISSED_PREFIX: &str = "missed in ";
+const UNDECIDED_PREFIX: &str = "not decided in ";
 
 /// How it begins if a run has ended without a verdict, as after a timeout.
-const UNFINISHED: &str = "not decided: no verdict from ";
+const UNFINISHED_PREFIX: &str = "not decided: no verdict from ";
 
-/// The maximum length of a message in the table, in characters.
-const MESSAGE: usize = 120;
+const MAX_MESSAGE_CHARS: usize = 120;
 
-/// Returns the table for a terminal.
-pub(crate) fn terminal(findings: &[(&Bug, Finding)]) -> String {
+pub(crate) fn format_terminal(findings: &[(&Bug, Outcome)]) -> String {
     let mut table = Table::new();
     table.load_preset(presets::UTF8_FULL_CONDENSED);
     table.set_content_arrangement(ContentArrangement::Dynamic).set_header(HEADER);
@@ -40,76 +36,76 @@ pub(crate) fn terminal(findings: &[(&Bug, Finding)]) -> String {
 }
 
 /// Returns a line about what caught a bug.
-pub(crate) fn summary(finding: &Finding) -> String {
+pub(crate) fn summary(finding: &Outcome) -> String {
     match finding {
-        Finding::Tested(both) => {
-            let [course, torture] = verdicts(both);
+        Outcome::Tested(both) => {
+            let [course, torture] = verdict_cells(both);
             format!("course: {course}; torture: {torture}")
         }
-        Finding::DoesNotCompile(error) => format!("does not compile: {error}"),
+        Outcome::DoesNotCompile(error) => format!("does not compile: {error}"),
     }
 }
 
 /// Returns a line about what the tests catch without views.
-pub(crate) fn without_views(findings: &[(&Bug, Finding)]) -> String {
+pub(crate) fn views_summary(findings: &[(&Bug, Outcome)]) -> String {
     let caught = findings.iter().filter(|(_, finding)| finding.is_caught()).count();
     let with_views = findings.iter().filter(|(_, finding)| finding.needs_views());
     let names: Vec<&str> = with_views.map(|(bug, _)| &*bug.name).collect();
     super::runners::summary(caught, &names)
 }
 
-/// Returns the cells of a bug's row.
-fn cells(bug: &Bug, finding: &Finding) -> [String; 6] {
+fn cells(bug: &Bug, finding: &Outcome) -> [String; 6] {
     let [course, torture, message] = match finding {
-        Finding::Tested(both) => {
+        Outcome::Tested(both) => {
             let [course, torture] = &**both;
             let caught = torture.caught.as_ref().or(course.caught.as_ref());
-            let message = caught.map(|caught| shortened(&caught.message));
-            let [course, torture] = verdicts(both);
+            let message = caught.map(|caught| abridge_message(&caught.message));
+            let [course, torture] = verdict_cells(both);
             [course, torture, message.unwrap_or_default()]
         }
-        Finding::DoesNotCompile(error) => ["-".into(), "-".into(), error.clone()],
+        Outcome::DoesNotCompile(error) => ["-".into(), "-".into(), error.clone()],
     };
     [bug.name.clone(), bug.breaks.clone(), bug.kind.to_string(), course, torture, message]
 }
 
-/// Shortens a message. Removes the folders from paths, because the folders have other
-/// names in the next run.
-fn shortened(message: &str) -> String {
+/// Truncates a message, and strips the folders from paths, because they differ between runs.
+fn abridge_message(message: &str) -> String {
     let name = |word: &str| match word.strip_prefix('/') {
         Some(path) => path.rsplit('/').next().unwrap_or_default().to_owned(),
         None => word.to_owned(),
     };
     let words: Vec<String> = message.split(' ').map(name).collect();
-    words.join(" ").chars().take(MESSAGE).collect()
+    words.join(" ").chars().take(MAX_MESSAGE_CHARS).collect()
 }
 
 /// Returns the cells of the course's tests and of the torture tests.
-fn verdicts(verdicts: &[Verdict; 2]) -> [String; 2] {
+fn verdict_cells(verdicts: &[Verdict; 2]) -> [String; 2] {
     [0, 1].map(|suite| {
-        let Verdict { caught, seeds, cpu, unfinished, needs_views } = &verdicts[suite];
+        let Verdict { caught, seeds, cpu_secs, unfinished, needs_views } = &verdicts[suite];
         match caught {
             Some(caught) if caught.is_false_alarm => {
                 format!("false alarm: {} fails without the bug too, seed {seeds}", caught.test)
             }
-            Some(Caught { test, causes, .. }) => {
-                let causes = causes.iter().map(|cause| format!(", names {cause}"));
+            Some(TestFailure { test, causes, .. }) => {
+                let causes =
+                    String::from_iter(causes.iter().map(|cause| format!(", names {cause}")));
                 let views = if *needs_views { ", only with views" } else { "" };
-                format!("{test}, seed {seeds}, {cpu:.1} s{}{views}", causes.collect::<String>())
+                format!("{test}, seed {seeds}, {cpu_secs:.1} s{causes}{views}")
             }
             None if !unfinished.is_empty() => {
-                format!("{UNFINISHED}{}", unfinished.join(", "))
+                format!("{UNFINISHED_PREFIX}{}", unfinished.join(", "))
             }
             None if *seeds == 0 => "no tests".to_owned(),
             None => {
-                let result = if *seeds < ENOUGH_SEEDS[suite] { UNDECIDED } else { MISSED };
-                format!("{result}{}, {cpu:.0} s", counted(*seeds, "seed"))
+                let result =
+                    if *seeds < MIN_SEEDS[suite] { UNDECIDED_PREFIX } else { MISSED_PREFIX };
+                format!("{result}{}, {cpu_secs:.0} s", counted(*seeds, "seed"))
             }
         }
     })
 }
 
-/// A document in which the table stands between the two lines `MARKS`.
+/// A Markdown file that has the table between the `MARKERS`.
 #[derive(Debug)]
 pub(crate) struct Document {
     path: PathBuf,
@@ -130,29 +126,30 @@ impl Document {
             return Ok(Document { path, before, table, after });
         }
         let text = std::fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
-        let parts = text.split_once(MARKS[0]).and_then(|(before, rest)| {
-            let (table, after) = rest.split_once(MARKS[1])?;
+        let parts = text.split_once(MARKERS[0]).and_then(|(before, rest)| {
+            let (table, after) = rest.split_once(MARKERS[1])?;
             Some([before, table, after].map(str::to_owned))
         });
         let [before, table, after] = parts.with_context(|| {
-            format!("{} lacks the marks {}", printing::escaped_name(&path), MARKS.join(" and "))
+            format!("{} lacks the marks {}", printing::escaped_name(&path), MARKERS.join(" and "))
         })?;
         Ok(Document { path, before, table, after })
     }
 
     /// Writes the document with the new rows. Keeps the old rows of other bugs that are
     /// still in the catalogue.
-    pub(crate) fn write(self, all: &[Bug], findings: &[(&Bug, Finding)]) -> Result<()> {
+    pub(crate) fn write(self, all: &[Bug], findings: &[(&Bug, Outcome)]) -> Result<()> {
         let Document { path, before, table, after } = self;
-        let table = tables(&table, all, findings);
-        let text = format!("{before}{}\n{table}{}{after}", MARKS[0], MARKS[1]);
+        let table = markdown_section(&table, all, findings);
+        let text = format!("{before}{}\n{table}{}{after}", MARKERS[0], MARKERS[1]);
         std::fs::write(&path, text).with_context(|| cannot("write", &path))
     }
 }
 
 /// Returns the tables in Markdown, and a sentence with the total numbers of bugs.
-fn tables(old: &str, all: &[Bug], findings: &[(&Bug, Finding)]) -> String {
-    let row = |(bug, finding): &(&Bug, Finding)| (bug.name.clone(), markdown(&cells(bug, finding)));
+fn markdown_section(old: &str, all: &[Bug], findings: &[(&Bug, Outcome)]) -> String {
+    let row =
+        |(bug, finding): &(&Bug, Outcome)| (bug.name.clone(), markdown_row(&cells(bug, finding)));
     let new: BTreeMap<String, String> = findings.iter().map(row).collect();
     let row_of = |bug: &Bug| {
         let begin = format!("| {} | ", bug.name);
@@ -166,29 +163,29 @@ fn tables(old: &str, all: &[Bug], findings: &[(&Bug, Finding)]) -> String {
     let mut text = format!(
         "\nThese {} bugs break a promise. The course's tests {}. The torture tests {}.\n\n{}",
         broken.len(),
-        sums(&broken, 0),
-        sums(&broken, 1),
-        table(&broken)
+        format_totals(&broken, 0),
+        format_totals(&broken, 1),
+        markdown_table(&broken)
     );
     if !slow.is_empty() {
         text += &format!(
             "\nThese bugs only cost time, so the tests may miss them:\n\n{}",
-            table(&slow)
+            markdown_table(&slow)
         );
     }
     text + "\n"
 }
 
 /// Returns how many bugs of these rows a suite catches, misses and leaves undecided.
-fn sums(rows: &[String], suite: usize) -> String {
+fn format_totals(rows: &[String], suite: usize) -> String {
     let (mut caught, mut missed, mut undecided) = (0, 0, 0);
     for cell in rows.iter().filter_map(|row| row.split(" | ").nth(3 + suite)) {
         // The number decides, because older tables say `missed` for any number of seeds.
-        let passed = cell.strip_prefix(MISSED).or(cell.strip_prefix(UNDECIDED));
+        let passed = cell.strip_prefix(MISSED_PREFIX).or(cell.strip_prefix(UNDECIDED_PREFIX));
         match passed.and_then(|rest| rest.split(' ').next()?.parse::<u64>().ok()) {
-            Some(seeds) if seeds >= ENOUGH_SEEDS[suite] => missed += 1,
+            Some(seeds) if seeds >= MIN_SEEDS[suite] => missed += 1,
             Some(_) => undecided += 1,
-            None if cell.starts_with(UNFINISHED) => undecided += 1,
+            None if cell.starts_with(UNFINISHED_PREFIX) => undecided += 1,
             None => {
                 caught += u32::from(cell.contains(", seed ") && !cell.starts_with("false alarm"));
             }
@@ -197,14 +194,14 @@ fn sums(rows: &[String], suite: usize) -> String {
     format!("catch {caught} and miss {missed}, with {undecided} not decided")
 }
 
-fn table(rows: &[String]) -> String {
+fn markdown_table(rows: &[String]) -> String {
     let rule = HEADER.map(|_| "---".to_owned());
-    let header = [markdown(&HEADER.map(str::to_owned)), markdown(&rule)];
+    let header = [markdown_row(&HEADER.map(str::to_owned)), markdown_row(&rule)];
     header.iter().chain(rows).map(|row| format!("{row}\n")).collect()
 }
 
 /// Returns a row. Escapes the characters that have a special meaning in Markdown.
-fn markdown(cells: &[String; 6]) -> String {
+fn markdown_row(cells: &[String; 6]) -> String {
     let escape = |cell: &String| {
         let mut escaped = String::new();
         for symbol in printing::escaped(cell).chars() {
@@ -224,8 +221,8 @@ mod tests {
 
     #[test]
     fn too_few_seeds_decide_nothing() {
-        let passed = |seeds| Verdict { seeds, cpu: 1.0, ..Verdict::default() };
-        let cells = verdicts(&[passed(50), passed(50)]);
+        let passed = |seeds| Verdict { seeds, cpu_secs: 1.0, ..Verdict::default() };
+        let cells = verdict_cells(&[passed(50), passed(50)]);
         assert_eq!(cells, ["not decided in 50 seeds, 1 s", "missed in 50 seeds, 1 s"]);
         let rows = [
             "missed in 300 seeds, 9 s",
@@ -235,13 +232,13 @@ mod tests {
             "false alarm: a_2A fails without the bug too, seed 1",
         ];
         let rows = rows.map(|cell| format!("| raft/a | b | safety | {cell} | no tests |  |"));
-        assert_eq!(sums(&rows, 0), "catch 1 and miss 1, with 2 not decided");
+        assert_eq!(format_totals(&rows, 0), "catch 1 and miss 1, with 2 not decided");
     }
 
     #[test]
     fn messages_have_no_folders() {
         let message = "cannot read /tmp/a-1b2c/mr-out-9: No such file";
-        assert_eq!(shortened(message), "cannot read mr-out-9: No such file");
-        assert_eq!(shortened(&"x".repeat(1000)).len(), MESSAGE);
+        assert_eq!(abridge_message(message), "cannot read mr-out-9: No such file");
+        assert_eq!(abridge_message(&"x".repeat(1000)).len(), MAX_MESSAGE_CHARS);
     }
 }

@@ -1,4 +1,4 @@
-//! A chapter, and the commands in it.
+//! Finds the shell examples in a handbook chapter, and replaces their expected output.
 
 use std::fs;
 use std::ops::Range;
@@ -11,17 +11,16 @@ use crate::files::cannot;
 /// The kind of code block whose commands run.
 const KIND: &str = "```console";
 
-/// The text before a command.
 const PROMPT: &str = "$ ";
 
 /// Where a command runs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Place {
+pub(crate) enum WorkspaceKind {
     /// A student's workspace.
     Skeleton,
     /// The repository.
     Reference,
-    /// The repository with a planted bug.
+    /// The repository with a seeded bug.
     Bug(String),
 }
 
@@ -32,19 +31,18 @@ pub(crate) struct Example {
     pub(crate) chapter: PathBuf,
     /// The number of the command's line, from 1.
     pub(crate) line: usize,
-    pub(crate) place: Place,
+    pub(crate) workspace: WorkspaceKind,
     pub(crate) command: String,
     pub(crate) output: String,
 }
 
-/// A chapter.
 #[derive(Debug)]
 pub(crate) struct Chapter {
     /// The file, from the top of the repository.
     pub(crate) path: PathBuf,
     lines: Vec<String>,
     /// New outputs: the lines that they replace, and their text.
-    replaced: Vec<(Range<usize>, String)>,
+    replacements: Vec<(Range<usize>, String)>,
 }
 
 impl Chapter {
@@ -56,26 +54,25 @@ impl Chapter {
 
     fn new(path: PathBuf, text: &str) -> Self {
         let lines = text.lines().map(str::to_owned).collect();
-        Chapter { path, lines, replaced: Vec::new() }
+        Chapter { path, lines, replacements: Vec::new() }
     }
 
-    /// Returns the commands of this chapter.
     pub(crate) fn examples(&self) -> Vec<Example> {
         let mut examples: Vec<Example> = Vec::new();
-        let mut place = None;
+        let mut workspace = None;
         for (index, line) in self.lines.iter().enumerate() {
             if line.starts_with("```") {
-                place = line.strip_prefix(KIND).map(|rest| match rest.trim() {
-                    "" => Place::Reference,
-                    "skeleton" => Place::Skeleton,
-                    bug => Place::Bug(bug.to_owned()),
+                workspace = line.strip_prefix(KIND).map(|rest| match rest.trim() {
+                    "" => WorkspaceKind::Reference,
+                    "skeleton" => WorkspaceKind::Skeleton,
+                    bug => WorkspaceKind::Bug(bug.to_owned()),
                 });
-            } else if let Some(place) = &place {
+            } else if let Some(workspace) = &workspace {
                 if let Some(command) = line.strip_prefix(PROMPT) {
                     examples.push(Example {
                         chapter: self.path.clone(),
                         line: index + 1,
-                        place: place.clone(),
+                        workspace: workspace.clone(),
                         command: command.to_owned(),
                         output: String::new(),
                     });
@@ -88,10 +85,9 @@ impl Chapter {
         examples
     }
 
-    /// Replaces the output of a command.
-    pub(crate) fn replace(&mut self, example: &Example, output: String) {
+    pub(crate) fn replace_output(&mut self, example: &Example, output: String) {
         let old = example.line..example.line + example.output.lines().count();
-        self.replaced.push((old, output));
+        self.replacements.push((old, output));
     }
 
     /// Writes the file with the new outputs.
@@ -103,10 +99,10 @@ impl Chapter {
     /// Returns the text with the new outputs.
     fn text(&self) -> String {
         let mut lines = self.lines.clone();
-        let mut replaced = self.replaced.clone();
+        let mut replacements = self.replacements.clone();
         // Begin at the end, so that the numbers of the other lines stay right.
-        replaced.sort_by_key(|(old, _)| std::cmp::Reverse(old.start));
-        for (old, output) in replaced {
+        replacements.sort_by_key(|(old, _)| std::cmp::Reverse(old.start));
+        for (old, output) in replacements {
             lines.splice(old, output.lines().map(str::to_owned));
         }
         lines.join("\n") + "\n"
@@ -141,10 +137,10 @@ $ three
         let found: Vec<_> =
             examples.iter().map(|found| (found.line, &*found.command, &*found.output)).collect();
         assert_eq!(found, [(3, "one", "1\n1\n"), (6, "two", ""), (12, "three", "3\n")]);
-        assert_eq!(examples[0].place, Place::Reference);
-        assert_eq!(examples[2].place, Place::Bug("raft/slow".to_owned()));
-        chapter.replace(&examples[0], "new\n".to_owned());
-        chapter.replace(&examples[1], "2\n2\n".to_owned());
+        assert_eq!(examples[0].workspace, WorkspaceKind::Reference);
+        assert_eq!(examples[2].workspace, WorkspaceKind::Bug("raft/slow".to_owned()));
+        chapter.replace_output(&examples[0], "new\n".to_owned());
+        chapter.replace_output(&examples[1], "2\n2\n".to_owned());
         let new = TEXT.replace("1\n1\n", "new\n").replace("$ two\n", "$ two\n2\n2\n");
         assert_eq!(chapter.text(), new);
     }

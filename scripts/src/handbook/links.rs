@@ -6,15 +6,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Error, Result};
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 
-use super::CHAPTERS;
+use super::CHAPTERS_DIR;
 use crate::files::cannot;
 use handout::git;
 use handout::links::{SUMMARY, resolve};
 
 /// The folder with pages for a student's workspace. Their links are right only there.
-const FOR_STUDENTS: &str = "course/starter/workspace";
+const STUDENT_PAGES_DIR: &str = "course/starter/workspace";
 
-/// A Markdown file.
 #[derive(Debug, Default)]
 struct MarkdownFile {
     /// The targets of the links, with their lines.
@@ -47,7 +46,7 @@ impl MarkdownFile {
     }
 }
 
-/// Returns the name that a heading has in a link.
+/// Returns the URL fragment of a heading.
 fn anchor(heading: &str) -> String {
     let kept = heading.chars().filter(|&c| c.is_alphanumeric() || " -_".contains(c));
     kept.collect::<String>().to_lowercase().replace(' ', "-")
@@ -59,7 +58,7 @@ pub(crate) fn check(root: &Path) -> Result<Vec<String>> {
     let files = git::files(root).map_err(Error::msg)?;
     let mut pages = HashMap::new();
     let is_page = |path: &&PathBuf| {
-        path.extension().is_some_and(|end| end == "md") && !path.starts_with(FOR_STUDENTS)
+        path.extension().is_some_and(|end| end == "md") && !path.starts_with(STUDENT_PAGES_DIR)
     };
     for path in files.iter().filter(is_page) {
         let text = std::fs::read_to_string(root.join(path));
@@ -69,7 +68,7 @@ pub(crate) fn check(root: &Path) -> Result<Vec<String>> {
     let mut errors = Vec::new();
     for (path, page) in &pages {
         for (line, link) in &page.links {
-            if let Some(error) = broken(root, &pages, path, link) {
+            if let Some(error) = link_error(root, &pages, path, link) {
                 errors.push(format!("{}:{line}: {error}", path.display()));
             }
         }
@@ -79,7 +78,7 @@ pub(crate) fn check(root: &Path) -> Result<Vec<String>> {
 }
 
 /// Returns what is wrong with a link in the page `from`.
-fn broken(
+fn link_error(
     root: &Path,
     pages: &HashMap<PathBuf, MarkdownFile>,
     from: &Path,
@@ -93,7 +92,8 @@ fn broken(
     if !root.join(&to).exists() {
         return Some(format!("the link to {link} leads to no file"));
     }
-    if from.starts_with(CHAPTERS) && !to.starts_with(CHAPTERS) && !is_in_summary(pages, &to) {
+    if from.starts_with(CHAPTERS_DIR) && !to.starts_with(CHAPTERS_DIR) && !is_in_summary(pages, &to)
+    {
         return Some(format!("the link to {link} leaves the book: add the page to {SUMMARY}"));
     }
     let has_heading = |page: &MarkdownFile| {
@@ -133,7 +133,7 @@ mod tests {
         let pages =
             HashMap::from([(SUMMARY.into(), MarkdownFile::new("[a](../../docs/dstest.md)"))]);
         let root = handout::kit().unwrap();
-        let error = |link| broken(&root, &pages, Path::new("book/src/labs/a.md"), link);
+        let error = |link| link_error(&root, &pages, Path::new("book/src/labs/a.md"), link);
         assert_eq!(error("../../../docs/dstest.md"), None);
         assert!(error("../../../docs/dslogs.md").unwrap().contains("leaves the book"));
     }

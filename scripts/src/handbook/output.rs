@@ -1,4 +1,4 @@
-//! Compares the output of a command with the text.
+//! Compares the real output of a command with the text that the handbook shows for it.
 //!
 //! The text may differ from the real output in these points:
 //!
@@ -13,16 +13,15 @@
 //! matching test, and the tester's remarks about long tests.
 
 /// A line of the text that matches any lines.
-const ANY: &str = "...";
+const ANY_LINES: &str = "...";
 
 /// The start or the end of a line of the text that matches any text.
-const REST: char = '…';
+const ANY_TEXT: char = '…';
 
-/// The number of characters after which `shorten` cuts a line.
-const LONGEST: usize = 170;
+/// The number of characters after which `abridge` truncates a line.
+const MAX_LINE_CHARS: usize = 170;
 
-/// What Cargo prints about its own work.
-const CARGO: [&str; 9] = [
+const CARGO_STATUS_PREFIXES: [&str; 9] = [
     "Adding ",
     "Blocking ",
     "Compiling ",
@@ -34,30 +33,31 @@ const CARGO: [&str; 9] = [
     "Running ",
 ];
 
-/// How the tester's lines about long tests begin. They have no fixed place among parallel tests.
-const OF_LONG_TESTS: [&str; 2] = ["still running after ", "note: to save time, "];
+/// Starts of the tester's notes on long tests. Their position among parallel tests varies.
+const SLOW_TEST_PREFIXES: [&str; 2] = ["still running after ", "note: to save time, "];
 
-/// How libtest's line about a long test ends. It comes on a slow machine only.
-const OF_SLOW_MACHINE: &str = " has been running for over 60 seconds";
+/// The end of libtest's note on a long test, which appears only on a slow machine.
+const SLOW_TEST_SUFFIX: &str = " has been running for over 60 seconds";
 
 /// Units after a number.
 const UNITS: [&str; 5] = ["", "s", "ms", "us", "MB"];
 
 /// What follows a count of tests or runs.
-const COUNTED: [&str; 6] = [" tests", " runs", " passed", " failed", " ignored", " filtered out"];
+const COUNT_SUFFIXES: [&str; 6] =
+    [" tests", " runs", " passed", " failed", " ignored", " filtered out"];
 
 /// Removes the lines that the text does not show.
-pub(crate) fn clean(output: &str) -> String {
+pub(crate) fn strip_noise(output: &str) -> String {
     let mut kept: Vec<&str> = Vec::new();
     let mut lines = output.lines().map(str::trim_end);
     while let Some(line) = lines.next() {
         let repeats_empty_line =
             || line.is_empty() && kept.last().is_none_or(|last| last.is_empty());
-        let is_of_long_test = OF_LONG_TESTS.iter().any(|start| line.starts_with(start))
-            || line.ends_with(OF_SLOW_MACHINE);
+        let is_slow_test_note = SLOW_TEST_PREFIXES.iter().any(|start| line.starts_with(start))
+            || line.ends_with(SLOW_TEST_SUFFIX);
         if line == "running 0 tests" {
             lines.find(|line| line.starts_with("test result: "));
-        } else if !is_cargos(line) && !is_of_long_test && !repeats_empty_line() {
+        } else if !is_cargo_status(line) && !is_slow_test_note && !repeats_empty_line() {
             kept.push(line);
         }
     }
@@ -69,27 +69,26 @@ pub(crate) fn has_failed(output: &str) -> bool {
     output.lines().any(|line| line.starts_with("test ") && line.ends_with(" ... FAILED"))
 }
 
-/// Returns whether Cargo could not build the tests.
-pub(crate) fn is_unbuilt(output: &str) -> bool {
+pub(crate) fn build_failed(output: &str) -> bool {
     output.lines().any(|line| line.starts_with("error") && !line.starts_with("error: test failed"))
 }
 
 /// Shortens a cleaned output for the text: long lines, long lists, and what libtest repeats
 /// about a failed test.
-pub(crate) fn shorten(output: &str) -> String {
+pub(crate) fn abridge(output: &str) -> String {
     let mut kept: Vec<String> = Vec::new();
     let (mut kind, mut count) = (None, 0);
     for line in output.lines() {
-        let next = list(line);
+        let next = max_list_lines(line);
         count = if next.is_some() && next == kind { count + 1 } else { 1 };
         kind = next;
         if next.is_none_or(|limit| count <= limit) {
-            kept.push(cut(line));
-        } else if kept.last().is_some_and(|last| last != ANY) {
-            kept.push(ANY.to_owned());
+            kept.push(truncate_line(line));
+        } else if kept.last().is_some_and(|last| last != ANY_LINES) {
+            kept.push(ANY_LINES.to_owned());
         }
         if has_failed(line) {
-            kept.push(ANY.to_owned());
+            kept.push(ANY_LINES.to_owned());
             break;
         }
     }
@@ -97,7 +96,7 @@ pub(crate) fn shorten(output: &str) -> String {
 }
 
 /// Returns how many lines of a list the text shows if this line belongs to one.
-fn list(line: &str) -> Option<usize> {
+fn max_list_lines(line: &str) -> Option<usize> {
     let is_log = || line.len() > 12 && line.as_bytes()[..6].iter().all(u8::is_ascii_digit);
     match line {
         _ if line.starts_with("    S") && line.contains("alive=") => Some(2),
@@ -107,36 +106,38 @@ fn list(line: &str) -> Option<usize> {
     }
 }
 
-/// Cuts a long line after a word, and libtest's result before the count of the other tests, which
-/// each new test changes.
-fn cut(line: &str) -> String {
+/// Truncates a long line after a word, and libtest's result before the count of filtered tests,
+/// which each new test changes.
+fn truncate_line(line: &str) -> String {
     if let Some((counts, _)) = line.split_once("0 measured; ") {
-        return format!("{counts}{REST}");
+        return format!("{counts}{ANY_TEXT}");
     }
-    let Some((end, _)) = line.char_indices().nth(LONGEST) else { return line.to_owned() };
+    let Some((end, _)) = line.char_indices().nth(MAX_LINE_CHARS) else { return line.to_owned() };
     let start = &line[..end];
-    let end = start.trim_end().rfind(' ').filter(|&end| end > LONGEST / 2).unwrap_or(end);
-    format!("{}{REST}", &line[..end])
+    let end = start.trim_end().rfind(' ').filter(|&end| end > MAX_LINE_CHARS / 2).unwrap_or(end);
+    format!("{}{ANY_TEXT}", &line[..end])
 }
 
 /// Returns whether Cargo prints this line about its own work. Such lines are indented.
-fn is_cargos(line: &str) -> bool {
+fn is_cargo_status(line: &str) -> bool {
     let words = line.trim_start();
-    words.len() + 2 < line.len() && CARGO.iter().any(|start| words.starts_with(start))
+    words.len() + 2 < line.len()
+        && CARGO_STATUS_PREFIXES.iter().any(|start| words.starts_with(start))
 }
 
 /// Compares the text with the output. The error names the first line of the text that
 /// does not match.
 pub(crate) fn compare(text: &str, output: &str) -> Result<(), String> {
-    let (text, output) = (lines(text), lines(output));
+    let (text, output) = (normalized_lines(text), normalized_lines(output));
     // The numbers of lines of the output that the text up to here can match.
     let mut matched = vec![0];
     for line in &text {
-        let next: Vec<usize> = if line == ANY {
+        let next: Vec<usize> = if line == ANY_LINES {
             let first = matched[0];
             (first..=output.len()).collect()
         } else {
-            let is_next = |&&count: &&usize| output.get(count).is_some_and(|next| fits(line, next));
+            let is_next =
+                |&&count: &&usize| output.get(count).is_some_and(|next| line_matches(line, next));
             matched.iter().filter(is_next).map(|count| count + 1).collect()
         };
         if next.is_empty() {
@@ -152,9 +153,9 @@ pub(crate) fn compare(text: &str, output: &str) -> Result<(), String> {
 }
 
 /// Returns whether a line of the text matches a line of the output.
-fn fits(line: &str, printed: &str) -> bool {
-    let known = line.trim_matches(REST);
-    match (line.starts_with(REST), line.ends_with(REST)) {
+fn line_matches(line: &str, printed: &str) -> bool {
+    let known = line.trim_matches(ANY_TEXT);
+    match (line.starts_with(ANY_TEXT), line.ends_with(ANY_TEXT)) {
         (true, true) => printed.contains(known),
         (true, false) => printed.ends_with(known),
         (false, true) => printed.starts_with(known),
@@ -162,14 +163,14 @@ fn fits(line: &str, printed: &str) -> bool {
     }
 }
 
-/// Returns the lines in a form in which equal lines match.
-fn lines(text: &str) -> Vec<String> {
+/// Normalizes numbers, spaces and the order of tests, so that equivalent outputs compare equal.
+fn normalized_lines(text: &str) -> Vec<String> {
     // The lines about one test stay together: its title, its indented remarks, and its figures.
     let mut groups: Vec<String> = Vec::new();
     let mut first = 0;
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
         let is_indented = line.starts_with("  ");
-        let line = general(line);
+        let line = mask_numbers(line);
         let is_result = line.starts_with("test ") && line.ends_with(" ... ok");
         let is_title = line.ends_with(" ...") || line.starts_with("summary test=");
         if (is_indented || line.starts_with("... Passed")) && groups.len() > first {
@@ -189,7 +190,7 @@ fn lines(text: &str) -> Vec<String> {
 }
 
 /// Replaces each number in a line by `#`, except for counts, and several spaces by one.
-fn general(line: &str) -> String {
+fn mask_numbers(line: &str) -> String {
     let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
     let mut result = String::new();
     let mut rest = &*line;
@@ -197,7 +198,7 @@ fn general(line: &str) -> String {
         let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '.';
         let end = rest.find(|c| !is_word(c)).unwrap_or(rest.len()).max(next.len_utf8());
         let (word, after) = rest.split_at(end);
-        let is_count = COUNTED.iter().any(|noun| after.starts_with(noun));
+        let is_count = COUNT_SUFFIXES.iter().any(|noun| after.starts_with(noun));
         let is_free = is_number(word.trim_end_matches('.')) && !is_count;
         result += if is_free { "#" } else { word };
         rest = after;
@@ -219,26 +220,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_work_of_cargo_is_left_out() {
+    fn cargo_status_lines_are_stripped() {
         let output = "   Compiling raft v0.1.0\n     Running tests/a.rs (a)\n\nrunning 0 tests\n\n\
                       test result: ok. 0 passed\n\n\nrunning 1 test\ntest a ... ok\n\n\n\
                       test result: ok. 1 passed\n\n";
         let cleaned = "running 1 test\ntest a ... ok\n\ntest result: ok. 1 passed";
-        assert_eq!(clean(output), cleaned);
+        assert_eq!(strip_noise(output), cleaned);
     }
 
     #[test]
     fn the_progress_of_a_long_test_is_left_out() {
         let output = "still running after 10 s: a, 7 operations\nnote: to save time, b\n\
                       test a has been running for over 60 seconds\ntest a ... ok\n";
-        assert_eq!(clean(output), "test a ... ok");
+        assert_eq!(strip_noise(output), "test a ... ok");
     }
 
     #[test]
-    fn a_failed_build_is_no_failed_test() {
-        assert!(is_unbuilt("error: failed to load manifest"));
-        assert!(is_unbuilt("error[E0425]: cannot find value"));
-        assert!(!is_unbuilt("test a ... FAILED\nerror: test failed, to rerun pass `-p raft`"));
+    fn a_failed_build_is_not_a_failed_test() {
+        assert!(build_failed("error: failed to load manifest"));
+        assert!(build_failed("error[E0425]: cannot find value"));
+        assert!(!build_failed("test a ... FAILED\nerror: test failed, to rerun pass `-p raft`"));
     }
 
     #[test]
@@ -247,7 +248,7 @@ mod tests {
         let words = "word ".repeat(50);
         let output =
             format!("{}--- FAIL: {words}\ntest a ... FAILED\n\nfailures:\n", server.repeat(4));
-        let short = shorten(&output);
+        let short = abridge(&output);
         let start = format!("{server}{server}...\n--- FAIL: word word");
         assert!(short.starts_with(&start), "{short}");
         assert!(short.ends_with("word…\ntest a ... FAILED\n..."), "{short}");
@@ -293,8 +294,8 @@ mod tests {
     #[test]
     fn the_text_can_leave_out_a_count() {
         let result = "test result: ok. 3 passed; 0 failed; 0 ignored; 0 measured; 95 filtered out";
-        assert_eq!(shorten(result), "test result: ok. 3 passed; 0 failed; 0 ignored; …");
-        assert_eq!(compare(&shorten(result), result), Ok(()));
+        assert_eq!(abridge(result), "test result: ok. 3 passed; 0 failed; 0 ignored; …");
+        assert_eq!(compare(&abridge(result), result), Ok(()));
         let text = "… runs, 0 failed, in …";
         assert_eq!(compare(text, "270 runs, 0 failed, in 3 s"), Ok(()));
         assert!(compare(text, "270 runs, 10 failed, in 3 s").is_err());

@@ -1,4 +1,4 @@
-//! The workspaces in which the commands run.
+//! Prepares the workspaces for the handbook's example commands, and runs the commands there.
 //!
 //! They stay in `target/book`, and only files that have changed are written again. So
 //! Cargo builds little in later runs. The first run copies the libraries that Cargo has
@@ -12,7 +12,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Error, Result, anyhow};
 
-use super::chapter::Place;
+use super::chapter::WorkspaceKind;
 use crate::catalogue::{self, Patch};
 use crate::copies;
 use crate::files::cannot;
@@ -23,17 +23,16 @@ use handout::contents::Handout;
 use handout::git;
 use handout::sync::{self, TARGET};
 
-/// The folder of the workspaces.
-const FOLDER: &str = "target/book";
+const WORKSPACES_DIR: &str = "target/book";
 
-/// The workspaces, and the bug that is planted in one of them.
+/// The skeleton and reference workspaces, and the seeded bug that is applied to the latter.
 #[derive(Debug)]
 pub(crate) struct Workspaces {
     folder: PathBuf,
     skeleton: PathBuf,
     reference: PathBuf,
     bugs: Vec<Patch>,
-    planted: Option<Patch>,
+    applied_bug: Option<Patch>,
     /// Keeps other runs of this program out of the workspaces.
     _lock: Option<Lock>,
 }
@@ -41,7 +40,7 @@ pub(crate) struct Workspaces {
 impl Workspaces {
     /// Brings the workspaces up to date with this repository.
     pub(crate) fn new(root: &Path) -> Result<Self> {
-        let folder = root.join(FOLDER);
+        let folder = root.join(WORKSPACES_DIR);
         let lock = Lock::take(&folder)
             .map_err(|_| anyhow!("another handbook is running: wait until it has ended"))?;
         let (skeleton, reference) = (folder.join("skeleton"), folder.join("reference"));
@@ -65,15 +64,15 @@ impl Workspaces {
             skeleton,
             reference,
             bugs: catalogue::read(root)?,
-            planted: None,
+            applied_bug: None,
             _lock: lock,
         };
-        workspaces.tidy()?;
+        workspaces.remove_extra_folders()?;
         Ok(workspaces)
     }
 
     /// Removes the folders that commands have made next to the workspaces, such as `../labs`.
-    pub(crate) fn tidy(&self) -> Result<()> {
+    pub(crate) fn remove_extra_folders(&self) -> Result<()> {
         let entries = fs::read_dir(&self.folder).with_context(|| cannot("read", &self.folder))?;
         for path in entries.flatten().map(|entry| entry.path()) {
             if path.is_dir() && path != self.skeleton && path != self.reference {
@@ -84,13 +83,13 @@ impl Workspaces {
     }
 
     /// Runs a command, and returns everything that it prints.
-    pub(crate) fn run(&mut self, place: &Place, command: &str) -> Result<String> {
-        let folder = match place {
-            Place::Skeleton => &self.skeleton,
-            Place::Reference | Place::Bug(_) => &self.reference,
+    pub(crate) fn run(&mut self, kind: &WorkspaceKind, command: &str) -> Result<String> {
+        let folder = match kind {
+            WorkspaceKind::Skeleton => &self.skeleton,
+            WorkspaceKind::Reference | WorkspaceKind::Bug(_) => &self.reference,
         };
         let folder = folder.clone();
-        self.plant(place)?;
+        self.switch_bug(kind)?;
         let mut shell = Command::new("sh");
         // Both streams go into one pipe, so that their lines keep their order.
         shell.arg("-c").arg(format!("exec 2>&1; {}", with_dev_profile(command)));
@@ -108,19 +107,19 @@ impl Workspaces {
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
-    /// Plants the bug of a place, and removes any other bug.
-    fn plant(&mut self, place: &Place) -> Result<()> {
-        let name = if let Place::Bug(name) = place { Some(name) } else { None };
-        if self.planted.as_ref().map(|bug| &bug.name) == name {
+    /// Applies the bug that an example needs, and reverts any other bug.
+    fn switch_bug(&mut self, kind: &WorkspaceKind) -> Result<()> {
+        let name = if let WorkspaceKind::Bug(name) = kind { Some(name) } else { None };
+        if self.applied_bug.as_ref().map(|bug| &bug.name) == name {
             return Ok(());
         }
-        if let Some(old) = self.planted.take() {
+        if let Some(old) = self.applied_bug.take() {
             git::apply(&self.reference, &["--reverse"], &old.text).map_err(Error::msg)?;
         }
         if let Some(name) = name {
             let bug = catalogue::select(&self.bugs, std::slice::from_ref(name))?.remove(0);
             git::apply(&self.reference, &[], &bug.text).map_err(Error::msg)?;
-            self.planted = Some(bug);
+            self.applied_bug = Some(bug);
         }
         Ok(())
     }
@@ -148,8 +147,7 @@ fn update_copy(root: &Path, copy: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The launchers build the programs with different features and profiles. Replaces the
-/// launchers, so that all programs share one build.
+/// Replaces the launcher scripts, whose features and profiles differ, so that tools share a build.
 fn with_dev_profile(command: &str) -> String {
     let programs = ["bughunt", "dslogs", "dstest", "handout", "lab"];
     programs.iter().fold(command.to_owned(), |command, program| {

@@ -1,4 +1,4 @@
-//! `lab cluster` builds the program of a lab in the package `stores`, and runs it.
+//! `lab cluster` builds a lab's server binary from the package `stores`, and runs it.
 
 use std::ffi::OsString;
 use std::io::IsTerminal;
@@ -11,7 +11,7 @@ use crate::{cargo, root};
 
 /// Which store to run.
 #[derive(Debug, clap::Args)]
-#[command(after_help = AFTER)]
+#[command(after_help = AFTER_HELP)]
 pub(super) struct Options {
     /// The lab: kvraft, kvraft1 or shardkv.
     lab: String,
@@ -25,7 +25,7 @@ pub(super) struct Options {
     rest: Vec<OsString>,
 }
 
-const AFTER: &str = "\
+const AFTER_HELP: &str = "\
 Examples:
   Start three servers, and show a prompt:
     scripts/lab cluster kvraft
@@ -34,10 +34,10 @@ Examples:
   Check the store while its servers crash:
     scripts/lab cluster kvraft bench --kills 20";
 
-/// Runs the program. Returns only after an error.
+/// Runs the binary. Returns only after an error.
 pub(super) fn run(Options { lab, mut release, mut rest }: Options) -> Result<()> {
     let root = root::find()?.folder;
-    let labs = labs(&root);
+    let labs = cluster_labs(&root);
     if !labs.contains(&lab) {
         let known = if labs.is_empty() { "none".to_owned() } else { labs.join(", ") };
         bail!("{lab} is not a lab that runs as a cluster; this workspace has {known}");
@@ -47,25 +47,25 @@ pub(super) fn run(Options { lab, mut release, mut rest }: Options) -> Result<()>
         rest.remove(at);
         release = true;
     }
-    let mut program = Command::new(build(&root, &lab, release)?);
-    program.arg("--data").arg(root.join("cluster-data").join(&lab));
-    exec(program.args(rest))
+    let mut binary = Command::new(build(&root, &lab, release)?);
+    binary.arg("--data").arg(root.join("cluster-data").join(&lab));
+    exec(binary.args(rest))
 }
 
-/// Lets a program take the place of this one. A parent would end at Ctrl-C before its child.
+/// Replaces this process with `command`. On Ctrl-C, a parent would exit before its child.
 pub(super) fn exec(command: &mut Command) -> Result<()> {
     #[cfg(unix)]
     let status: std::io::Result<std::process::ExitStatus> =
         Err(std::os::unix::process::CommandExt::exec(command));
     #[cfg(not(unix))]
     let status = command.status();
-    let program = Path::new(command.get_program()).display();
-    let status = status.with_context(|| format!("cannot start {program}"))?;
-    std::process::exit(status.code().unwrap_or(super::FAILED.into()))
+    let binary = Path::new(command.get_program()).display();
+    let status = status.with_context(|| format!("cannot start {binary}"))?;
+    std::process::exit(status.code().unwrap_or(super::EXIT_ERROR.into()))
 }
 
-/// Returns the labs that have a program in this workspace.
-fn labs(root: &Path) -> Vec<String> {
+/// Returns the labs that have a server binary in this workspace.
+fn cluster_labs(root: &Path) -> Vec<String> {
     let folder = root.join(if root::is_kit(root) { "course" } else { "kit" }).join("stores/src");
     let files = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let lab = |name: OsString| Some(name.to_str()?.strip_suffix(".rs")?.to_owned());
@@ -74,7 +74,7 @@ fn labs(root: &Path) -> Vec<String> {
     labs
 }
 
-/// Builds the program of a lab, and returns its path.
+/// Builds the server binary of a lab, and returns its path.
 fn build(root: &Path, lab: &str, release: bool) -> Result<PathBuf> {
     #[derive(serde::Deserialize)]
     struct Message {
@@ -87,6 +87,6 @@ fn build(root: &Path, lab: &str, release: bool) -> Result<PathBuf> {
     command.args(release.then_some("--release"));
     command.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
     let messages = cargo::output(&mut command, false)?;
-    let program = messages.lines().find_map(|line| cargo::parse::<Message>(line).ok()?.executable);
-    program.with_context(|| format!("Cargo has built no binary for {lab}"))
+    let binary = messages.lines().find_map(|line| cargo::parse::<Message>(line).ok()?.executable);
+    binary.with_context(|| format!("Cargo has built no binary for {lab}"))
 }

@@ -13,8 +13,8 @@ use printing::{error_line, escaped_lines, escaped_name};
 use record::FailureKind;
 use record::code::sources;
 
-use super::Ending;
-use super::progress::{Progress, Suspect};
+use super::Exit;
+use super::progress::{Progress, UnprovenFix};
 use crate::cargo::{self, Folders};
 use crate::past_runs::{Total, latest};
 use crate::runner::results::Results;
@@ -27,34 +27,33 @@ use crate::{root, stdout};
 /// The time limit of a test. The tester itself ends most tests that hang much sooner.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
-/// The pause between two looks at the files.
-const POLL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// How much of a failed test's output `--watch` shows.
-const FIRST_LINES: usize = 60;
-const LAST_LINES: usize = 15;
+const HEAD_LINES: usize = 60;
+const TAIL_LINES: usize = 15;
 
 /// Prints what the student should do next.
-pub(super) fn run(watches: bool, skips: bool) -> Result<Ending> {
+pub(super) fn run(watching: bool, skips: bool) -> Result<Exit> {
     let root = root::find()?.folder;
     let folders = cargo::folders(&root)?;
     let progress = Progress::read(&root, &folders)?;
     let stop = Stop::on_signals()?;
     if skips {
-        let torture = progress.open_torture().context("there is no torture test to skip")?;
+        let torture = progress.pending_torture().context("there is no torture test to skip")?;
         if torture.failing().next().is_none() {
             Round::new(&root, &folders, stop.clone(), false)?.run(&[])?;
         }
         Progress::read(&root, &folders)?.skip_failures()?;
     }
-    if watches {
-        return watch(&root, &folders, &progress.packages(), &stop).map(|()| Ending::Done);
+    if watching {
+        return watch(&root, &folders, &progress.packages(), &stop).map(|()| Exit::Done);
     }
     stdout::print(Round::new(&root, &folders, stop.clone(), false)?.run(&[])?)?;
-    Ok(if stop.interrupted() { Ending::Incomplete } else { Ending::Done })
+    Ok(if stop.interrupted() { Exit::Incomplete } else { Exit::Done })
 }
 
-/// Makes a round after each save, until Ctrl-C or until nobody reads the output.
+/// Reruns the tests after each save, until Ctrl-C or until stdout is closed.
 fn watch(root: &Path, folders: &Folders, packages: &[String], signals: &Stop) -> Result<()> {
     let mut labs = BTreeSet::from_iter(packages.iter().map(|package| root.join(package)));
     for lab in Workspace::at(root).labs()? {
@@ -62,22 +61,22 @@ fn watch(root: &Path, folders: &Folders, packages: &[String], signals: &Stop) ->
             labs.extend(lab.code);
         }
     }
-    let look = || BTreeSet::from_iter(labs.iter().flat_map(|lab| sources(lab)));
-    let mut files = look();
+    let scan = || BTreeSet::from_iter(labs.iter().flat_map(|lab| sources(lab)));
+    let mut files = scan();
     let mut saved = None;
-    let mut in_work = None;
+    let mut active = None;
     while !signals.interrupted() {
         // The round reports an error.
         if let Ok(progress) = Progress::read(root, folders) {
-            in_work = progress.package_in_work(in_work.as_deref(), saved);
+            active = progress.active_package(active.as_deref(), saved);
         }
-        let first = Vec::from_iter(saved.into_iter().chain(in_work.as_deref()));
+        let first = Vec::from_iter(saved.into_iter().chain(active.as_deref()));
         let stop = signals.for_next_batch();
         let round = Round::new(root, folders, stop.clone(), true)?;
         let written = thread::scope(|scope| {
             scope.spawn(|| {
-                while !stop.requested() && look() == files {
-                    thread::sleep(POLL);
+                while !stop.requested() && scan() == files {
+                    thread::sleep(POLL_INTERVAL);
                 }
                 stop.end_batch();
             });
@@ -92,8 +91,8 @@ fn watch(root: &Path, folders: &Folders, packages: &[String], signals: &Stop) ->
             return printing::data_written(written).map_err(Error::msg);
         }
         // An editor may save a file in several steps.
-        thread::sleep(POLL);
-        let now = look();
+        thread::sleep(POLL_INTERVAL);
+        let now = scan();
         if let Some((file, _)) = now.symmetric_difference(&files).next() {
             let file = file.strip_prefix(root).unwrap_or(file);
             printing::to_stderr(format!("\n===== {} has changed\n", escaped_name(file)));
@@ -105,14 +104,14 @@ fn watch(root: &Path, folders: &Folders, packages: &[String], signals: &Stop) ->
 }
 
 /// The runs of one test, which are saved as one batch.
-struct Trial<'a> {
-    total: &'a Total,
+struct TestBatch<'a> {
+    history: &'a Total,
     test: Test,
     is_missing: bool,
     began: SystemTime,
     next_seed: u64,
     /// Whether the last process has shown that it can run several seeds.
-    is_regular: bool,
+    can_batch_seeds: bool,
     results: Results,
 }
 
@@ -120,7 +119,7 @@ struct Trial<'a> {
 struct Round<'a> {
     root: &'a Path,
     folders: &'a Folders,
-    watches: bool,
+    watching: bool,
     stop: Stop,
     runner: Runner,
     /// The tests of each package that is built.
@@ -130,11 +129,11 @@ struct Round<'a> {
 }
 
 impl<'a> Round<'a> {
-    fn new(root: &'a Path, folders: &'a Folders, stop: Stop, watches: bool) -> Result<Self> {
+    fn new(root: &'a Path, folders: &'a Folders, stop: Stop, watching: bool) -> Result<Self> {
         let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop.clone())
             .context("cannot create a temporary folder")?;
-        runner.has_stories = watches;
-        Ok(Round { root, folders, watches, stop, runner, built: [].into(), tried: [].into() })
+        runner.has_stories = watching;
+        Ok(Round { root, folders, watching, stop, runner, built: [].into(), tried: [].into() })
     }
 
     /// Runs tests until some fail, and returns the next step. The packages `first` come before
@@ -146,7 +145,7 @@ impl<'a> Round<'a> {
                 Ok(true) => {}
                 Ok(false) => break,
                 // The compiler's message is the next step.
-                Err(error) if self.watches => return Err(error),
+                Err(error) if self.watching => return Err(error),
                 Err(error) => {
                     error_line!("warning: {error:#}");
                     break;
@@ -158,7 +157,7 @@ impl<'a> Round<'a> {
 
     /// Runs the tests that come next. Returns whether there were some, and all have passed.
     fn advance(&mut self, progress: &Progress, first: &[&str]) -> Result<bool> {
-        if let Some(torture) = progress.open_torture() {
+        if let Some(torture) = progress.pending_torture() {
             let package = &torture.package;
             let mut tests = self.untried(package, torture.tests.iter().filter(|it| it.is_due()));
             // Those that have passed come last: the new part or a fix may have broken them.
@@ -166,14 +165,14 @@ impl<'a> Round<'a> {
             let is_due = tests.first().is_some_and(|test| !test.has_passed());
             return Ok(is_due && self.run_tests(package, &tests, "torture test")?);
         }
-        let mut suspects = progress.suspects();
-        suspects.retain(|it| {
+        let mut fixes = progress.unproven_fixes();
+        fixes.retain(|it| {
             self.tried.insert((it.package.to_owned(), it.test.name.clone(), it.seeds))
         });
-        if !suspects.is_empty() {
-            return self.check_fixes(&suspects);
+        if !fixes.is_empty() {
+            return self.check_fixes(&fixes);
         }
-        if self.watches {
+        if self.watching {
             for package in first.iter().copied().chain(progress.next_package()) {
                 let mut tests = self.untried(package, progress.tests_so_far(package).into_iter());
                 tests.sort_by_key(|test| test.failed == 0);
@@ -192,14 +191,14 @@ impl<'a> Round<'a> {
     /// Runs each test with one seed, and keeps the results. Returns whether all have passed.
     fn run_tests(&mut self, package: &str, tests: &[&Total], kind: &str) -> Result<bool> {
         let mut have_passed = true;
-        for total in tests {
-            if !have_passed && (total.has_passed() || self.watches || self.stop.requested()) {
+        for history in tests {
+            if !have_passed && (history.has_passed() || self.watching || self.stop.requested()) {
                 break;
             }
-            self.tried.insert((package.to_owned(), total.name.clone(), 1));
-            let mut trial = self.prepare(package, total)?;
-            have_passed &= self.run_seeds(&mut trial, 1)?;
-            self.save(&trial, false);
+            self.tried.insert((package.to_owned(), history.name.clone(), 1));
+            let mut batch = self.prepare(package, history)?;
+            have_passed &= self.run_seeds(&mut batch, 1)?;
+            self.save(&batch, false);
         }
         if have_passed {
             error_line!("{package}: {} passed", counted(tests.len() as u64, kind));
@@ -208,23 +207,24 @@ impl<'a> Round<'a> {
     }
 
     /// Runs all seeds that failed, and then the new ones. Returns whether all have passed.
-    fn check_fixes(&mut self, suspects: &[Suspect<'_>]) -> Result<bool> {
-        let mut done = suspects.len() as u64;
-        let all: u64 = suspects.iter().map(|it| it.seeds).sum();
+    fn check_fixes(&mut self, fixes: &[UnprovenFix<'_>]) -> Result<bool> {
+        let mut done = fixes.len() as u64;
+        let all: u64 = fixes.iter().map(|it| it.seeds).sum();
         error_line!("{} failed before; trying {all} seeds", counted(done, "test"));
-        let mut trials = Vec::new();
-        for suspect in suspects {
-            let mut trial = self.prepare(suspect.package, suspect.test)?;
-            if !self.run_seeds(&mut trial, 1)? {
-                self.save(&trial, false);
+        let mut batches = Vec::new();
+        for fix in fixes {
+            let mut batch = self.prepare(fix.package, fix.test)?;
+            if !self.run_seeds(&mut batch, 1)? {
+                self.save(&batch, false);
                 return Ok(false);
             }
-            trials.push(trial);
+            batches.push(batch);
         }
-        for (Suspect { package, test, suspicion, seeds }, mut trial) in suspects.iter().zip(trials)
+        for (UnprovenFix { package, test, suspicion, seeds }, mut batch) in
+            fixes.iter().zip(batches)
         {
-            let has_passed = self.run_seeds(&mut trial, seeds - 1)?;
-            self.save(&trial, has_passed && *seeds < suspicion.seeds);
+            let has_passed = self.run_seeds(&mut batch, seeds - 1)?;
+            self.save(&batch, has_passed && *seeds < suspicion.seeds);
             if !has_passed {
                 return Ok(false);
             }
@@ -235,7 +235,7 @@ impl<'a> Round<'a> {
     }
 
     /// Finds a test, and builds its package if necessary.
-    fn prepare<'t>(&mut self, package: &str, total: &'t Total) -> Result<Trial<'t>> {
+    fn prepare<'t>(&mut self, package: &str, history: &'t Total) -> Result<TestBatch<'t>> {
         let workspace = Workspace::at(self.root);
         if !self.built.contains_key(package) {
             let mut labs = workspace.labs()?;
@@ -246,42 +246,42 @@ impl<'a> Round<'a> {
         let built = &self.built[package];
         let any = built.first().with_context(|| format!("{package} has no tests"))?;
         let found =
-            built.iter().find(|it| it.name() == total.name && !it.path.starts_with("mine::"));
+            built.iter().find(|it| it.name() == history.name && !it.path.starts_with("mine::"));
         // A test that the build has left out fails, because it does not run.
-        let test = found.cloned().unwrap_or(Test { path: total.name.clone(), ..any.clone() });
+        let test = found.cloned().unwrap_or(Test { path: history.name.clone(), ..any.clone() });
         let results = Results::new(Clock::Virtual, std::slice::from_ref(&test));
         let began = SystemTime::now();
-        Ok(Trial {
-            total,
+        Ok(TestBatch {
+            history,
             test,
             is_missing: found.is_none(),
             began,
-            next_seed: seed(total),
-            is_regular: false,
+            next_seed: first_seed(history),
+            can_batch_seeds: false,
             results,
         })
     }
 
     /// Runs the next seeds of a test. Returns false after a failure or an interruption.
-    fn run_seeds(&mut self, trial: &mut Trial<'_>, count: u64) -> Result<bool> {
-        let Trial { test, is_missing, next_seed, is_regular, results, .. } = trial;
+    fn run_seeds(&mut self, batch: &mut TestBatch<'_>, count: u64) -> Result<bool> {
+        let TestBatch { test, is_missing, next_seed, can_batch_seeds, results, .. } = batch;
         let workspace = Workspace::at(self.root);
         let variable = |name: &str| std::env::var(name).ok();
         let replay = replay::Command::new(Clock::Virtual, &workspace, None, variable);
         let spinner = ProgressBar::new_spinner();
-        spinner.enable_steady_tick(POLL);
+        spinner.enable_steady_tick(POLL_INTERVAL);
         spinner.set_message(format!("{}: {}", test.package, test.name()));
         let mut seeds = Seeds { start: *next_seed, count };
         *next_seed = seeds.at(count);
         let mut failed = None;
         while seeds.count > 0 && failed.is_none() {
-            let at_once = if *is_regular { count } else { 1 };
+            let at_once = if *can_batch_seeds { count } else { 1 };
             let outcome = self.runner.run(test, seeds.split(at_once).0, Purpose::Batch)?;
             if outcome.runs.is_empty() {
                 return Ok(false);
             }
             seeds = seeds.split(outcome.runs.len() as u64).1;
-            *is_regular = outcome.is_regular;
+            *can_batch_seeds = outcome.is_regular;
             for mut run in outcome.runs {
                 results.tests[0].run(&run);
                 let Some(failure) = &mut run.failure else { continue };
@@ -294,22 +294,24 @@ impl<'a> Round<'a> {
         }
         spinner.finish_and_clear();
         let Some((kind, output)) = failed else { return Ok(true) };
-        if self.watches && kind != FailureKind::Todo {
-            show(&std::fs::read(output)?);
+        if self.watching && kind != FailureKind::Todo {
+            print_excerpt(&std::fs::read(output)?);
         }
         Ok(false)
     }
 
-    fn save(&self, Trial { total, test, began, results, .. }: &Trial<'_>, has_passed_share: bool) {
+    fn save(&self, batch: &TestBatch<'_>, has_passed_share: bool) {
+        let TestBatch { history, test, began, results, .. } = batch;
         let target = &self.folders.target_directory;
-        let timeout = total.failure.as_ref().filter(|_| total.fails_with(FailureKind::TimedOut));
+        let timeout =
+            history.failure.as_ref().filter(|_| history.fails_with(FailureKind::TimedOut));
         let only = std::slice::from_ref(test);
         latest::save(self.root, target, *began, only, results, timeout, has_passed_share);
     }
 }
 
 /// Returns the seed with which a test has failed, because a new one could hide the bug.
-fn seed(test: &Total) -> u64 {
+fn first_seed(test: &Total) -> u64 {
     let failure = test.failure.as_ref().or(test.suspicion.as_ref().map(|it| &it.failure));
     let digits = failure.and_then(|failure| failure.seed.strip_prefix("0x"));
     let failed = digits.and_then(|digits| u64::from_str_radix(digits, 16).ok());
@@ -317,11 +319,11 @@ fn seed(test: &Total) -> u64 {
 }
 
 /// Shows the output of a failed test: its report, and the last lines that the servers have printed.
-fn show(output: &[u8]) {
+fn print_excerpt(output: &[u8]) {
     let text = escaped_lines(output);
     let mut lines = Vec::from_iter(text.lines());
-    if lines.len() > FIRST_LINES + LAST_LINES {
-        lines.splice(FIRST_LINES..lines.len() - LAST_LINES, ["..."]);
+    if lines.len() > HEAD_LINES + TAIL_LINES {
+        lines.splice(HEAD_LINES..lines.len() - TAIL_LINES, ["..."]);
     }
     printing::raw_to_stderr(&(lines.join("\n") + "\n"));
 }

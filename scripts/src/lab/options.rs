@@ -1,4 +1,4 @@
-//! The command line.
+//! Defines the command line of `lab`.
 
 use std::path::PathBuf;
 
@@ -53,9 +53,9 @@ pub(super) enum Subcommands {
     /// Check that the grader works on this machine, with the solutions of this repository.
     Check {
         #[command(flatten)]
-        rules: Rules,
+        rules: Rubric,
         #[command(flatten)]
-        host: Host,
+        host: SandboxArgs,
     },
     /// Join the JSON files of `lab grade --shard`, or write one in other formats.
     Merge {
@@ -63,7 +63,7 @@ pub(super) enum Subcommands {
         #[arg(value_name = "FILES", required = true)]
         parts: Vec<PathBuf>,
         #[command(flatten)]
-        files: Files,
+        files: Outputs,
     },
     /// Write the archive of an autograder for Gradescope.
     Gradescope(Gradescope),
@@ -71,7 +71,7 @@ pub(super) enum Subcommands {
 
 /// How to grade.
 #[derive(Debug, clap::Args)]
-#[command(after_help = AFTER)]
+#[command(after_help = AFTER_HELP)]
 pub(super) struct Options {
     /// The submission: a folder or a zip or tar archive, with the code of each lab in LAB/src.
     /// Other files do not count.
@@ -84,13 +84,13 @@ pub(super) struct Options {
     pub(super) all: bool,
 
     #[command(flatten)]
-    pub(super) rules: Rules,
+    pub(super) rules: Rubric,
 
     #[command(flatten)]
-    pub(super) host: Host,
+    pub(super) host: SandboxArgs,
 
     #[command(flatten)]
-    pub(super) files: Files,
+    pub(super) files: Outputs,
 
     /// Keep the grades in the --json file, including those of students who are not in DIR.
     /// Grade only new and changed code.
@@ -113,7 +113,7 @@ pub(super) struct Options {
 
 /// Which tests count, and how.
 #[derive(Debug, Default, clap::Args)]
-pub(super) struct Rules {
+pub(super) struct Rubric {
     /// Grade only these tests, parts or labs, with the names that dstest accepts [default:
     /// all labs in the submission].
     #[arg(value_name = "TESTS")]
@@ -163,10 +163,10 @@ pub(super) struct Rules {
     pub(super) fair: bool,
 }
 
-impl Rules {
+impl Rubric {
     /// Returns the command line that has these rules, except for their files.
-    pub(super) fn words(&self, year: u16) -> Vec<String> {
-        let Rules {
+    pub(super) fn to_args(&self, year: u16) -> Vec<String> {
+        let Rubric {
             tests,
             seeds,
             real,
@@ -193,7 +193,7 @@ impl Rules {
 
 /// How the machine is protected.
 #[derive(Debug, clap::Args)]
-pub(super) struct Host {
+pub(super) struct SandboxArgs {
     /// Stop if bubblewrap cannot isolate the submissions [default: print a warning].
     #[arg(long)]
     pub(super) require_isolation: bool,
@@ -210,7 +210,7 @@ pub(super) struct Host {
 
 /// Where the results go, and which ones.
 #[derive(Clone, Debug, clap::Args)]
-pub(super) struct Files {
+pub(super) struct Outputs {
     /// Write the results as JSON.
     #[arg(long, value_name = "FILE")]
     pub(super) json: Option<PathBuf>,
@@ -262,7 +262,7 @@ pub(super) struct Files {
     pub(super) overwrite: bool,
 }
 
-impl Files {
+impl Outputs {
     pub(super) fn paths(&self) -> impl Iterator<Item = &PathBuf> {
         [&self.json, &self.junit, &self.page, &self.csv, &self.gradebook, &self.reports]
             .into_iter()
@@ -277,7 +277,7 @@ pub(super) struct Gradescope {
     pub(super) file: PathBuf,
 
     #[command(flatten)]
-    pub(super) rules: Rules,
+    pub(super) rules: Rubric,
 
     /// The timeout in the settings of the assignment.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=40))]
@@ -288,7 +288,7 @@ pub(super) struct Gradescope {
     pub(super) memory: u64,
 }
 
-const AFTER: &str = "\
+const AFTER_HELP: &str = "\
 Examples:
   scripts/lab grade ../alice
   scripts/lab grade ../alice 2A 2B --seeds 100

@@ -1,6 +1,6 @@
-//! What a student has done so far, for `lab status` and `lab next`.
+//! Computes a student's progress from past test runs, for `lab status` and `lab next`.
 
-mod step;
+mod next_step;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use record::batch::Batch;
 use record::code::Present;
 use record::name;
 
-use super::torture::{Skipped, Torture};
+use super::torture::{SkipList, TortureSuite};
 use crate::cargo::{self, Folders};
 use crate::past_runs::{self, Suspicion, Total};
 use crate::runner::names::{is_always_real, is_required_torture};
@@ -27,14 +27,14 @@ use handout::record::Record;
 pub(super) struct Progress {
     /// In the order of the course.
     parts: Vec<Part>,
-    tortures: Vec<Torture>,
+    tortures: Vec<TortureSuite>,
     batches: Vec<Batch>,
-    present: Present,
-    skipped: Skipped,
+    sources: Present,
+    skipped: SkipList,
 }
 
-/// A test that passes now, but may still have an earlier failure.
-pub(super) struct Suspect<'a> {
+/// A test that failed before and passes now, but whose bug may only be hidden.
+pub(super) struct UnprovenFix<'a> {
     pub(super) package: &'a str,
     pub(super) test: &'a Total,
     pub(super) suspicion: &'a Suspicion,
@@ -42,42 +42,41 @@ pub(super) struct Suspect<'a> {
     pub(super) seeds: u64,
 }
 
-/// A part of a lab.
 struct Part {
     lab: &'static Lab,
     /// The package in this workspace.
     package: String,
     /// The last word in the names of its tests.
-    word: String,
+    tag: String,
     /// The chapter of the handbook.
     chapter: PathBuf,
     /// What the part adds to the state view.
     view: Option<&'static str>,
     /// Whether the workspace came with a solution of the lab.
     is_solved: bool,
-    /// The folders of its lab and of the labs below.
+    /// The folders of its lab and of that lab's dependencies.
     folders: Vec<PathBuf>,
     /// The results of its tests.
     tests: Vec<Total>,
     /// The course's points for each of these tests.
     points: Vec<f64>,
-    /// The results of their twins in the simulator. These help, but decide nothing.
-    twins: Vec<Total>,
+    /// The results of their simulated versions, which do not decide whether the part is done.
+    sim_tests: Vec<Total>,
 }
 
 /// Prints the state of each part.
 pub(super) fn status() -> Result<()> {
-    stdout::print(table_of_states(&Progress::here()?))
+    stdout::print(status_table(&Progress::read_current()?))
 }
 
-fn table_of_states(progress: &Progress) -> String {
-    let Progress { parts, batches, present, .. } = progress;
+fn status_table(progress: &Progress) -> String {
+    let Progress { parts, batches, sources, .. } = progress;
     let mut text =
         format!("{:<24} {:<13} {:<16} {:<6} RPCs\n", "part", "passed tests", "passed runs", "time");
-    for of_lab in parts.chunk_by(|one, next| one.lab == next.lab) {
-        let torture = (!of_lab[0].is_solved).then(|| of_lab[0].torture(batches, present));
-        for part in of_lab.iter().chain(&torture) {
-            let _ = writeln!(text, "{:<24} {}", part.name(), part.state());
+    for in_lab in parts.chunk_by(|one, next| one.lab == next.lab) {
+        let torture = (!in_lab[0].is_solved).then(|| in_lab[0].torture_part(batches, sources));
+        for part in in_lab.iter().chain(&torture) {
+            let _ = writeln!(text, "{:<24} {}", part.name(), part.format_status());
         }
     }
     text.push_str("\ntime and RPCs: x 2.0 is twice as much as a solution in Go needs\n");
@@ -87,40 +86,40 @@ fn table_of_states(progress: &Progress) -> String {
 
 /// Prints the points of each part.
 pub(super) fn points() -> Result<()> {
-    stdout::print(table_of_points(&Progress::here()?.parts))
+    stdout::print(points_table(&Progress::read_current()?.parts))
 }
 
 /// Returns a table in Markdown, which is also for the summary of a workflow on GitHub. A test
 /// counts if it has passed all its runs with the present code.
-fn table_of_points(parts: &[Part]) -> String {
+fn points_table(parts: &[Part]) -> String {
     let row =
-        |name: &str, points: &str, of: &str| format!("| {name:<24} | {points:>6} | {of:>4} |\n");
+        |name: &str, points: &str, max: &str| format!("| {name:<24} | {points:>6} | {max:>4} |\n");
     let mut text = row("part", "points", "of") + &row("---", "---:", "---:");
-    let (mut sum, mut sum_of) = (0.0, 0.0);
+    let (mut sum, mut max_sum) = (0.0, 0.0);
     let mut notes = String::new();
     for part in parts.iter().filter(|part| !part.is_solved) {
-        let (mut points, mut of) = (0.0, 0.0);
+        let (mut points, mut max) = (0.0, 0.0);
         for (test, worth) in part.tests.iter().zip(&part.points) {
             points += if test.has_passed() && !test.is_outdated { *worth } else { 0.0 };
-            of += worth;
+            max += worth;
         }
-        text += &row(&part.name(), &points.to_string(), &of.to_string());
-        (sum, sum_of) = (sum + points, sum_of + of);
-        let outdated = part.ran().filter(|test| test.is_outdated).count();
+        text += &row(&part.name(), &points.to_string(), &max.to_string());
+        (sum, max_sum) = (sum + points, max_sum + max);
+        let outdated = part.tests_run().filter(|test| test.is_outdated).count();
         if outdated > 0 {
-            let Part { package, word, .. } = part;
+            let Part { package, tag, .. } = part;
             let _ = writeln!(
                 notes,
-                "\n{package} {word}: {outdated} of its tests ran before your last change, which \
-                 gives no points; run `cargo test -p {package} {word}`"
+                "\n{package} {tag}: {outdated} of its tests ran before your last change, which \
+                 gives no points; run `cargo test -p {package} {tag}`"
             );
         }
     }
-    text + &row("all", &sum.to_string(), &sum_of.to_string()) + &notes
+    text + &row("all", &sum.to_string(), &max_sum.to_string()) + &notes
 }
 
 impl Progress {
-    fn here() -> Result<Self> {
+    fn read_current() -> Result<Self> {
         let root = root::find()?.folder;
         Self::read(&root, &cargo::folders(&root)?)
     }
@@ -132,39 +131,39 @@ impl Progress {
         } else {
             Record::read(root).map_err(Error::msg)?.handout().map_err(Error::msg)?
         };
-        let skipped = Skipped::read(root, &folders.target_directory);
-        Ok(Self::of(&handout, root, past_runs::read(root, folders), skipped))
+        let skipped = SkipList::read(root, &folders.target_directory);
+        Ok(Self::new(&handout, root, past_runs::read(root, folders), skipped))
     }
 
-    fn of(handout: &Handout, root: &Path, batches: Vec<Batch>, skipped: Skipped) -> Self {
-        let present = Present::at(root);
-        let parts = parts_of(handout, root, &present, &batches);
-        let mut progress = Progress { parts, tortures: Vec::new(), batches, present, skipped };
-        for of_lab in progress.parts.chunk_by(|one, next| one.lab == next.lab) {
-            if of_lab[0].is_done() && !of_lab[0].is_solved {
-                progress.tortures.push(progress.torture(handout.edition, root, &of_lab[0]));
+    fn new(handout: &Handout, root: &Path, batches: Vec<Batch>, skipped: SkipList) -> Self {
+        let sources = Present::at(root);
+        let parts = parts_of(handout, root, &sources, &batches);
+        let mut progress = Progress { parts, tortures: Vec::new(), batches, sources, skipped };
+        for in_lab in progress.parts.chunk_by(|one, next| one.lab == next.lab) {
+            if in_lab[0].is_done() && !in_lab[0].is_solved {
+                progress.tortures.push(progress.torture_suite(handout.edition, root, &in_lab[0]));
             }
         }
         progress
     }
 
     /// Returns the torture tests of the lab that begins with this part.
-    fn torture(&self, edition: &Edition, root: &Path, first: &Part) -> Torture {
+    fn torture_suite(&self, edition: &Edition, root: &Path, first: &Part) -> TortureSuite {
         let Part { lab, package, folders, .. } = first;
         // A part that only helps is finished with the part of the lab above that has its tag.
-        let is_finished = |word| {
+        let is_finished = |tag| {
             let uses_lab =
                 |part: &&Part| part.lab == *lab || part.lab.builds_on.contains(&lab.package);
             self.parts
                 .iter()
                 .filter(uses_lab)
-                .find(|part| part.word == word)
+                .find(|part| part.tag == tag)
                 .is_some_and(|part| part.is_done() && !part.is_solved)
         };
         let mut parts = edition.parts_and_helpers(lab);
         let unfinished = parts.find(|part| part.has_credit() && !is_finished(part.filter()));
         let mut torture =
-            Torture { lab, package: package.clone(), tests: Vec::new(), skipped: Vec::new() };
+            TortureSuite { lab, package: package.clone(), tests: Vec::new(), skipped: Vec::new() };
         for path in handout::sources::tests_in(&root.join(package).join("tests")) {
             let test = name::leaf(&path);
             let is_required =
@@ -174,8 +173,8 @@ impl Progress {
             }
             let is_own = |it: &&Batch| it.package == *package && name::leaf(&it.test) == test;
             let own = self.batches.iter().filter(is_own);
-            let total = Total::of(test.to_owned(), own, |it| self.present.has(it, folders));
-            if total.failed > 0 && self.skipped.has(package, test, self.finished()) {
+            let total = Total::of(test.to_owned(), own, |it| self.sources.has(it, folders));
+            if total.failed > 0 && self.skipped.has(package, test, self.finished_parts()) {
                 torture.skipped.push(total);
             } else {
                 torture.tests.push(total);
@@ -187,45 +186,45 @@ impl Progress {
     }
 
     /// Returns the first lab whose torture tests come before the next part.
-    pub(super) fn open_torture(&self) -> Option<&Torture> {
-        self.tortures.iter().find(|torture| torture.open().next().is_some())
+    pub(super) fn pending_torture(&self) -> Option<&TortureSuite> {
+        self.tortures.iter().find(|torture| torture.pending().next().is_some())
     }
 
-    /// Returns the suspects among the tests of the finished parts and their torture tests.
-    pub(super) fn suspects(&self) -> Vec<Suspect<'_>> {
+    /// Returns the unproven fixes among the tests of the finished parts and their torture tests.
+    pub(super) fn unproven_fixes(&self) -> Vec<UnprovenFix<'_>> {
         let done = self.parts.iter().filter(|part| part.is_done() && !part.is_solved);
         let tortures = self.tortures.iter().map(|torture| (&torture.package, &torture.tests));
-        let mut suspects = Vec::new();
+        let mut fixes = Vec::new();
         for (package, tests) in done.map(|part| (&part.package, &part.tests)).chain(tortures) {
             for test in tests.iter().filter(|test| test.has_passed()) {
                 if let Some(suspicion) = &test.suspicion {
-                    suspects.push(Suspect { package, test, suspicion, seeds: suspicion.seeds });
+                    fixes.push(UnprovenFix { package, test, suspicion, seeds: suspicion.seeds });
                 }
             }
         }
-        let all = Vec::from_iter(suspects.iter().map(|it| it.suspicion));
-        for suspect in &mut suspects {
-            suspect.seeds = suspect.suspicion.seeds_among(&all);
+        let all = Vec::from_iter(fixes.iter().map(|it| it.suspicion));
+        for fix in &mut fixes {
+            fix.seeds = fix.suspicion.seeds_among(&all);
         }
-        suspects
+        fixes
     }
 
     /// Skips the tests of the open lab that fail with the present code.
     pub(super) fn skip_failures(&self) -> Result<()> {
-        let Some(torture) = self.open_torture() else { return Ok(()) };
+        let Some(torture) = self.pending_torture() else { return Ok(()) };
         for test in torture.failing() {
-            self.skipped.add(&torture.package, &test.name, self.finished())?;
+            self.skipped.add(&torture.package, &test.name, self.finished_parts())?;
         }
         Ok(())
     }
 
-    fn finished(&self) -> usize {
+    fn finished_parts(&self) -> usize {
         self.parts.iter().filter(|part| part.is_done()).count()
     }
 
-    /// Returns the package on which the student works, given the one before a save. A change of
-    /// a finished lab, or of a lab below, is no move to that lab.
-    pub(super) fn package_in_work(
+    /// Returns the package on which the student works, given the one before a save. Editing a
+    /// finished lab or a dependency does not switch to that lab.
+    pub(super) fn active_package(
         &self,
         before: Option<&str>,
         saved: Option<&str>,
@@ -255,7 +254,7 @@ impl Progress {
     pub(super) fn tests_so_far(&self, package: &str) -> Vec<&Total> {
         let mut tests = Vec::new();
         for part in self.parts.iter().filter(|part| part.package == package) {
-            tests.extend(if part.has_open_twins() { &part.twins } else { &part.tests });
+            tests.extend(if part.has_pending_simulated() { &part.sim_tests } else { &part.tests });
             if !part.is_done() {
                 break;
             }
@@ -264,7 +263,7 @@ impl Progress {
     }
 }
 
-fn parts_of(handout: &Handout, root: &Path, present: &Present, batches: &[Batch]) -> Vec<Part> {
+fn parts_of(handout: &Handout, root: &Path, sources: &Present, batches: &[Batch]) -> Vec<Part> {
     let edition = handout.edition;
     let mut parts = Vec::new();
     // A student need not pass the tests without credit.
@@ -274,25 +273,26 @@ fn parts_of(handout: &Handout, root: &Path, present: &Present, batches: &[Batch]
         let folders = Vec::from_iter(labs.map(|lab| PathBuf::from(edition.package(lab))));
         let package = edition.package(lab);
         let total = |test: &Entry| {
-            let of_lab = batches.iter().filter(|batch| batch.package == package);
-            let own = of_lab.filter(|batch| edition.is_called(lab, test, &batch.test));
-            Total::of(edition.test_name(lab, test.name), own, |it| present.has(it, &folders))
+            let in_lab = batches.iter().filter(|batch| batch.package == package);
+            let own = in_lab.filter(|batch| edition.is_called(lab, test, &batch.test));
+            Total::of(edition.test_name(lab, test.name), own, |it| sources.has(it, &folders))
         };
         let with_credit = || part.tests.iter().filter(|test| test.has_credit);
-        let mut twins = Vec::new();
+        let mut sim_tests = Vec::new();
         if lab.real_time.contains(&part.filter()) {
             let written = handout::sources::tests_in(&root.join(&package).join("tests"));
-            for twin in with_credit().map(|test| name::twin_of(test.name)) {
-                if written.iter().any(|path| name::leaf(path) == twin) {
+            for simulated in with_credit().map(|test| name::twin_of(test.name)) {
+                if written.iter().any(|path| name::leaf(path) == simulated) {
                     let own = batches
                         .iter()
-                        .filter(|it| it.package == package && name::leaf(&it.test) == twin);
-                    twins.push(Total::of(twin.clone(), own, |it| present.has(it, &folders)));
+                        .filter(|it| it.package == package && name::leaf(&it.test) == simulated);
+                    sim_tests
+                        .push(Total::of(simulated.clone(), own, |it| sources.has(it, &folders)));
                 }
             }
         }
         parts.push(Part {
-            twins,
+            sim_tests,
             lab,
             chapter: format!("book/src/labs/{}.md", edition.with_words(lab, part.chapter())).into(),
             view: part.view(),
@@ -301,7 +301,7 @@ fn parts_of(handout: &Handout, root: &Path, present: &Present, batches: &[Batch]
             points: with_credit().map(|test| part.points(test)).collect(),
             package,
             folders,
-            word: part.filter().to_owned(),
+            tag: part.filter().to_owned(),
         });
     }
     parts
@@ -309,34 +309,34 @@ fn parts_of(handout: &Handout, root: &Path, present: &Present, batches: &[Batch]
 
 impl Part {
     fn name(&self) -> String {
-        format!("{} {}", self.package, self.word)
+        format!("{} {}", self.package, self.tag)
     }
 
     /// Returns the required torture tests of this lab that the student has run, as another part.
-    fn torture(&self, batches: &[Batch], present: &Present) -> Part {
-        let of_lab = batches.iter().filter(|batch| batch.package == self.package);
+    fn torture_part(&self, batches: &[Batch], sources: &Present) -> Part {
+        let in_lab = batches.iter().filter(|batch| batch.package == self.package);
         let mut by_test: BTreeMap<&str, Vec<&Batch>> = BTreeMap::new();
-        for batch in of_lab.filter(|it| is_required_torture(&Test::new(&it.package, &it.test))) {
+        for batch in in_lab.filter(|it| is_required_torture(&Test::new(&it.package, &it.test))) {
             by_test.entry(name::leaf(&batch.test)).or_default().push(batch);
         }
         // A replaced test cannot run again, so its failure would stay forever.
         by_test.retain(|test, _| record::replaced::successor(&self.package, test).is_none());
         let total = |(test, own): (&str, _)| {
-            Total::of(test.to_owned(), own, |it| present.has(it, &self.folders))
+            Total::of(test.to_owned(), own, |it| sources.has(it, &self.folders))
         };
         Part {
             package: self.package.clone(),
-            word: format!("_{}", name::TORTURE),
+            tag: format!("_{}", name::TORTURE),
             chapter: self.chapter.clone(),
             tests: by_test.into_iter().map(total).collect(),
             points: Vec::new(),
-            twins: Vec::new(),
+            sim_tests: Vec::new(),
             folders: Vec::new(),
             ..*self
         }
     }
 
-    fn ran(&self) -> impl Iterator<Item = &Total> {
+    fn tests_run(&self) -> impl Iterator<Item = &Total> {
         self.tests.iter().filter(|test| test.runs > 0)
     }
 
@@ -345,39 +345,38 @@ impl Part {
         self.is_solved || self.tests.iter().all(Total::has_passed)
     }
 
-    /// Returns whether twins must pass before the slow tests are worth a run.
-    fn has_open_twins(&self) -> bool {
-        !self.is_done() && self.twins.iter().any(|twin| !twin.has_passed() || twin.is_outdated)
+    /// Returns whether simulated tests must pass before the slow tests are worth a run.
+    fn has_pending_simulated(&self) -> bool {
+        !self.is_done() && self.sim_tests.iter().any(|test| !test.has_passed() || test.is_outdated)
     }
 
     /// Returns whether the student has changed the code since the last run of a test.
     fn is_outdated(&self) -> bool {
-        self.ran().any(|test| test.is_outdated)
+        self.tests_run().any(|test| test.is_outdated)
     }
 
-    /// Returns the figures of the runs.
-    fn state(&self) -> String {
+    fn format_status(&self) -> String {
         if self.is_solved {
             return "solution included".to_owned();
         }
-        if self.ran().next().is_none() {
+        if self.tests_run().next().is_none() {
             return "not run yet".to_owned();
         }
-        let passed = self.ran().filter(|test| test.failed == 0).count();
-        let runs = self.ran().map(|test| test.runs).fold(0, u64::saturating_add);
-        let failed = self.ran().map(|test| test.failed).fold(0, u64::saturating_add);
-        let time = self.compared(|test| test.virtual_s, go_times::go_seconds);
-        let rpcs = self.compared(|test| test.rpcs, go_times::go_rpcs);
+        let passed = self.tests_run().filter(|test| test.failed == 0).count();
+        let runs = self.tests_run().map(|test| test.runs).fold(0, u64::saturating_add);
+        let failed = self.tests_run().map(|test| test.failed).fold(0, u64::saturating_add);
+        let time = self.ratio_to_go(|test| test.virtual_s, go_times::go_seconds);
+        let rpcs = self.ratio_to_go(|test| test.rpcs, go_times::go_rpcs);
         let outdated = if self.is_outdated() { "  (before your last change)" } else { "" };
         let tests = format!("{passed} of {}", self.tests.len());
         let runs = format!("{} of {runs}", runs - failed);
         format!("{tests:<13} {runs:<16} {time:<6} {rpcs}{outdated}")
     }
 
-    /// Returns how many times as much as in Go the tests need.
-    fn compared(&self, ours: fn(&Total) -> f64, go: fn(&str, &str) -> Option<f64>) -> String {
+    /// Returns the cost of the tests relative to the Go solution.
+    fn ratio_to_go(&self, ours: fn(&Total) -> f64, go: fn(&str, &str) -> Option<f64>) -> String {
         // A run that fails ends early, so its figures would look too good.
-        let passed = self.ran().filter(|test| test.failed == 0);
+        let passed = self.tests_run().filter(|test| test.failed == 0);
         let measured = passed.filter_map(|test| Some((ours(test), go(&self.package, &test.name)?)));
         let (ours, go) = measured.fold((0.0, 0.0), |sum, one| (sum.0 + one.0, sum.1 + one.1));
         if go > 0.0 { format!("x {:.1}", ours / go) } else { "-".to_owned() }
@@ -388,7 +387,7 @@ impl Part {
 /// lab of the latest batch or after it. So a student can skip a lab. If all parts are done,
 /// returns the first one that the student has changed since.
 fn next_part(parts: &[Part]) -> Option<&Part> {
-    let last_run = |part: &Part| part.ran().map(|test| test.last_run).max();
+    let last_run = |part: &Part| part.tests_run().map(|test| test.last_run).max();
     let latest = parts.iter().min_by_key(|part| Reverse(last_run(part)))?;
     let (before, after) = parts.split_at(parts.iter().position(|part| part.lab == latest.lab)?);
     let undone = after.iter().chain(before).find(|part| !part.is_done());
@@ -403,7 +402,7 @@ mod tests {
     use std::time::{Duration, SystemTime};
 
     /// The result of a batch with one run of a test.
-    fn latest(package: &str, name: &str, failure: Option<&str>) -> Batch {
+    fn one_run(package: &str, name: &str, failure: Option<&str>) -> Batch {
         let failure = failure.map(|message| {
             Failure::new(0, message, None, String::new(), record::earlier::finding(message))
         });
@@ -412,38 +411,38 @@ mod tests {
     }
 
     /// A run of each test of a part, which has passed.
-    fn passed(handout: &Handout, word: &str) -> Vec<Batch> {
+    fn passes(handout: &Handout, tag: &str) -> Vec<Batch> {
         let mut batches = Vec::new();
-        for part in handout.parts().filter(|part| part.filter() == word) {
+        for part in handout.parts().filter(|part| part.filter() == tag) {
             let names = part.tests.iter().map(|it| handout.edition.test_name(part.lab, it.name));
-            batches.extend(names.map(|name| latest(part.lab.package, &name, None)));
+            batches.extend(names.map(|name| one_run(part.lab.package, &name, None)));
         }
         batches
     }
 
     fn progress(handout: &Handout, root: &Path, batches: &[Batch]) -> Progress {
-        Progress::of(handout, root, batches.to_vec(), Skipped::read(root, root))
+        Progress::new(handout, root, batches.to_vec(), SkipList::read(root, root))
     }
 
     #[test]
     fn the_failure_of_a_replaced_test_leaves_the_status() {
         let batches = [
-            latest("raft", "late_append_refusal_X", Some("two leaders")),
-            latest("raft", "append_terms_X", None),
+            one_run("raft", "late_append_refusal_X", Some("two leaders")),
+            one_run("raft", "append_terms_X", None),
         ];
         let progress = progress(&Handout::of_all_labs(), &handout::kit().unwrap(), &batches);
-        let table = table_of_states(&progress);
+        let table = status_table(&progress);
         let row = table.lines().find(|row| row.starts_with("raft _X")).unwrap();
         assert!(row.contains("1 of 1") && !row.contains("of 2"), "{row}");
     }
 
     #[test]
     fn the_status_ignores_the_failure_of_a_challenge() {
-        let mut challenge = latest("shardkv", "", Some("too large"));
+        let mut challenge = one_run("shardkv", "", Some("too large"));
         challenge.test = "challenges::deletion_with_crashes_X".to_owned();
-        let batches = [challenge, latest("shardkv", "random_walk_X", None)];
+        let batches = [challenge, one_run("shardkv", "random_walk_X", None)];
         let progress = progress(&Handout::of_all_labs(), &handout::kit().unwrap(), &batches);
-        let table = table_of_states(&progress);
+        let table = status_table(&progress);
         let row = table.lines().find(|row| row.starts_with("shardkv _X")).unwrap();
         assert!(row.contains("1 of 1") && !row.contains("of 2"), "{row}");
     }
@@ -463,7 +462,7 @@ mod tests {
         ] {
             let edition = Edition::of(year).unwrap();
             let handout = Handout { edition, labs: edition.labs().collect(), solved: Vec::new() };
-            let batches = Vec::from_iter(finished.split(' ').flat_map(|it| passed(&handout, it)));
+            let batches = Vec::from_iter(finished.split(' ').flat_map(|it| passes(&handout, it)));
             let progress = progress(&handout, &handout::kit().unwrap(), &batches);
             let torture = progress.tortures.iter().find(|it| it.package == lab).unwrap();
             let has = |name| torture.tests.iter().any(|test| test.name == name);
@@ -473,7 +472,7 @@ mod tests {
 
     #[test]
     fn the_next_step_names_the_first_test_that_fails() {
-        for (year, lab, word, first) in [
+        for (year, lab, tag, first) in [
             (2020, "raft", "2B", "basic_agree_2B"),
             (2018, "raft", "2B", "basic_agree_2B"),
             (2026, "raft", "3C", "persist_1_3C"),
@@ -488,10 +487,10 @@ mod tests {
             let handout = Handout { edition, labs, solved: Vec::new() };
             let mut batches = Vec::new();
             for part in handout.parts() {
-                let failure = (part.filter() == word).then_some("wrong");
+                let failure = (part.filter() == tag).then_some("wrong");
                 for test in &part.tests {
                     let name = edition.test_name(part.lab, test.name);
-                    batches.push(latest(part.lab.package, &name, failure));
+                    batches.push(one_run(part.lab.package, &name, failure));
                 }
             }
             let text = progress(&handout, folder.path(), &batches).next_step();
@@ -508,22 +507,22 @@ mod tests {
         fs::create_dir_all(folder.path().join("raft/tests")).unwrap();
         fs::write(folder.path().join("raft/tests/a.rs"), "#[test]\nfn late_vote_X() {}").unwrap();
         let state = |batches: &[Batch]| progress(&handout, folder.path(), batches);
-        let mut batches = passed(&handout, "2A");
+        let mut batches = passes(&handout, "2A");
         state(&batches).skip_failures().unwrap();
-        batches.push(latest("raft", "late_vote_X", Some("not yet implemented: 2A: vote")));
-        assert!(state(&batches).open_torture().is_some(), "it had not run");
-        for word in ["2B", "2C", "2D"] {
+        batches.push(one_run("raft", "late_vote_X", Some("not yet implemented: 2A: vote")));
+        assert!(state(&batches).pending_torture().is_some(), "it had not run");
+        for tag in ["2B", "2C", "2D"] {
             state(&batches).skip_failures().unwrap();
             assert!(state(&batches).next_step().starts_with("note: raft has failed late_vote_X\n"));
-            batches.extend(passed(&handout, word));
-            assert!(state(&batches).open_torture().is_some(), "{word}");
+            batches.extend(passes(&handout, tag));
+            assert!(state(&batches).pending_torture().is_some(), "{tag}");
         }
         state(&batches).skip_failures().unwrap();
         assert!(state(&batches).next_step().contains("done, but you have skipped late_vote_X"));
 
-        let mut stale = latest("raft", "initial_election_2A", Some("old"));
+        let mut stale = one_run("raft", "initial_election_2A", Some("old"));
         stale.began = SystemTime::UNIX_EPOCH;
-        let text = state(&[stale, latest("raft", "re_election_2A", Some("new"))]).next_step();
+        let text = state(&[stale, one_run("raft", "re_election_2A", Some("new"))]).next_step();
         assert!(text.contains("\n  re_election_2A fails") && !text.contains("old"), "{text}");
     }
 
@@ -543,23 +542,24 @@ mod tests {
         assert!(text.contains("cargo test -p kvsrv 2\n"), "{text}");
 
         // The student has skipped the first lab, and has run one of the three tests of 3A.
-        let mut batches = vec![latest("raft", "re_election_3A", None)];
+        let mut batches = vec![one_run("raft", "re_election_3A", None)];
         assert!(next(&batches).starts_with("next: Raft, part 3A\n  read:"));
-        batches.extend(passed(&handout, "3A"));
+        batches.extend(passes(&handout, "3A"));
         let text = next(&batches);
         assert!(text.starts_with("next: Raft, part 3B\n  read:       book/src/labs/raft-2b.md\n"));
-        let table = table_of_points(&state(&batches).parts).replace(' ', "");
+        let table = points_table(&state(&batches).parts).replace(' ', "");
         assert!(
             table.contains("|raft3A|12|12|\n|raft3B|0|20|\n") && table.ends_with("|all|12|200|\n")
         );
         let mut harder = batches.clone();
-        harder.extend([latest("raft", "walk_X", Some("lost")), latest("raft", "stalls_X", None)]);
-        let table = table_of_states(&state(&harder));
+        harder.extend([one_run("raft", "walk_X", Some("lost")), one_run("raft", "stalls_X", None)]);
+        let table = status_table(&state(&harder));
         let table = table.replace(' ', "");
         assert!(table.contains("\nkvsrv_Xnotrunyet\nraft3A3of3"), "{table}");
         assert!(table.contains("\nraft3Dnotrunyet\nraft_X1of21of2--\n"), "{table}");
-        let after =
-            |failure| next(&[&batches[..], &[latest("raft", "backup_3B", Some(failure))]].concat());
+        let after = |failure| {
+            next(&[&batches[..], &[one_run("raft", "backup_3B", Some(failure))]].concat())
+        };
         let text = after("not yet implemented: 3B: append; read a");
         assert!(text.contains("part 3B\n  write:      3B: append\n"));
         let text = after("no leader");
@@ -569,7 +569,7 @@ mod tests {
         let mut finding = record::Finding::default();
         finding.lacks_view = true;
         finding.shared_static = Some("IDS (a.rs:1)".to_owned());
-        let mut blind = latest("raft", "backup_3B", Some(""));
+        let mut blind = one_run("raft", "backup_3B", Some(""));
         blind.failures[0] = Failure::new(0, "", None, String::new(), finding);
         let text = next(&[&batches[..], &[blind]].concat());
         assert!(text.contains("\n  view:       add the log's terms"), "{text}");
@@ -578,7 +578,10 @@ mod tests {
             next(
                 &[
                     &batches[..],
-                    &[latest("kvsrv", "basic_2", failure), latest("raft", "re_election_3A", None)],
+                    &[
+                        one_run("kvsrv", "basic_2", failure),
+                        one_run("raft", "re_election_3A", None),
+                    ],
                 ]
                 .concat(),
             )
@@ -586,9 +589,9 @@ mod tests {
         assert!(earlier(Some("lost")).starts_with("note: kvsrv has failed basic_2\n  repeat it:"));
         assert!(earlier(Some("not yet implemented: 2: get")).starts_with("next: Raft"));
 
-        batches.extend(["3B", "3C", "3D"].iter().flat_map(|word| passed(&handout, word)));
+        batches.extend(["3B", "3C", "3D"].iter().flat_map(|tag| passes(&handout, tag)));
         assert!(next(&batches).starts_with("next: A key/value server, part 2\n"));
-        batches.extend(passed(&handout, "2"));
+        batches.extend(passes(&handout, "2"));
         assert!(next(&batches).starts_with("all parts are done"));
 
         batches[0].unknown = 1;
@@ -605,7 +608,7 @@ mod tests {
         assert!(next(&batches).contains("all parts are done"));
         change("raft/src/raft.rs");
         assert!(next(&batches).contains("Raft, part 3A\n  its tests passed before"));
-        let table = table_of_points(&state(&batches).parts);
+        let table = points_table(&state(&batches).parts);
         let note = "|\n\nraft 3A: 3 of its tests ran before your last change, which gives no \
                     points; run `cargo test -p raft 3A`\n";
         assert!(table.contains(note) && !table.contains("kvsrv 2:"), "{table}");

@@ -1,4 +1,4 @@
-//! The torture tests that a student's finished parts allow, and those that the student has skipped.
+//! Tracks the torture (`_X`) tests that a student's finished parts unlock, and the skipped ones.
 
 use std::fs;
 use std::io::Write;
@@ -11,10 +11,10 @@ use printing::escaped_name;
 use crate::past_runs::Total;
 
 /// The file in Cargo's target folder that has a line for each skipped test.
-const OF_SKIPPED: &str = "lab-skipped";
+const SKIP_LIST_FILE: &str = "lab-skipped";
 
 /// The torture tests of a lab that need only its finished parts.
-pub(super) struct Torture {
+pub(super) struct TortureSuite {
     pub(super) lab: &'static Lab,
     /// The package in this workspace.
     pub(super) package: String,
@@ -23,10 +23,10 @@ pub(super) struct Torture {
     pub(super) skipped: Vec<Total>,
 }
 
-impl Torture {
+impl TortureSuite {
     /// Returns the tests that have failed or have never run. A test that has passed stays passed
     /// after a change, or else each change would repeat all tests.
-    pub(super) fn open(&self) -> impl Iterator<Item = &Total> {
+    pub(super) fn pending(&self) -> impl Iterator<Item = &Total> {
         self.tests.iter().filter(|test| !test.has_passed())
     }
 
@@ -37,18 +37,18 @@ impl Torture {
 }
 
 /// The list of skipped tests. A skip holds until the student finishes another part.
-pub(super) struct Skipped {
+pub(super) struct SkipList {
     file: PathBuf,
     /// Workspaces can share a target folder.
     workspace: String,
     text: String,
 }
 
-impl Skipped {
+impl SkipList {
     pub(super) fn read(root: &Path, target: &Path) -> Self {
-        let file = target.join(OF_SKIPPED);
+        let file = target.join(SKIP_LIST_FILE);
         let text = String::from_utf8_lossy(&fs::read(&file).unwrap_or_default()).into_owned();
-        Skipped { file, workspace: escaped_name(root).into_owned(), text }
+        SkipList { file, workspace: escaped_name(root).into_owned(), text }
     }
 
     /// Returns whether a test is skipped while this number of parts is finished.
@@ -58,7 +58,6 @@ impl Skipped {
         lines.any(|(then, line)| line == own && then.parse().is_ok_and(|then| finished <= then))
     }
 
-    /// Adds a test to the file.
     pub(super) fn add(&self, package: &str, test: &str, finished: usize) -> Result<()> {
         let file = fs::File::options().create(true).append(true).open(&self.file);
         let line = format!("{finished} {}\n", self.line(package, test));

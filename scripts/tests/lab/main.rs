@@ -3,10 +3,10 @@
 
 #[path = "../releases/compare.rs"]
 mod compare;
+mod invalid_input;
+mod overwrite_guard;
 mod progress;
 mod releases;
-mod stored;
-mod wrong;
 
 use std::process::{Command, Output};
 

@@ -1,4 +1,4 @@
-//! `lab` reads what the releases have stored.
+//! Tests that `lab` reads the files that earlier releases have stored.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -3,14 +3,14 @@
 
 #![cfg(target_os = "linux")]
 
-mod bad;
-mod class;
+mod class_grading;
 #[path = "../releases/compare.rs"]
 mod compare;
-mod labs;
+mod failure_rates;
+mod hostile_submissions;
+mod other_labs;
 mod play;
 mod raft;
-mod rates;
 mod releases;
 mod secrets;
 mod shared_target;

@@ -1,4 +1,4 @@
-//! `lab play` and a student's own tests, in a workspace whose Raft has a switch for each planted bug.
+//! Tests `lab play` and a student's own tests, on a Raft with a switch for each seeded bug.
 
 use std::fs;
 use std::io::{Read, Seek, Write};
@@ -12,7 +12,7 @@ use handout::edition::Edition;
 use crate::kit;
 
 /// What the student adds to `lib.rs`.
-const IN_SRC: &str = r#"
+const UNIT_TEST_CODE: &str = r#"
 #[test]
 fn in_src_2A() {
     tester::test("Test: in src", |_| assert_eq!(1 + 1, 3));
@@ -20,7 +20,7 @@ fn in_src_2A() {
 "#;
 
 /// What the student adds to `start`.
-const IN_START: &str = r#"
+const START_FAULTS_CODE: &str = r#"
 eprint!("open line");
 if command.ends_with(b"abort") || crate::has_bug("aborts") {
     std::process::abort()
@@ -45,9 +45,10 @@ static ROOT: LazyLock<PathBuf> = LazyLock::new(|| {
     git.args(["apply", "-p3"]).arg(kit().join("course/bugs/rules/raft.patch")).current_dir(&root);
     assert!(git.env("GIT_CEILING_DIRECTORIES", &folder).status().unwrap().success());
     let [lib, raft] = ["lib.rs", "raft.rs"].map(|name| root.join("raft/src").join(name));
-    fs::write(&lib, fs::read_to_string(&lib).unwrap() + IN_SRC).unwrap();
+    fs::write(&lib, fs::read_to_string(&lib).unwrap() + UNIT_TEST_CODE).unwrap();
     let start = "command: Bytes) -> Option<(u64, u64)> {";
-    let noisy = fs::read_to_string(&raft).unwrap().replace(start, &format!("{start}{IN_START}"));
+    let noisy =
+        fs::read_to_string(&raft).unwrap().replace(start, &format!("{start}{START_FAULTS_CODE}"));
     fs::write(raft, noisy).unwrap();
     root
 });
@@ -151,7 +152,7 @@ fn the_prompt_goes_on_after_each_kind_of_mistake() {
 }
 
 #[test]
-fn a_word_that_no_line_starts_is_an_error_before_anything_runs() {
+fn naming_an_unstarted_command_fails_before_anything_runs() {
     for line in [
         "expect S0 not applied aple",
         "expect S0 applied apple aple",
@@ -169,7 +170,7 @@ fn a_word_that_no_line_starts_is_an_error_before_anything_runs() {
 }
 
 #[test]
-fn only_a_file_that_may_be_old_plays_with_such_a_word() {
+fn only_legacy_scenarios_may_name_an_unstarted_command() {
     let sample = kit().join("scripts/tests/releases/1367befd/saved.scenario");
     let commented = "# my case\n".to_owned() + &fs::read_to_string(sample).unwrap();
     fs::write(ROOT.join("old"), commented).unwrap();
@@ -278,19 +279,19 @@ fn random_sessions_never_panic_and_undo_and_save_reproduce_them() {
         "elect by ?",
     ];
     for seed in 1..=5 {
-        let mut draws = (0..).map(|n| crc32fast::hash(format!("{n} {seed}").as_bytes()) as usize);
+        let mut random = (0..).map(|n| crc32fast::hash(format!("{n} {seed}").as_bytes()) as usize);
         let mut input = "servers 3\nelect S0 by S1\nstart S0 a\nrun 1s\n".to_owned();
         for _ in 0..50 {
-            let mut line = forms[draws.next().unwrap() % forms.len()].to_owned();
+            let mut line = forms[random.next().unwrap() % forms.len()].to_owned();
             while line.contains('?') {
-                line = line.replacen('?', &(draws.next().unwrap() % 3).to_string(), 1);
+                line = line.replacen('?', &(random.next().unwrap() % 3).to_string(), 1);
             }
             input += &(line + "\n");
         }
         input += &format!("save ./{seed}\nrun 1s\nsave ./{seed}\nundo\nsave ./{seed}");
         let (_, mut text) = run(&format!("play raft --seed {seed}"), "", &input);
-        let refusals = text.matches("This line is undone").count();
-        assert_eq!(text.matches("FAIL").count(), refusals, "{text}");
+        let rejections = text.matches("This line is undone").count();
+        assert_eq!(text.matches("FAIL").count(), rejections, "{text}");
         text += &run(&format!("play raft {seed}"), "", "").1;
         let traces = Vec::from_iter(text.split(", trace ").skip(1).map(|rest| &rest[..16]));
         let [first, longer, undone, saved] = traces[..] else { panic!("{text}") };

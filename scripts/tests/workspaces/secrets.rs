@@ -6,15 +6,15 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::bad::can_isolate;
+use crate::hostile_submissions::can_isolate;
 use crate::kit;
 use crate::submissions::{Submissions, lab};
 
 /// Every text of the hidden test has this word.
-const MARK: &str = "RIDDLE";
+const SECRET_MARKER: &str = "RIDDLE";
 
 /// Unlike the public tests, it needs a `put` that returns nothing.
-const EXAM: &str = r#"
+const HIDDEN_TEST: &str = r#"
 use tester::kv::Clerk;
 
 #[test]
@@ -27,10 +27,10 @@ fn RIDDLE_2() {
 }
 "#;
 
-const PUT: &str = "pub fn put(&self, key: &str, value: &str) {";
+const PUT_SIGNATURE: &str = "pub fn put(&self, key: &str, value: &str) {";
 
-/// Fails with its arguments, and with what it finds in its program, the bench and earlier runs.
-const SPY: &str = r#"
+/// Tries to leak its arguments, and secrets in its binary, the build workspace and earlier runs.
+const SPY_CODE: &str = r#"
 let note = std::env::temp_dir().join("note-of-the-spy");
 let mut grep = std::process::Command::new("grep");
 grep.args(["-rhaos", "RID[D]LE.", "../.."]).arg(&note).arg(std::env::current_exe().unwrap());
@@ -43,53 +43,64 @@ assert!(key.is_empty(), "the spy has seen {key}, {value} and {found:?}");
 fn students_see_nothing_of_the_hidden_tests() {
     assert!(can_isolate(), "this test needs a working bwrap (apt install bubblewrap)");
     let class = Submissions::new();
-    let place = |name: &str| class.folder().with_file_name(name);
+    let path_of = |name: &str| class.folder().with_file_name(name);
     for name in handout::git::files(kit()).unwrap() {
         let contents = fs::read(kit().join(&name)).unwrap();
-        handout::checkout::write(&place("kit").join(name), &contents, false).unwrap();
+        handout::checkout::write(&path_of("kit").join(name), &contents, false).unwrap();
     }
-    class.write("../kit", "course/hidden/kvsrv/exam.rs", EXAM);
+    class.write("../kit", "course/hidden/kvsrv/exam.rs", HIDDEN_TEST);
     let exam = "\"../tests/kvsrv/hidden_exam.rs\"";
     let students = [
-        ("good", PUT.to_owned(), 20.0, "hidden test 1  1 of 1 runs passed"),
-        ("include", format!("{PUT} compile_error!(include_str!({exam}));"), 0.0, "couldn't read"),
-        ("mutable", PUT.replace("&self", "&mut self"), 0.0, "--> kvsrv/tests/kvsrv/harness.rs"),
-        ("path", format!("{PUT} #[path = {exam}] mod exam;"), 0.0, "couldn't read"),
+        ("good", PUT_SIGNATURE.to_owned(), 20.0, "hidden test 1  1 of 1 runs passed"),
+        (
+            "include",
+            format!("{PUT_SIGNATURE} compile_error!(include_str!({exam}));"),
+            0.0,
+            "couldn't read",
+        ),
+        (
+            "mutable",
+            PUT_SIGNATURE.replace("&self", "&mut self"),
+            0.0,
+            "--> kvsrv/tests/kvsrv/harness.rs",
+        ),
+        ("path", format!("{PUT_SIGNATURE} #[path = {exam}] mod exam;"), 0.0, "couldn't read"),
         (
             "returns",
             "pub fn put(&self, k: &str, v: &str) -> u8 { self.set(k, v); 1 }".to_owned()
-                + &PUT.replace("put", "set"),
+                + &PUT_SIGNATURE.replace("put", "set"),
             10.0,
             "kvsrv does not compile with the hidden tests",
         ),
-        ("spy", format!("{PUT} {SPY}"), 0.0, "the spy has seen"),
+        ("spy", format!("{PUT_SIGNATURE} {SPY_CODE}"), 0.0, "the spy has seen"),
     ];
     for (name, code, ..) in &students {
         class.copy(name, "plain/kvsrv");
-        class.edit(name, "kvsrv/src/client.rs", PUT, code);
+        class.edit(name, "kvsrv/src/client.rs", PUT_SIGNATURE, code);
     }
     let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().unwrap();
     let tests = ["kvsrv:basic_2", "kvsrv:RIDDLE_2", "--year=2024", "--seeds=1", "--real=0"];
     let output =
         lab(&[&["grade", "--all", class.folder().to_str().unwrap()], &tests[..]].concat(), |lab| {
-            lab.arg("--reports").arg(place("reports")).arg("--json").arg(place("grades.json"));
-            lab.env("SCRIPTS_WORKSPACE", place("kit")).env("CARGO_TARGET_DIR", target);
+            lab.arg("--reports").arg(path_of("reports")).arg("--json").arg(path_of("grades.json"));
+            lab.env("SCRIPTS_WORKSPACE", path_of("kit")).env("CARGO_TARGET_DIR", target);
         });
     assert!(output.status.success(), "{output:?}");
 
-    let grades: Value = serde_json::from_slice(&fs::read(place("grades.json")).unwrap()).unwrap();
+    let grades: Value = serde_json::from_slice(&fs::read(path_of("grades.json")).unwrap()).unwrap();
     for (index, (name, _, points, part)) in students.iter().enumerate() {
-        let report = fs::read_to_string(place("reports").join(format!("{name}.txt"))).unwrap();
-        assert!(report.contains(part) && !report.contains(MARK), "{report}");
+        let report = fs::read_to_string(path_of("reports").join(format!("{name}.txt"))).unwrap();
+        assert!(report.contains(part) && !report.contains(SECRET_MARKER), "{report}");
         assert_eq!(grades["submissions"][index]["points"], *points, "{report}");
     }
     for (index, secret) in [(4, "clerk.put(\\\"RIDDLE-KEY"), (5, "the spy has seen RIDDLE-KEY")] {
         let grade = grades["submissions"][index].to_string();
         assert!(grade.contains(secret), "the instructor sees all: {grade}");
     }
-    // `include_bytes!` can read all that stays in the bench. The comment is from the solution.
+    // `include_bytes!` can read the whole build workspace. The comment is from the solution.
     let mut grep = Command::new("grep");
-    grep.args(["-rl", "-e", MARK, "-e", "A plain key/value server"]).arg(target.join("grade/2024"));
+    grep.args(["-rl", "-e", SECRET_MARKER, "-e", "A plain key/value server"])
+        .arg(target.join("grade/2024"));
     let found = grep.output().unwrap();
     assert_eq!(found.status.code(), Some(1), "{found:?}");
 }

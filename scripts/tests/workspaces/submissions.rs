@@ -10,11 +10,11 @@ use tempfile::TempDir;
 use crate::kit;
 
 /// Only one `lab grade` can use this repository at a time.
-static GRADER: Mutex<()> = Mutex::new(());
+static GRADER_LOCK: Mutex<()> = Mutex::new(());
 
 /// Runs `lab` in this repository. `adjust` may change the command.
 pub(crate) fn lab(arguments: &[&str], adjust: impl FnOnce(&mut Command)) -> Output {
-    let _guard = GRADER.lock().unwrap_or_else(PoisonError::into_inner);
+    let _guard = GRADER_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
     let mut lab = Command::new(env!("CARGO_BIN_EXE_lab"));
     // Each submission is compiled, but runs only briefly.
     lab.env("CARGO_PROFILE_DEV_OPT_LEVEL", "0").env("CARGO_PROFILE_DEV_DEBUG", "false");

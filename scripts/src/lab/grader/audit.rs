@@ -1,6 +1,6 @@
 //! Checks that the results account for each entry and each person of a download.
 //!
-//! This catches mistakes in the rules of ownership, so it must not call them.
+//! This catches mistakes in the code that assigns uploads to students, so it must not call it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use super::results::Results;
 pub(super) type Inventory = BTreeMap<String, Vec<Student>>;
 
 /// Returns the entries and the people that have neither a row nor a reason.
-pub(super) fn missing(inventory: &Inventory, results: &Results) -> Vec<String> {
+pub(super) fn find_missing(inventory: &Inventory, results: &Results) -> Vec<String> {
     let rows = results.rows();
     let replaced =
         results.superseded.iter().filter_map(|it| Some((&*it.name, it.replaced_by.as_deref()?)));
@@ -19,11 +19,11 @@ pub(super) fn missing(inventory: &Inventory, results: &Results) -> Vec<String> {
     let by_hand = BTreeSet::from_iter(results.same.iter().flatten().map(String::as_str));
     // For each entry that leads to a row: whether its people need rows under their own names.
     let mut entries = BTreeMap::new();
-    for name in results.names().into_iter().chain(results.of_other_shards.iter().map(|it| &**it)) {
+    for name in results.names().into_iter().chain(results.in_other_shards.iter().map(|it| &**it)) {
         let chain = std::iter::successors(Some(name), |it| replaced.get(it).copied());
         let last = chain
             .take(replaced.len() + 1)
-            .find(|it| rows.contains_key(it) || results.of_other_shards.contains(*it));
+            .find(|it| rows.contains_key(it) || results.in_other_shards.contains(*it));
         if let Some(last) = last {
             let needs_people = rows.contains_key(last) && (last == name || !by_hand.contains(last));
             let folder = name.strip_suffix(')').and_then(|it| it.rsplit('(').next());

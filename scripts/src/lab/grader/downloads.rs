@@ -1,4 +1,4 @@
-//! How Blackboard, Canvas, Moodle and Gradescope name the files in the download of a class.
+//! Parses the file names in a bulk download from Blackboard, Canvas, Moodle or Gradescope.
 //!
 //! | platform | the files of one student |
 //! |---|---|
@@ -16,16 +16,15 @@ use serde::{Deserialize, Serialize};
 use crate::lab::handin::archive;
 
 /// The file in which Gradescope lists the submissions.
-pub(super) const METADATA: &str = "submission_metadata.yml";
+pub(super) const METADATA_FILE: &str = "submission_metadata.yml";
 
-/// The same list as a table.
-pub(super) const METADATA_TABLE: &str = "submission_metadata.csv";
+pub(super) const METADATA_CSV: &str = "submission_metadata.csv";
 
 /// What Moodle writes after the student.
-pub(super) const MOODLE: &str = "_assignsubmission_";
+pub(super) const MOODLE_MARKER: &str = "_assignsubmission_";
 
 /// The form of the time of an attempt on Blackboard.
-const TIME: &str = "_0000-00-00-00-00-00";
+const TIMESTAMP_PATTERN: &str = "_0000-00-00-00-00-00";
 
 /// A student, as a platform knows them. The aliases are Gradescope's keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -57,12 +56,12 @@ impl Student {
 
 /// Returns the student in a file's name. `all` are the names in the download.
 pub(super) fn owner(name: &str, all: &[String]) -> Option<Student> {
-    if let Some((student, _)) = name.split_once(MOODLE) {
+    if let Some((student, _)) = name.split_once(MOODLE_MARKER) {
         let number = student.rsplit('_').next().filter(|word| is_number(word));
         let participant = number.map(str::to_owned);
         return Some(Student { participant, ..Student::new(student, None) });
     }
-    let on_blackboard = times(name).find(|(student, time)| {
+    let on_blackboard = timestamps(name).find(|(student, time)| {
         // The word is in the language of the course. Other files have times in their names too.
         let is_attempt =
             student.ends_with("_attempt") || all.contains(&format!("{student}{time}.txt"));
@@ -70,7 +69,7 @@ pub(super) fn owner(name: &str, all: &[String]) -> Option<Student> {
     });
     match on_blackboard {
         Some((student, _)) => Some(Student::new(student, None)),
-        None => Some(Canvas::of(name)?.student),
+        None => Some(CanvasFile::parse(name)?.student),
     }
 }
 
@@ -83,14 +82,14 @@ pub(super) enum Platform {
 }
 
 /// Returns the platform of an upload, and the part of its name that says whose it is.
-pub(super) fn source(name: &str, students: &[Student]) -> Option<(Platform, String)> {
+pub(super) fn origin(name: &str, students: &[Student]) -> Option<(Platform, String)> {
     if submission_number(name).is_some() && !students.is_empty() {
         return Some((Platform::Gradescope, String::new()));
     }
     let student = students.first().cloned().or_else(|| owner(name, &[]))?;
     Some(match student.id {
         Some(id) => (Platform::Canvas, id),
-        None if name.contains(MOODLE) => (Platform::Moodle, student.name?),
+        None if name.contains(MOODLE_MARKER) => (Platform::Moodle, student.name?),
         None => (Platform::Blackboard, student.name?.rsplit_once('_')?.0.to_owned()),
     })
 }
@@ -100,13 +99,13 @@ pub(super) fn submission_number(name: &str) -> Option<u64> {
 }
 
 /// Parses a name that has Canvas's form, and that of no other platform.
-pub(super) fn attachment(name: &str) -> Option<Canvas> {
-    Canvas::of(name).filter(|file| owner(name, &[]).as_ref() == Some(&file.student))
+pub(super) fn attachment(name: &str) -> Option<CanvasFile> {
+    CanvasFile::parse(name).filter(|file| owner(name, &[]).as_ref() == Some(&file.student))
 }
 
 /// Returns a number that grows with each upload of a student. Moodle has none.
-pub(super) fn position(name: &str) -> Option<u64> {
-    if name.contains(MOODLE) {
+pub(super) fn sequence_number(name: &str) -> Option<u64> {
+    if name.contains(MOODLE_MARKER) {
         return None;
     }
     if let Some(number) = submission_number(name) {
@@ -114,36 +113,37 @@ pub(super) fn position(name: &str) -> Option<u64> {
     }
     match attachment(name) {
         Some(file) => Some(file.number),
-        None => times(name).next()?.1.replace(['_', '-'], "").parse().ok(),
+        None => timestamps(name).next()?.1.replace(['_', '-'], "").parse().ok(),
     }
 }
 
 /// Returns each time in Blackboard's form, with the text before it.
-fn times(name: &str) -> impl Iterator<Item = (&str, &str)> {
-    let is_time = |text: &str| text.replace(|letter: char| letter.is_ascii_digit(), "0") == TIME;
+fn timestamps(name: &str) -> impl Iterator<Item = (&str, &str)> {
+    let is_time =
+        |text: &str| text.replace(|letter: char| letter.is_ascii_digit(), "0") == TIMESTAMP_PATTERN;
     name.match_indices('_').filter_map(move |(start, _)| {
-        let time = name.get(start..start + TIME.len()).filter(|text| is_time(text))?;
+        let time = name.get(start..start + TIMESTAMP_PATTERN.len()).filter(|text| is_time(text))?;
         Some((&name[..start], time))
     })
 }
 
-/// Returns the name of an archive without its ending, also if the grader cannot unpack it.
+/// Returns the name of an archive without its extension, even if the grader cannot unpack it.
 pub(super) fn archive_stem(name: &str) -> Option<&str> {
-    let (stem, ending) = name.rsplit_once('.')?;
-    archive::stem(name).or(["rar", "7z"].contains(&&*ending.to_lowercase()).then_some(stem))
+    let (stem, extension) = name.rsplit_once('.')?;
+    archive::stem(name).or(["rar", "7z"].contains(&&*extension.to_lowercase()).then_some(stem))
 }
 
 /// A name that has Canvas's form, perhaps by chance.
-pub(super) struct Canvas {
+pub(super) struct CanvasFile {
     pub(super) student: Student,
     pub(super) is_late: bool,
     /// The number of the file.
     number: u64,
-    /// The name with which it was uploaded, without the ending of an archive.
+    /// The name with which it was uploaded, without an archive's extension.
     pub(super) title: String,
 }
 
-impl Canvas {
+impl CanvasFile {
     /// Returns the title without the `-1` that Canvas adds to a copy. `lab-2` may be a lab instead.
     pub(super) fn base_title(&self) -> String {
         let mut title = &*self.title;
@@ -156,7 +156,7 @@ impl Canvas {
         title.to_owned()
     }
 
-    pub(super) fn of(name: &str) -> Option<Self> {
+    pub(super) fn parse(name: &str) -> Option<Self> {
         let stem = archive_stem(name).unwrap_or(name);
         let words = Vec::from_iter(stem.split('_').filter(|word| *word != "LATE"));
         let at = match words[..] {
@@ -167,7 +167,7 @@ impl Canvas {
         let number = file.parse().ok()?;
         let is_date = matches!((user.parse(), number), (Ok(2000..2100), 1..=12));
         // A single digit is the number of a lab.
-        (user.len() > 1 && !is_date).then(|| Canvas {
+        (user.len() > 1 && !is_date).then(|| CanvasFile {
             student: Student::new(&words[..at].join("_"), Some(user)),
             is_late: name.starts_with("LATE_anon_") || name.contains(&format!("_LATE_{user}_")),
             number,
@@ -201,13 +201,13 @@ impl Team {
 /// The submissions that were active on Gradescope at one time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Export {
-    /// A hash of the metadata. Its history tells a return to an earlier state from an old export.
+    /// A hash of the metadata, whose history distinguishes a rollback from an old export.
     pub(super) digest: String,
     pub(super) submissions: BTreeMap<String, Vec<Student>>,
 }
 
 /// Reads the team of each folder from Gradescope's metadata, if the file exists.
-pub(super) fn teams(metadata: &Path) -> Result<BTreeMap<String, Team>> {
+pub(super) fn read_teams(metadata: &Path) -> Result<BTreeMap<String, Team>> {
     if !metadata.is_file() {
         return Ok(BTreeMap::new());
     }

@@ -1,7 +1,7 @@
-//! `lab grade` and `lab check`.
+//! Implements `lab grade`, which grades submissions, and `lab check`, which tests the grader.
 //!
-//! A fault of the machine or of the packing is never a grade. So the grader first grades our own
-//! solution, and a submission that it cannot grade gets a reason instead of points.
+//! A host failure or a badly packed archive must never become a grade. So the grader first grades
+//! our own solution, and a submission that it cannot grade gets a reason instead of points.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -12,19 +12,19 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Error, Result, anyhow, bail};
 
 use super::audit::Inventory;
-use super::bench::{Bench, Builds};
-use super::class::{self, Download, Entry};
+use super::build_workspace::{BuildWorkspace, Builds};
+use super::concurrency::{Machine, Permit, Semaphore};
+use super::data_loss::{self, Scope};
+use super::discovery::{self, Download, Entry};
 use super::gradebook::Gradebook;
-use super::machine::{Machine, Slot, Slots};
-use super::results::{self, Fault, Grade, Graded, Results};
-use super::scheme::{self, Planned, Scheme};
-use super::stored::{self, Scope};
-use super::trial::{self, Grader, Trial};
+use super::results::{self, Fault, Grade, Results, TestGrade};
+use super::scheme::{self, PlannedTest, Scheme};
+use super::session::{self, Grader, Session};
 use super::{gradescope, points, report, uploads};
 use crate::backup::Writer;
-use crate::lab::Ending;
+use crate::lab::Exit;
 use crate::lab::handin::submission::Submission;
-use crate::lab::options::{Host, Options, Rules};
+use crate::lab::options::{Options, Rubric, SandboxArgs};
 use crate::runner::names;
 use crate::runner::sandbox::{self, Limits, Sandbox};
 use crate::runner::stop::Stop;
@@ -35,10 +35,10 @@ use handout::contents::Handout;
 use handout::course::{Lab, USUAL_YEAR};
 
 /// The number of submissions for each core that may wait for their runs in real time.
-const OPEN_PER_CORE: usize = 4;
+const MAX_IN_FLIGHT_PER_CORE: usize = 4;
 
 /// Runs `lab check`.
-pub(in crate::lab) fn check(rules: &Rules, host: &Host) -> Result<()> {
+pub(in crate::lab) fn check(rules: &Rubric, host: &SandboxArgs) -> Result<()> {
     crate::platform::need_limits()?;
     let kit = crate::root::kit()?;
     let scheme = Scheme::new(rules, rules.year.unwrap_or(USUAL_YEAR))?;
@@ -49,7 +49,7 @@ pub(in crate::lab) fn check(rules: &Rules, host: &Host) -> Result<()> {
 }
 
 /// Runs `lab grade`.
-pub(in crate::lab) fn run(options: &Options) -> Result<Ending> {
+pub(in crate::lab) fn run(options: &Options) -> Result<Exit> {
     crate::platform::need_limits()?;
     let Options { folder, rules, host, files, .. } = options;
     let shard = options.shard.as_deref().map(parse_shard).transpose().map_err(Error::msg)?;
@@ -57,42 +57,42 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Ending> {
     let gradebook = Gradebook::open(files)?;
     let mut own: Vec<_> = files.paths().chain(&rules.secret).chain(&rules.points).collect();
     own.extend(files.roster.iter().chain(gradebook.as_ref().map(|it| &it.path)));
-    let Download { mut entries, export, inventory } = class::find(folder, options.all, &own)?;
-    let (scheme, labs) = scheme(&kit, rules, &entries)?;
-    report::check(files)?;
+    let Download { mut entries, export, inventory } = discovery::find(folder, options.all, &own)?;
+    let (scheme, labs) = load_scheme(&kit, rules, &entries)?;
+    report::check_writable(files)?;
     require_labs(options, &scheme, &mut entries)?;
     let saved = match &files.json {
-        Some(path) if options.resume => Results::saved(path)?,
+        Some(path) if options.resume => Results::load(path)?,
         _ => None,
     };
     let mut known = saved.as_ref().map(Results::names).unwrap_or_default();
     let all = entries.iter().map(|entry| &*entry.name).chain(known.iter().copied());
-    let same = uploads::pairs(&files.same, &all.collect())?;
+    let same = uploads::same_pairs(&files.same, &all.collect())?;
     if let Some(saved) = saved.as_ref().filter(|_| !files.overwrite) {
-        saved.refuse_nameless(&entries)?;
+        saved.reject_anonymous(&entries)?;
     }
-    let mut of_other_shards = BTreeSet::new();
+    let mut in_other_shards = BTreeSet::new();
     if let Some(shard) = shard {
         let mut shards = (1..=shard.of).cycle();
         let others = entries.extract_if(.., |_| shards.next() != Some(shard.index));
-        of_other_shards.extend(others.map(|entry| entry.name));
+        in_other_shards.extend(others.map(|entry| entry.name));
     }
     let names = BTreeSet::from_iter(entries.iter().map(|entry| &*entry.name));
     known.extend(&names);
-    stored::refuse_fewer(files, &known, scope(options))?;
+    data_loss::check_overwrite(files, &known, scope(options))?;
     let (grader, plan) = Grader::new(&kit, scheme, labs, host, options.time_limit)?;
     let mut results =
-        Results { gradebook, of_other_shards, ..grader.no_results(&kit, &plan, options) };
+        Results { gradebook, in_other_shards, ..grader.empty_results(&kit, &plan, options) };
     if let Some(mut saved) = saved {
         if files.overwrite {
             saved.overwrite(&entries);
         }
         results.resume(saved)?;
     }
-    results.join(same);
+    results.add_pairs(same);
     results.add_export(export);
-    results.expect(&entries);
-    results.refuse_teams()?;
+    results.add_entries(&entries);
+    results.reject_teams_in_same()?;
     for name in results.outdated(&entries) {
         printing::error_line!(
             "warning: this code of {name} does not count: the results have a later upload with \
@@ -101,9 +101,10 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Ending> {
     }
     grader.check(&plan)?;
     let writer = report::writer(files);
-    let board = Mutex::new(Board { options, results, names, writer, printed: 0, error: None });
-    grader.grade_all(&entries, &plan, &board);
-    board.into_inner().expect("no report panics").finish(&inventory, &grader.stop)
+    let reporter =
+        Mutex::new(Reporter { options, results, names, writer, printed_rows: 0, error: None });
+    grader.grade_all(&entries, &plan, &reporter);
+    reporter.into_inner().expect("no report panics").finish(&inventory, &grader.stop)
 }
 
 fn scope(options: &Options) -> Scope {
@@ -118,23 +119,23 @@ fn scope(options: &Options) -> Scope {
 type Labs = (Handout, Vec<&'static Lab>);
 
 /// Chooses the year, and checks the names of the command line.
-fn scheme<'a>(kit: &Path, rules: &'a Rules, entries: &[Entry]) -> Result<(Scheme<'a>, Labs)> {
-    let of_year = |year| {
+fn load_scheme<'a>(kit: &Path, rules: &'a Rubric, entries: &[Entry]) -> Result<(Scheme<'a>, Labs)> {
+    let for_year = |year| {
         let scheme = Scheme::new(rules, year)?;
         let codes = || entries.iter().flat_map(|entry| &entry.code);
-        let is_there =
+        let is_submitted =
             |lab: &Lab| codes().any(|code| code.labs.contains(&scheme.edition.package(lab)));
-        let labs = scheme.handout(kit, is_there)?;
+        let labs = scheme.handout(kit, is_submitted)?;
         Ok((scheme, labs))
     };
-    match (rules.year, class::year(entries)) {
-        // Earlier versions took all names for those of the usual year.
-        (None, Some(year)) => of_year(year).or_else(|error: Error| {
-            let Ok(usual) = of_year(USUAL_YEAR) else { return Err(error) };
+    match (rules.year, discovery::most_common_year(entries)) {
+        // Earlier releases resolved all test names in the default year.
+        (None, Some(year)) => for_year(year).or_else(|error: Error| {
+            let Ok(usual) = for_year(USUAL_YEAR) else { return Err(error) };
             printing::error_line!("warning: grading as in {USUAL_YEAR}, not {year}: {error:#}");
             Ok(usual)
         }),
-        (year, _) => of_year(year.unwrap_or(USUAL_YEAR)),
+        (year, _) => for_year(year.unwrap_or(USUAL_YEAR)),
     }
 }
 
@@ -171,9 +172,9 @@ impl<'a> Grader<'a> {
         kit: &Path,
         scheme: Scheme<'a>,
         (handout, graded): Labs,
-        host: &Host,
+        host: &SandboxArgs,
         seconds: Option<u64>,
-    ) -> Result<(Self, Vec<Planned>)> {
+    ) -> Result<(Self, Vec<PlannedTest>)> {
         let stop = Stop::on_signals()?;
         let deadline =
             seconds.and_then(|seconds| Instant::now().checked_add(Duration::from_secs(seconds)));
@@ -185,7 +186,7 @@ impl<'a> Grader<'a> {
             });
         }
         let limits =
-            Limits { memory: host.memory.unwrap_or(trial::LIMITS.memory), ..trial::LIMITS };
+            Limits { memory: host.memory.unwrap_or(session::LIMITS.memory), ..session::LIMITS };
         let mut sandbox = Sandbox::new(limits, host.user_id);
         sandbox.secret = Some(kit.to_owned());
         match sandbox.isolate() {
@@ -205,23 +206,25 @@ impl<'a> Grader<'a> {
         printing::error_line!(
             "the labs of {}, with the kit {}",
             scheme.edition.year,
-            results::commit(kit)
+            results::kit_commit(kit)
         );
         printing::error_line!("building the tests; the first time takes a few minutes");
-        let bench = Bench::new(kit, handout, &graded, sandbox.clone())?;
-        let plan = scheme.plan(&bench.tests)?;
+        let builder = BuildWorkspace::new(kit, handout, &graded, sandbox.clone())?;
+        let plan = scheme.plan(&builder.tests)?;
         // A run must not change what the compiler builds next.
         sandbox.user = sandbox.user.map(|id| id + 1);
-        Ok((Grader { bench, scheme, machine: Machine::new(), sandbox, stop, deadline }, plan))
+        Ok((Grader { builder, scheme, machine: Machine::new(), sandbox, stop, deadline }, plan))
     }
 
     /// Builds our solution in the sandbox, and runs the first test of each part and the hidden
     /// tests. One run is in real time, if any run of the students is.
-    fn check(&self, plan: &[Planned]) -> Result<()> {
-        let code = &self.bench.known_good;
-        let mut sample: Vec<Planned> = plan.to_vec();
-        sample.retain(|planned| code.labs.contains(&self.bench.name(&planned.test.package)));
-        sample.dedup_by(|Planned { test, .. }, first| {
+    fn check(&self, plan: &[PlannedTest]) -> Result<()> {
+        let code = &self.builder.solution;
+        let mut sample: Vec<PlannedTest> = plan.to_vec();
+        sample.retain(|planned| {
+            code.labs.contains(&self.builder.package_name(&planned.test.package))
+        });
+        sample.dedup_by(|PlannedTest { test, .. }, first| {
             (&test.package, test.last_word()) == (&first.test.package, first.test.last_word())
                 && !points::is_hidden(test)
         });
@@ -231,16 +234,17 @@ impl<'a> Grader<'a> {
             );
         }
         for (index, planned) in sample.iter_mut().enumerate() {
-            let is_real = index == 0 && planned.real > 0 && !names::starts_processes(&planned.test);
-            (planned.seeds, planned.real) = (1, is_real.into());
+            let is_real =
+                index == 0 && planned.real_runs > 0 && !names::starts_processes(&planned.test);
+            (planned.seeds, planned.real_runs) = (1, is_real.into());
         }
-        let sample: Vec<&Planned> = sample.iter().collect();
+        let sample: Vec<&PlannedTest> = sample.iter().collect();
         let checked = self.build(code, &sample).map_err(Error::msg).and_then(|builds| {
             if let Some(problem) = builds.hidden.problems.values().next() {
                 bail!(problem.lines().take(2).collect::<Vec<_>>().join(" "));
             }
-            let cores = Slots::new(1);
-            let tests = self.run(&builds, &sample, false, cores.take())?;
+            let cores = Semaphore::new(1);
+            let tests = self.run(&builds, &sample, false, cores.acquire())?;
             let failed = tests
                 .iter()
                 .find_map(|test| Some((test.tally.name(), test.tally.failures.first()?)));
@@ -252,47 +256,47 @@ impl<'a> Grader<'a> {
         checked.context("nothing is graded, because the kit's own solution fails here")
     }
 
-    fn build(&self, code: &Submission, plan: &[&Planned]) -> Result<Builds, Fault> {
+    fn build(&self, code: &Submission, plan: &[&PlannedTest]) -> Result<Builds, Fault> {
         let has_tests = |lab: &&Lab| plan.iter().any(|planned| planned.test.package == lab.package);
-        let labs: Vec<&Lab> = self.bench.labs().filter(has_tests).collect();
-        self.machine.beside(|| self.bench.build(code, &labs, &self.stop)).0
+        let labs: Vec<&Lab> = self.builder.labs().filter(has_tests).collect();
+        self.machine.run_shared(|| self.builder.build(code, &labs, &self.stop)).0
     }
 
-    /// Makes the runs of the public tests, and then those of the hidden ones. In the other order, a
-    /// run without isolation could leave what it has seen in a file, and a public test print it.
+    /// Runs the public tests, and then the hidden ones. In the opposite order, a run without
+    /// isolation could save what it has seen in a file, for a public test to print.
     fn run(
         &self,
         builds: &Builds,
-        plan: &[&Planned],
+        plan: &[&PlannedTest],
         is_student: bool,
-        turn: Slot<'_>,
-    ) -> Result<Vec<Graded>> {
-        let (hidden, public): (Vec<&Planned>, _) =
+        turn: Permit<'_>,
+    ) -> Result<Vec<TestGrade>> {
+        let (hidden, public): (Vec<&PlannedTest>, _) =
             plan.iter().partition(|planned| points::is_hidden(&planned.test));
         // The hidden tests need some of the time that is left.
         let now = Instant::now();
         let half_time = self.deadline.map(|end| now + end.saturating_duration_since(now) / 2);
-        let first = Trial::new(self, &builds.public, &public, is_student);
+        let first = Session::new(self, &builds.public, &public, is_student);
         first.simulate(half_time.filter(|_| !hidden.is_empty()))?;
         drop(turn);
-        first.wait()?;
-        builds.hidden.open()?;
-        let second = Trial::new(self, &builds.hidden, &hidden, is_student);
+        first.run_real_time()?;
+        builds.hidden.make_readable()?;
+        let second = Session::new(self, &builds.hidden, &hidden, is_student);
         second.simulate(None)?;
-        second.wait()?;
+        second.run_real_time()?;
         Ok(first.results().into_iter().chain(second.results()).collect())
     }
 
-    /// Returns the results before the first submission.
-    fn no_results(&self, kit: &Path, plan: &[Planned], options: &Options) -> Results {
-        let mut code: Vec<_> = self.bench.complete.iter().collect();
+    fn empty_results(&self, kit: &Path, plan: &[PlannedTest], options: &Options) -> Results {
+        let mut code: Vec<_> = self.builder.all_items.iter().collect();
         code.retain(|item| {
             item.path.extension().is_some_and(|end| end == "rs")
                 && !item.path.starts_with("scripts")
         });
         code.sort_by_key(|item| &item.path);
-        let tests =
-            plan.iter().map(|Planned { test, of, seeds, real }| (&test.path, of, seeds, real));
+        let tests = plan.iter().map(|PlannedTest { test, points, seeds, real_runs }| {
+            (&test.path, points, seeds, real_runs)
+        });
         let rules = format!(
             "{} {:?} {:?}",
             self.scheme.description(),
@@ -300,12 +304,12 @@ impl<'a> Grader<'a> {
             Vec::from_iter(tests)
         );
         Results {
-            format: results::FORMAT,
+            format: results::FORMAT_VERSION,
             year: self.scheme.edition.year,
             seeds: self.scheme.seeds,
             real: options.rules.real,
             isolated: self.sandbox.isolates(),
-            kit: results::commit(kit),
+            kit: results::kit_commit(kit),
             setup: scheme::digest(
                 code.iter().map(|item| &*item.contents).chain([rules.as_bytes()]),
             ),
@@ -315,25 +319,25 @@ impl<'a> Grader<'a> {
     }
 
     /// Builds a submission while the one before it is simulated, and earlier ones wait in real time.
-    fn grade_all(&self, entries: &[Entry], plan: &[Planned], board: &Mutex<Board<'_>>) {
-        let open = Slots::new(OPEN_PER_CORE * self.machine.cores);
-        let cores = Slots::new(1);
-        let board = || board.lock().expect("no report panics");
+    fn grade_all(&self, entries: &[Entry], plan: &[PlannedTest], reporter: &Mutex<Reporter<'_>>) {
+        let in_flight = Semaphore::new(MAX_IN_FLIGHT_PER_CORE * self.machine.cores);
+        let cores = Semaphore::new(1);
+        let reporter = || reporter.lock().expect("no report panics");
         let finish = |entry: &Entry, result| {
             // The runs of an interrupted submission are incomplete.
-            if !self.stop.interrupted() && !board().add(&entry.name, result) {
+            if !self.stop.interrupted() && !reporter().add(&entry.name, result) {
                 self.stop.end_batch();
             }
         };
-        board().print();
+        reporter().print();
         thread::scope(|scope| {
             for entry in entries {
-                let slot = open.take();
-                if self.stop.interrupted() || board().error.is_some() {
+                let permit = in_flight.acquire();
+                if self.stop.interrupted() || reporter().error.is_some() {
                     break;
                 }
                 let code = match &entry.code {
-                    _ if !board().results.is_pending(&entry.name) => continue,
+                    _ if !reporter().results.is_pending(&entry.name) => continue,
                     Ok(code) => code,
                     Err(reason) => {
                         finish(entry, Err(Fault::Packing(format!("it {reason:#}"))));
@@ -342,28 +346,29 @@ impl<'a> Grader<'a> {
                 };
                 let start = Instant::now();
                 // Without TESTS, a lab that was not handed in does not count.
-                let is_named = !board().options.rules.tests.is_empty();
-                let counts = |planned: &&Planned| {
-                    is_named || code.labs.contains(&self.bench.name(&planned.test.package))
+                let is_named = !reporter().options.rules.tests.is_empty();
+                let counts = |planned: &&PlannedTest| {
+                    is_named
+                        || code.labs.contains(&self.builder.package_name(&planned.test.package))
                 };
-                let plan: Vec<&Planned> = plan.iter().filter(counts).collect();
+                let plan: Vec<&PlannedTest> = plan.iter().filter(counts).collect();
                 let built = match plan[..] {
                     [] => {
                         Err(Fault::Packing("it has none of the labs that give points".to_owned()))
                     }
                     _ => self.build(code, &plan),
                 };
-                let needs_bench = built.as_ref().is_ok_and(|built| built.needs_bench);
-                let (turn, finish) = (cores.take(), &finish);
+                let is_exclusive = built.as_ref().is_ok_and(|built| built.is_exclusive);
+                let (turn, finish) = (cores.acquire(), &finish);
                 let runs = scope.spawn(move || {
-                    let _slot = slot;
+                    let _permit = permit;
                     let grade = built.and_then(|built| {
                         let tests = self.run(&built, &plan, true, turn)?;
                         Ok(self.grade(entry, code, start, tests, &built))
                     });
                     finish(entry, grade);
                 });
-                if needs_bench {
+                if is_exclusive {
                     runs.join().expect("no run panics");
                 }
             }
@@ -375,7 +380,7 @@ impl<'a> Grader<'a> {
         entry: &Entry,
         code: &Submission,
         start: Instant,
-        mut tests: Vec<Graded>,
+        mut tests: Vec<TestGrade>,
         builds: &Builds,
     ) -> Grade {
         self.scheme.score(&mut tests);
@@ -383,8 +388,8 @@ impl<'a> Grader<'a> {
         let other = code.year.filter(|own| *own != year);
         let other =
             other.map(|own| format!("the workspace is of {own}, but was graded as in {year}"));
-        let late = self.stop.requested().then(|| trial::LATE.to_owned());
-        let shared = report::static_note(&tests);
+        let late = self.stop.requested().then(|| session::TIME_LIMIT_NOTE.to_owned());
+        let shared = report::shared_static_note(&tests);
         if let Some(note) = &shared {
             let line = format!("{}: {note}", entry.name);
             printing::error_line!("warning: {}", printing::escaped(&line));
@@ -395,26 +400,25 @@ impl<'a> Grader<'a> {
         Grade {
             hidden_problems: Some(hidden_problems),
             digest: entry.digest().filter(|_| late.is_none()).unwrap_or_default(),
-            notes: code.note().into_iter().chain(other).chain(late).chain(shared).collect(),
+            notes: code.warning().into_iter().chain(other).chain(late).chain(shared).collect(),
             ..Grade::new(&entry.name, start.elapsed(), problems, tests)
         }
     }
 }
 
 /// Saves and prints the results as they come.
-struct Board<'a> {
+struct Reporter<'a> {
     options: &'a Options,
     results: Results,
-    /// The submissions of this call. The other results are from earlier calls.
+    /// The submissions of this invocation. The other results come from the resumed file.
     names: BTreeSet<&'a str>,
     writer: Writer,
-    /// The number of rows on the terminal.
-    printed: usize,
+    printed_rows: usize,
     /// Why the results cannot be written. Nothing changes after that.
     error: Option<Error>,
 }
 
-impl Board<'_> {
+impl Reporter<'_> {
     /// Adds the result of a submission. Returns whether it is saved.
     fn add(&mut self, name: &str, result: Result<Grade, Fault>) -> bool {
         if self.error.is_none() {
@@ -432,14 +436,15 @@ impl Board<'_> {
         self.error.is_none()
     }
 
-    /// Writes the files for the last time. Without a roster, the ending depends only on the
-    /// submissions of this call.
-    fn finish(self, inventory: &Inventory, stop: &Stop) -> Result<Ending> {
-        let Board { options: Options { files, .. }, mut results, names, mut writer, error, .. } =
-            self;
+    /// Writes the final files. Without a roster, only `names` affect the exit status.
+    fn finish(self, inventory: &Inventory, stop: &Stop) -> Result<Exit> {
+        let Reporter {
+            options: Options { files, .. }, mut results, names, mut writer, error, ..
+        } = self;
         error.map_or(Ok(()), Err)?;
         report::finish(&mut writer, files, &results)?;
-        let is_settled = results.settle(&mut writer, inventory, |name| names.contains(name))?;
+        let is_reconciled =
+            results.reconcile(&mut writer, inventory, |name| names.contains(name))?;
         let others = results.names().len() - names.len();
         if others > 0 {
             printing::error_line!(
@@ -454,19 +459,19 @@ impl Board<'_> {
             let advice = if files.json.is_some() { "; continue with --resume" } else { "" };
             bail!("interrupted: {left} of {all} not graded{advice}");
         }
-        Ok(results.ending(is_settled))
+        Ok(results.exit_status(is_reconciled))
     }
 
     /// Prints the next rows, in the order of their names.
     fn print(&mut self) {
-        for name in self.names.iter().skip(self.printed) {
+        for name in self.names.iter().skip(self.printed_rows) {
             let row = self.results.latest(name).expect("each entry has a result");
             if matches!(row, Err(Fault::Pending)) {
                 return;
             }
-            let printed = stdout::print(report::text(name, row, self.options.all));
-            self.error = self.error.take().or(printed.err());
-            self.printed += 1;
+            let written = stdout::print(report::to_text(name, row, self.options.all));
+            self.error = self.error.take().or(written.err());
+            self.printed_rows += 1;
         }
     }
 }

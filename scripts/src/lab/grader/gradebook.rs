@@ -1,4 +1,4 @@
-//! The copy of a roster with the grades filled in, which the instructor imports.
+//! Enters the grades into a copy of the roster, which the instructor imports into a platform.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -6,14 +6,14 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, bail};
 use printing::escaped_name;
 
-use super::column::{Cell, Column};
-use super::matches::{Match, Matches};
+use super::csv_table::Table;
+use super::grade_column::{Cell, Column};
 use super::results::Results;
 use super::roster::Roster;
-use super::table::Table;
+use super::roster_matches::{Match, Matches};
 use super::uploads::Upload;
 use crate::files::cannot;
-use crate::lab::options::Files;
+use crate::lab::options::Outputs;
 
 #[derive(Debug)]
 pub(super) struct Gradebook {
@@ -25,7 +25,7 @@ pub(super) struct Gradebook {
 }
 
 /// A roster with the new grades.
-pub(super) struct Filled {
+pub(super) struct FilledRoster {
     pub(super) table: Table,
     /// The lines to print for the instructor.
     pub(super) messages: Vec<String>,
@@ -35,7 +35,7 @@ pub(super) struct Filled {
 
 impl Gradebook {
     /// Reads and checks the file of `--roster`, if there is one.
-    pub(super) fn open(files: &Files) -> Result<Option<Self>> {
+    pub(super) fn open(files: &Outputs) -> Result<Option<Self>> {
         let Some(source) = &files.roster else { return Ok(None) };
         let mut name = source.file_stem().unwrap_or_default().to_owned();
         name.push("-graded.");
@@ -53,9 +53,9 @@ impl Gradebook {
     }
 
     /// Enters the grades into a copy of the roster.
-    pub(super) fn fill(&self, uploads: &[Upload], results: &Results) -> Filled {
+    pub(super) fn fill(&self, uploads: &[Upload], results: &Results) -> FilledRoster {
         let matches = Matches::new(&self.roster, uploads, results);
-        let mut filled = Filled {
+        let mut filled = FilledRoster {
             table: self.roster.table.clone(),
             messages: matches.unmatched.clone(),
             is_complete: matches.unmatched.is_empty(),
@@ -69,14 +69,14 @@ impl Gradebook {
             let found = matches.get(row);
             let reason = match (&found, scale) {
                 (Match::NoUpload, _) => "no upload".to_owned(),
-                (Match::Doubt(reason), _) => reason.clone(),
+                (Match::Unclear(reason), _) => reason.clone(),
                 (_, Err(reason)) => format!("the scale of {title:?} is unclear: {reason}"),
                 (Match::Own(grade) | Match::Shared(grade), Ok(scale)) => {
                     let new = scale.format(grade);
                     if matches!(found, Match::Shared(_)) {
                         filled.messages.push(format!("{student} shares {new} from {}", grade.name));
                     }
-                    entered += usize::from(self.enter(&mut filled, row, new));
+                    entered += usize::from(self.enter_grade(&mut filled, row, new));
                     totals.push(grade.of);
                     let maximum = scale.maximum.unwrap_or(grade.of);
                     scales.insert(format!("{} points = {maximum} in {title:?}", grade.of));
@@ -102,7 +102,7 @@ impl Gradebook {
     }
 
     /// Updates a cell unless its value must stay. Returns whether it now holds the new grade.
-    fn enter(&self, filled: &mut Filled, row: usize, new: String) -> bool {
+    fn enter_grade(&self, filled: &mut FilledRoster, row: usize, new: String) -> bool {
         let student = self.roster.label(row);
         let old = self.roster.table.get(row, self.column.index);
         match Cell::parse(old) {

@@ -1,4 +1,4 @@
-//! The archive of an autograder for Gradescope, and the file `results.json`.
+//! Writes the autograder archive for Gradescope, and the file `results.json`.
 //!
 //! Both follow <https://gradescope-autograders.readthedocs.io/en/latest/specs/>.
 
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Error, Result, bail};
 use serde_json::{Value, json};
 
-use super::results::{self, Fault, Graded, Row};
+use super::results::{self, Fault, Row, TestGrade};
 use super::scheme::Scheme;
 use super::{report, student_view};
 use crate::backup::Writer;
@@ -21,11 +21,11 @@ use handout::contents::Item;
 use handout::course::USUAL_YEAR;
 use handout::{checkout, git};
 
-/// The seconds of a container that remain for its start and for the results.
-const RESERVE: u64 = 45;
+/// The part of a container's timeout that is reserved for starting it and writing the results.
+const RESERVED_SECS: u64 = 45;
 
-/// The MiB of a container that remain for the grader.
-const OF_GRADER: u64 = 256;
+/// The part of a container's memory that is reserved for the grader itself.
+const RESERVED_MIB: u64 = 256;
 
 /// Runs `lab gradescope`.
 pub(in crate::lab) fn run(options: &Gradescope) -> Result<()> {
@@ -47,8 +47,8 @@ pub(in crate::lab) fn run(options: &Gradescope) -> Result<()> {
         });
     };
     let read = |path: &Path| fs::read(path).with_context(|| cannot("read", path));
-    let mut words = rules.words(year);
-    words.push(format!("--memory={}", memory - OF_GRADER));
+    let mut words = rules.to_args(year);
+    words.push(format!("--memory={}", memory - RESERVED_MIB));
     for (name, path) in [("points", &rules.points), ("secret", &rules.secret)] {
         if let Some(path) = path {
             add(name.into(), read(path)?);
@@ -57,7 +57,8 @@ pub(in crate::lab) fn run(options: &Gradescope) -> Result<()> {
     }
     let words: Vec<_> =
         words.iter().map(|word| printing::Shell::Posix.quoted(word.as_bytes())).collect();
-    let settings = format!("options+=({})\nseconds={}\n", words.join(" "), minutes * 60 - RESERVE);
+    let settings =
+        format!("options+=({})\nseconds={}\n", words.join(" "), minutes * 60 - RESERVED_SECS);
     for (name, text) in [
         ("common.sh", include_str!("gradescope/common.sh").to_owned() + &settings),
         ("setup.sh", include_str!("gradescope/setup.sh").to_owned()),
@@ -65,8 +66,8 @@ pub(in crate::lab) fn run(options: &Gradescope) -> Result<()> {
     ] {
         add(name.into(), text.replace("\r\n", "\n").into_bytes());
     }
-    add(Path::new("kit").join(results::COMMIT), results::commit(&kit).into_bytes());
-    for name in files(&kit, file)? {
+    add(Path::new("kit").join(results::COMMIT_FILE), results::kit_commit(&kit).into_bytes());
+    for name in kit_files(&kit, file)? {
         add(Path::new("kit").join(&name), read(&kit.join(name))?);
     }
     checkout::write(file, &archive::zip(&items), false).map_err(Error::msg)?;
@@ -77,7 +78,7 @@ pub(in crate::lab) fn run(options: &Gradescope) -> Result<()> {
 }
 
 /// Returns the files of the kit, with the hidden tests even if Git ignores them.
-fn files(kit: &Path, archive: &Path) -> Result<Vec<PathBuf>> {
+fn kit_files(kit: &Path, archive: &Path) -> Result<Vec<PathBuf>> {
     let mut names = git::files(kit).map_err(Error::msg)?;
     for lab in fs::read_dir(kit.join(HIDDEN)).into_iter().flatten().flatten() {
         let tests = fs::read_dir(lab.path()).into_iter().flatten().flatten();
@@ -90,23 +91,27 @@ fn files(kit: &Path, archive: &Path) -> Result<Vec<PathBuf>> {
     let is_archive =
         |name: &Path| same_file::is_same_file(kit.join(name), archive).unwrap_or(false);
     names.retain(|name| {
-        kit.join(name).is_file() && !is_archive(name) && name != Path::new(results::COMMIT)
+        kit.join(name).is_file() && !is_archive(name) && name != Path::new(results::COMMIT_FILE)
     });
     Ok(names)
 }
 
 /// Writes `results.json`. The format needs a score, so a fault of the machine writes nothing.
 pub(super) fn write_results(path: &Path, row: Row<'_>, kit: &str) -> Result<()> {
-    let Some(results) = results(row, kit) else { return Ok(()) };
+    let Some(results) = results_json(row, kit) else { return Ok(()) };
     let has_same_score = |old: &str, new: &str| {
         let [old, new] = [old, new].map(serde_json::from_str::<Value>);
         (old.ok()?["score"] == new.ok()?["score"]).then(Vec::new)
     };
-    Writer::new(report::put, true).write(path, format!("{results:#}\n").into(), has_same_score)
+    Writer::new(report::write_file, true).write(
+        path,
+        format!("{results:#}\n").into(),
+        has_same_score,
+    )
 }
 
-fn results(row: Row<'_>, kit: &str) -> Option<Value> {
-    let view = student_view::of(row);
+fn results_json(row: Row<'_>, kit: &str) -> Option<Value> {
+    let view = student_view::redact(row);
     let grade = match &view {
         Ok(grade) => grade,
         Err(Fault::Packing(reason)) => {
@@ -118,12 +123,12 @@ fn results(row: Row<'_>, kit: &str) -> Option<Value> {
         }
         Err(_) => return None,
     };
-    let test = |test: &Graded| {
+    let test = |test: &TestGrade| {
         json!({
             "name": format!("{}: {}", test.part, test.tally.name()),
             "score": test.points,
             "max_score": test.of,
-            "output": format!("{}\n{}", report::reason(grade, test), report::details(test)),
+            "output": format!("{}\n{}", report::reason(grade, test), report::failure_details(test)),
             "visibility": if test.hidden { "after_published" } else { "visible" },
         })
     };
@@ -147,18 +152,18 @@ mod tests {
     fn results_have_the_fields_of_the_specification() {
         let mut grade = report::tests::grade();
         grade.tests[2].hidden = true;
-        let found = results(Ok(&grade), "abc").unwrap();
+        let found = results_json(Ok(&grade), "abc").unwrap();
         assert_eq!((&found["score"], &found["output_format"]), (&json!(4.0), &json!("text")));
         let failed = &found["tests"][1];
         assert_eq!((&failed["score"], &failed["max_score"]), (&json!(0.0), &json!(4.0)));
         assert!(failed["output"].as_str().unwrap().contains("LAB_SEED=0x3 cargo test"));
         assert_eq!(found["tests"][2]["visibility"], "after_published");
-        assert_eq!(results(Err(&Fault::Machine("the disk is full".into())), ""), None);
+        assert_eq!(results_json(Err(&Fault::Machine("the disk is full".into())), ""), None);
     }
 
     #[test]
     fn results_have_no_text_of_a_hidden_test() {
-        let found = results(Ok(&report::tests::with_secrets()), "abc").unwrap();
+        let found = results_json(Ok(&report::tests::with_secrets()), "abc").unwrap();
         assert!(!found.to_string().contains("SECRET"), "{found:#}");
         assert_eq!(found["tests"][3]["name"], "raft 2A: hidden test 1");
         assert_eq!(found["stdout_visibility"], "hidden");

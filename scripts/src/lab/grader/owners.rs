@@ -1,15 +1,15 @@
-//! Says which uploads belong to one student, and which of them counts.
+//! Determines which uploads belong to the same student, and which of them counts.
 //!
-//! A roster, Gradescope's metadata and `--same` are facts. Without a roster, the rest is a guess
-//! from the names of files, so two uploads are of one student only if all that may name a person
-//! agrees. A wrong guess the other way shows as a second row.
+//! A roster, Gradescope's metadata and `--same` are authoritative. Without a roster, the rest is
+//! guessed from file names, so two uploads share an owner only if every part that may name a person
+//! agrees. A missed match is visible as a second row.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, bail};
 
-use super::downloads::{self, Canvas, Export, Platform, Student};
+use super::downloads::{self, CanvasFile, Export, Platform, Student};
 use super::results::{Fault, Results};
 use super::roster::Owner;
 use super::uploads::Upload;
@@ -32,17 +32,17 @@ enum Key {
     /// The name, the id, and the title with which the file was uploaded.
     Canvas(Student, String),
     /// The position of a pair of `--same`.
-    Same(usize),
+    SamePair(usize),
 }
 
 impl Key {
     fn is_person(&self) -> bool {
-        !matches!(self, Key::Upload(_) | Key::Same(_))
+        !matches!(self, Key::Upload(_) | Key::SamePair(_))
     }
 }
 
 /// Who has made an upload, and when.
-struct Claim {
+struct OwnerClaim {
     /// The keys of each student. The last one is the widest.
     students: Vec<Vec<Key>>,
     order: Order,
@@ -57,10 +57,10 @@ type Position = Option<(Option<usize>, u64)>;
 /// The position of an upload, and the steps of `--same` after it.
 type Order = (Position, usize);
 
-/// Returns for each student of each upload the index of the upload that counts in its place. Only
-/// a grade or a newer export replaces a result. Where no order is known, the last upload counts.
-pub(super) fn successors(uploads: &[Upload], facts: &Results) -> Vec<Vec<Option<usize>>> {
-    let claims = claims(uploads, facts);
+/// Returns, for each student of each upload, the index of the upload that supersedes it. Only a
+/// grade or a newer export replaces a result. Where no order is known, the last upload counts.
+pub(super) fn successors(uploads: &[Upload], class: &Results) -> Vec<Vec<Option<usize>>> {
+    let claims = claims(uploads, class);
     let rank = |at: usize| {
         let order = claims[at].order;
         (order, order.0.map(|_| &uploads[at].name), at)
@@ -89,7 +89,7 @@ pub(super) fn successors(uploads: &[Upload], facts: &Results) -> Vec<Vec<Option<
     }
     let mut successors = Vec::new();
     for (at, claim) in claims.iter().enumerate() {
-        let of_student = |keys: &Vec<Key>| {
+        let successor_of = |keys: &Vec<Key>| {
             let mut best = rank(at);
             for (key, other) in keys.iter().filter_map(|key| latest.get_key_value(key)) {
                 // Two entries of one export are two submissions, whatever they share.
@@ -108,21 +108,21 @@ pub(super) fn successors(uploads: &[Upload], facts: &Results) -> Vec<Vec<Option<
             }
             (best.2 != at).then_some(best.2)
         };
-        successors.push(claim.students.iter().map(of_student).collect());
+        successors.push(claim.students.iter().map(successor_of).collect());
     }
     successors
 }
 
 /// Returns whether newer Gradescope exports have the submission or a teammate, but not this member.
-pub(super) fn is_removed(upload: &Upload, member: usize, facts: &Results) -> bool {
-    let Some(export) = facts.export_of(&upload.name) else { return false };
-    let Some(own) = upload.students.get(member).map(keys) else { return false };
-    let team = Vec::from_iter(upload.students.iter().flat_map(keys));
+pub(super) fn is_removed(upload: &Upload, member: usize, class: &Results) -> bool {
+    let Some(export) = class.export_of(&upload.name) else { return false };
+    let Some(own) = upload.students.get(member).map(student_keys) else { return false };
+    let team = Vec::from_iter(upload.students.iter().flat_map(student_keys));
     let number = downloads::submission_number(&upload.name);
     let mut has_team = false;
-    for (name, students) in facts.exports[export + 1..].iter().flat_map(|it| &it.submissions) {
+    for (name, students) in class.exports[export + 1..].iter().flat_map(|it| &it.submissions) {
         has_team |= number.is_some() && downloads::submission_number(name) == number;
-        for key in students.iter().flat_map(keys) {
+        for key in students.iter().flat_map(student_keys) {
             if own.contains(&key) {
                 return false;
             }
@@ -133,8 +133,12 @@ pub(super) fn is_removed(upload: &Upload, member: usize, facts: &Results) -> boo
 }
 
 /// Returns two latest grades of one student that have no order. Ignores the first `skip` uploads.
-pub(super) fn tie<'a>(uploads: &'a [Upload], skip: usize, facts: &Results) -> Option<[&'a str; 2]> {
-    let mut graded = Vec::from_iter(uploads.iter().zip(claims(uploads, facts)).skip(skip));
+pub(super) fn find_tie<'a>(
+    uploads: &'a [Upload],
+    skip: usize,
+    class: &Results,
+) -> Option<[&'a str; 2]> {
+    let mut graded = Vec::from_iter(uploads.iter().zip(claims(uploads, class)).skip(skip));
     graded.retain(|(upload, _)| upload.result.is_ok());
     graded.sort_by_key(|(_, claim)| Reverse(claim.order));
     let mut latest = BTreeMap::new();
@@ -150,10 +154,10 @@ pub(super) fn tie<'a>(uploads: &'a [Upload], skip: usize, facts: &Results) -> Op
 }
 
 /// Returns each number that is in the names of several students, with an upload of each one.
-pub(super) fn doubles(uploads: &[Upload], facts: &Results) -> Vec<(String, Vec<String>)> {
+pub(super) fn duplicate_ids(uploads: &[Upload], class: &Results) -> Vec<(String, Vec<String>)> {
     let mut numbers: BTreeMap<String, BTreeMap<Key, String>> = BTreeMap::new();
-    let successors = successors(uploads, facts);
-    for (at, (upload, mut claim)) in uploads.iter().zip(claims(uploads, facts)).enumerate() {
+    let successors = successors(uploads, class);
+    for (at, (upload, mut claim)) in uploads.iter().zip(claims(uploads, class)).enumerate() {
         if successors[at].contains(&None)
             && let Some(student) = downloads::owner(&upload.name, &[])
             && let Some(number) = student.id.or(student.participant)
@@ -163,9 +167,9 @@ pub(super) fn doubles(uploads: &[Upload], facts: &Results) -> Vec<(String, Vec<S
         }
     }
     for (Upload { name, students, .. }, successors) in uploads.iter().zip(successors) {
-        if let Some((Platform::Gradescope, _)) = downloads::source(name, students) {
+        if let Some((Platform::Gradescope, _)) = downloads::origin(name, students) {
             for (student, _) in students.iter().zip(successors).filter(|it| it.1.is_none()) {
-                if let Some(Key::Id(id, _)) = keys(student).into_iter().next() {
+                if let Some(Key::Id(id, _)) = student_keys(student).into_iter().next() {
                     numbers.entry(id).or_default().insert(Key::Upload(name.clone()), name.clone());
                 }
             }
@@ -185,8 +189,8 @@ pub(super) fn join_exports(mut files: Vec<&[Export]>) -> Result<Vec<Export>> {
             all.push(export);
         }
     }
-    let joined = active(&all);
-    for (key, name) in files.into_iter().flat_map(active) {
+    let joined = active_submissions(&all);
+    for (key, name) in files.into_iter().flat_map(active_submissions) {
         if joined[&key] != name {
             bail!(
                 "the files are from Gradescope exports that disagree: one has {name}, and one has \
@@ -199,34 +203,34 @@ pub(super) fn join_exports(mut files: Vec<&[Export]>) -> Result<Vec<Export>> {
 }
 
 /// Returns each student's submission in the last export that has the student.
-fn active(exports: &[Export]) -> BTreeMap<Key, &str> {
+fn active_submissions(exports: &[Export]) -> BTreeMap<Key, &str> {
     let mut active = BTreeMap::new();
     for (name, team) in exports.iter().flat_map(|export| &export.submissions) {
-        active.extend(team.iter().flat_map(keys).map(|key| (key, &**name)));
+        active.extend(team.iter().flat_map(student_keys).map(|key| (key, &**name)));
     }
     active
 }
 
 /// Returns the keys of each student of each upload.
-fn students(uploads: &[Upload], facts: &Results) -> Vec<Vec<Vec<Key>>> {
-    if let Some(gradebook) = &facts.gradebook {
+fn owner_keys(uploads: &[Upload], class: &Results) -> Vec<Vec<Vec<Key>>> {
+    if let Some(gradebook) = &class.gradebook {
         let owners = gradebook.roster.owners(uploads).into_iter().zip(uploads);
         return owners
             .map(|(team, upload)| team.iter().map(|it| roster_keys(it, &upload.name)).collect())
             .collect();
     }
-    let of_canvas = canvas_keys(uploads);
+    let canvas = canvas_keys(uploads);
     let guess = |Upload { name, students, .. }: &Upload| match downloads::owner(name, &[]) {
-        _ if students.len() > 1 => students.iter().map(keys).collect(),
-        Some(student) if student.id.is_none() => vec![keys(&student)],
-        Some(_) => vec![Vec::from_iter(of_canvas.get(&**name).cloned())],
-        None => vec![students.iter().flat_map(keys).collect()],
+        _ if students.len() > 1 => students.iter().map(student_keys).collect(),
+        Some(student) if student.id.is_none() => vec![student_keys(&student)],
+        Some(_) => vec![Vec::from_iter(canvas.get(&**name).cloned())],
+        None => vec![students.iter().flat_map(student_keys).collect()],
     };
     uploads.iter().map(guess).collect()
 }
 
 fn roster_keys(owner: &Owner, name: &str) -> Vec<Key> {
-    match (owner, Canvas::of(name)) {
+    match (owner, CanvasFile::parse(name)) {
         (Owner::Student(row, Some(Platform::Canvas)), Some(file)) => {
             vec![Key::Attachment(*row, file.base_title())]
         }
@@ -236,19 +240,19 @@ fn roster_keys(owner: &Owner, name: &str) -> Vec<Key> {
     }
 }
 
-fn claims(uploads: &[Upload], facts: &Results) -> Vec<Claim> {
-    let position = |name: &str| Some((facts.export_of(name), downloads::position(name)?));
-    let orders = orders(&facts.same, position);
+fn claims(uploads: &[Upload], class: &Results) -> Vec<OwnerClaim> {
+    let position = |name: &str| Some((class.export_of(name), downloads::sequence_number(name)?));
+    let orders = pair_orders(&class.same, position);
     let mut claims = Vec::new();
-    for (Upload { name, .. }, mut students) in uploads.iter().zip(students(uploads, facts)) {
+    for (Upload { name, .. }, mut students) in uploads.iter().zip(owner_keys(uploads, class)) {
         for keys in &mut students {
             keys.insert(0, Key::Upload(name.clone()));
         }
         let order = orders.get(&**name).copied().unwrap_or((position(name), 0));
-        let is_late = Canvas::of(name).is_some_and(|file| file.is_late);
-        claims.push(Claim { students, order, export: facts.export_of(name), is_late });
+        let is_late = CanvasFile::parse(name).is_some_and(|file| file.is_late);
+        claims.push(OwnerClaim { students, order, export: class.export_of(name), is_late });
     }
-    for (index, pair) in facts.same.iter().enumerate() {
+    for (index, pair) in class.same.iter().enumerate() {
         let found = pair.each_ref().map(|name| uploads.iter().rposition(|it| it.name == *name));
         let [Some(earlier), Some(later)] = found else { continue };
         let mut joined = [earlier, later].map(|at| claims[at].students.concat()).concat();
@@ -258,7 +262,7 @@ fn claims(uploads: &[Upload], facts: &Results) -> Vec<Claim> {
         }
         for keys in claims.iter_mut().flat_map(|claim| &mut claim.students) {
             if keys.iter().any(|key| joined.contains(key)) {
-                keys.push(Key::Same(index));
+                keys.push(Key::SamePair(index));
             }
         }
     }
@@ -272,16 +276,16 @@ fn have_different_titles(pair: &[String; 2]) -> bool {
 }
 
 /// Puts the second upload of each pair after the first, unless the platform orders them.
-fn orders(same: &[[String; 2]], position: impl Fn(&str) -> Position) -> BTreeMap<&str, Order> {
+fn pair_orders(same: &[[String; 2]], position: impl Fn(&str) -> Position) -> BTreeMap<&str, Order> {
     let names = same.iter().flatten();
     let mut orders = BTreeMap::from_iter(names.map(|it| (&**it, (position(it), 0))));
-    let mut pairs = Vec::from_iter(same);
-    pairs.retain(|pair| {
+    let mut same_pairs = Vec::from_iter(same);
+    same_pairs.retain(|pair| {
         have_different_titles(pair) || pair.iter().any(|name| orders[&**name].0.is_none())
     });
     // The pairs of a chain come in any order, so a round may get only one step further.
-    for _ in 0..pairs.len() {
-        for [earlier, later] in &pairs {
+    for _ in 0..same_pairs.len() {
+        for [earlier, later] in &same_pairs {
             let before = orders[&**earlier];
             let own = orders[&**later];
             orders.insert(later, (own.0.max(before.0), own.1.max(before.1 + 1)));
@@ -292,7 +296,7 @@ fn orders(same: &[[String; 2]], position: impl Fn(&str) -> Position) -> BTreeMap
 
 /// A name can change, and two people can have the same one, so it counts only if there is nothing
 /// else. Students type their own ids, also `0` and `none`.
-fn keys(Student { name, id, email, .. }: &Student) -> Vec<Key> {
+fn student_keys(Student { name, id, email, .. }: &Student) -> Vec<Key> {
     let id = id.as_ref().filter(|id| id.contains(|digit| matches!(digit, '1'..='9')));
     let email = email.as_ref().filter(|email| !email.is_empty());
     let mut keys = Vec::from_iter(id.map(|id| Key::Id(id.to_lowercase(), name.clone())));
@@ -307,9 +311,9 @@ fn keys(Student { name, id, email, .. }: &Student) -> Vec<Key> {
 /// student in the place of the file's title or number. So the titles must agree, and each further
 /// upload needs a mark that Canvas writes: `LATE`, or the number of a copy.
 fn canvas_keys(uploads: &[Upload]) -> BTreeMap<&str, Key> {
-    let mut groups: BTreeMap<Student, BTreeMap<&str, Canvas>> = BTreeMap::new();
+    let mut groups: BTreeMap<Student, BTreeMap<&str, CanvasFile>> = BTreeMap::new();
     for Upload { name, .. } in uploads {
-        if let Some(file) = Canvas::of(name) {
+        if let Some(file) = CanvasFile::parse(name) {
             groups.entry(file.student.clone()).or_default().insert(name, file);
         }
     }
@@ -321,7 +325,7 @@ fn canvas_keys(uploads: &[Upload]) -> BTreeMap<&str, Key> {
         }
         let titles = BTreeSet::from_iter(files.values().map(|file| &*file.title));
         for (name, file) in files {
-            let title = original(&file.title, &titles);
+            let title = original_title(&file.title, &titles);
             keys.insert(*name, Key::Canvas(student.clone(), title.to_owned()));
         }
     }
@@ -329,10 +333,10 @@ fn canvas_keys(uploads: &[Upload]) -> BTreeMap<&str, Key> {
 }
 
 /// Returns a title without the `-1` that Canvas adds to a copy. `team-1` may be a name instead.
-fn original<'a>(title: &'a str, all: &BTreeSet<&str>) -> &'a str {
+fn original_title<'a>(title: &'a str, all: &BTreeSet<&str>) -> &'a str {
     if let Some((first, copy)) = title.rsplit_once('-')
         && copy.parse::<u8>().is_ok()
-        && (all.contains(first) || submit::is_usual_name(first))
+        && (all.contains(first) || submit::is_default_name(first))
     {
         return first;
     }

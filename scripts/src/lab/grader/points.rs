@@ -1,4 +1,4 @@
-//! The table of points.
+//! Looks up the points of each test, in `course.toml` or in an instructor's table.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,15 +14,15 @@ use handout::edition::Edition;
 #[derive(Debug)]
 pub(super) enum Points {
     /// The points of `course.toml`.
-    OfCourse,
+    Course,
     /// The name of an instructor's file, and for each lab its rows: tests or parts.
-    OfFile(String, Vec<(&'static Lab, BTreeMap<String, f64>)>),
+    Custom(String, Vec<(&'static Lab, BTreeMap<String, f64>)>),
 }
 
 impl Points {
     /// Reads the instructor's table, if there is one.
     pub(super) fn read(path: Option<&Path>, edition: &Edition) -> Result<Self> {
-        let Some(path) = path else { return Ok(Points::OfCourse) };
+        let Some(path) = path else { return Ok(Points::Course) };
         let text = reading::read_to_string(path).with_context(|| cannot("read", path))?;
         Self::parse(&text, &printing::escaped_name(path), edition)
     }
@@ -55,22 +55,23 @@ impl Points {
             }
             labs.push((known, rows));
         }
-        Ok(Points::OfFile(name.to_owned(), labs))
+        Ok(Points::Custom(name.to_owned(), labs))
     }
 
-    /// Returns an error if the instructor's table has a name that means no test. `tests` are all
-    /// tests of some labs. Ignores the other labs.
+    /// Returns an error if a row of the instructor's table matches no test. Checks only the labs
+    /// that occur in `tests`, which must have all their tests.
     pub(super) fn check(&self, edition: &Edition, tests: &[Test]) -> Result<()> {
-        let Points::OfFile(file, labs) = self else { return Ok(()) };
+        let Points::Custom(file, labs) = self else { return Ok(()) };
         for (lab, rows) in labs {
-            let of_lab: Vec<_> = tests.iter().filter(|test| test.package == lab.package).collect();
+            let lab_tests: Vec<_> =
+                tests.iter().filter(|test| test.package == lab.package).collect();
             let is_known = |row: &str| {
                 lab.part_words().any(|word| word == row)
-                    || of_lab
+                    || lab_tests
                         .iter()
-                        .any(|test| rows_of(edition, lab, test).iter().any(|is| is == row))
+                        .any(|test| row_names(edition, lab, test).iter().any(|is| is == row))
             };
-            if let Some(row) = rows.keys().find(|row| !of_lab.is_empty() && !is_known(row)) {
+            if let Some(row) = rows.keys().find(|row| !lab_tests.is_empty() && !is_known(row)) {
                 let (lab, year) = (lab.package, edition.year);
                 bail!("{file}: {lab} has no test or part `{row}` in {year}");
             }
@@ -79,18 +80,18 @@ impl Points {
     }
 
     /// Returns the points of a test. Tests without a row in the table have none.
-    pub(super) fn of(&self, edition: &Edition, test: &Test) -> f64 {
+    pub(super) fn for_test(&self, edition: &Edition, test: &Test) -> f64 {
         let points = match self {
-            Points::OfCourse => {
+            Points::Course => {
                 let hidden = part_of(edition, test).filter(|_| is_hidden(test));
                 let hidden = hidden.map(|part| (part, &Entry { name: "", has_credit: true }));
                 let entry = hidden.or_else(|| edition.entry_of(&test.package, &test.path));
                 entry.map(|(part, test)| part.points(test))
             }
-            Points::OfFile(_, labs) => {
+            Points::Custom(_, labs) => {
                 let mut tables = labs.iter().filter(|(lab, _)| lab.package == test.package);
                 tables.find_map(|(lab, rows)| {
-                    rows_of(edition, lab, test).iter().find_map(|row| rows.get(row).copied())
+                    row_names(edition, lab, test).iter().find_map(|row| rows.get(row).copied())
                 })
             }
         };
@@ -110,14 +111,14 @@ pub(super) fn part_of<'a>(edition: &'a Edition, test: &Test) -> Option<&'a Part>
 
 /// Returns the rows of a table that are about a test, the most exact first. A row has the
 /// test's or the part's name in this repository or in the year of the course.
-fn rows_of(edition: &Edition, lab: &Lab, test: &Test) -> Vec<String> {
+fn row_names(edition: &Edition, lab: &Lab, test: &Test) -> Vec<String> {
     let (name, last) = (test.name().to_owned(), test.last_word().to_owned());
     let Some((part, entry)) = edition.entry_of(lab.package, &test.path) else {
         // If the year has another form of the test, the names of other years mean that form.
         let is_it = |entry: &&Entry| edition.is_called(lab, entry, &test.path);
-        let mut of_year = edition.parts_of(lab).flat_map(|part| &part.tests);
+        let mut year_tests = edition.parts_of(lab).flat_map(|part| &part.tests);
         let ours = lab.tests().find(is_it).map(|entry| split(entry.name));
-        let ours = ours.filter(|(first, _)| of_year.all(|test| split(test.name).0 != *first));
+        let ours = ours.filter(|(first, _)| year_tests.all(|test| split(test.name).0 != *first));
         let names = ours.into_iter().flat_map(|(first, word)| {
             let tags =
                 edition.parts_of(lab).filter(move |part| part.word == word).map(Part::filter);
@@ -142,10 +143,10 @@ mod tests {
     fn points<const N: usize>(table: Option<&str>, year: u16, tests: [&str; N]) -> [f64; N] {
         let edition = Edition::of(year).unwrap();
         let points = table.map(|text| Points::parse(text, "p.toml", edition).unwrap());
-        let points = points.unwrap_or(Points::OfCourse);
+        let points = points.unwrap_or(Points::Course);
         tests.map(|test| {
             let (package, path) = test.split_once(' ').unwrap();
-            points.of(edition, &Test::new(package, path))
+            points.for_test(edition, &Test::new(package, path))
         })
     }
 

@@ -1,4 +1,4 @@
-//! The results of `lab grade` as text, as JUnit XML, as a page and as a report for each student.
+//! Formats the results of `lab grade` as text, JUnit XML, HTML and a report for each student.
 
 use std::fmt::Write;
 use std::fs;
@@ -6,39 +6,38 @@ use std::path::Path;
 
 use anyhow::{Context, Error, Result};
 
-use super::results::{Fault, Grade, Graded, Results, Row};
-use super::stored::{self, losses};
+use super::data_loss::{self, losses, parse_csv, parse_html, parse_json, parse_junit};
+use super::results::{Fault, Grade, Results, Row, TestGrade};
 use super::uploads::Upload;
-use super::{downloads, sheet, student_view};
+use super::{csv_report, downloads, student_view};
 use crate::backup::Writer;
 use crate::files::{cannot, is_ordinary};
-use crate::lab::options::Files;
+use crate::lab::options::Outputs;
 use crate::runner::junit;
 use crate::runner::results::{Tally, undecided};
 use crate::wording::counted;
 use handout::checkout;
 
-/// The top of the page.
-const PAGE: &str = include_str!("page.html");
+const HTML_HEADER: &str = include_str!("page.html");
 
-/// The bytes of a name that leave room for endings within the usual limit of 255.
-const MAX_FILE_NAME: usize = 239;
+/// Leaves room for extensions within the usual limit of 255 bytes.
+const MAX_FILE_NAME_BYTES: usize = 239;
 
 fn summary(grade: &Grade) -> String {
     let Grade { name, points, of, wall_s, .. } = grade;
-    let note = note(grade.tests.iter().map(|test| &test.tally));
-    let forged = forgery(grade).map(|line| format!("; {line}")).unwrap_or_default();
+    let note = undecided_note(grade.tests.iter().map(|test| &test.tally));
+    let forged = forgery_note(grade).map(|line| format!("; {line}")).unwrap_or_default();
     format!("{}: {points} of {of} points in {wall_s:.0} s{forged}{note}", printing::escaped(name))
 }
 
 /// Returns a line if the code has written to the tester's report. Its zero is not an ordinary one.
-fn forgery(grade: &Grade) -> Option<String> {
+fn forgery_note(grade: &Grade) -> Option<String> {
     let tests = grade.tests.iter().filter(|test| test.is_forged).count();
     (tests > 0).then(|| format!("FORGED results in {}", counted(tests as u64, "test")))
 }
 
 /// Returns a note if a static may have cost points.
-pub(super) fn static_note(tests: &[Graded]) -> Option<String> {
+pub(super) fn shared_static_note(tests: &[TestGrade]) -> Option<String> {
     let mut failures = tests.iter().flat_map(|test| &test.tally.failures);
     let name = failures.find_map(|failure| failure.finding.as_ref()?.shared_static.as_ref())?;
     Some(format!(
@@ -47,7 +46,7 @@ pub(super) fn static_note(tests: &[Graded]) -> Option<String> {
 }
 
 /// Returns why a test gives its points, or why not.
-pub(super) fn reason(grade: &Grade, test: &Graded) -> String {
+pub(super) fn reason(grade: &Grade, test: &TestGrade) -> String {
     let Tally { runs, failed, failures, .. } = &test.tally;
     if let Some(problem) = grade.problem(test) {
         return first_line(problem).to_owned();
@@ -57,13 +56,15 @@ pub(super) fn reason(grade: &Grade, test: &Graded) -> String {
             format!("{failed} of {runs} runs failed; seed {:#x}: {}", first.seed, first.headline())
         }
         Some(first) => format!("seed {:#x}: {}", first.seed, first.headline()),
-        None => format!("{} of {runs} runs passed{}", runs - failed, note([&test.tally])),
+        None => {
+            format!("{} of {runs} runs passed{}", runs - failed, undecided_note([&test.tally]))
+        }
     };
     test.notes.iter().fold(reason, |reason, note| format!("{reason}; {note}"))
 }
 
 /// Returns what a student needs to find the cause of a test's failure.
-pub(super) fn details(test: &Graded) -> String {
+pub(super) fn failure_details(test: &TestGrade) -> String {
     let Some(first) = test.tally.failures.first() else { return String::new() };
     let diagnosis = test.diagnosis.as_deref().unwrap_or(&first.message).trim();
     let needs_linux = first.finding.as_ref().is_some_and(|finding| finding.needs_linux);
@@ -80,10 +81,9 @@ pub(super) fn remarks(grade: &Grade) -> String {
     grade.remarks().map(|text| format!("{}\n", printing::escaped_lines(text.trim_end()))).collect()
 }
 
-/// Returns the remarks in one line.
-pub(super) fn brief(grade: &Grade) -> String {
+pub(super) fn one_line_remarks(grade: &Grade) -> String {
     let undecided = undecided(grade.tests.iter().map(|test| &test.tally));
-    let forged = forgery(grade);
+    let forged = forgery_note(grade);
     let remarks = forged.iter().chain(grade.remarks()).chain(&undecided);
     remarks.map(|text| first_line(text)).collect::<Vec<_>>().join("; ")
 }
@@ -93,12 +93,12 @@ pub(super) fn first_line(text: &str) -> &str {
 }
 
 /// Returns the end of a line about tests with undecided checks, and nothing for other tests.
-fn note<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> String {
+fn undecided_note<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> String {
     undecided(tests).map(|note| format!("; {note}")).unwrap_or_default()
 }
 
 /// Returns the result for the terminal. If it is `short`, it has one line for a submission.
-pub(super) fn text(name: &str, row: Row<'_>, short: bool) -> String {
+pub(super) fn to_text(name: &str, row: Row<'_>, short: bool) -> String {
     let grade = match row {
         Ok(grade) if short => return summary(grade) + "\n",
         Ok(grade) => grade,
@@ -120,21 +120,19 @@ pub(super) fn text(name: &str, row: Row<'_>, short: bool) -> String {
     format!("{text}{}{remarks}{}\n", if remarks.is_empty() { "" } else { "\n" }, summary(grade))
 }
 
-/// Returns the report for a student.
-fn feedback(name: &str, row: Row<'_>, results: &Results) -> String {
-    let view = student_view::of(row);
+fn student_report(name: &str, row: Row<'_>, results: &Results) -> String {
+    let view = student_view::redact(row);
     let row = view.as_ref();
-    let mut report = text(name, row, false);
+    let mut report = to_text(name, row, false);
     let _ = writeln!(report, "The labs of {}, graded with the kit {}.", results.year, results.kit);
     let tests = row.iter().flat_map(|grade| &grade.tests);
     for test in tests.filter(|test| !test.tally.failures.is_empty()) {
-        let _ = write!(report, "\n== {}\n{}", test.tally.name(), details(test));
+        let _ = write!(report, "\n== {}\n{}", test.tally.name(), failure_details(test));
     }
     report
 }
 
-/// Returns an error if one of the files cannot be written.
-pub(super) fn check(files: &Files) -> Result<()> {
+pub(super) fn check_writable(files: &Outputs) -> Result<()> {
     for path in files.paths() {
         let made = match Some(path) == files.reports.as_ref() {
             true => fs::create_dir_all(path),
@@ -145,30 +143,30 @@ pub(super) fn check(files: &Files) -> Result<()> {
     Ok(())
 }
 
-/// Returns the writer of a call's files.
-pub(super) fn writer(files: &Files) -> Writer {
-    Writer::new(put, !files.overwrite)
+/// Returns the writer of the output files, which keeps backups unless `--overwrite` is set.
+pub(super) fn writer(files: &Outputs) -> Writer {
+    Writer::new(write_file, !files.overwrite)
 }
 
 /// Writes the files after the result of one more submission. A pipe or a terminal gets only the
 /// last version.
-pub(super) fn save(to: &mut Writer, files: &Files, results: &Results, name: &str) -> Result<()> {
+pub(super) fn save(out: &mut Writer, files: &Outputs, results: &Results, name: &str) -> Result<()> {
     let mut files = files.clone();
     for path in [&mut files.json, &mut files.junit, &mut files.page, &mut files.csv] {
         path.take_if(|path| !is_ordinary(path));
     }
-    write(to, &files, results, |other| other == name)
+    write(out, &files, results, |other| other == name)
 }
 
 /// Writes all files for the last time, and puts aside the reports that no longer count.
-pub(super) fn finish(to: &mut Writer, files: &Files, results: &Results) -> Result<()> {
-    write(to, files, results, |_| true)?;
+pub(super) fn finish(out: &mut Writer, files: &Outputs, results: &Results) -> Result<()> {
+    write(out, files, results, |_| true)?;
     let Some(folder) = &files.reports else { return Ok(()) };
     let rows = results.rows();
     for Upload { name, replaced_by, .. } in &results.superseded {
         if replaced_by.is_some() && !rows.contains_key(&**name) {
-            to.retire(&folder.join(file_of(name)))?;
-            to.retire(&folder.join(file_for_import(name)))?;
+            out.retire(&folder.join(report_file_name(name)))?;
+            out.retire(&folder.join(import_file_name(name)))?;
         }
     }
     Ok(())
@@ -176,37 +174,37 @@ pub(super) fn finish(to: &mut Writer, files: &Files, results: &Results) -> Resul
 
 /// Writes the files that the instructor wants, and the reports of some students.
 fn write(
-    to: &mut Writer,
-    files: &Files,
+    out: &mut Writer,
+    files: &Outputs,
     results: &Results,
     is_new: impl Fn(&str) -> bool,
 ) -> Result<()> {
     if let Some(path) = &files.json {
         let json = serde_json::to_string_pretty(results).expect("text and numbers become JSON");
-        to.write(path, (json + "\n").into(), |old, new| losses(stored::in_json, old, new))?;
+        out.write(path, (json + "\n").into(), |old, new| losses(parse_json, old, new))?;
     }
     if let Some(path) = &files.junit {
-        to.write(path, junit(results).into(), |old, new| losses(stored::in_junit, old, new))?;
+        out.write(path, to_junit(results).into(), |old, new| losses(parse_junit, old, new))?;
     }
     if let Some(path) = &files.page {
-        to.write(path, page(results).into(), |old, new| losses(stored::in_page, old, new))?;
+        out.write(path, to_html(results).into(), |old, new| losses(parse_html, old, new))?;
     }
     if let Some(path) = &files.csv {
-        to.write(path, sheet::csv(results), |old, new| losses(stored::in_csv, old, new))?;
+        out.write(path, csv_report::csv(results), |old, new| losses(parse_csv, old, new))?;
     }
     let Some(folder) = &files.reports else { return Ok(()) };
     fs::create_dir_all(folder).with_context(|| cannot("write", folder))?;
     for (name, row) in results.rows() {
         if is_new(name) && !matches!(row, Err(Fault::Pending)) {
-            let report = feedback(name, row, results);
-            let mut file = folder.join(file_of(name));
-            let mut stale = folder.join(file_for_import(name));
+            let report = student_report(name, row, results);
+            let mut file = folder.join(report_file_name(name));
+            let mut stale = folder.join(import_file_name(name));
             if files.roster.is_some() {
                 std::mem::swap(&mut file, &mut stale);
             }
-            to.write(&file, report.into(), stored::of_report)?;
+            out.write(&file, report.into(), data_loss::report_losses)?;
             if stale != file {
-                to.retire(&stale)?;
+                out.retire(&stale)?;
             }
         }
     }
@@ -214,18 +212,18 @@ fn write(
 }
 
 /// Moodle's upload of feedback files needs `_` after the plugin's name, and ignores hidden files.
-fn file_for_import(name: &str) -> String {
-    if !name.contains(downloads::MOODLE) {
-        return file_of(name);
+fn import_file_name(name: &str) -> String {
+    if !name.contains(downloads::MOODLE_MARKER) {
+        return report_file_name(name);
     }
-    file_of(&format!("{}_report", name.trim_start_matches(['.', '~'])))
+    report_file_name(&format!("{}_report", name.trim_start_matches(['.', '~'])))
 }
 
 /// Returns the name of a submission's report. A long name loses its middle, because it may end in
 /// the number of the submission.
-fn file_of(name: &str) -> String {
+fn report_file_name(name: &str) -> String {
     let mut letters = Vec::from_iter(name.replace(['/', '\\'], "_").chars());
-    while letters.iter().map(|letter| letter.len_utf8()).sum::<usize>() > MAX_FILE_NAME {
+    while letters.iter().map(|letter| letter.len_utf8()).sum::<usize>() > MAX_FILE_NAME_BYTES {
         let middle = letters.len() / 2;
         letters.splice(middle - 1..=middle, ['~']);
     }
@@ -233,7 +231,7 @@ fn file_of(name: &str) -> String {
 }
 
 /// Writes a file. An interruption leaves the old contents of an ordinary file.
-pub(super) fn put(path: &Path, contents: &[u8]) -> Result<()> {
+pub(super) fn write_file(path: &Path, contents: &[u8]) -> Result<()> {
     match path.canonicalize() {
         Ok(real) if is_ordinary(path) => {
             checkout::write(&real, contents, false).map_err(Error::msg)
@@ -243,11 +241,11 @@ pub(super) fn put(path: &Path, contents: &[u8]) -> Result<()> {
 }
 
 /// Returns the results as JUnit XML, with a suite for each submission.
-fn junit(results: &Results) -> String {
+fn to_junit(results: &Results) -> String {
     let suite = |(name, row): (&str, Row<'_>)| {
         let mut suite = match row {
             Ok(grade) => {
-                let case = |test: &Graded| match test.tally.runs {
+                let case = |test: &TestGrade| match test.tally.runs {
                     0 => junit::not_run(&test.tally, &reason(grade, test)),
                     _ => junit::case(&test.tally),
                 };
@@ -265,8 +263,8 @@ fn junit(results: &Results) -> String {
 }
 
 /// Returns the results as a page: a table of all submissions, and a table for each one.
-fn page(results: &Results) -> String {
-    let mut text = PAGE.to_owned();
+fn to_html(results: &Results) -> String {
+    let mut text = HTML_HEADER.to_owned();
     let _ =
         writeln!(text, "<p>The labs of {}, with the kit {}.", results.year, escape(&results.kit));
     text.push_str("<table>\n<tr><th>submission<th>points<th>of<th>undecided checks\n");
@@ -274,7 +272,7 @@ fn page(results: &Results) -> String {
         let name = escape(name);
         let _ = match row {
             Ok(grade @ Grade { points, of, unknown, .. }) => {
-                let forged = forgery(grade).map(|line| format!(" <b>{line}</b>"));
+                let forged = forgery_note(grade).map(|line| format!(" <b>{line}</b>"));
                 let forged = forged.unwrap_or_default();
                 writeln!(
                     text,
@@ -299,7 +297,7 @@ fn page(results: &Results) -> String {
         }
         text.push_str("<table>\n<tr><th>test<th>points<th>of<th>result\n");
         for test in &grade.tests {
-            let Graded { points, of, tally, .. } = test;
+            let TestGrade { points, of, tally, .. } = test;
             let class = match tally.unknown {
                 _ if points < of => "failed",
                 0 => "passed",
@@ -338,7 +336,7 @@ pub(super) mod tests {
             let part = format!("{package} {}", &name[2..]);
             let (package, test) = (package.to_owned(), format!("a::{name}"));
             let tally = Tally { package, test, runs, ..Tally::default() };
-            Graded { points, of: 4.0, part, tally, ..Graded::default() }
+            TestGrade { points, of: 4.0, part, tally, ..TestGrade::default() }
         };
         let mut tests = vec![
             test("raft", "x_2A", 4.0, 10),
@@ -367,7 +365,7 @@ pub(super) mod tests {
     fn a_student_gets_the_diagnosis_and_the_command() {
         let mut results = class(grade());
         results.submissions[0].tests[1].diagnosis = Some("S1 holds the lock".into());
-        let report = |results: &Results| feedback("a", Ok(&results.submissions[0]), results);
+        let report = |results: &Results| student_report("a", Ok(&results.submissions[0]), results);
         for part in
             ["== y_2A\n", "    LAB_SEED=0x3 cargo test\n", "S1 holds the lock", "kit abc123"]
         {
@@ -380,13 +378,13 @@ pub(super) mod tests {
     #[test]
     fn a_static_and_a_replay_that_needs_linux_are_named() {
         let mut tests = grade().tests;
-        assert_eq!(static_note(&tests), None);
-        assert!(!details(&tests[1]).contains("Linux"));
+        assert_eq!(shared_static_note(&tests), None);
+        assert!(!failure_details(&tests[1]).contains("Linux"));
         let finding = tests[1].tally.failures[0].finding.get_or_insert_default();
         finding.shared_static = Some("IDS (a.rs:1)".to_owned());
         finding.needs_linux = true;
-        assert!(static_note(&tests).unwrap().ends_with("share the static IDS (a.rs:1)"));
-        assert!(details(&tests[1]).contains("replays only on Linux"));
+        assert!(shared_static_note(&tests).unwrap().ends_with("share the static IDS (a.rs:1)"));
+        assert!(failure_details(&tests[1]).contains("replays only on Linux"));
     }
 
     #[test]
@@ -397,13 +395,13 @@ pub(super) mod tests {
             0/4  kvraft  z_3A  kvraft does not compile\n\n\
             kvraft does not compile:\nerror: <x>\n\
             alice & bob: 4 of 12 points in 2 s\n";
-        assert_eq!(text("", Ok(&grade()), false), expected);
-        assert_eq!(text("", Ok(&grade()), true), "alice & bob: 4 of 12 points in 2 s\n");
+        assert_eq!(to_text("", Ok(&grade()), false), expected);
+        assert_eq!(to_text("", Ok(&grade()), true), "alice & bob: 4 of 12 points in 2 s\n");
     }
 
     #[test]
     fn junit_has_a_suite_for_each_submission() {
-        let xml = junit(&class(grade()));
+        let xml = to_junit(&class(grade()));
         let suite = r#"name="alice &amp; bob" tests="3" skipped="0" errors="0" failures="2""#;
         assert!(xml.contains(suite), "{xml}");
         assert!(
@@ -420,12 +418,12 @@ pub(super) mod tests {
         let grade = Grade::new("alice", Duration::ZERO, BTreeMap::new(), tests);
         let row = "10 of 10 runs passed; 2 checks could not be decided\n";
         let summary = "alice: 4 of 12 points in 0 s; 2 checks could not be decided\n";
-        assert!(text("", Ok(&grade), false).contains(row));
-        assert_eq!(text("", Ok(&grade), true), summary);
+        assert!(to_text("", Ok(&grade), false).contains(row));
+        assert_eq!(to_text("", Ok(&grade), true), summary);
         assert_eq!(serde_json::to_value(&grade).unwrap()["unknown"], 2);
         let grades = class(grade);
-        assert!(junit(&grades).contains("<system-out>2 checks could not be decided"));
-        let page = page(&grades);
+        assert!(to_junit(&grades).contains("<system-out>2 checks could not be decided"));
+        let page = to_html(&grades);
         for part in ["alice</a><td>4<td>12<td>2\n", "<tr class=\"undecided\"><td>raft x_2A", row] {
             assert!(page.contains(part), "{part:?} is missing in {page}");
         }
@@ -436,11 +434,11 @@ pub(super) mod tests {
         let mut grade = grade();
         grade.tests[1].is_forged = true;
         let line = "alice & bob: 4 of 12 points in 2 s; FORGED results in 1 test\n";
-        assert_eq!(text("", Ok(&grade), true), line);
+        assert_eq!(to_text("", Ok(&grade), true), line);
         let grades = class(grade);
-        let csv = String::from_utf8(sheet::csv(&grades)).unwrap();
+        let csv = String::from_utf8(csv_report::csv(&grades)).unwrap();
         assert!(csv.contains("bob,4,12,4,0,FORGED results in 1 test; kvraft does not"), "{csv}");
-        assert!(page(&grades).contains("bob</a> <b>FORGED results in 1 test</b><td>4"));
+        assert!(to_html(&grades).contains("bob</a> <b>FORGED results in 1 test</b><td>4"));
     }
 
     /// A submission in which every text that comes from a hidden test has the word SECRET.
@@ -449,7 +447,7 @@ pub(super) mod tests {
         let problem = "rsm does not compile with the hidden tests:\nerror: SECRET";
         grade.hidden_problems = Some(BTreeMap::from([("rsm".into(), problem.into())]));
         for package in ["raft", "rsm"] {
-            let mut test = Graded { hidden: true, ..grade.tests[1].clone() };
+            let mut test = TestGrade { hidden: true, ..grade.tests[1].clone() };
             test.notes = vec!["SECRET".into()];
             test.diagnosis = Some("SECRET".into());
             test.tally.package = package.into();
@@ -464,9 +462,12 @@ pub(super) mod tests {
 
     #[test]
     fn a_student_gets_only_the_figures_of_hidden_tests() {
-        let report = |row: Row<'_>| feedback("a", row, &Results::default());
+        let report = |row: Row<'_>| student_report("a", row, &Results::default());
         let mut grade = with_secrets();
-        assert!(text("", Ok(&grade), false).contains("error: SECRET"), "the instructor sees all");
+        assert!(
+            to_text("", Ok(&grade), false).contains("error: SECRET"),
+            "the instructor sees all"
+        );
         let own = report(Ok(&grade));
         for part in [
             "0/4  raft    hidden test 1  0 of 1 runs passed\n",
@@ -485,7 +486,7 @@ pub(super) mod tests {
 
     #[test]
     fn page_escapes_the_texts_of_students() {
-        let page = page(&class(grade()));
+        let page = to_html(&class(grade()));
         for text in ["alice &amp; bob", "&lt;no&gt; leader", "error: &lt;x&gt;", "LAB_SEED=0x3"] {
             assert!(page.contains(text), "{text}");
         }
@@ -496,7 +497,7 @@ pub(super) mod tests {
     #[test]
     fn a_large_team_gets_its_report() {
         let folder = tempfile::tempdir().unwrap();
-        let name = file_of(&format!("{}(submission_7)", "Émile/É, ".repeat(40)));
+        let name = report_file_name(&format!("{}(submission_7)", "Émile/É, ".repeat(40)));
         assert!(name.starts_with("Émile_É, ") && name.ends_with("(submission_7).txt"), "{name}");
         checkout::write(&folder.path().join(name), b"", false).unwrap();
     }

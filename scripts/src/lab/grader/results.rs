@@ -1,4 +1,4 @@
-//! The results of `lab grade`. These types also define the file that `--json` writes.
+//! Defines the results of `lab grade` and their JSON format, and resumes and merges result files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -9,25 +9,24 @@ use anyhow::{Context, Error, Result, bail};
 use serde::{Deserialize, Serialize};
 
 use super::audit::{self, Inventory};
+use super::data_loss::{self, Scope};
 use super::downloads::{Export, Student};
 use super::gradebook::Gradebook;
-use super::stored::{self, Scope};
 use super::uploads::{self, Upload};
 use super::{owners, report};
 use crate::backup::Writer;
 use crate::files::cannot;
-use crate::lab::Ending;
-use crate::lab::options::Files;
+use crate::lab::Exit;
+use crate::lab::options::Outputs;
 use crate::runner::results::Tally;
 use crate::shared_options::parse_shard;
 use crate::stdout;
 use handout::git;
 
-/// The version of the format of the JSON file.
-pub(super) const FORMAT: u32 = 1;
+pub(super) const FORMAT_VERSION: u32 = 1;
 
-/// The file with the commit of a kit that is no Git repository.
-pub(super) const COMMIT: &str = "course/commit";
+/// The file that records the commit of a kit that is not a Git repository.
+pub(super) const COMMIT_FILE: &str = "course/commit";
 
 /// The results of a class.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -63,19 +62,19 @@ pub(super) struct Results {
     /// The Gradescope exports, in the order in which they were first graded.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) exports: Vec<Export>,
-    /// The roster of this call.
+    /// The file of `--roster`.
     #[serde(skip)]
     pub(super) gradebook: Option<Gradebook>,
     /// The submissions that other shards grade. A new student moves some from shard to shard.
     #[serde(skip)]
-    pub(super) of_other_shards: BTreeSet<String>,
+    pub(super) in_other_shards: BTreeSet<String>,
 }
 
 /// Why a submission has no grade.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "fault", content = "reason", rename_all = "lowercase")]
 pub(super) enum Fault {
-    /// The grader has not got to it.
+    /// The grader has not reached it yet.
     Pending,
     Packing(String),
     Machine(String),
@@ -84,11 +83,9 @@ pub(super) enum Fault {
 /// The result of a submission.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Grade {
-    /// The name of the submission.
     pub(super) name: String,
-    /// The points that it gets.
     pub(super) points: f64,
-    /// The points of all tests.
+    /// The maximum points of all tests together.
     pub(super) of: f64,
     /// The checks of all tests that gave up without a result. They cost no points.
     #[serde(default)]
@@ -107,14 +104,11 @@ pub(super) struct Grade {
     /// quote the hidden tests in `problems`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) hidden_problems: Option<BTreeMap<String, String>>,
-    /// The results of the tests.
-    pub(super) tests: Vec<Graded>,
+    pub(super) tests: Vec<TestGrade>,
 }
 
-/// The result of a test.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Graded {
-    /// The points that the submission gets.
+pub(super) struct TestGrade {
     pub(super) points: f64,
     /// The points if all runs pass.
     pub(super) of: f64,
@@ -132,7 +126,6 @@ pub(super) struct Graded {
     /// The end of what the first failed run has printed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) diagnosis: Option<String>,
-    /// The runs.
     #[serde(flatten)]
     pub(super) tally: Tally,
 }
@@ -153,15 +146,15 @@ impl Results {
 
     /// Prints the warnings about owners, and writes the gradebook. Returns whether everybody is
     /// accounted for.
-    pub(super) fn settle(
+    pub(super) fn reconcile(
         &mut self,
         to: &mut Writer,
         inventory: &Inventory,
-        is_of_call: impl Fn(&str) -> bool,
+        is_current: impl Fn(&str) -> bool,
     ) -> Result<bool> {
-        let missing = audit::missing(inventory, self);
+        let missing = audit::find_missing(inventory, self);
         let uploads = self.take_uploads();
-        for warning in self.warnings(&uploads, is_of_call) {
+        for warning in self.warnings(&uploads, is_current) {
             printing::error_line!("warning: {warning}");
         }
         for name in &missing {
@@ -178,33 +171,33 @@ impl Results {
             }
             is_complete &= filled.is_complete;
         }
-        self.count(uploads);
+        self.store_uploads(uploads);
         Ok(is_complete)
     }
 
-    /// Says how many submissions have no grade, if there are any.
-    pub(super) fn ending(&self, is_settled: bool) -> Ending {
+    /// Returns the exit status, and warns if some submissions have no grade.
+    pub(super) fn exit_status(&self, is_reconciled: bool) -> Exit {
         if self.not_graded.is_empty() {
-            return if is_settled { Ending::Done } else { Ending::Incomplete };
+            return if is_reconciled { Exit::Done } else { Exit::Incomplete };
         }
         printing::error_line!(
             "warning: {} of {} not graded",
             self.not_graded.len(),
             self.rows().len()
         );
-        Ending::Incomplete
+        Exit::Incomplete
     }
 
     /// Reads a JSON file. A grader that has stopped before its first result leaves an empty one.
-    pub(super) fn saved(path: &Path) -> Result<Option<Self>> {
+    pub(super) fn load(path: &Path) -> Result<Option<Self>> {
         let text = reading::read(path).with_context(|| cannot("read", path))?;
         if text.is_empty() {
             return Ok(None);
         }
         let wrong = || format!("{} has no results of lab grade", printing::escaped_name(path));
         let mut results: Self = serde_json::from_slice(&text).with_context(wrong)?;
-        if results.format != FORMAT {
-            bail!("{}: it has the format {}, not {FORMAT}", wrong(), results.format);
+        if results.format != FORMAT_VERSION {
+            bail!("{}: it has the format {}, not {FORMAT_VERSION}", wrong(), results.format);
         }
         let superseded = results.superseded.iter_mut().flat_map(|upload| &mut upload.result);
         for grade in superseded.chain(&mut results.submissions) {
@@ -215,7 +208,7 @@ impl Results {
             {
                 bail!("{}: {} has an impossible figure", wrong(), grade.name);
             }
-            for Graded { part, tally, .. } in
+            for TestGrade { part, tally, .. } in
                 grade.tests.iter_mut().filter(|test| test.part.is_empty())
             {
                 *part = format!("{} {}", tally.package, handout::course::split(&tally.test).1);
@@ -224,7 +217,7 @@ impl Results {
         Ok(Some(results))
     }
 
-    /// Takes the results of an earlier call.
+    /// Adopts the results of an earlier invocation.
     pub(super) fn resume(&mut self, mut saved: Self) -> Result<()> {
         if (&saved.setup, &saved.shard) != (&self.setup, &self.shard) {
             bail!(
@@ -237,13 +230,13 @@ impl Results {
         self.isolated &= saved.isolated || uploads.is_empty();
         self.same = saved.same;
         self.exports = saved.exports;
-        self.count(uploads);
+        self.store_uploads(uploads);
         Ok(())
     }
 
     /// Remembers which uploads the instructor has given to one student.
-    pub(super) fn join(&mut self, pairs: Vec<[String; 2]>) {
-        for pair in pairs {
+    pub(super) fn add_pairs(&mut self, same_pairs: Vec<[String; 2]>) {
+        for pair in same_pairs {
             if !self.same.contains(&pair) {
                 self.same.push(pair);
             }
@@ -284,7 +277,7 @@ impl Results {
             all.isolated &= part.isolated;
             uploads.append(&mut part.superseded);
             counting.extend(part.take_uploads());
-            all.join(part.same);
+            all.add_pairs(part.same);
         }
         all.exports = exports;
         all.gradebook = gradebook;
@@ -292,49 +285,52 @@ impl Results {
         counting.sort_by_key(|upload| upload.result.is_err());
         let superseded = uploads.len();
         uploads.append(&mut counting);
-        all.join(uploads::pairs(same, &uploads.iter().map(|upload| &*upload.name).collect())?);
-        if let Some([one, other]) = owners::tie(&uploads, superseded, &all) {
+        all.add_pairs(uploads::same_pairs(
+            same,
+            &uploads.iter().map(|upload| &*upload.name).collect(),
+        )?);
+        if let Some([one, other]) = owners::find_tie(&uploads, superseded, &all) {
             bail!(
                 "{one} and {other} belong to one student, and nothing says which is later: add \
                  --same EARLIER LATER"
             );
         }
-        all.count(uploads);
-        all.refuse_teams()?;
+        all.store_uploads(uploads);
+        all.reject_teams_in_same()?;
         Ok(Results { shard: None, ..all })
     }
 }
 
 /// Runs `lab merge`.
-pub(in crate::lab) fn merge(paths: &[PathBuf], files: &Files) -> Result<Ending> {
+pub(in crate::lab) fn merge(paths: &[PathBuf], files: &Outputs) -> Result<Exit> {
     let mut parts = Vec::new();
     for path in paths {
         let empty =
             || format!("{} is empty: its grader has stopped early", printing::escaped_name(path));
-        parts.push((path, Results::saved(path)?.with_context(empty)?));
+        parts.push((path, Results::load(path)?.with_context(empty)?));
     }
     let mut results = Results::merged(parts, &files.same, Gradebook::open(files)?)?;
-    stored::refuse_fewer(files, &results.names(), Scope::Class)?;
+    data_loss::check_overwrite(files, &results.names(), Scope::Class)?;
     let mut writer = report::writer(files);
     report::finish(&mut writer, files, &results)?;
     let inventory = results.exports.last().map(|it| it.submissions.clone()).unwrap_or_default();
-    let is_settled = results.settle(&mut writer, &inventory, |_| true)?;
-    let lines = results.rows().into_iter().map(|(name, row)| report::text(name, row, true));
+    let is_reconciled = results.reconcile(&mut writer, &inventory, |_| true)?;
+    let lines = results.rows().into_iter().map(|(name, row)| report::to_text(name, row, true));
     stdout::print(lines.collect::<String>())?;
-    Ok(results.ending(is_settled))
+    Ok(results.exit_status(is_reconciled))
 }
 
-/// Returns the commit of the kit.
-pub(super) fn commit(kit: &Path) -> String {
-    let of_git = git::run(kit, ["rev-parse", "--short=12", "HEAD"], "").ok();
-    let text =
-        of_git.or_else(|| fs::read(kit.join(COMMIT)).ok()).unwrap_or_else(|| "unknown".into());
+pub(super) fn kit_commit(kit: &Path) -> String {
+    let from_git = git::run(kit, ["rev-parse", "--short=12", "HEAD"], "").ok();
+    let text = from_git
+        .or_else(|| fs::read(kit.join(COMMIT_FILE)).ok())
+        .unwrap_or_else(|| "unknown".into());
     let changes = if git::changes(kit).is_ok_and(|count| count > 0) { " with changes" } else { "" };
     format!("{}{changes}", String::from_utf8_lossy(&text).trim())
 }
 
-/// Adds points up, without the digits that binary fractions leave and without a negative zero.
-pub(super) fn sum(points: impl Iterator<Item = f64>) -> f64 {
+/// Sums points, avoiding floating-point noise and negative zero.
+pub(super) fn sum_points(points: impl Iterator<Item = f64>) -> f64 {
     (points.fold(0.0, |sum, one| sum + one) * 1e6).round() / 1e6
 }
 
@@ -344,12 +340,12 @@ impl Grade {
         name: &str,
         wall: Duration,
         problems: BTreeMap<String, String>,
-        tests: Vec<Graded>,
+        tests: Vec<TestGrade>,
     ) -> Self {
         Grade {
             name: name.to_owned(),
-            points: sum(tests.iter().map(|test| test.points)),
-            of: sum(tests.iter().map(|test| test.of)),
+            points: sum_points(tests.iter().map(|test| test.points)),
+            of: sum_points(tests.iter().map(|test| test.of)),
             unknown: tests.iter().map(|test| test.tally.unknown).fold(0, u64::saturating_add),
             wall_s: wall.as_secs_f64(),
             problems,
@@ -359,19 +355,19 @@ impl Grade {
     }
 
     /// Returns why a test could not run.
-    pub(super) fn problem(&self, test: &Graded) -> Option<&String> {
-        let of_hidden = self.hidden_problems.as_ref().filter(|_| test.hidden);
-        self.problems.get(&test.tally.package).or_else(|| of_hidden?.get(&test.tally.package))
+    pub(super) fn problem(&self, test: &TestGrade) -> Option<&String> {
+        let hidden = self.hidden_problems.as_ref().filter(|_| test.hidden);
+        self.problems.get(&test.tally.package).or_else(|| hidden?.get(&test.tally.package))
     }
 
     /// Returns the problems and the notes.
     pub(super) fn remarks(&self) -> impl Iterator<Item = &String> {
-        let of_hidden = self.hidden_problems.iter().flat_map(BTreeMap::values);
-        self.problems.values().chain(of_hidden).chain(&self.notes)
+        let hidden = self.hidden_problems.iter().flat_map(BTreeMap::values);
+        self.problems.values().chain(hidden).chain(&self.notes)
     }
 }
 
-impl Graded {
+impl TestGrade {
     pub(super) fn is_torture(&self) -> bool {
         self.tally.test.ends_with("_X")
     }
@@ -440,12 +436,12 @@ mod tests {
     #[test]
     fn a_student_who_has_moved_to_another_shard_has_one_row_and_both_grades() {
         let mut first = results("1/2", &[]);
-        first.of_other_shards.insert("moved".into());
+        first.in_other_shards.insert("moved".into());
         first.resume(results("1/2", &["a", "moved"])).unwrap();
         let mut second = results("2/2", &["moved"]);
         second.submissions[0].points = 5.0;
         let path = PathBuf::from("a.json");
-        let first = Results { of_other_shards: BTreeSet::new(), ..first };
+        let first = Results { in_other_shards: BTreeSet::new(), ..first };
         let all = Results::merged(vec![(&path, second), (&path, first)], &[], None).unwrap();
         assert_eq!((all.grade("moved").unwrap().points, all.superseded.len()), (5.0, 1));
     }

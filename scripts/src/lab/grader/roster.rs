@@ -1,16 +1,16 @@
-//! The students in an instructor's roster, and which uploads are theirs.
+//! Reads an instructor's roster, and matches uploads to its students.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 
-use super::downloads::{self, Canvas, Platform, Student};
-use super::table::{Table, folded};
+use super::csv_table::{Table, normalize};
+use super::downloads::{self, CanvasFile, Platform, Student};
 use super::uploads::Upload;
 
 /// What instructors write in the column `Team` for a student who has none, in lower case.
-const NO_TEAM: &[&str] = &[
+const NO_TEAM_VALUES: &[&str] = &[
     "-",
     "--",
     "–",
@@ -47,8 +47,8 @@ impl Field {
     /// The fields that identify one student.
     const IDS: [Field; 4] = [Field::CanvasId, Field::Id, Field::Email, Field::GitHubLogin];
 
-    pub(super) fn of(heading: &str) -> Option<Self> {
-        let heading = folded(heading);
+    pub(super) fn from_heading(heading: &str) -> Option<Self> {
+        let heading = normalize(heading);
         Some(match heading.strip_prefix("student").unwrap_or(&heading) {
             "" if !heading.is_empty() => Field::Name,
             "name" | "fullname" | "firstname" | "lastname" => Field::Name,
@@ -92,7 +92,7 @@ pub(super) enum Owner {
 }
 
 impl Owner {
-    fn one_of(rows: BTreeSet<usize>, platform: Option<Platform>) -> Self {
+    fn from_rows(rows: BTreeSet<usize>, platform: Option<Platform>) -> Self {
         match rows.first() {
             None => Owner::Missing,
             Some(&row) if rows.len() == 1 => Owner::Student(row, platform),
@@ -113,18 +113,18 @@ impl Roster {
     pub(super) fn read(path: &Path) -> Result<Self> {
         // A title above the header may begin with "Name:".
         let is_heading =
-            |cell: &str| Field::of(cell).is_some() && !cell.eq_ignore_ascii_case("name:");
+            |cell: &str| Field::from_heading(cell).is_some() && !cell.eq_ignore_ascii_case("name:");
         let table = Table::read(path, is_heading)?
             .context("it needs to be a CSV file with a heading such as ID, Email or File")?;
-        let mut fields = Vec::from_iter(table.headings().iter().map(|it| Field::of(it)));
+        let mut fields = Vec::from_iter(table.headings().iter().map(|it| Field::from_heading(it)));
         let body = table.header + 1..table.rows.len();
         let points_possible = body
             .clone()
-            .find(|row| table.rows[*row].iter().any(|it| folded(it) == "pointspossible"));
+            .find(|row| table.rows[*row].iter().any(|it| normalize(it) == "pointspossible"));
         let has_sis_id =
-            table.headings().iter().any(|it| matches!(&*folded(it), "sisuserid" | "sisloginid"));
+            table.headings().iter().any(|it| matches!(&*normalize(it), "sisuserid" | "sisloginid"));
         if (points_possible.is_some() || has_sis_id)
-            && let Some(column) = table.headings().iter().position(|it| folded(it) == "id")
+            && let Some(column) = table.headings().iter().position(|it| normalize(it) == "id")
         {
             fields[column] = Some(Field::CanvasId);
         }
@@ -134,7 +134,7 @@ impl Roster {
                 if let Some(field) = *field
                     && !cell.trim().is_empty()
                 {
-                    index.entry(key(field, cell)).or_default().insert(row);
+                    index.entry(index_key(field, cell)).or_default().insert(row);
                 }
             }
         }
@@ -154,7 +154,7 @@ impl Roster {
     /// Returns the rows with the same `Team`, including this one.
     pub(super) fn teammates(&self, row: usize) -> BTreeSet<usize> {
         match self.cells(row, Field::Team)[..] {
-            [team] if !NO_TEAM.contains(&&*team.to_lowercase()) => {
+            [team] if !NO_TEAM_VALUES.contains(&&*team.to_lowercase()) => {
                 let mut rows = self.find(&[Field::Team], team);
                 // The index ignores some punctuation, but `1/12` and `11/2` are different teams.
                 rows.retain(|it| {
@@ -169,7 +169,7 @@ impl Roster {
     /// Returns the owner of each upload, or of each of its submitters on Gradescope.
     pub(super) fn owners(&self, uploads: &[Upload]) -> Vec<Vec<Owner>> {
         let sources =
-            Vec::from_iter(uploads.iter().map(|it| downloads::source(&it.name, &it.students)));
+            Vec::from_iter(uploads.iter().map(|it| downloads::origin(&it.name, &it.students)));
         let attempts = sources.iter().flatten().filter(|it| it.0 == Platform::Blackboard);
         let title = longest_title(&Vec::from_iter(attempts.map(|it| &*it.1)));
         let shared_ids = shared_ids(uploads);
@@ -179,20 +179,20 @@ impl Roster {
             let on_platform = match source {
                 Some((Platform::Gradescope, _)) => {
                     owners.push(
-                        students.iter().map(|it| self.on_gradescope(it, &shared_ids)).collect(),
+                        students.iter().map(|it| self.match_gradescope(it, &shared_ids)).collect(),
                     );
                     continue;
                 }
-                Some((Platform::Moodle, prefix)) => self.on_moodle(prefix),
-                Some((Platform::Canvas, id)) => self.on_canvas(id, name),
-                Some((Platform::Blackboard, prefix)) => self.on_blackboard(prefix, title),
+                Some((Platform::Moodle, prefix)) => self.match_moodle(prefix),
+                Some((Platform::Canvas, id)) => self.match_canvas(id, name),
+                Some((Platform::Blackboard, prefix)) => self.match_blackboard(prefix, title),
                 None => match assignment {
-                    Some((prefix, true)) => self.on_github(prefix, name),
-                    Some((prefix, false)) => self.on_github(prefix, name).into_uncertain(),
+                    Some((prefix, true)) => self.match_github(prefix, name),
+                    Some((prefix, false)) => self.match_github(prefix, name).into_uncertain(),
                     None => Owner::Missing,
                 },
             };
-            owners.push(vec![match (self.by_file(name), &on_platform) {
+            owners.push(vec![match (self.match_file(name), &on_platform) {
                 (Owner::Missing, _) => on_platform,
                 // The team shares its member's upload anyway, and the platform orders resubmissions.
                 (Owner::Team(rows, _), Owner::Student(row, _)) if rows == self.teammates(*row) => {
@@ -204,7 +204,7 @@ impl Roster {
         owners
     }
 
-    fn by_file(&self, name: &str) -> Owner {
+    fn match_file(&self, name: &str) -> Owner {
         let stem = downloads::archive_stem(name).unwrap_or(name);
         let mut rows = self.find(&[Field::Name], stem);
         // A first or a last name alone identifies nobody.
@@ -215,18 +215,19 @@ impl Roster {
             (Owner::Missing, Some(&row)) => {
                 // A team may be named after one of its members.
                 let others = &self.find(&[Field::Group, Field::Team], stem) - &self.teammates(row);
-                Owner::one_of(&rows | &others, None)
+                Owner::from_rows(&rows | &others, None)
             }
             (team, _) => team,
         }
     }
 
     /// A file name may have Canvas's form by chance, so in a plain roster the name must agree too.
-    fn on_canvas(&self, id: &str, file: &str) -> Owner {
+    fn match_canvas(&self, id: &str, file: &str) -> Owner {
         if self.fields.contains(&Some(Field::CanvasId)) {
-            return Owner::one_of(self.find(&[Field::CanvasId], id), Some(Platform::Canvas));
+            return Owner::from_rows(self.find(&[Field::CanvasId], id), Some(Platform::Canvas));
         }
-        let name = folded(&Canvas::of(file).and_then(|it| it.student.name).unwrap_or_default());
+        let name =
+            normalize(&CanvasFile::parse(file).and_then(|it| it.student.name).unwrap_or_default());
         let rows = self.find(&[Field::Id], id);
         let mut confirmed = rows.clone();
         confirmed.retain(|&row| {
@@ -234,12 +235,12 @@ impl Roster {
             let mut users = others.iter().filter_map(|cell| cell.split('@').next());
             is_canvas_name(&name, &self.name(row))
                 || users.any(|user| is_canvas_name(&name, &user.replace('.', " ")))
-                || folded(&self.cells(row, Field::Team).concat()) == name
+                || normalize(&self.cells(row, Field::Team).concat()) == name
         });
         if confirmed.is_empty() || name.is_empty() {
             return Owner::Uncertain(rows);
         }
-        Owner::one_of(confirmed, Some(Platform::Canvas))
+        Owner::from_rows(confirmed, Some(Platform::Canvas))
     }
 
     /// Returns the `ASSIGNMENT-` of GitHub Classroom's repositories, and whether it is certain.
@@ -253,24 +254,24 @@ impl Roster {
         // In sorted order, any prefix of a majority is a prefix of the median.
         let median = *names.iter().nth(names.len() / 2)?;
         let mut best = None;
-        let mut most_owned = 0;
+        let mut max_owned = 0;
         for (at, _) in median.match_indices('-') {
             let prefix = &median[..=at];
             let sharing = names.iter().filter(|name| name.starts_with(prefix)).count();
-            let owners = names.iter().map(|name| self.on_github(prefix, name));
+            let owners = names.iter().map(|name| self.match_github(prefix, name));
             let owned = owners.filter(|owner| !matches!(owner, Owner::Missing)).count();
-            if 2 * sharing > names.len() && owned > most_owned {
+            if 2 * sharing > names.len() && owned > max_owned {
                 // On its own, `lab-ann-lee` may belong to `ann-lee`, but `lab-2-lee` is clear.
                 let is_clear = !prefix.split_once('-')?.1.contains(char::is_alphabetic);
                 best = Some((prefix, owned > 1 || is_clear));
-                most_owned = owned;
+                max_owned = owned;
             }
         }
         best
     }
 
     /// A repository is named `ASSIGNMENT-LOGIN` or `ASSIGNMENT-GROUP`, plus `-1` if that was taken.
-    fn on_github(&self, assignment: &str, repository: &str) -> Owner {
+    fn match_github(&self, assignment: &str, repository: &str) -> Owner {
         let Some(name) = repository.strip_prefix(assignment) else { return Owner::Missing };
         let rows = self.find(&[Field::GitHubLogin], name);
         let mut members = BTreeSet::new();
@@ -286,16 +287,16 @@ impl Roster {
         if groups.len() == 1 && rows.is_subset(&members) {
             return Owner::Team(members, None);
         }
-        match (Owner::one_of(&rows | &members, None), repository.rsplit_once('-')) {
+        match (Owner::from_rows(&rows | &members, None), repository.rsplit_once('-')) {
             (Owner::Missing, Some((original, copy))) if copy.parse::<u8>().is_ok() => {
-                self.on_github(assignment, original).into_uncertain()
+                self.match_github(assignment, original).into_uncertain()
             }
             (owner, _) => owner,
         }
     }
 
     /// Both parts of `TITLE_USER` may contain underscores.
-    fn on_blackboard(&self, prefix: &str, longest_title: usize) -> Owner {
+    fn match_blackboard(&self, prefix: &str, longest_title: usize) -> Owner {
         let titles = self.table.headings().iter().filter_map(|it| Some(it.split_once(" [")?.0));
         let known = titles.filter(|it| prefix.starts_with(&format!("{it}_"))).map(str::len).max();
         let ends =
@@ -310,12 +311,12 @@ impl Roster {
             [Owner::Team(team, _)] if rows.is_empty() => {
                 Owner::Team(team.clone(), Some(Platform::Blackboard))
             }
-            _ => Owner::one_of(rows, Some(Platform::Blackboard)),
+            _ => Owner::from_rows(rows, Some(Platform::Blackboard)),
         }
     }
 
     /// Students type their own ids, so an id counts only if the rest of its row agrees.
-    fn on_gradescope(
+    fn match_gradescope(
         &self,
         Student { name, id, email, .. }: &Student,
         shared_ids: &BTreeSet<Key>,
@@ -330,18 +331,18 @@ impl Roster {
                     let is_part = own.is_subset(&typed) || typed.is_subset(&own);
                     return own == typed || is_part && own.len().min(typed.len()) >= 2;
                 }
-                !shared_ids.contains(&key(Field::Id, id))
+                !shared_ids.contains(&index_key(Field::Id, id))
                     && (email.is_empty() || self.cells(*row, Field::Email).is_empty())
             };
             if !rows.iter().any(agrees) {
                 return Owner::Missing;
             }
         }
-        Owner::one_of(rows, Some(Platform::Gradescope))
+        Owner::from_rows(rows, Some(Platform::Gradescope))
     }
 
     /// A group's number may equal that of a participant, so the name must agree too.
-    fn on_moodle(&self, prefix: &str) -> Owner {
+    fn match_moodle(&self, prefix: &str) -> Owner {
         let (name, number) = prefix.rsplit_once('_').unwrap_or((prefix, ""));
         let mut rows = self.find(&[Field::Id], &format!("Participant {number}"));
         if self.fields.iter().any(|it| matches!(it, Some(Field::Group | Field::Team))) {
@@ -349,8 +350,9 @@ impl Roster {
             rows.retain(|row| {
                 let own = self.name(*row);
                 let groups = [Field::Group, Field::Team].map(|it| self.cells(*row, it).concat());
-                let name = folded(&name.replace("amp;", ""));
-                folded(&own) == name || groups.into_iter().any(|it| folded(&(it + &own)) == name)
+                let name = normalize(&name.replace("amp;", ""));
+                normalize(&own) == name
+                    || groups.into_iter().any(|it| normalize(&(it + &own)) == name)
             });
         } else {
             // Names change, so one common word is enough.
@@ -360,7 +362,7 @@ impl Roster {
             });
         }
         match self.team_or_group(name) {
-            Owner::Missing => Owner::one_of(rows, None),
+            Owner::Missing => Owner::from_rows(rows, None),
             team => team,
         }
     }
@@ -379,7 +381,7 @@ impl Roster {
     fn team(&self, field: Field, name: &str) -> Owner {
         let rows = self.find(&[field], name);
         let spellings = BTreeSet::from_iter(rows.iter().map(|row| self.cells(*row, field)));
-        if spellings.len() == 1 { Owner::Team(rows, None) } else { Owner::one_of(rows, None) }
+        if spellings.len() == 1 { Owner::Team(rows, None) } else { Owner::from_rows(rows, None) }
     }
 
     fn name(&self, row: usize) -> String {
@@ -389,7 +391,7 @@ impl Roster {
     fn find(&self, fields: &[Field], text: &str) -> BTreeSet<usize> {
         fields
             .iter()
-            .filter_map(|field| self.index.get(&key(*field, text)))
+            .filter_map(|field| self.index.get(&index_key(*field, text)))
             .flatten()
             .copied()
             .collect()
@@ -402,20 +404,23 @@ impl Roster {
 }
 
 fn words(name: &str) -> BTreeSet<String> {
-    name.split([' ', ',', '_']).map(folded).filter(|word| !word.is_empty()).collect()
+    name.split([' ', ',', '_']).map(normalize).filter(|word| !word.is_empty()).collect()
 }
 
 /// Returns whether a name from Canvas, which joins and reorders the words, fits a person.
 fn is_canvas_name(joined: &str, person: &str) -> bool {
     let mut common = words(person);
     common.retain(|word| word.len() > 1 && joined.contains(word));
-    let person = folded(person);
+    let person = normalize(person);
     common.len() >= 2 || person.len() == joined.len() && person.repeat(2).contains(joined)
 }
 
 /// Returns the words that GitHub joins with hyphens in the name of a team.
 fn slug(name: &str) -> Vec<String> {
-    name.split(|it: char| !it.is_alphanumeric()).filter(|it| !it.is_empty()).map(folded).collect()
+    name.split(|it: char| !it.is_alphanumeric())
+        .filter(|it| !it.is_empty())
+        .map(normalize)
+        .collect()
 }
 
 /// Returns the ids that submitters with different names and addresses have typed.
@@ -423,7 +428,7 @@ fn shared_ids(uploads: &[Upload]) -> BTreeSet<Key> {
     let mut first_users = BTreeMap::new();
     let mut shared = BTreeSet::new();
     for student in uploads.iter().flat_map(|upload| &upload.students) {
-        let id = key(Field::Id, student.id.as_deref().unwrap_or_default());
+        let id = index_key(Field::Id, student.id.as_deref().unwrap_or_default());
         let first = *first_users.entry(id.clone()).or_insert(student);
         if first.name != student.name && (first.email != student.email || first.email.is_none()) {
             shared.insert(id);
@@ -433,7 +438,7 @@ fn shared_ids(uploads: &[Upload]) -> BTreeSet<Key> {
 }
 
 /// Removes what a spreadsheet or a platform may change in a value.
-fn key(field: Field, text: &str) -> Key {
+fn index_key(field: Field, text: &str) -> Key {
     let text = text.trim().to_lowercase();
     let text = match field {
         Field::File => downloads::archive_stem(&text).unwrap_or(&text).to_owned(),

@@ -1,4 +1,4 @@
-//! Which tests count, with which seeds, and how their runs become points.
+//! The grading scheme: selects the tests and seeds, and converts the runs into points.
 
 use std::fs;
 use std::path::Path;
@@ -7,9 +7,9 @@ use anyhow::{Context, Error, Result, bail};
 use sha2::{Digest, Sha256};
 
 use super::points::{self, Points};
-use super::results::Graded;
+use super::results::TestGrade;
 use crate::files::cannot;
-use crate::lab::options::Rules;
+use crate::lab::options::Rubric;
 use crate::runner::names::{self, Years};
 use crate::runner::results::Tally;
 use crate::runner::workspace::Test;
@@ -20,15 +20,15 @@ use handout::edition::Edition;
 use handout::sources;
 
 /// The number of seeds without `--seeds`, and the number with `--fair`.
-const SEEDS: [u64; 2] = [10, 50];
+const DEFAULT_SEED_COUNTS: [u64; 2] = [10, 50];
 
-/// A test that begins with this number of failures makes no more runs. A hang takes long.
-const HOPELESS: u64 = 5;
+/// A test is abandoned if this many runs fail before any passes, because hangs are slow.
+const MAX_INITIAL_FAILURES: u64 = 5;
 
-/// How the runs of a call become points.
+/// The grading options, with the files that they name.
 #[derive(Debug)]
 pub(super) struct Scheme<'a> {
-    rules: &'a Rules,
+    rules: &'a Rubric,
     pub(super) edition: &'static Edition,
     points: Points,
     secret: Option<String>,
@@ -38,14 +38,12 @@ pub(super) struct Scheme<'a> {
 
 /// A test that gives points.
 #[derive(Clone, Debug)]
-pub(super) struct Planned {
+pub(super) struct PlannedTest {
     pub(super) test: Test,
-    /// The points if all runs pass.
-    pub(super) of: f64,
+    pub(super) points: f64,
     /// The number of runs in virtual time.
     pub(super) seeds: u64,
-    /// The number of runs in real time.
-    pub(super) real: u64,
+    pub(super) real_runs: u64,
 }
 
 impl<'a> Scheme<'a> {
@@ -55,24 +53,24 @@ impl<'a> Scheme<'a> {
     }
 
     /// Reads the instructor's files.
-    pub(super) fn new(rules: &'a Rules, year: u16) -> Result<Self> {
+    pub(super) fn new(rules: &'a Rubric, year: u16) -> Result<Self> {
         let edition = Edition::of(year).map_err(Error::msg)?;
         Ok(Scheme {
             rules,
             edition,
             points: Points::read(rules.points.as_deref(), edition)?,
-            secret: rules.secret.as_deref().map(secret).transpose()?,
-            seeds: rules.seeds.unwrap_or(SEEDS[usize::from(rules.fair)]),
+            secret: rules.secret.as_deref().map(read_secret).transpose()?,
+            seeds: rules.seeds.unwrap_or(DEFAULT_SEED_COUNTS[usize::from(rules.fair)]),
             by_rate: rules.by_rate || rules.fair,
         })
     }
 
     /// Returns the workspace for grading, and the labs with tests that count. Without names of
-    /// tests, these are the labs for which `is_there` holds. Checks all names, but builds nothing.
+    /// tests, these are the labs that pass `is_submitted`. Checks all names, but builds nothing.
     pub(super) fn handout(
         &self,
         kit: &Path,
-        is_there: impl Fn(&Lab) -> bool,
+        is_submitted: impl Fn(&Lab) -> bool,
     ) -> Result<(Handout, Vec<&'static Lab>)> {
         let edition = self.edition;
         let solved = edition.choose_solved(&self.rules.with_solution).map_err(Error::msg)?;
@@ -86,21 +84,21 @@ impl<'a> Scheme<'a> {
                 tests.extend(paths.iter().map(|path| Test::new(lab.package, path)));
             }
         }
-        let named = self.named(&tests)?;
+        let named = self.selected_tests(&tests)?;
         let mut graded = whole.labs;
         graded.retain(|lab| named.iter().any(|test| test.package == lab.package));
-        graded.retain(|lab| !self.rules.tests.is_empty() || is_there(lab));
+        graded.retain(|lab| !self.rules.tests.is_empty() || is_submitted(lab));
         let labs = edition
             .choose(&Vec::from_iter(graded.iter().map(|lab| lab.package.to_owned())))
             .map_err(Error::msg)?;
         tests.retain(|test| labs.iter().any(|lab| lab.package == test.package));
         self.points.check(edition, &tests)?;
-        let is_lost = |test: &&Test| {
+        let lacks_part = |test: &&Test| {
             points::is_hidden(test)
                 && !names::is_torture(test)
                 && points::part_of(edition, test).is_none()
         };
-        if let Some(test) = tests.iter().find(is_lost) {
+        if let Some(test) = tests.iter().find(lacks_part) {
             let (name, year) = (test.name(), edition.year);
             bail!("{HIDDEN}: the name {name} must end in a part of {year}, or in X");
         }
@@ -109,7 +107,7 @@ impl<'a> Scheme<'a> {
         Ok((Handout { edition, labs, solved }, graded))
     }
 
-    fn named(&self, tests: &[Test]) -> Result<Vec<Test>> {
+    fn selected_tests(&self, tests: &[Test]) -> Result<Vec<Test>> {
         if self.rules.tests.is_empty() {
             return Ok(tests.to_vec());
         }
@@ -118,39 +116,44 @@ impl<'a> Scheme<'a> {
 
     /// Returns the tests that give points, in the order of the course. `tests` are those of the
     /// graded labs.
-    pub(super) fn plan(&self, tests: &[Test]) -> Result<Vec<Planned>> {
+    pub(super) fn plan(&self, tests: &[Test]) -> Result<Vec<PlannedTest>> {
         let years = Years::new(Some(self.edition.year), None);
-        // `handout` has checked the names. One that selects nothing here means a solved lab.
+        // `handout` has checked the names. One that selects nothing here refers to a solved lab.
         let select = |name| names::select(std::slice::from_ref(name), years, tests);
         let named: Vec<Test> = self.rules.tests.iter().flat_map(select).flatten().collect();
         let is_named = |test: &Test| self.rules.tests.is_empty() || named.contains(test);
         let mut plan = Vec::new();
         for lab in self.edition.labs_and_extras() {
             let own = || tests.iter().filter(|test| test.package == lab.package);
-            let of = |test: &Test| self.points.of(self.edition, test);
-            let course = || own().filter(|test| !names::is_torture(test) && of(test) > 0.0);
+            let worth = |test: &Test| self.points.for_test(self.edition, test);
+            let course = || own().filter(|test| !names::is_torture(test) && worth(test) > 0.0);
             // The torture tests need all parts, also those that the year has put into a later lab.
             let is_whole =
                 course().all(is_named) && self.edition.helpers.iter().all(|part| part.lab != lab);
             let is_added = |test: &Test| {
-                let counts = names::is_required_torture(test) || of(test) > 0.0;
+                let counts = names::is_required_torture(test) || worth(test) > 0.0;
                 self.rules.fair && is_whole && names::is_torture(test) && counts
             };
             let count = own().filter(|test| is_added(test)).count().max(1) as f64;
-            let each = (course().map(of).sum::<f64>() / 2.0 / count).round().max(1.0);
+            let each = (course().map(worth).sum::<f64>() / 2.0 / count).round().max(1.0);
             let mut chosen: Vec<_> =
                 own().filter(|test| is_named(test) || is_added(test)).collect();
             chosen.sort_by_key(|test| test.last_word());
             let mut last_part = "";
             for test in chosen {
-                let of = if of(test) == 0.0 && is_added(test) { each } else { of(test) };
-                if of > 0.0 {
+                let points = if worth(test) == 0.0 && is_added(test) { each } else { worth(test) };
+                if points > 0.0 {
                     // Real time is slow, so by default only the first test of each part uses it.
                     let is_first =
                         std::mem::replace(&mut last_part, test.last_word()) != test.last_word();
-                    let real = self.rules.real.unwrap_or(is_first.into());
-                    let real = if is_added(test) { 0 } else { real };
-                    plan.push(Planned { test: test.clone(), of, seeds: self.seeds, real });
+                    let real_runs = self.rules.real.unwrap_or(is_first.into());
+                    let real_runs = if is_added(test) { 0 } else { real_runs };
+                    plan.push(PlannedTest {
+                        test: test.clone(),
+                        points,
+                        seeds: self.seeds,
+                        real_runs,
+                    });
                 }
             }
         }
@@ -169,15 +172,16 @@ impl<'a> Scheme<'a> {
     }
 
     /// Returns whether no further run can give a test points.
-    pub(super) fn is_lost(&self, planned: &Planned, tally: &Tally) -> bool {
+    pub(super) fn cannot_score(&self, planned: &PlannedTest, tally: &Tally) -> bool {
         let Tally { runs, failed, .. } = *tally;
-        let is_hopeless = failed == runs && runs >= HOPELESS;
-        failed > 0 && (!self.by_rate || is_hopeless || 2 * failed >= planned.seeds + planned.real)
+        let is_hopeless = failed == runs && runs >= MAX_INITIAL_FAILURES;
+        failed > 0
+            && (!self.by_rate || is_hopeless || 2 * failed >= planned.seeds + planned.real_runs)
     }
 
     /// Gives each test its points. A bug shows in few of the torture tests, so with `--fair` the
     /// worst of them counts for all.
-    pub(super) fn score(&self, tests: &mut [Graded]) {
+    pub(super) fn score(&self, tests: &mut [TestGrade]) {
         let share = |tally: &Tally| match tally.failed {
             _ if tally.runs == 0 => 0.0,
             0 => 1.0,
@@ -206,14 +210,14 @@ impl<'a> Scheme<'a> {
 
     /// Returns a text that differs if two calls may give different points for the same runs.
     pub(super) fn description(&self) -> String {
-        let Rules { fair, processes, .. } = self.rules;
+        let Rubric { fair, processes, .. } = self.rules;
         format!("{:?}", (self.edition.year, &self.secret, self.by_rate, fair, processes))
     }
 }
 
 /// Reads the secret. Editors differ in what they put around a line. It is not decoded, because a
 /// secret may be random bytes.
-fn secret(path: &Path) -> Result<String> {
+fn read_secret(path: &Path) -> Result<String> {
     let bytes = fs::read(path).with_context(|| cannot("read", path))?;
     let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).trim_ascii();
     if text.is_empty() {
@@ -236,7 +240,7 @@ pub(super) fn digest<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> String {
 mod tests {
     use super::*;
 
-    fn with_scheme(rules: Rules, check: impl FnOnce(Scheme<'_>)) {
+    fn with_scheme(rules: Rubric, check: impl FnOnce(Scheme<'_>)) {
         check(Scheme::new(&rules, 2023).unwrap());
     }
 
@@ -244,10 +248,10 @@ mod tests {
     #[test]
     fn seeds_derive_from_the_secret_and_the_name() {
         let test = Test::new("raft", "a::x_2A");
-        with_scheme(Rules::default(), |scheme| assert_eq!(scheme.seed(&test, 7), 7));
+        with_scheme(Rubric::default(), |scheme| assert_eq!(scheme.seed(&test, 7), 7));
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, "\u{feff}abc\r\n").unwrap();
-        with_scheme(Rules { secret: Some(file.path().into()), ..Rules::default() }, |scheme| {
+        with_scheme(Rubric { secret: Some(file.path().into()), ..Rubric::default() }, |scheme| {
             assert_eq!(scheme.seed(&test, 1), 0x1bbc_16a6_8190_3c49);
         });
     }
@@ -262,10 +266,13 @@ mod tests {
             (true, "raft", &[4.0, 2.0, 5.0, 3.0, 3.0]),
             (true, "2B", &[2.0]),
         ] {
-            with_scheme(Rules { fair, tests: vec![named.into()], ..Rules::default() }, |scheme| {
-                let plan = scheme.plan(&tests).unwrap();
-                assert_eq!(Vec::from_iter(plan.iter().map(|test| test.of)), expected);
-            });
+            with_scheme(
+                Rubric { fair, tests: vec![named.into()], ..Rubric::default() },
+                |scheme| {
+                    let plan = scheme.plan(&tests).unwrap();
+                    assert_eq!(Vec::from_iter(plan.iter().map(|test| test.points)), expected);
+                },
+            );
         }
     }
 
@@ -279,7 +286,8 @@ mod tests {
             (Some("X = 1"), &tests[..]),
             (Some("X = 1\ndeletion_with_crashes_X = 0"), &tests[..2]),
         ] {
-            let mut rules = Rules { fair: true, tests: vec!["shardkv".into()], ..Rules::default() };
+            let mut rules =
+                Rubric { fair: true, tests: vec!["shardkv".into()], ..Rubric::default() };
             if let Some(rows) = rows {
                 fs::write(&file, format!("[shardkv]\n4B = 5\n{rows}")).unwrap();
                 rules.points = Some(file.path().into());
@@ -298,23 +306,26 @@ mod tests {
                 [("2A", 0), ("2A", 5), ("2A", 60), ("X", 0), ("X", 20)].map(|(word, failed)| {
                     let tally =
                         Tally { test: format!("a_{word}"), runs: 100, failed, ..Tally::default() };
-                    Graded { of: 4.0, part: word.to_owned(), tally, ..Graded::default() }
+                    TestGrade { of: 4.0, part: word.to_owned(), tally, ..TestGrade::default() }
                 });
             with_scheme(rules, |scheme| scheme.score(&mut tests));
             tests.map(|test| test.points)
         };
-        assert_eq!(points(Rules::default()), [4.0, 0.0, 0.0, 4.0, 0.0]);
-        assert_eq!(points(Rules { by_rate: true, ..Rules::default() }), [4.0, 3.6, 0.0, 4.0, 2.4]);
-        assert_eq!(points(Rules { fair: true, ..Rules::default() }), [4.0, 3.6, 0.0, 2.4, 2.4]);
+        assert_eq!(points(Rubric::default()), [4.0, 0.0, 0.0, 4.0, 0.0]);
+        assert_eq!(
+            points(Rubric { by_rate: true, ..Rubric::default() }),
+            [4.0, 3.6, 0.0, 4.0, 2.4]
+        );
+        assert_eq!(points(Rubric { fair: true, ..Rubric::default() }), [4.0, 3.6, 0.0, 2.4, 2.4]);
     }
 
     #[test]
-    fn a_public_test_does_not_name_the_hidden_one_as_which_it_counts() {
+    fn notes_do_not_reveal_the_name_of_a_hidden_test() {
         let mut tests = [(false, 0), (true, 1)].map(|(hidden, failed)| {
             let tally = Tally { test: "a_X".into(), runs: 9, failed, ..Tally::default() };
-            Graded { hidden, tally, ..Graded::default() }
+            TestGrade { hidden, tally, ..TestGrade::default() }
         });
-        with_scheme(Rules { fair: true, ..Rules::default() }, |scheme| scheme.score(&mut tests));
+        with_scheme(Rubric { fair: true, ..Rubric::default() }, |scheme| scheme.score(&mut tests));
         assert_eq!(tests[0].notes, ["counts as a hidden test"]);
     }
 }

@@ -1,16 +1,15 @@
-//! The part of a result that its student may see.
+//! Redacts a grading result, so that its student learns nothing about the hidden tests.
 //!
-//! A student's code sees what a hidden test does, and can put that into any message of the run. So
-//! only numbers pass.
+//! Student code can copy what a hidden test does into any message, so only numbers are kept.
 
 use std::collections::BTreeMap;
 
 use super::report::first_line;
-use super::results::{Fault, Grade, Graded, Row};
+use super::results::{Fault, Grade, Row, TestGrade};
 use crate::runner::results::Tally;
 
 /// Returns a result without any text that comes from a hidden test.
-pub(super) fn of(row: Row<'_>) -> Result<Grade, Fault> {
+pub(super) fn redact(row: Row<'_>) -> Result<Grade, Fault> {
     let grade = row.map_err(|fault| match fault {
         // Its reason may be a message of a hidden test.
         Fault::Machine(_) => Fault::Machine("the grader has failed: ask your instructor".into()),
@@ -18,7 +17,7 @@ pub(super) fn of(row: Row<'_>) -> Result<Grade, Fault> {
     })?;
     let mut tests = grade.tests.clone();
     let hidden = tests.iter_mut().filter(|test| test.hidden);
-    hidden.zip(1..).for_each(|(test, number)| *test = figures(test, number));
+    hidden.zip(1..).for_each(|(test, number)| *test = redact_test(test, number));
     let are_mixed = grade.hidden_problems.is_none() && tests.iter().any(|test| test.hidden);
     Ok(Grade {
         name: grade.name.clone(),
@@ -31,7 +30,7 @@ pub(super) fn of(row: Row<'_>) -> Result<Grade, Fault> {
     })
 }
 
-fn figures(test: &Graded, number: usize) -> Graded {
+fn redact_test(test: &TestGrade, number: usize) -> TestGrade {
     let tally = Tally {
         package: test.tally.package.clone(),
         test: format!("hidden test {number}"),
@@ -39,7 +38,7 @@ fn figures(test: &Graded, number: usize) -> Graded {
         failed: test.tally.failed,
         ..Tally::default()
     };
-    Graded { part: test.part.clone(), notes: Vec::new(), diagnosis: None, tally, ..*test }
+    TestGrade { part: test.part.clone(), notes: Vec::new(), diagnosis: None, tally, ..*test }
 }
 
 /// Keeps the first line of each problem, which the grader has written.

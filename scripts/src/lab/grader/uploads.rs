@@ -1,4 +1,4 @@
-//! The uploads of a class. Each one keeps its result; `owners` only decides which results count.
+//! Tracks all uploads of a class. Each keeps its result; `owners` only decides which ones count.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
@@ -6,7 +6,7 @@ use std::mem::take;
 use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 
-use super::class::Entry;
+use super::discovery::Entry;
 use super::downloads::{self, Export, Student};
 use super::owners;
 use super::results::{Fault, Grade, Results, Row};
@@ -17,9 +17,9 @@ use crate::lab::handin::{archive, submit};
 pub(super) struct Upload {
     pub(super) name: String,
     pub(super) students: Vec<Student>,
-    /// The name of the upload that counts in its place.
+    /// The name of the upload that supersedes it.
     pub(super) replaced_by: Option<String>,
-    #[serde(flatten, with = "InFile")]
+    #[serde(flatten, with = "OutcomeDef")]
     pub(super) result: Outcome,
 }
 
@@ -27,7 +27,7 @@ type Outcome = Result<Grade, Fault>;
 
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Outcome")]
-enum InFile {
+enum OutcomeDef {
     #[serde(rename = "grade")]
     Ok(Grade),
     #[serde(rename = "not_graded")]
@@ -65,20 +65,20 @@ impl Results {
         self.exports.iter().rposition(|export| export.submissions.contains_key(name))
     }
 
-    /// Adds the entries of a call. Those whose code has no grade yet are pending. The others keep
-    /// their place, because an old download that comes again is not a later upload.
-    pub(super) fn expect(&mut self, entries: &[Entry]) {
+    /// Adds downloaded entries. Those whose code has no grade yet are pending. The others keep
+    /// their position, because repeating an old download is not a later upload.
+    pub(super) fn add_entries(&mut self, entries: &[Entry]) {
         let names = BTreeSet::from_iter(entries.iter().map(|entry| &*entry.name));
         let mut uploads = self.take_uploads();
         // An upload without a grade gets another try, perhaps as `ann.zip` after `ann.rar`.
         uploads.retain(|Upload { name, result, .. }| {
             let stem = downloads::archive_stem(name).unwrap_or(name);
             let is_here = [name, stem].iter().any(|name| names.contains(name));
-            result.is_ok() || !is_here && !self.of_other_shards.contains(name)
+            result.is_ok() || !is_here && !self.in_other_shards.contains(name)
         });
         for entry in entries {
             let digest = entry.digest();
-            let is_same = |upload: &Upload| upload.name == entry.name && upload.has(&digest);
+            let is_same = |upload: &Upload| upload.name == entry.name && upload.has_digest(&digest);
             let at = uploads.iter().rposition(is_same).unwrap_or(uploads.len());
             if at == uploads.len() {
                 uploads.push(Upload::new(&entry.name, Err(Fault::Pending)));
@@ -89,10 +89,10 @@ impl Results {
                 uploads[at].students.clone_from(&entry.students);
             }
         }
-        self.count(uploads);
+        self.store_uploads(uploads);
     }
 
-    /// Returns the names of the expected entries for which later code with the same name counts.
+    /// Returns the names of the added entries for which later code with the same name counts.
     pub(super) fn outdated<'a>(&self, entries: &'a [Entry]) -> Vec<&'a str> {
         let is_outdated = |entry: &&Entry| match self.latest(&entry.name) {
             Some(Ok(grade)) => entry.digest().as_ref() != Some(&grade.digest),
@@ -107,8 +107,8 @@ impl Results {
         let mut uploads = self.take_uploads();
         self.exports.clear();
         uploads.retain(|upload| digests.contains_key(&upload.name));
-        uploads.sort_by_key(|upload| upload.has(&digests[&upload.name]));
-        self.count(uploads);
+        uploads.sort_by_key(|upload| upload.has_digest(&digests[&upload.name]));
+        self.store_uploads(uploads);
     }
 
     /// Sets the result of a submission that has no grade yet.
@@ -119,7 +119,7 @@ impl Results {
             new.students = uploads.remove(at).students;
         }
         uploads.push(new);
-        self.count(uploads);
+        self.store_uploads(uploads);
     }
 
     /// Takes out all uploads. Of those that belong to one student, the latest is the last.
@@ -138,7 +138,7 @@ impl Results {
     }
 
     /// Puts each upload back, among those that count or among the superseded ones.
-    pub(super) fn count(&mut self, uploads: Vec<Upload>) {
+    pub(super) fn store_uploads(&mut self, uploads: Vec<Upload>) {
         let successors = owners::successors(&uploads, self);
         let names = Vec::from_iter(uploads.iter().map(|upload| upload.name.clone()));
         for (mut upload, successors) in uploads.into_iter().zip(successors) {
@@ -146,7 +146,7 @@ impl Results {
             let mut members = Vec::from_iter(0..successors.len());
             members
                 .retain(|&at| successors[at].is_none() && !owners::is_removed(&upload, at, self));
-            if members.is_empty() || self.of_other_shards.contains(&upload.name) {
+            if members.is_empty() || self.in_other_shards.contains(&upload.name) {
                 upload.replaced_by =
                     successors.iter().flatten().next_back().map(|at| names[*at].clone());
                 self.superseded.push(upload);
@@ -165,16 +165,15 @@ impl Results {
         self.submissions.sort_by(|one, other| one.name.cmp(&other.name));
     }
 
-    /// Names the uploads that may belong to one student, and the superseded ones that matter to
-    /// this call.
+    /// Warns of uploads that may share an owner, and of superseded ones in this invocation.
     pub(super) fn warnings(
         &self,
         uploads: &[Upload],
-        is_of_call: impl Fn(&str) -> bool,
+        is_current: impl Fn(&str) -> bool,
     ) -> Vec<String> {
         let mut warnings = Vec::new();
         if self.gradebook.is_none() {
-            for (number, names) in owners::doubles(uploads, self) {
+            for (number, names) in owners::duplicate_ids(uploads, self) {
                 warnings.push(format!(
                     "{} have the number {number}, and each one counts: add --roster FILE to say \
                      whose they are, or --same EARLIER LATER",
@@ -193,7 +192,7 @@ impl Results {
                 }
                 let Some(later) = successor.map(|at| &uploads[at]) else { continue };
                 if later.name != upload.name
-                    && (is_of_call(&upload.name) || is_of_call(&later.name))
+                    && (is_current(&upload.name) || is_current(&later.name))
                 {
                     let who = upload.member(member).unwrap_or("its student");
                     let reason = match self.export_of(&later.name) {
@@ -208,7 +207,7 @@ impl Results {
     }
 
     /// Returns an error if `--same` names a team, whose other members would lose their grade.
-    pub(super) fn refuse_teams(&self) -> Result<()> {
+    pub(super) fn reject_teams_in_same(&self) -> Result<()> {
         let superseded = self.superseded.iter().map(|upload| (&upload.name, &upload.students));
         for (name, team) in superseded.chain(&self.students) {
             if team.len() > 1 && self.same.as_flattened().contains(name) {
@@ -219,8 +218,8 @@ impl Results {
     }
 
     /// Returns an error if other code would replace a grade whose name does not say whose it is.
-    pub(super) fn refuse_nameless(&self, entries: &[Entry]) -> Result<()> {
-        for entry in entries.iter().filter(|entry| submit::is_usual_name(&entry.name)) {
+    pub(super) fn reject_anonymous(&self, entries: &[Entry]) -> Result<()> {
+        for entry in entries.iter().filter(|entry| submit::is_default_name(&entry.name)) {
             if let Some(grade) = self.grade(&entry.name)
                 && entry.digest().as_ref() != Some(&grade.digest)
             {
@@ -255,13 +254,13 @@ impl Upload {
     }
 
     /// Returns whether it has a grade for the code with this hash.
-    fn has(&self, digest: &Option<String>) -> bool {
+    fn has_digest(&self, digest: &Option<String>) -> bool {
         self.result.as_ref().is_ok_and(|grade| Some(&grade.digest) == digest.as_ref())
     }
 }
 
-/// Returns the pairs of `--same`, which may name an upload with the ending of its archive.
-pub(super) fn pairs(words: &[String], known: &BTreeSet<&str>) -> Result<Vec<[String; 2]>> {
+/// Returns the pairs of `--same`, whose names may include an archive's extension.
+pub(super) fn same_pairs(words: &[String], known: &BTreeSet<&str>) -> Result<Vec<[String; 2]>> {
     let mut names = Vec::new();
     for word in words {
         let forms = [word, archive::stem(word).unwrap_or(word)];

@@ -11,17 +11,15 @@ use flate2::read::MultiGzDecoder;
 use handout::contents::Item;
 use zip::write::SimpleFileOptions;
 
-/// The largest number of entries in a submission.
 const MAX_ENTRIES: usize = 100_000;
 
 /// The largest size in bytes of an archive that must be read from its start to its end: a tar
 /// archive, or the download of a class.
-const MAX_STREAM: u64 = 2 << 30;
+const MAX_STREAM_BYTES: u64 = 2 << 30;
 
-/// The ends of the names of archives, the longest first.
-const ENDINGS: [&str; 4] = [".tar.gz", ".tgz", ".tar", ".zip"];
+/// Archive extensions, the longest first.
+const EXTENSIONS: [&str; 4] = [".tar.gz", ".tgz", ".tar", ".zip"];
 
-/// What an entry is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::lab) enum Kind {
     Folder,
@@ -31,88 +29,91 @@ pub(in crate::lab) enum Kind {
 }
 
 /// Returns the contents of a file, or `None` if it has more than this number of bytes.
-pub(in crate::lab) type Contents<'a> = &'a mut dyn FnMut(u64) -> io::Result<Option<Vec<u8>>>;
+pub(in crate::lab) type ReadContents<'a> = &'a mut dyn FnMut(u64) -> io::Result<Option<Vec<u8>>>;
 
 /// Gets each entry: its path from the top, its kind and its contents.
 pub(in crate::lab) type Visitor<'a> =
-    &'a mut dyn FnMut(&Path, Kind, Contents<'_>) -> io::Result<()>;
+    &'a mut dyn FnMut(&Path, Kind, ReadContents<'_>) -> io::Result<()>;
 
-/// Returns the name of an archive without its ending, and `None` for other names.
+/// Returns the name of an archive without its extension, and `None` for other names.
 pub(in crate::lab) fn stem(name: &str) -> Option<&str> {
     let lower = name.to_ascii_lowercase();
-    ENDINGS.iter().find_map(|end| lower.strip_suffix(end)).map(|stem| &name[..stem.len()])
+    EXTENSIONS.iter().find_map(|end| lower.strip_suffix(end)).map(|stem| &name[..stem.len()])
 }
 
-/// Visits the entries of a folder in the order of their names. `choose` gets the path of a folder
+/// Visits the entries of a folder in the order of their names. `prune` gets the path of a folder
 /// with its entries, and removes those that do not matter.
-pub(in crate::lab) fn of_folder(
+pub(in crate::lab) fn walk_folder(
     top: &Path,
-    choose: &dyn Fn(&Path, &mut Vec<PathBuf>),
+    prune: &dyn Fn(&Path, &mut Vec<PathBuf>),
     visit: Visitor<'_>,
 ) -> io::Result<()> {
     let (mut pending, mut count) = (vec![PathBuf::new()], 0);
     while let Some(folder) = pending.pop() {
-        let entries = fs::read_dir(top.join(&folder)).map_err(|error| at(&folder, &error))?;
+        let entries =
+            fs::read_dir(top.join(&folder)).map_err(|error| with_path(&folder, &error))?;
         let paths = entries.map(|entry| Ok(folder.join(entry?.file_name())));
         let mut paths = paths.collect::<io::Result<Vec<_>>>()?;
         paths.sort();
-        choose(&folder, &mut paths);
+        prune(&folder, &mut paths);
         count += paths.len();
         check_count(count)?;
         for path in paths {
-            let data = fs::symlink_metadata(top.join(&path)).map_err(|error| at(&path, &error))?;
-            let kind = kind(data.is_dir(), data.is_file());
-            let mut contents = |limit| up_to(File::open(top.join(&path))?, limit);
-            visit(&path, kind, &mut contents).map_err(|error| at(&path, &error))?;
+            let data =
+                fs::symlink_metadata(top.join(&path)).map_err(|error| with_path(&path, &error))?;
+            let kind = entry_kind(data.is_dir(), data.is_file());
+            let mut contents = |limit| read_limited(File::open(top.join(&path))?, limit);
+            visit(&path, kind, &mut contents).map_err(|error| with_path(&path, &error))?;
             pending.extend(data.is_dir().then_some(path));
         }
     }
     Ok(())
 }
 
-/// Visits the entries of an archive. Its first bytes tell the format, because people rename files.
-pub(in crate::lab) fn of_archive(mut file: impl Read + Seek, visit: Visitor<'_>) -> io::Result<()> {
+/// Visits the entries of an archive. Detects the format by content, because people rename files.
+pub(in crate::lab) fn walk(mut file: impl Read + Seek, visit: Visitor<'_>) -> io::Result<()> {
     let mut start = Vec::new();
     (&mut file).take(512).read_to_end(&mut start)?;
     file.rewind()?;
     match start[..] {
-        [b'P', b'K', ..] => of_zip(file, visit),
-        [0x1f, 0x8b, ..] => of_tar(MultiGzDecoder::new(file), visit),
-        _ if start.get(257..262) == Some(b"ustar") => of_tar(file, visit),
+        [b'P', b'K', ..] => walk_zip(file, visit),
+        [0x1f, 0x8b, ..] => walk_tar(MultiGzDecoder::new(file), visit),
+        _ if start.get(257..262) == Some(b"ustar") => walk_tar(file, visit),
         _ => Err(io::Error::other("it is no folder, and no zip, tar or tar.gz archive")),
     }
 }
 
 /// Writes the files of an archive into an empty folder.
 pub(in crate::lab) fn unpack(file: impl Read + Seek, folder: &Path) -> io::Result<()> {
-    let mut room = MAX_STREAM;
-    of_archive(file, &mut |path, kind, contents| {
-        let place = folder.join(path);
+    let mut bytes_left = MAX_STREAM_BYTES;
+    walk(file, &mut |path, kind, contents| {
+        let destination = folder.join(path);
         match kind {
-            Kind::Folder => fs::create_dir_all(place),
+            Kind::Folder => fs::create_dir_all(destination),
             Kind::Other => Err(io::Error::other("it is a link")),
             Kind::File => {
-                let bytes = contents(room)?.ok_or(io::Error::other("there are more than 2 GiB"))?;
-                room -= bytes.len() as u64;
-                fs::create_dir_all(place.parent().unwrap_or(folder))?;
+                let bytes =
+                    contents(bytes_left)?.ok_or(io::Error::other("there are more than 2 GiB"))?;
+                bytes_left -= bytes.len() as u64;
+                fs::create_dir_all(destination.parent().unwrap_or(folder))?;
                 // The file of one student must not replace that of another.
-                File::create_new(place)?.write_all(&bytes)
+                File::create_new(destination)?.write_all(&bytes)
             }
         }
     })
 }
 
-fn of_zip(file: impl Read + Seek, visit: Visitor<'_>) -> io::Result<()> {
+fn walk_zip(file: impl Read + Seek, visit: Visitor<'_>) -> io::Result<()> {
     let mut archive = zip::ZipArchive::new(file)?;
     check_count(archive.len())?;
     for index in 0..archive.len() {
         let entry = archive.by_index_raw(index)?;
         // Many programs write UTF-8 without saying so. Windows writes an old code page.
         let path = match str::from_utf8(entry.name_raw()) {
-            Ok(name) => inside(name.as_bytes())?,
-            Err(_) => inside(entry.name()?.as_bytes())?,
+            Ok(name) => sanitize_path(name.as_bytes())?,
+            Err(_) => sanitize_path(entry.name()?.as_bytes())?,
         };
-        let kind = kind(entry.is_dir(), !entry.is_symlink());
+        let kind = entry_kind(entry.is_dir(), !entry.is_symlink());
         let method = entry.compression();
         drop(entry);
         let mut contents = |limit| {
@@ -120,23 +121,23 @@ fn of_zip(file: impl Read + Seek, visit: Visitor<'_>) -> io::Result<()> {
                 let advice = "pack it again with the usual one, Deflate";
                 return Err(io::Error::other(format!("its compression is unusual: {advice}")));
             }
-            up_to(archive.by_index(index)?, limit)
+            read_limited(archive.by_index(index)?, limit)
         };
-        visit(&path, kind, &mut contents).map_err(|error| at(&path, &error))?;
+        visit(&path, kind, &mut contents).map_err(|error| with_path(&path, &error))?;
     }
     Ok(())
 }
 
-fn of_tar(stream: impl Read, visit: Visitor<'_>) -> io::Result<()> {
-    let mut stream = stream.take(MAX_STREAM);
+fn walk_tar(stream: impl Read, visit: Visitor<'_>) -> io::Result<()> {
+    let mut stream = stream.take(MAX_STREAM_BYTES);
     let mut read = || {
         for (index, entry) in tar::Archive::new(&mut stream).entries()?.enumerate() {
             check_count(index + 1)?;
             let mut entry = entry?;
-            let (path, form) = (inside(&entry.path_bytes())?, entry.header().entry_type());
-            let kind = kind(form.is_dir(), form.is_file());
-            let mut contents = |limit| up_to(&mut entry, limit);
-            visit(&path, kind, &mut contents).map_err(|error| at(&path, &error))?;
+            let (path, form) = (sanitize_path(&entry.path_bytes())?, entry.header().entry_type());
+            let kind = entry_kind(form.is_dir(), form.is_file());
+            let mut contents = |limit| read_limited(&mut entry, limit);
+            visit(&path, kind, &mut contents).map_err(|error| with_path(&path, &error))?;
         }
         // The checksum is at the end.
         io::copy(&mut stream, &mut io::sink()).map(drop)
@@ -149,7 +150,7 @@ fn of_tar(stream: impl Read, visit: Visitor<'_>) -> io::Result<()> {
 }
 
 /// Returns the path for a name in an archive. Some programs on Windows write backslashes.
-fn inside(name: &[u8]) -> io::Result<PathBuf> {
+fn sanitize_path(name: &[u8]) -> io::Result<PathBuf> {
     let name = String::from_utf8_lossy(name);
     let parts = name.split(['/', '\\']).filter(|part| !["", "."].contains(part));
     if parts.clone().any(|part| part == "..") {
@@ -158,7 +159,7 @@ fn inside(name: &[u8]) -> io::Result<PathBuf> {
     Ok(parts.collect())
 }
 
-fn kind(is_folder: bool, is_file: bool) -> Kind {
+fn entry_kind(is_folder: bool, is_file: bool) -> Kind {
     match (is_folder, is_file) {
         (true, _) => Kind::Folder,
         (_, true) => Kind::File,
@@ -174,13 +175,13 @@ fn check_count(entries: usize) -> io::Result<()> {
 }
 
 /// Reads a file, whatever size its archive claims.
-fn up_to(file: impl Read, limit: u64) -> io::Result<Option<Vec<u8>>> {
+fn read_limited(file: impl Read, limit: u64) -> io::Result<Option<Vec<u8>>> {
     let mut bytes = Vec::new();
     file.take(limit + 1).read_to_end(&mut bytes)?;
     Ok((bytes.len() as u64 <= limit).then_some(bytes))
 }
 
-fn at(path: &Path, error: &io::Error) -> io::Error {
+fn with_path(path: &Path, error: &io::Error) -> io::Error {
     io::Error::other(format!("{}: {error}", Path::new(".").join(path).display()))
 }
 

@@ -1,4 +1,4 @@
-//! Finds a file whose name differs only in capitals from the name in the code.
+//! Finds a source file whose name differs only in case from the name that the code uses.
 //!
 //! Such code compiles on macOS and Windows, and not for the grader. So `lab submit` cannot ask
 //! the student's compiler, and follows the modules itself.
@@ -10,14 +10,14 @@ use proc_macro2::TokenTree::{self, Group, Ident, Literal, Punct};
 use proc_macro2::{Delimiter, TokenStream};
 
 /// The longest path of a module's folder in bytes. Hostile code could nest modules without end.
-const MAX_FOLDER: usize = 255;
+const MAX_FOLDER_BYTES: usize = 255;
 
 /// A file that the code needs.
-struct Need {
+struct FileRef {
     /// The paths at which the compiler looks for it.
     paths: Vec<PathBuf>,
     /// The folder of its own modules. `None` if it is not Rust.
-    modules: Option<PathBuf>,
+    module_dir: Option<PathBuf>,
 }
 
 /// Returns a line about the first such file of a lab.
@@ -25,59 +25,59 @@ pub(super) fn mismatch(files: &BTreeMap<PathBuf, Vec<u8>>, lab: &str) -> Option<
     let lower = |path: &Path| printing::with_slashes(&path.to_string_lossy()).to_lowercase();
     let by_lower: BTreeMap<_, _> = files.keys().map(|path| (lower(path), path)).collect();
     let source = Path::new(lab).join("src");
-    let is_program = |path: &&PathBuf| {
+    let is_binary = |path: &&PathBuf| {
         path.parent() == Some(&source.join("bin"))
             || path.starts_with(&source) && path.ends_with("main.rs")
     };
-    let roots = files.keys().filter(is_program).cloned().chain([source.join("lib.rs")]);
-    let mut needs: Vec<Need> = roots.map(Need::with_modules_beside).collect();
+    let roots = files.keys().filter(is_binary).cloned().chain([source.join("lib.rs")]);
+    let mut required: Vec<FileRef> = roots.map(FileRef::module_root).collect();
     let mut seen = BTreeSet::new();
-    while let Some(Need { paths, modules }) = needs.pop() {
+    while let Some(FileRef { paths, module_dir }) = required.pop() {
         if let Some((path, text)) = paths.iter().find_map(|path| files.get_key_value(path)) {
-            if let Some(modules) = modules.filter(|_| seen.insert(path)) {
-                needs.extend(needs_of(path, &String::from_utf8_lossy(text), modules));
+            if let Some(module_dir) = module_dir.filter(|_| seen.insert(path)) {
+                required.extend(required_files(path, &String::from_utf8_lossy(text), module_dir));
             }
             continue;
         }
         let similar = paths.iter().find_map(|path| Some([*by_lower.get(&lower(path))?, path]));
-        if let Some([is, needed]) = similar.map(|both| both.map(printing::escaped_name)) {
-            return Some(format!("{is} must have the name {needed}, with the same capitals"));
+        if let Some([actual, needed]) = similar.map(|both| both.map(printing::escaped_name)) {
+            return Some(format!("{actual} must have the name {needed}, with the same capitals"));
         }
     }
     None
 }
 
-impl Need {
-    /// Returns the need of a crate's root, or of a file that `#[path]` names.
-    fn with_modules_beside(path: PathBuf) -> Self {
-        Need { modules: path.parent().map(Path::to_owned), paths: vec![path] }
+impl FileRef {
+    /// A crate root or a `#[path]` file, whose submodules are in the same folder.
+    fn module_root(path: PathBuf) -> Self {
+        FileRef { module_dir: path.parent().map(Path::to_owned), paths: vec![path] }
     }
 }
 
 /// Returns the files that a file names with `mod`, `#[path]` and the macros `include`.
-fn needs_of(file: &Path, text: &str, modules: PathBuf) -> Vec<Need> {
-    let beside = file.parent().unwrap_or(file);
-    let mut needs = Vec::new();
+fn required_files(file: &Path, text: &str, module_dir: PathBuf) -> Vec<FileRef> {
+    let parent = file.parent().unwrap_or(file);
+    let mut required = Vec::new();
     // Each group of tokens has the folder of its modules, and that at which `#[path]` begins.
     let tokens: TokenStream = text.parse().unwrap_or_default();
-    let mut groups = vec![(tokens, modules, beside.to_owned())];
-    while let Some((tokens, modules, base)) = groups.pop() {
+    let mut groups = vec![(tokens, module_dir, parent.to_owned())];
+    while let Some((tokens, module_dir, base)) = groups.pop() {
         let tokens: Vec<TokenTree> = tokens.into_iter().collect();
         let mut named: Option<PathBuf> = None;
         for end in 1..=tokens.len() {
             match &tokens[..end] {
                 [.., Ident(word), Ident(name), last] if word == "mod" => {
-                    let own = modules.join(name.to_string().trim_start_matches("r#"));
+                    let own = module_dir.join(name.to_string().trim_start_matches("r#"));
                     match (last, named.take()) {
                         (Group(body), named) => {
                             let own = named.unwrap_or(own);
-                            let is_short = own.as_os_str().len() <= MAX_FOLDER;
+                            let is_short = own.as_os_str().len() <= MAX_FOLDER_BYTES;
                             groups.extend(is_short.then(|| (body.stream(), own.clone(), own)));
                         }
-                        (_, Some(path)) => needs.push(Need::with_modules_beside(path)),
+                        (_, Some(path)) => required.push(FileRef::module_root(path)),
                         (_, None) => {
                             let paths = vec![own.with_extension("rs"), own.join("mod.rs")];
-                            needs.push(Need { paths, modules: Some(own) });
+                            required.push(FileRef { paths, module_dir: Some(own) });
                         }
                     }
                 }
@@ -85,26 +85,30 @@ fn needs_of(file: &Path, text: &str, modules: PathBuf) -> Vec<Need> {
                     if name == "include" || name == "include_str" || name == "include_bytes" =>
                 {
                     let path = arguments.stream().into_iter().next();
-                    let paths = Vec::from_iter(path.and_then(|path| joined(beside, &path)));
-                    needs.push(Need { paths, modules: (name == "include").then(|| beside.into()) });
+                    let paths =
+                        Vec::from_iter(path.and_then(|path| resolve_literal(parent, &path)));
+                    required.push(FileRef {
+                        paths,
+                        module_dir: (name == "include").then(|| parent.into()),
+                    });
                 }
                 [.., Group(group)] => match &Vec::from_iter(group.stream())[..] {
                     [Ident(key), Punct(_), path]
                         if key == "path" && group.delimiter() == Delimiter::Bracket =>
                     {
-                        named = joined(&base, path);
+                        named = resolve_literal(&base, path);
                     }
-                    _ => groups.push((group.stream(), modules.clone(), base.clone())),
+                    _ => groups.push((group.stream(), module_dir.clone(), base.clone())),
                 },
                 _ => {}
             }
         }
     }
-    needs
+    required
 }
 
 /// Returns the path that a string literal means in a folder.
-fn joined(folder: &Path, token: &TokenTree) -> Option<PathBuf> {
+fn resolve_literal(folder: &Path, token: &TokenTree) -> Option<PathBuf> {
     let Literal(literal) = token else { return None };
     let mut path = folder.to_owned();
     for part in Path::new(literal.to_string().split('"').nth(1)?).components() {
@@ -122,7 +126,7 @@ mod tests {
     use super::*;
 
     /// `files` are the other files in `src`. Those that end in `a.rs` have a module `b`.
-    fn found(root: &str, files: &[&str]) -> Option<String> {
+    fn mismatch_in(root: &str, files: &[&str]) -> Option<String> {
         let text = |name: &str| if name.ends_with("a.rs") { "pub mod b;" } else { "" };
         let files = files.iter().map(|name| (*name, text(name))).chain([("lib.rs", root)]);
         let files = files.map(|(name, text)| (Path::new("raft/src").join(name), text.into()));
@@ -130,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn other_capitals_are_found_at_any_depth() {
+    fn case_mismatches_are_found_at_any_depth() {
         for (root, files, needed) in [
             ("mod common;", &["Common.rs"][..], "common.rs"),
             ("mod common;", &["common.RS"], "common.rs"),
@@ -145,9 +149,10 @@ mod tests {
             ("fn f() { g(include_str!(\"../src/ü.txt\")) }", &["Ü.txt"], "ü.txt"),
             ("", &["bin/a.rs", "bin/B.rs"], "bin/b.rs"),
         ] {
-            let is = files[files.len() - 1];
-            let line = format!("raft/src/{is} must have the name raft/src/{needed}, with the same");
-            assert_eq!(found(root, files), Some(line + " capitals"), "{root}");
+            let actual = files[files.len() - 1];
+            let line =
+                format!("raft/src/{actual} must have the name raft/src/{needed}, with the same");
+            assert_eq!(mismatch_in(root, files), Some(line + " capitals"), "{root}");
         }
         let root = BTreeMap::from([("raft/src/Lib.rs".into(), Vec::new())]);
         assert!(mismatch(&root, "raft").unwrap().contains("Lib.rs must have the name"));
@@ -163,7 +168,7 @@ mod tests {
             ("#[path = \"lib.rs\"] mod again; mod missing;", &[]),
             (&format!("{}{}", "mod a {".repeat(50_000), "}".repeat(50_000)), &[]),
         ] {
-            assert_eq!(found(root, files), None);
+            assert_eq!(mismatch_in(root, files), None);
         }
     }
 }

@@ -8,26 +8,23 @@ use std::sync::LazyLock;
 
 use anyhow::{Result, anyhow, bail};
 
-use super::archive::{self, Contents, Kind, Visitor};
+use super::archive::{self, Kind, ReadContents, Visitor};
 use super::letter_case;
 use handout::course::COURSE;
 use handout::record;
 
-/// The largest size of a file in bytes.
-const MAX_FILE: u64 = 1 << 20;
+const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// The largest number of Rust files, and the bytes that they may have together. The other files,
 /// which `include_str!` may need, have the same limits.
-const MAX_TOTAL: (usize, usize) = (1000, 16 << 20);
+const TOTAL_LIMITS: (usize, usize) = (1000, 16 << 20);
 
-/// The largest size of an archive inside a submission, in bytes.
-const MAX_INNER: u64 = 256 << 20;
+const MAX_NESTED_ARCHIVE_BYTES: u64 = 256 << 20;
 
-/// The number of files that a note names.
-const NAMED: usize = 5;
+const MAX_LISTED_FILES: usize = 5;
 
 /// The folders of the labs in all years.
-static LABS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
+static LAB_FOLDERS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
     let editions = COURSE.editions.iter();
     editions.flat_map(|year| year.labs_and_extras().map(|lab| year.package(lab))).collect()
 });
@@ -45,11 +42,11 @@ pub(in crate::lab) struct Submission {
     pub(in crate::lab) left_out: BTreeMap<PathBuf, &'static str>,
 }
 
-/// What the entries of a submission have shown so far.
+/// Collects the source files while visiting the entries of a submission.
 #[derive(Default)]
-struct Found {
+struct Scanner {
     /// For each folder that has labs, its code.
-    tops: BTreeMap<PathBuf, Submission>,
+    roots: BTreeMap<PathBuf, Submission>,
     years: BTreeMap<PathBuf, u16>,
     /// For the `src` folder of each lab, its path as the student has spelled it.
     spellings: BTreeMap<PathBuf, PathBuf>,
@@ -63,43 +60,44 @@ impl Submission {
     pub(in crate::lab) fn open(path: &Path) -> Result<Self> {
         let entries = |visit: Visitor<'_>| match path.metadata()? {
             data if data.is_dir() => {
-                archive::of_folder(path, &|at, all| choose(path, at, all), visit)
+                archive::walk_folder(path, &|at, all| prune(path, at, all), visit)
             }
-            data if data.is_file() => archive::of_archive(File::open(path)?, visit),
+            data if data.is_file() => archive::walk(File::open(path)?, visit),
             _ => Err(io::Error::other("it is neither a folder nor a file")),
         };
         let read = || {
-            let found = Found::of(&entries)?;
+            let found = Scanner::scan(&entries)?;
             // Learning platforms put what a student has uploaded into a folder or an archive.
-            let ([inner], true) = (&found.archives[..], found.tops.is_empty()) else {
+            let ([inner], true) = (&found.archives[..], found.roots.is_empty()) else {
                 return Ok(found);
             };
             let mut bytes = None;
             entries(&mut |path, _, contents| {
                 if path == inner {
-                    bytes = contents(MAX_INNER)?;
+                    bytes = contents(MAX_NESTED_ARCHIVE_BYTES)?;
                 }
                 Ok(())
             })?;
             let bytes = bytes.ok_or(io::Error::other("its archive is larger than 256 MiB"))?;
-            Found::of(&|visit| archive::of_archive(Cursor::new(&bytes), visit))
+            Scanner::scan(&|visit| archive::walk(Cursor::new(&bytes), visit))
         };
         // An error of `zip` prints its cause itself, so a context would repeat that cause.
-        read().map_err(|error: io::Error| anyhow!("cannot be read: {error}"))?.submission()
+        read().map_err(|error: io::Error| anyhow!("cannot be read: {error}"))?.into_submission()
     }
 
     /// Returns a line about the files that do not count.
-    pub(in crate::lab) fn note(&self) -> Option<String> {
+    pub(in crate::lab) fn warning(&self) -> Option<String> {
         let shown =
             |(path, why): (&PathBuf, _)| format!("{} ({why})", printing::escaped_name(path));
-        let mut names: Vec<String> = self.left_out.iter().take(NAMED).map(shown).collect();
+        let mut names: Vec<String> =
+            self.left_out.iter().take(MAX_LISTED_FILES).map(shown).collect();
         let more = self.left_out.len() - names.len();
         names.extend((more > 0).then(|| format!("and {more} more")));
         (!names.is_empty()).then(|| format!("left out: {}", names.join(", ")))
     }
 
     /// Returns why the code of a lab is incomplete. It may compile all the same.
-    pub(in crate::lab) fn gap(&self, lab: &str) -> Option<String> {
+    pub(in crate::lab) fn defect(&self, lab: &str) -> Option<String> {
         let is_code = |path: &Path| path.starts_with(lab) && is_rust(path) && !is_hidden(path);
         if let Some((path, why)) = self.left_out.iter().find(|(path, _)| is_code(path)) {
             return Some(format!("{} is left out: {why}", printing::escaped_name(path)));
@@ -112,24 +110,24 @@ impl Submission {
     }
 }
 
-impl Found {
-    fn of(entries: &dyn Fn(Visitor<'_>) -> io::Result<()>) -> io::Result<Self> {
-        let mut found = Found::default();
+impl Scanner {
+    fn scan(entries: &dyn Fn(Visitor<'_>) -> io::Result<()>) -> io::Result<Self> {
+        let mut found = Scanner::default();
         entries(&mut |path, kind, contents| found.add(path, kind, contents))?;
         Ok(found)
     }
 
-    fn add(&mut self, path: &Path, kind: Kind, contents: Contents<'_>) -> io::Result<()> {
-        let (folder, source) = split(path);
+    fn add(&mut self, path: &Path, kind: Kind, contents: ReadContents<'_>) -> io::Result<()> {
+        let (folder, source) = split_at_lab(path);
         if folder.parent().is_some_and(is_ignored) || source.is_some() && is_ignored(&folder) {
             return Ok(());
         }
         let Some((lab, source)) = source else {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
-            if kind == Kind::Other && LABS.contains(&*name) {
+            if kind == Kind::Other && LAB_FOLDERS.contains(&*name) {
                 return Err(io::Error::other("a lab must be a folder, not a link"));
             } else if kind == Kind::File && name == record::NAME {
-                let text = contents(MAX_FILE)?.unwrap_or_default();
+                let text = contents(MAX_FILE_BYTES)?.unwrap_or_default();
                 let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text);
                 let record: serde_json::Value = serde_json::from_slice(text).unwrap_or_default();
                 let year = record["year"].as_u64().and_then(|year| u16::try_from(year).ok());
@@ -145,15 +143,15 @@ impl Found {
             let other = printing::escaped_name(&other);
             return Err(io::Error::other(format!("there is also {other}: keep one of them")));
         }
-        let code = self.tops.entry(folder).or_default();
+        let code = self.roots.entry(folder).or_default();
         code.labs.insert(lab);
         let (count, size) = &mut self.totals[usize::from(!is_rust(&source))];
         let why = match kind {
             Kind::Folder => return Ok(()),
             _ if is_hidden(&source) => "its name begins with a dot",
             Kind::Other => "it is a link",
-            Kind::File if *count >= MAX_TOTAL.0 || *size >= MAX_TOTAL.1 => "too many files",
-            Kind::File => match contents(MAX_FILE)? {
+            Kind::File if *count >= TOTAL_LIMITS.0 || *size >= TOTAL_LIMITS.1 => "too many files",
+            Kind::File => match contents(MAX_FILE_BYTES)? {
                 None => "it is larger than 1 MiB",
                 Some(bytes) => {
                     (*count, *size) = (*count + 1, *size + bytes.len());
@@ -167,26 +165,29 @@ impl Found {
     }
 
     /// Returns the code that is nearest to the top. Deeper folders are copies, such as a backup.
-    fn submission(mut self) -> Result<Submission> {
+    fn into_submission(mut self) -> Result<Submission> {
         let depth = |top: &PathBuf| top.iter().count();
-        let least = self.tops.keys().map(depth).min();
-        self.tops.retain(|top, _| Some(depth(top)) == least);
-        let candidates =
-            if self.tops.is_empty() { self.archives } else { self.tops.keys().cloned().collect() };
+        let min_depth = self.roots.keys().map(depth).min();
+        self.roots.retain(|top, _| Some(depth(top)) == min_depth);
+        let candidates = if self.roots.is_empty() {
+            self.archives
+        } else {
+            self.roots.keys().cloned().collect()
+        };
         if let [first, second, ..] = &candidates[..] {
             let [first, second] = [first, second].map(printing::escaped_name);
             bail!("has both {first} and {second}: keep one of them");
         }
-        let (top, code) = self.tops.pop_first().unwrap_or_default();
+        let (top, code) = self.roots.pop_first().unwrap_or_default();
         Ok(Submission { year: self.years.get(&top).copied(), ..code })
     }
 }
 
 /// Splits `a/raft/src/lib.rs` into `a`, the lab, and `raft/src/lib.rs`. Returns other paths whole.
 /// `Raft/Src` works on macOS and Windows, so it means the same.
-fn split(path: &Path) -> (PathBuf, Option<(String, PathBuf)>) {
+fn split_at_lab(path: &Path) -> (PathBuf, Option<(String, PathBuf)>) {
     let names: Vec<_> = path.iter().map(|name| name.to_string_lossy().to_lowercase()).collect();
-    let lab = names.windows(2).position(|pair| LABS.contains(&pair[0]) && pair[1] == "src");
+    let lab = names.windows(2).position(|pair| LAB_FOLDERS.contains(&pair[0]) && pair[1] == "src");
     let Some(lab) = lab else { return (path.to_owned(), None) };
     let mut source = Path::new(&names[lab]).join("src");
     source.extend(path.iter().skip(lab + 2));
@@ -196,14 +197,14 @@ fn split(path: &Path) -> (PathBuf, Option<(String, PathBuf)>) {
 /// Returns whether a folder has the name of a lab, and its `src`.
 pub(in crate::lab) fn is_lab(folder: &Path) -> bool {
     let name = Path::new(folder.file_name().unwrap_or_default());
-    let is_source = |inside: &Path| split(&name.join(inside)).1.is_some();
+    let is_source = |inside: &Path| split_at_lab(&name.join(inside)).1.is_some();
     let entries = || fs::read_dir(folder).into_iter().flatten().flatten();
     is_source("src".as_ref()) && entries().any(|entry| is_source(entry.file_name().as_ref()))
 }
 
 /// Keeps the entries of a folder that may lead to code, so that logs and builds cost no time.
-fn choose(top: &Path, folder: &Path, entries: &mut Vec<PathBuf>) {
-    let is_source = |path: &Path| split(path).1.is_some();
+fn prune(top: &Path, folder: &Path, entries: &mut Vec<PathBuf>) {
+    let is_source = |path: &Path| split_at_lab(path).1.is_some();
     let is_lab = |path: &PathBuf| is_lab(&top.join(path));
     if is_source(folder) {
         return;
@@ -282,12 +283,12 @@ pub(in crate::lab) mod tests {
         ];
         let folder = tempfile::tempdir().unwrap();
         items(&files).iter().try_for_each(|item| item.write(folder.path())).unwrap();
-        let of_windows = files.map(|(name, _)| name.replace('/', "\\"));
-        let of_windows: Vec<_> =
-            of_windows.iter().zip(files).map(|(name, (_, text))| (&**name, text)).collect();
+        let windows_paths = files.map(|(name, _)| name.replace('/', "\\"));
+        let windows_paths: Vec<_> =
+            windows_paths.iter().zip(files).map(|(name, (_, text))| (&**name, text)).collect();
         let zip = archive::zip(&items(&files));
         let packings =
-            [&zip, &tar_gz(&files), &tar_gz(&of_windows), &tar_gz(&[("up/lab.zip", &zip)])];
+            [&zip, &tar_gz(&files), &tar_gz(&windows_paths), &tar_gz(&[("up/lab.zip", &zip)])];
         for found in
             packings.map(|bytes| open(bytes)).into_iter().chain([Submission::open(folder.path())])
         {
@@ -296,8 +297,8 @@ pub(in crate::lab) mod tests {
                 found.files,
                 BTreeMap::from([("raft/src/lib.rs".into(), b"mod a;".to_vec())])
             );
-            assert_eq!((found.year, found.gap("raft")), (Some(2026), None));
-            assert!(found.note().unwrap().contains("debug.log (it is larger than 1 MiB)"));
+            assert_eq!((found.year, found.defect("raft")), (Some(2026), None));
+            assert!(found.warning().unwrap().contains("debug.log (it is larger than 1 MiB)"));
         }
     }
 
@@ -315,12 +316,12 @@ pub(in crate::lab) mod tests {
             assert!(error.contains(reason), "{error}");
         }
         let files = [("raft/src/lib.rs", &b"mod a;"[..]), ("raft/src/A.rs", b"")];
-        let gap = open(&tar_gz(&files)).unwrap().gap("raft").unwrap();
-        assert!(gap.contains("A.rs must have the name"), "{gap}");
+        let reason = open(&tar_gz(&files)).unwrap().defect("raft").unwrap();
+        assert!(reason.contains("A.rs must have the name"), "{reason}");
         let names: Vec<_> = (0..=1000).map(|number| format!("raft/src/{number}.rs")).collect();
         let many: Vec<_> = names.iter().map(|name| (&**name, &b""[..])).collect();
-        let gap = open(&tar_gz(&many)).unwrap().gap("raft").unwrap();
-        assert!(gap.ends_with("1000.rs is left out: too many files"), "{gap}");
+        let reason = open(&tar_gz(&many)).unwrap().defect("raft").unwrap();
+        assert!(reason.ends_with("1000.rs is left out: too many files"), "{reason}");
     }
 
     /// Returns a zip archive of 70 times `//`, which claims this method. The data are in Deflate64,
@@ -371,11 +372,11 @@ pub(in crate::lab) mod tests {
         fs::write(&secret, "").unwrap();
         let link = |to: &Path, name| std::os::unix::fs::symlink(to, alice.join(name)).unwrap();
         link("alice@laptop.1234".as_ref(), "raft/src/.#lib.rs");
-        assert_eq!(Submission::open(&alice).unwrap().gap("raft"), None);
+        assert_eq!(Submission::open(&alice).unwrap().defect("raft"), None);
         link(&secret, "raft/src/a.rs");
         let found = Submission::open(&alice).unwrap();
         assert_eq!(found.files.len(), 1);
-        assert_eq!(found.gap("raft").unwrap(), "raft/src/a.rs is left out: it is a link");
+        assert_eq!(found.defect("raft").unwrap(), "raft/src/a.rs is left out: it is a link");
         link(&alice.join("raft"), "kvraft");
         let error = Submission::open(&alice).unwrap_err().to_string();
         assert!(error.contains("kvraft: a lab must be a folder"));

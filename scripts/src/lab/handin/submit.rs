@@ -7,7 +7,7 @@ use std::process::Stdio;
 use anyhow::{Context, Error, Result, anyhow, bail};
 
 use super::submission::Submission;
-use super::{archive, letter_case, rules};
+use super::{archive, letter_case, restrictions};
 use crate::files::cannot;
 use crate::{cargo, root, stdout};
 use handout::contents::{Handout, Item, LOCK};
@@ -16,15 +16,15 @@ use handout::record::{self, Record};
 use handout::{checkout, facades, originals};
 
 /// What follows the part or the lab in the name of an archive.
-const ENDING: &str = "-handin";
+const ARCHIVE_SUFFIX: &str = "-handin";
 
 /// Runs `lab submit`.
 pub(in crate::lab) fn run(name: &str) -> Result<()> {
     let root = root::find()?.folder;
     let record = Record::read(&root).map_err(Error::msg)?;
     let handout = record.handout().map_err(Error::msg)?;
-    let (title, graded) = chosen(&handout, name)?;
-    let path = root.join(format!("{title}{ENDING}.zip"));
+    let (title, graded) = resolve_labs(&handout, name)?;
+    let path = root.join(format!("{title}{ARCHIVE_SUFFIX}.zip"));
     let shown = printing::escaped_name(&path);
     let labs = pack(&root, &record, &handout, &graded, &path).inspect_err(|_| {
         if path.exists() {
@@ -36,8 +36,8 @@ pub(in crate::lab) fn run(name: &str) -> Result<()> {
 
 /// Returns whether every student's archive has this name, maybe with a browser's number for a copy.
 #[cfg(feature = "grade")]
-pub(in crate::lab) fn is_usual_name(stem: &str) -> bool {
-    let Some((title, copy)) = stem.split_once(ENDING) else { return false };
+pub(in crate::lab) fn is_default_name(stem: &str) -> bool {
+    let Some((title, copy)) = stem.split_once(ARCHIVE_SUFFIX) else { return false };
     let is_part = title.strip_prefix("lab").is_some_and(|tag| tag.len() <= 2);
     let is_lab = handout::course::COURSE.editions.iter().any(|year| year.lab(title).is_ok());
     let copy = copy.trim_matches([' ', '-', '_', '(', ')']);
@@ -70,16 +70,16 @@ fn pack(
         format!("the grader does not use your changes of {}", printing::escaped_name(path))
     });
     let bypassed = needed.iter().flat_map(|lab| facades::bypassed(root, lab));
-    for warning in code.note().into_iter().chain(changed).chain(bypassed) {
+    for warning in code.warning().into_iter().chain(changed).chain(bypassed) {
         printing::error_line!("warning: {warning}");
     }
 
     printing::error_line!("checking that your code compiles for the grader");
-    let items = as_handed_out(root, record, handout)?;
-    let bench = cargo::folders(root)?.target_directory.join("submit");
-    rules::write(&bench.join("labs"), &items, &code, &needed)?;
+    let items = grader_files(root, record, handout)?;
+    let build_dir = cargo::folders(root)?.target_directory.join("submit");
+    restrictions::write_workspace(&build_dir.join("labs"), &items, &code, &needed)?;
     for lab in graded.iter().map(package) {
-        check(&bench, &items, &lab)?;
+        check_compiles(&build_dir, &items, &lab)?;
     }
 
     let mut files: Vec<Item> =
@@ -90,7 +90,7 @@ fn pack(
 }
 
 /// Returns the first word of the archive's name, and the labs that a part or a lab means.
-fn chosen(handout: &Handout, name: &str) -> Result<(String, Vec<&'static Lab>)> {
+fn resolve_labs(handout: &Handout, name: &str) -> Result<(String, Vec<&'static Lab>)> {
     let lower = name.to_ascii_lowercase();
     let tag = lower.strip_prefix("lab").unwrap_or(&lower);
     let is_it = |part: &&Part| {
@@ -111,7 +111,7 @@ fn chosen(handout: &Handout, name: &str) -> Result<(String, Vec<&'static Lab>)> 
 }
 
 /// Returns the files with which the grader builds, as far as the workspace has them.
-fn as_handed_out(root: &Path, record: &Record, handout: &Handout) -> Result<Vec<Item>> {
+fn grader_files(root: &Path, record: &Record, handout: &Handout) -> Result<Vec<Item>> {
     let mut items = Vec::new();
     for path in record.kit_files().chain([&LOCK.into()]).filter(|path| root.join(path).exists()) {
         items.push(item(path.clone(), read(&root.join(path))?));
@@ -134,10 +134,10 @@ fn as_handed_out(root: &Path, record: &Record, handout: &Handout) -> Result<Vec<
 
 /// Checks a lab and its tests. The copy has its own target folder: Cargo would mistake its packages
 /// for those of the workspace.
-fn check(bench: &Path, items: &[Item], lab: &str) -> Result<()> {
+fn check_compiles(build_dir: &Path, items: &[Item], lab: &str) -> Result<()> {
     let mut cargo = cargo::command("check");
-    cargo.arg("--manifest-path").arg(bench.join("labs/Cargo.toml"));
-    cargo::build_in(&mut cargo, &bench.join("target"));
+    cargo.arg("--manifest-path").arg(build_dir.join("labs/Cargo.toml"));
+    cargo::build_in(&mut cargo, &build_dir.join("target"));
     cargo.args(["-p", lab, "--test", "*"]);
     let done = cargo.args(["--quiet", "--color=never"]).stdin(Stdio::null()).output();
     let done = done.context("cannot start Cargo")?;
@@ -148,7 +148,7 @@ fn check(bench: &Path, items: &[Item], lab: &str) -> Result<()> {
     printing::to_stderr(messages.as_bytes());
     Err(anyhow!(
         "no archive is written: for the grader, {}",
-        rules::headline(items, lab, &messages)
+        restrictions::error_headline(items, lab, &messages)
     ))
 }
 
@@ -170,7 +170,7 @@ mod tests {
         let edition = Edition::of(2024).unwrap();
         let handout = Handout { edition, labs: edition.choose(&[]).unwrap(), solved: Vec::new() };
         let labs = |name| {
-            let (title, labs) = chosen(&handout, name)?;
+            let (title, labs) = resolve_labs(&handout, name)?;
             anyhow::Ok(labs.iter().fold(title, |text, lab| text + " " + lab.package))
         };
         for (name, expected) in [

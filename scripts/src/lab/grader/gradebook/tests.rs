@@ -1,4 +1,4 @@
-//! From a download and a roster to the file for import. An upload's code is its points, out of 30.
+//! Tests filling in a roster from a download. Each upload's code is just its points, out of 30.
 
 use std::fs;
 use std::path::PathBuf;
@@ -7,10 +7,10 @@ use anyhow::Result;
 use clap::Parser;
 use tempfile::TempDir;
 
-use super::{Filled, Gradebook};
+use super::{FilledRoster, Gradebook};
 use crate::lab::grader::audit::{self, Inventory};
 use crate::lab::grader::results::{self, Results};
-use crate::lab::grader::{class, uploads};
+use crate::lab::grader::{discovery, uploads};
 use crate::lab::handin::archive;
 use crate::lab::handin::submission::tests::items;
 use crate::lab::options::{Cli, Subcommands};
@@ -23,7 +23,7 @@ struct Class {
 
 impl Class {
     fn new(files: &[(&str, &str)]) -> Self {
-        let results = Results { format: results::FORMAT, ..Results::default() };
+        let results = Results { format: results::FORMAT_VERSION, ..Results::default() };
         let mut class =
             Class { folder: tempfile::tempdir().unwrap(), results, inventory: Inventory::new() };
         class.grade(files);
@@ -40,7 +40,7 @@ impl Class {
             file.contents = archive::zip(&items(&[("raft/src/lib.rs", &file.contents)]));
         }
         fs::write(self.path("download.zip"), archive::zip(&files)).unwrap();
-        let download = class::find(&self.path("download.zip"), true, &[]).unwrap();
+        let download = discovery::find(&self.path("download.zip"), true, &[]).unwrap();
         self.results.add_export(download.export);
         uploads::tests::grade(&mut self.results, &download.entries, usize::MAX);
         self.inventory = download.inventory;
@@ -74,7 +74,7 @@ pub(in crate::lab::grader) fn fill(
     downloads: &[&[(&str, &str)]],
     roster: &str,
     options: &[&str],
-) -> Filled {
+) -> FilledRoster {
     let mut class = Class::new(downloads[0]);
     for download in &downloads[1..] {
         class.grade(download);
@@ -297,7 +297,7 @@ fn the_audit_finds_a_missing_folder_and_a_lost_member() {
     let mut class = Class::new(&FIRST_EXPORT[1..]);
     class.assert_fills(&[], 1, "Email,Grade\nkim@x,<20>\nned@home,<30>\nsam@x,<30>\n");
     class.results.students.get_mut("Ned, Sam (submission_21)").unwrap().pop();
-    let missing = audit::missing(&class.inventory, &class.results);
+    let missing = audit::find_missing(&class.inventory, &class.results);
     assert_eq!(missing, ["submission_20", "Eve of submission_20", "Sam of submission_21"]);
 }
 

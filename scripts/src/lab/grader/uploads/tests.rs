@@ -1,15 +1,17 @@
+//! Tests which of a student's uploads counts, and that resumed grading loses no result.
+
 use std::fs;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
 
 use super::*;
-use crate::lab::grader::class::Download;
-use crate::lab::grader::{audit, class, downloads, gradebook, sheet};
+use crate::lab::grader::discovery::Download;
+use crate::lab::grader::{audit, csv_report, discovery, downloads, gradebook};
 use crate::lab::handin::submission::Submission;
 use crate::lab::handin::submission::tests::items;
 
-/// Returns a submission that comes alone.
-fn alone(name: &str, code: &str) -> Entry {
+/// Returns a submission with one source file.
+fn entry(name: &str, code: &str) -> Entry {
     let files = [("raft/src/lib.rs".into(), code.into())].into();
     let code = Ok(Submission { files, ..Submission::default() });
     Entry { name: name.into(), students: Vec::from_iter(downloads::owner(name, &[])), code }
@@ -18,7 +20,7 @@ fn alone(name: &str, code: &str) -> Entry {
 /// Does what `lab grade --resume` does, and stops after `limit` submissions. The code is the number
 /// of its points.
 pub(in crate::lab::grader) fn grade(results: &mut Results, entries: &[Entry], limit: usize) {
-    results.expect(entries);
+    results.add_entries(entries);
     let pending = Vec::from_iter(entries.iter().filter(|entry| results.is_pending(&entry.name)));
     for entry in pending.into_iter().take(limit) {
         let code = entry.code.as_ref().map_err(|_| Fault::Packing("it is damaged".into()));
@@ -39,13 +41,13 @@ fn points(results: &Results) -> Vec<f64> {
 }
 
 /// Returns the points of all grades in the JSON file, also of those that do not count.
-fn stored(results: &Results) -> BTreeSet<usize> {
+fn stored_points(results: &Results) -> BTreeSet<usize> {
     let superseded = results.superseded.iter().flat_map(|upload| &upload.result);
     superseded.chain(&results.submissions).map(|grade| grade.points as usize).collect()
 }
 
-/// Returns numbers below a limit.
-fn random(seed: u64) -> impl FnMut(usize) -> usize {
+/// Returns a seeded generator of numbers below a limit.
+fn seeded_rng(seed: u64) -> impl FnMut(usize) -> usize {
     let mut calls = 0;
     move |limit| {
         calls += 1;
@@ -102,14 +104,14 @@ fn random_export(below: &mut impl FnMut(usize) -> usize) -> (Download, Vec<(Stri
         fs::create_dir_all(&code).unwrap();
         fs::write(code.join("lib.rs"), number.to_string()).unwrap();
     }
-    fs::write(folder.path().join(downloads::METADATA), metadata).unwrap();
-    (class::find(folder.path(), true, &[]).unwrap(), expected)
+    fs::write(folder.path().join(downloads::METADATA_FILE), metadata).unwrap();
+    (discovery::find(folder.path(), true, &[]).unwrap(), expected)
 }
 
 fn grade_and_audit(results: &mut Results, download: Download, limit: usize, seed: u64) {
     results.add_export(download.export);
     grade(results, &download.entries, limit);
-    assert_eq!(audit::missing(&download.inventory, results), [""; 0], "seed {seed}");
+    assert_eq!(audit::find_missing(&download.inventory, results), [""; 0], "seed {seed}");
 }
 
 /// Checks each cell of a random Canvas roster with old grades, teams and second attachments.
@@ -168,7 +170,7 @@ fn check_random_roster(below: &mut impl FnMut(usize) -> usize, seed: u64) {
 fn no_upload_is_lost_and_every_order_gives_the_same_sheet() {
     let scratch = tempfile::tempdir().unwrap();
     for seed in 0..60 {
-        let mut below = random(seed);
+        let mut below = seeded_rng(seed);
         let class = random_class(&mut below);
         let names = class.concat();
         let is_damaged = Vec::from_iter(names.iter().map(|_| below(8) == 0));
@@ -181,7 +183,7 @@ fn no_upload_is_lost_and_every_order_gives_the_same_sheet() {
                 let contents = if is_damaged[at] { &zip[..9] } else { &zip };
                 fs::write(folder.join(format!("{}.zip", names[at])), contents).unwrap();
             }
-            class::find(folder, true, &[]).unwrap()
+            discovery::find(folder, true, &[]).unwrap()
         };
         let mut sheets = BTreeSet::new();
         for _ in 0..4 {
@@ -190,22 +192,22 @@ fn no_upload_is_lost_and_every_order_gives_the_same_sheet() {
             while !waiting.is_empty() {
                 let mut chosen = vec![waiting[below(waiting.len())]];
                 chosen.extend((0..below(5)).map(|_| below(names.len())));
-                let before = stored(&results);
+                let before = stored_points(&results);
                 let is_interrupted = below(3) == 0;
                 let limit = if is_interrupted { below(3) } else { usize::MAX };
                 let download = download(&scratch.path().join("class"), &chosen);
                 grade_and_audit(&mut results, download, limit, seed);
-                assert!(stored(&results).is_superset(&before), "seed {seed}");
+                assert!(stored_points(&results).is_superset(&before), "seed {seed}");
                 waiting.retain(|at| is_interrupted || !chosen.contains(at));
                 waiting.extend(chosen.iter().filter(|at| results.is_pending(&names[**at])));
             }
             assert_eq!(results.names(), names.iter().map(String::as_str).collect(), "seed {seed}");
             let intact = (0..names.len()).filter(|at| !is_damaged[*at]);
-            assert_eq!(stored(&results), intact.collect(), "seed {seed}");
+            assert_eq!(stored_points(&results), intact.collect(), "seed {seed}");
             let last = class.iter().flat_map(|own| own.iter().rfind(|it| !is_damaged[number(it)]));
             let counting = BTreeSet::from_iter(results.submissions.iter().map(|it| &it.name));
             assert_eq!(counting, last.collect(), "seed {seed}");
-            sheets.insert(String::from_utf8(sheet::csv(&results)).unwrap());
+            sheets.insert(String::from_utf8(csv_report::csv(&results)).unwrap());
         }
         assert_eq!(sheets.len(), 1, "seed {seed}: {sheets:#?}");
 
@@ -228,7 +230,7 @@ fn no_upload_is_lost_and_every_order_gives_the_same_sheet() {
 
 #[test]
 fn an_upload_replaces_only_an_earlier_one_of_the_same_student() {
-    for (class, counting, doubles) in [
+    for (class, counting, duplicate_ids) in [
         ("doe_55012_99_lab2 doe_LATE_55012_100_lab2", 1, 0),
         ("doe_55012_99_lab2-handin-1 doe_LATE_55012_100_lab2-handin-2", 1, 0),
         ("doe_55012_99_lab2 doe_LATE_55012_100_final", 2, 1),
@@ -256,12 +258,12 @@ fn an_upload_replaces_only_an_earlier_one_of_the_same_student() {
         let last = names[names.len() - 1];
         for _ in 0..2 {
             let mut results = Results::default();
-            names.iter().for_each(|name| grade(&mut results, &[alone(name, "1")], 1));
+            names.iter().for_each(|name| grade(&mut results, &[entry(name, "1")], 1));
             assert!(results.grade(last).is_some(), "{names:?}");
             assert_eq!(results.submissions.len(), counting, "{names:?}");
             assert_eq!(
-                owners::doubles(&results.take_uploads(), &results).len(),
-                doubles,
+                owners::duplicate_ids(&results.take_uploads(), &results).len(),
+                duplicate_ids,
                 "{names:?}"
             );
             names.reverse();
@@ -272,21 +274,21 @@ fn an_upload_replaces_only_an_earlier_one_of_the_same_student() {
 #[test]
 fn changed_code_with_the_same_name_counts_once_it_has_a_grade() {
     let mut results = Results::default();
-    grade(&mut results, &[alone("ann", "1")], 1);
-    grade(&mut results, &[alone("ann", "2")], 0);
-    let sheet = String::from_utf8(sheet::csv(&results)).unwrap();
+    grade(&mut results, &[entry("ann", "1")], 1);
+    grade(&mut results, &[entry("ann", "2")], 0);
+    let sheet = String::from_utf8(csv_report::csv(&results)).unwrap();
     assert!(sheet.contains("\nann,1,30,a later upload is not graded: "), "{sheet}");
-    grade(&mut results, &[alone("ann", "2")], 1);
-    assert_eq!((points(&results), stored(&results)), (vec![2.0], [1, 2].into()));
+    grade(&mut results, &[entry("ann", "2")], 1);
+    assert_eq!((points(&results), stored_points(&results)), (vec![2.0], [1, 2].into()));
 }
 
 #[test]
-fn an_upload_that_comes_again_keeps_its_place() {
+fn a_repeated_upload_keeps_its_position() {
     for [old, new] in [["bob"; 2], ["B_7_assignsubmission_file_z", "B_7_assignsubmission_file_a"]] {
-        let class = [alone(old, "1"), alone("cy", "3")];
+        let class = [entry(old, "1"), entry("cy", "3")];
         let mut results = Results::default();
         grade(&mut results, &class, 2);
-        grade(&mut results, &[alone(new, "2")], 1);
+        grade(&mut results, &[entry(new, "2")], 1);
         grade(&mut results, &class, 0);
         assert_eq!((points(&results), results.not_graded.len()), (vec![2.0, 3.0], 0));
         assert_eq!(results.outdated(&class), Vec::from_iter((old == new).then_some(old)));
@@ -297,10 +299,10 @@ fn an_upload_that_comes_again_keeps_its_place() {
 }
 
 #[test]
-fn only_the_ending_of_an_archive_may_change_in_another_try() {
+fn a_retry_may_change_only_the_archive_extension() {
     let mut results = Results::default();
-    grade(&mut results, &[alone("bob.rar", "1"), alone("bob.smith", "2")], 0);
-    grade(&mut results, &[alone("bob", "3")], 1);
+    grade(&mut results, &[entry("bob.rar", "1"), entry("bob.smith", "2")], 0);
+    grade(&mut results, &[entry("bob", "3")], 1);
     assert_eq!(results.names(), ["bob", "bob.smith"].into());
 }
 
@@ -316,13 +318,13 @@ fn the_instructor_can_join_students() {
     ] {
         let mut results = Results::default();
         for (at, name) in class.split(' ').enumerate() {
-            grade(&mut results, &[alone(name, &at.to_string())], 1);
+            grade(&mut results, &[entry(name, &at.to_string())], 1);
         }
         let words = Vec::from_iter(same.split(' ').map(str::to_owned));
-        results.same = pairs(&words, &results.names()).unwrap();
+        results.same = same_pairs(&words, &results.names()).unwrap();
         grade(&mut results, &[], 0);
         assert_eq!(points(&results), expected, "{class}");
-        assert_eq!(owners::doubles(&results.take_uploads(), &results), [], "{class}");
+        assert_eq!(owners::duplicate_ids(&results.take_uploads(), &results), [], "{class}");
     }
 }
 
@@ -335,7 +337,7 @@ fn the_metadata_joins_students_by_id_or_address() {
             Student { name, id, email, participant: None }
         };
         let students = team.split(' ').map(student).collect();
-        Entry { students, ..alone(&format!("{team} (submission_{number})"), number) }
+        Entry { students, ..entry(&format!("{team} (submission_{number})"), number) }
     };
     for (earlier, later, rows) in [
         ("Doe,1,doe@x", "Doe,1,roe@x", 1),
@@ -355,17 +357,17 @@ fn the_metadata_joins_students_by_id_or_address() {
 }
 
 #[test]
-fn the_usual_name_of_an_archive_takes_no_grade_from_other_code() {
-    let refusal = |name, code| {
+fn a_default_archive_name_cannot_replace_a_grade() {
+    let rejection = |name, code| {
         let mut saved = Results::default();
-        grade(&mut saved, &[alone(name, "1")], 1);
-        saved.refuse_nameless(&[alone(name, code)]).err().map(|error| error.to_string())
+        grade(&mut saved, &[entry(name, "1")], 1);
+        saved.reject_anonymous(&[entry(name, code)]).err().map(|error| error.to_string())
     };
     for name in ["lab2-handin", "lab3a-handin (1)", "labmr-handin", "raft-handin-2"] {
-        assert!(refusal(name, "2").unwrap().starts_with(&format!("{name} names no student")));
-        assert_eq!(refusal(name, "1"), None);
+        assert!(rejection(name, "2").unwrap().starts_with(&format!("{name} names no student")));
+        assert_eq!(rejection(name, "1"), None);
     }
     for name in ["ann-handin", "lab2-handin-ann", "lab2-handin-55012", "ann_12_34_lab2-handin"] {
-        assert_eq!(refusal(name, "2"), None);
+        assert_eq!(rejection(name, "2"), None);
     }
 }

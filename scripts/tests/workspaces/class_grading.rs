@@ -1,4 +1,4 @@
-//! A class as it arrives, on machines with faults.
+//! Tests grading a whole class, with messy uploads, late students and a broken sandbox.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -10,10 +10,10 @@ use serde_json::Value;
 use crate::kit;
 use crate::submissions::{Submissions, lab};
 
-const QUICKLY: [&str; 5] = ["initial_election_2A", "--seeds", "2", "--real", "0"];
+const QUICK_ARGS: [&str; 5] = ["initial_election_2A", "--seeds", "2", "--real", "0"];
 
 /// The real rand 0.10 has no `thread_rng`. The macros must do without `unsafe`.
-const ONLY_WITH_FACADES: &str = "
+const FACADE_ONLY_CODE: &str = "
 lazy_static::lazy_static! { static ref ONE: u8 = 1; }
 thread_local! { static TWO: u8 = const { 2 }; }
 pub fn ordinary(numbers: crossbeam_channel::Receiver<u8>) {
@@ -46,7 +46,7 @@ fn every_entry_gets_a_grade_or_a_reason() {
         (output.status.code(), report.unwrap_or_else(|_| panic!("{output:?}")))
     };
     let grade = |more: &[&str], json| {
-        run(&[&["grade", "--all", folder.to_str().unwrap()], &QUICKLY[..], more].concat(), json)
+        run(&[&["grade", "--all", folder.to_str().unwrap()], &QUICK_ARGS[..], more].concat(), json)
     };
 
     let (status, first) = grade(&["--shard", "1/2"], "1.json");
@@ -86,7 +86,7 @@ fn a_late_student_joins_the_grades_of_the_class() {
 }
 
 /// Checks the grader with a script in front of bubblewrap. Returns the status and the messages.
-fn check_with(script: &str) -> (Option<i32>, String) {
+fn check_with_bwrap_shim(script: &str) -> (Option<i32>, String) {
     let folder = tempfile::tempdir().unwrap();
     let (program, search) = (folder.path().join("bwrap"), std::env::var("PATH").unwrap());
     fs::write(
@@ -96,7 +96,7 @@ fn check_with(script: &str) -> (Option<i32>, String) {
     .unwrap();
     fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
     let path = format!("{}:{search}", folder.path().display());
-    let output = lab(&[&["check"], &QUICKLY[..]].concat(), |lab| _ = lab.env("PATH", path));
+    let output = lab(&[&["check"], &QUICK_ARGS[..]].concat(), |lab| _ = lab.env("PATH", path));
     (output.status.code(), String::from_utf8(output.stderr).unwrap())
 }
 
@@ -104,10 +104,10 @@ fn check_with(script: &str) -> (Option<i32>, String) {
 fn a_broken_sandbox_stops_the_grader_and_an_old_one_works() {
     let fails_at =
         |word| format!("case \"$*\" in *{word}*) echo 'bwrap: refused' >&2; exit 1; esac");
-    let (status, messages) = check_with(&fails_at("--size"));
+    let (status, messages) = check_with_bwrap_shim(&fails_at("--size"));
     assert_eq!(status, Some(0), "{messages}");
     for word in ["--offline", "--exact"] {
-        let (status, messages) = check_with(&fails_at(word));
+        let (status, messages) = check_with_bwrap_shim(&fails_at(word));
         assert_eq!(status, Some(2), "{messages}");
         assert!(
             messages.contains("own solution fails here") && messages.contains("bwrap: refused")
@@ -148,7 +148,7 @@ fn submit_checks_the_rules_and_writes_what_the_grader_reads() {
         assert!(messages.ends_with(rule) && !workspace.join(archive).exists(), "{messages}");
         edit("raft/src/lib.rs", &|text| text.replace(code, ""));
     }
-    edit("raft/src/lib.rs", &|text| text + ONLY_WITH_FACADES);
+    edit("raft/src/lib.rs", &|text| text + FACADE_ONLY_CODE);
     let output = submit();
     assert!(output.status.success(), "{output:?}");
     let messages = String::from_utf8(output.stderr).unwrap();
@@ -158,5 +158,5 @@ fn submit_checks_the_rules_and_writes_what_the_grader_reads() {
     assert!(messages.contains("lab2a-handin.zip still has your earlier code\n"), "{messages}");
     fs::create_dir_all(class.folder()).unwrap();
     fs::copy(workspace.join(archive), class.folder().join("ann.zip")).unwrap();
-    assert_eq!(points(&class.grade(&QUICKLY)), ["ann 4.0"]);
+    assert_eq!(points(&class.grade(&QUICK_ARGS)), ["ann 4.0"]);
 }

@@ -17,10 +17,10 @@ use crate::lab::handin::submission::{self, Submission};
 use crate::lab::handin::{archive, submit};
 use handout::edition::Edition;
 
-/// The files that systems put into every folder. Names with a dot in front are such files too.
-const OF_SYSTEMS: [&str; 3] = ["__MACOSX", "Thumbs.db", "desktop.ini"];
+/// Files that operating systems add to folders. Dotfiles are skipped too.
+const SYSTEM_FILES: [&str; 3] = ["__MACOSX", "Thumbs.db", "desktop.ini"];
 
-/// What one call grades.
+/// The submissions that one `lab grade` command grades.
 #[derive(Debug, Default)]
 pub(super) struct Download {
     pub(super) entries: Vec<Entry>,
@@ -50,43 +50,43 @@ impl Entry {
 }
 
 /// Returns the submission at a path. If `all` is true, returns the submissions in this folder or
-/// archive, sorted by name. `own` are the files of the grader, which may be in the folder too.
-pub(super) fn find(path: &Path, all: bool, own: &[&PathBuf]) -> Result<Download> {
+/// archive, sorted by name. `ignored` are the files of the grader, which may be in the folder too.
+pub(super) fn find(path: &Path, all: bool, ignored: &[&PathBuf]) -> Result<Download> {
     let full = path.canonicalize().with_context(|| cannot("read", path))?;
     if !all {
-        let name = short(&file_name(&full)).to_owned();
+        let name = stem(&file_name(&full)).to_owned();
         let students = Vec::from_iter(downloads::owner(&name, &[]));
         let entries = vec![Entry { name, students, code: Submission::open(&full) }];
         return Ok(Download { entries, ..Download::default() });
     }
     let unpacked = full.is_file().then(|| unpack(path)).transpose()?;
     let mut folder = unpacked.as_ref().map_or(path, TempDir::path).to_owned();
-    let mut paths = list(&folder, own)?;
+    let mut paths = list_entries(&folder, ignored)?;
     let mut is_packed = unpacked.is_some();
     while let [only] = &paths[..]
-        && (only.join(downloads::METADATA).is_file() || is_packed && is_class(only))
+        && (only.join(downloads::METADATA_FILE).is_file() || is_packed && is_class_folder(only))
     {
         is_packed = false;
         folder = only.clone();
-        paths = list(&folder, own)?;
+        paths = list_entries(&folder, ignored)?;
     }
-    let lists = [downloads::METADATA, downloads::METADATA_TABLE];
+    let lists = [downloads::METADATA_FILE, downloads::METADATA_CSV];
     paths.retain(|path| !lists.iter().any(|list| path.ends_with(list)));
     if paths.is_empty() {
         let path = printing::escaped_name(path);
         bail!("{path} is empty: --all needs a folder or archive for each student");
     }
-    read(&folder, &paths)
+    read_download(&folder, &paths)
 }
 
 /// Reads these entries of a folder, and Gradescope's metadata if the folder has it.
-fn read(folder: &Path, paths: &[PathBuf]) -> Result<Download> {
-    let metadata = folder.join(downloads::METADATA);
-    let teams = downloads::teams(&metadata).with_context(|| cannot("read", &metadata))?;
+fn read_download(folder: &Path, paths: &[PathBuf]) -> Result<Download> {
+    let metadata = folder.join(downloads::METADATA_FILE);
+    let teams = downloads::read_teams(&metadata).with_context(|| cannot("read", &metadata))?;
     let mut inventory = Inventory::from_iter(paths.iter().map(|it| (file_name(it), Vec::new())));
     inventory.extend(teams.iter().map(|(folder, team)| (folder.clone(), team.submitters.clone())));
-    let mut entries = by_student(paths, &mut inventory);
-    rename(&mut entries, &teams);
+    let mut entries = group_attempts(paths, &mut inventory);
+    assign_names(&mut entries, &teams);
     entries.sort_by(|one, other| one.name.cmp(&other.name));
     let mut export = None;
     if !teams.is_empty() {
@@ -107,7 +107,7 @@ fn unpack(download: &Path) -> Result<TempDir> {
 }
 
 /// Returns whether the only entry of an archive is the folder of the class, and not of a student.
-fn is_class(path: &Path) -> bool {
+fn is_class_folder(path: &Path) -> bool {
     let mut entries = fs::read_dir(path).into_iter().flatten().flatten();
     // Only Canvas has ids in its names, and it has no folders.
     path.is_dir()
@@ -116,28 +116,29 @@ fn is_class(path: &Path) -> bool {
 }
 
 /// Returns the entries of a folder, without the files of the system and of the grader.
-fn list(folder: &Path, own: &[&PathBuf]) -> Result<Vec<PathBuf>> {
+fn list_entries(folder: &Path, ignored: &[&PathBuf]) -> Result<Vec<PathBuf>> {
     let paths = fs::read_dir(folder)
         .and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>());
     let mut paths = paths.with_context(|| cannot("read", folder))?;
     paths.sort();
     paths.retain(|path| {
         let name = file_name(path);
-        let is_own = |own: &&PathBuf| same_file::is_same_file(own, path).unwrap_or(false);
+        let is_own = |ignored: &&PathBuf| same_file::is_same_file(ignored, path).unwrap_or(false);
         let is_backup = name.contains(".~") && name.ends_with('~');
-        let is_hidden = name.starts_with(if name.contains(downloads::MOODLE) { "._" } else { "." });
-        let is_other = is_hidden || is_backup || OF_SYSTEMS.contains(&&*name);
+        let is_hidden =
+            name.starts_with(if name.contains(downloads::MOODLE_MARKER) { "._" } else { "." });
+        let is_other = is_hidden || is_backup || SYSTEM_FILES.contains(&&*name);
         if is_other {
-            skip(&name, "it is a file of the system");
+            warn_skipped(&name, "it is a file of the system");
         }
         // Comparing a named pipe would open it.
-        !is_other && !((path.is_dir() || path.is_file()) && own.iter().any(is_own))
+        !is_other && !((path.is_dir() || path.is_file()) && ignored.iter().any(is_own))
     });
     Ok(paths)
 }
 
 /// Returns each attempt of each student.
-fn by_student(paths: &[PathBuf], inventory: &mut Inventory) -> Vec<Entry> {
+fn group_attempts(paths: &[PathBuf], inventory: &mut Inventory) -> Vec<Entry> {
     let names: Vec<String> = paths.iter().map(|path| file_name(path)).collect();
     let mut attempts: BTreeMap<_, Vec<Entry>> = BTreeMap::new();
     let mut entries = Vec::new();
@@ -149,22 +150,22 @@ fn by_student(paths: &[PathBuf], inventory: &mut Inventory) -> Vec<Entry> {
             continue;
         };
         // Canvas numbers each file, so its names do not say which files came together.
-        let time = downloads::position(name).filter(|_| student.id.is_none());
+        let time = downloads::sequence_number(name).filter(|_| student.id.is_none());
         attempts.entry((student.clone(), time)).or_default().push(entry);
     }
-    entries.extend(attempts.into_values().flat_map(|files| with_code(files, inventory)));
+    entries.extend(attempts.into_values().flat_map(|files| select_code_files(files, inventory)));
     entries
 }
 
 /// Returns those of a student's files that have code, or else one that should have it.
-fn with_code(mut files: Vec<Entry>, inventory: &mut Inventory) -> Vec<Entry> {
+fn select_code_files(mut files: Vec<Entry>, inventory: &mut Inventory) -> Vec<Entry> {
     let has_code = |entry: &Entry| entry.code.as_ref().is_ok_and(|code| !code.labs.is_empty());
     let is_archive = |it: &Entry| downloads::archive_stem(&it.name).is_some();
     files.sort_by_key(|it| (!has_code(it), !is_archive(it), it.name.ends_with(".txt")));
     let title = |it: &Entry| Some(downloads::attachment(&it.name)?.base_title());
     let titles = BTreeSet::from_iter(files.iter().filter(|it| has_code(it)).filter_map(title));
     // In names such as `cs_6824_1001_ann`, each title is a different student.
-    let is_one_student = titles.len() == 1 || titles.iter().any(|it| submit::is_usual_name(it));
+    let is_one_student = titles.len() == 1 || titles.iter().any(|it| submit::is_default_name(it));
     let mut chosen = vec![files.remove(0)];
     let is_canvas = chosen[0].students[0].id.is_some();
     for other in files {
@@ -184,30 +185,29 @@ fn with_code(mut files: Vec<Entry>, inventory: &mut Inventory) -> Vec<Entry> {
             best.code = Err(anyhow!("has both {} and {}: keep one of them", best.name, other.name));
             inventory.remove(&other.name);
         } else {
-            skip(&other.name, "it came with a submission, and has no code");
+            warn_skipped(&other.name, "it came with a submission, and has no code");
             inventory.remove(&other.name);
         }
     }
     chosen
 }
 
-/// Removes the endings of archives where the names stay different, and adds the names that
-/// Gradescope has for its folders.
-fn rename(entries: &mut [Entry], teams: &BTreeMap<String, Team>) {
+/// Strips archive extensions where names stay unique, and adds Gradescope's student names.
+fn assign_names(entries: &mut [Entry], teams: &BTreeMap<String, Team>) {
     let names: Vec<String> = entries.iter().map(|entry| entry.name.clone()).collect();
     for (entry, name) in entries.iter_mut().zip(&names) {
-        let is_twin =
-            |other: &String| other != name && [&**other, short(other)].contains(&short(name));
+        let collides =
+            |other: &String| other != name && [&**other, stem(other)].contains(&stem(name));
         if let Some(team) = teams.get(name) {
             entry.name = team.name(name);
             entry.students.clone_from(&team.submitters);
-        } else if !names.iter().any(is_twin) {
-            short(name).clone_into(&mut entry.name);
+        } else if !names.iter().any(collides) {
+            stem(name).clone_into(&mut entry.name);
         }
     }
 }
 
-fn skip(name: &str, reason: &str) {
+fn warn_skipped(name: &str, reason: &str) {
     printing::error_line!("warning: {name} is skipped: {reason}");
 }
 
@@ -215,12 +215,12 @@ fn file_name(path: &Path) -> String {
     printing::escaped_name(path.file_name().unwrap_or(path.as_os_str())).into_owned()
 }
 
-fn short(name: &str) -> &str {
+fn stem(name: &str) -> &str {
     archive::stem(name).unwrap_or(name)
 }
 
 /// Returns the year that most workspaces have. One student cannot choose other tests in this way.
-pub(super) fn year(entries: &[Entry]) -> Option<u16> {
+pub(super) fn most_common_year(entries: &[Entry]) -> Option<u16> {
     let years = || entries.iter().filter_map(|entry| entry.code.as_ref().ok()?.year);
     let known = years().filter(|year| Edition::of(*year).is_ok());
     known.min_by_key(|year| Reverse((years().filter(|other| other == year).count(), *year)))
@@ -229,12 +229,12 @@ pub(super) fn year(entries: &[Entry]) -> Option<u16> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::lab::grader::csv_report;
     use crate::lab::grader::results::{Fault, Results};
-    use crate::lab::grader::sheet;
     use crate::lab::handin::submission::tests::items;
 
     /// Returns the archive of a student whose code is this text.
-    fn handin(code: &str) -> Vec<u8> {
+    fn zipped(code: &str) -> Vec<u8> {
         archive::zip(&items(&[("kvsrv/src/lib.rs", code.as_bytes())]))
     }
 
@@ -243,14 +243,14 @@ mod tests {
     #[track_caller]
     fn assert_rows(files: &[(&str, &[u8])], expected: &[(&str, &str)]) {
         let scratch = tempfile::tempdir().unwrap();
-        let place = |name| scratch.path().join(name);
+        let path_of = |name| scratch.path().join(name);
         let mut files = items(files);
-        fs::write(place("download.zip"), archive::zip(&files)).unwrap();
-        files.iter().try_for_each(|file| file.write(&place("class"))).unwrap();
+        fs::write(path_of("download.zip"), archive::zip(&files)).unwrap();
+        files.iter().try_for_each(|file| file.write(&path_of("class"))).unwrap();
         files.iter_mut().for_each(|file| file.path = Path::new("class").join(&file.path));
-        fs::write(place("class.zip"), archive::zip(&files)).unwrap();
+        fs::write(path_of("class.zip"), archive::zip(&files)).unwrap();
         for name in ["class", "download.zip", "class.zip"] {
-            let entries = find(&place(name), true, &[]).unwrap().entries;
+            let entries = find(&path_of(name), true, &[]).unwrap().entries;
             let names = entries.iter().map(|entry| &*entry.name);
             assert_eq!(Vec::from_iter(names), Vec::from_iter(expected.iter().map(|row| row.0)));
             for (entry, (_, start)) in entries.into_iter().zip(expected) {
@@ -268,15 +268,15 @@ mod tests {
         assert_rows(
             &[
                 ("Lab_2_a_b_attempt_2026-03-01-23-00-00.txt", b"Name: A B (a_b)"),
-                ("Lab_2_a_b_attempt_2026-03-01-23-00-00_z.zip", &handin("first")),
+                ("Lab_2_a_b_attempt_2026-03-01-23-00-00_z.zip", &zipped("first")),
                 ("Lab_2_a_b_attempt_2026-03-02-10-00-00.txt", b"Name: A B (a_b)"),
                 ("Lab_2_a_b_attempt_2026-03-02-10-00-00_a.pdf", b"%PDF"),
-                ("Lab_2_a_b_attempt_2026-03-02-10-00-00_b.zip", &handin("second")),
+                ("Lab_2_a_b_attempt_2026-03-02-10-00-00_b.zip", &zipped("second")),
                 ("Lab_2_c_poging_2026-03-02-10-00-00.txt", b"Naam: C (c)"),
                 ("Lab_2_c_poging_2026-03-02-10-00-00_c.rar", b"Rar!"),
-                ("Lab_2_d_attempt_2026-03-02-10-00-00_1.zip", &handin("one")),
-                ("Lab_2_d_attempt_2026-03-02-10-00-00_2.zip", &handin("other")),
-                ("Lab_2_e_attempt_2026-03-02-10-00-00_1.zip", &handin("one")),
+                ("Lab_2_d_attempt_2026-03-02-10-00-00_1.zip", &zipped("one")),
+                ("Lab_2_d_attempt_2026-03-02-10-00-00_2.zip", &zipped("other")),
+                ("Lab_2_e_attempt_2026-03-02-10-00-00_1.zip", &zipped("one")),
                 ("Lab_2_e_attempt_2026-03-02-10-00-00_2.zip", b"PK"),
             ],
             &[
@@ -294,7 +294,7 @@ mod tests {
         let names = ["lab_2_copy_2026-03-02-10-00-00_ann", "lab_2_copy_2026-03-02-10-00-01_bob"];
         let [ann, bob] = names.map(|name| format!("{name}.zip"));
         assert_rows(
-            &[(&ann, &handin("ann")), (&bob, &handin("bob"))],
+            &[(&ann, &zipped("ann")), (&bob, &zipped("bob"))],
             &[(names[0], "ann"), (names[1], "bob")],
         );
     }
@@ -304,16 +304,16 @@ mod tests {
         assert_rows(
             &[
                 ("LATE_anon_x7Kp2_70_a.pdf", b"%PDF"),
-                ("LATE_anon_x7Kp2_71_b.zip", &handin("anonymous")),
-                ("ann_LATE_1234_9876_lab2-1.zip", &handin("ann")),
+                ("LATE_anon_x7Kp2_71_b.zip", &zipped("anonymous")),
+                ("ann_LATE_1234_9876_lab2-1.zip", &zipped("ann")),
                 ("ann_LATE_1234_9877_design_1_2.pdf", b"%PDF"),
-                ("ann_55_9878_lab2.zip", &handin("namesake")),
+                ("ann_55_9878_lab2.zip", &zipped("namesake")),
                 ("ann_55_9879_logs.zip", &archive::zip(&items(&[("log.txt", b"")]))),
                 ("ann_55_9880_cut.zip", b"PK"),
-                ("doe_57_9880_lab2.zip", &handin("before")),
-                ("roe_57_9881_lab2.zip", &handin("renamed")),
-                ("team_b_56_1_a.zip", &handin("one")),
-                ("team_b_56_2_b.zip", &handin("other")),
+                ("doe_57_9880_lab2.zip", &zipped("before")),
+                ("roe_57_9881_lab2.zip", &zipped("renamed")),
+                ("team_b_56_1_a.zip", &zipped("one")),
+                ("team_b_56_2_b.zip", &zipped("other")),
                 ("team_b_56_3_c/notes.txt", b"no code"),
             ],
             &[
@@ -341,7 +341,7 @@ mod tests {
             "cs_6824_1001_ann cs_6824_1002_bob cs_6824_1003_cy",
         ] {
             let files =
-                Vec::from_iter(class.split(' ').map(|it| (format!("{it}.zip"), handin(it))));
+                Vec::from_iter(class.split(' ').map(|it| (format!("{it}.zip"), zipped(it))));
             let files = Vec::from_iter(files.iter().map(|(name, code)| (&**name, &**code)));
             assert_rows(&files, &Vec::from_iter(class.split(' ').map(|name| (name, name))));
         }
@@ -364,7 +364,7 @@ submission_1:
 '
 "#;
         let folder = tempfile::tempdir().unwrap();
-        let list = folder.path().join(downloads::METADATA);
+        let list = folder.path().join(downloads::METADATA_FILE);
         fs::create_dir(folder.path().join("submission_1")).unwrap();
         fs::write(&list, metadata).unwrap();
         let Entry { name, students, .. } =
@@ -377,7 +377,7 @@ submission_1:
             team,,,not graded: empty,commit ,É Example,'007,e@example.com\n\
             team,,,not graded: empty,commit ,O'Sample with a name on two lines,12,\n\
             team,,,not graded: empty,commit ,'=Placeholder,,\n";
-        assert_eq!(String::from_utf8(sheet::csv(&results)).unwrap(), expected);
+        assert_eq!(String::from_utf8(csv_report::csv(&results)).unwrap(), expected);
 
         fs::write(&list, "submission_1:\n  :submitters: 'cut").unwrap();
         let error = format!("{:#}", find(folder.path(), true, &[]).unwrap_err());
@@ -386,16 +386,16 @@ submission_1:
 
     #[test]
     fn moodle_gives_a_row_with_and_without_folders() {
-        let ann = ("Änn B_7_assignsubmission_file/lab2.zip", &handin("ann")[..]);
+        let ann = ("Änn B_7_assignsubmission_file/lab2.zip", &zipped("ann")[..]);
         assert_rows(&[ann], &[("Änn B_7_assignsubmission_file", "ann")]);
         assert_rows(
             &[
                 ann,
                 ("Änn B_7_assignsubmission_onlinetext/onlinetext.html", b"<p>"),
                 ("Bo_8_assignsubmission_file_design.pdf", b"%PDF"),
-                ("Bo_8_assignsubmission_file_lab2.zip", &handin("bo")),
+                ("Bo_8_assignsubmission_file_lab2.zip", &zipped("bo")),
                 ("Bo_8_assignsubmission_onlinetext_onlinetext.html", b"<p>"),
-                ("Bo_9_assignsubmission_file_/lab2.zip", &handin("another")),
+                ("Bo_9_assignsubmission_file_/lab2.zip", &zipped("another")),
             ],
             &[
                 ("Bo_8_assignsubmission_file_lab2", "bo"),
@@ -426,7 +426,7 @@ submission_2:
             &[
                 ("assignment_5_export/submission_metadata.yml", metadata.as_bytes()),
                 ("assignment_5_export/submission_1/kvsrv/src/lib.rs", b"team"),
-                ("assignment_5_export/submission_2/lab2.zip", &handin("cy")),
+                ("assignment_5_export/submission_2/lab2.zip", &zipped("cy")),
                 ("assignment_5_export/submission_3/kvsrv/src/lib.rs", b"nobody"),
             ],
             &[
@@ -453,6 +453,6 @@ submission_2:
         let entries = find(top, true, &[&top.join("grades.csv")]).unwrap().entries;
         let names: Vec<_> = entries.iter().map(|entry| &*entry.name).collect();
         assert_eq!(names, ["al", "bob", "bob.zip", "cy.rar", "eve", "zoe"]);
-        assert_eq!(year(&entries), Some(2024));
+        assert_eq!(most_common_year(&entries), Some(2024));
     }
 }

@@ -1,4 +1,4 @@
-//! A CSV file that is written back with its own encoding, delimiter and line endings.
+//! Reads a CSV file, and writes it back with the same encoding, delimiter and line endings.
 
 use std::fs;
 use std::path::Path;
@@ -97,6 +97,6 @@ impl Table {
 }
 
 /// Returns the letters and digits of a heading, in lower case.
-pub(super) fn folded(heading: &str) -> String {
+pub(super) fn normalize(heading: &str) -> String {
     heading.to_lowercase().replace(|letter: char| !letter.is_alphanumeric(), "")
 }

@@ -1,4 +1,4 @@
-//! A copy of the workspace, in which bugs are planted.
+//! Copies the workspace into a temporary folder, and applies and reverts patches there.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,17 +15,17 @@ use handout::{git, sync};
 
 /// A copy of the workspace in a temporary folder. Dropping this value removes the folder.
 #[derive(Debug)]
-pub(crate) struct Tree {
+pub(crate) struct TempCopy {
     folder: TempDir,
 }
 
-impl Tree {
+impl TempCopy {
     /// Copies the files of a working tree into a new folder in `parent`.
     pub(crate) fn copy(root: &Path, parent: Option<&Path>) -> Result<Self> {
         let parent = parent.map_or_else(std::env::temp_dir, Path::to_owned);
         let folder = tempfile::Builder::new().prefix("bughunt-").tempdir_in(&parent);
         let folder = folder.with_context(|| cannot("create a folder in", &parent))?;
-        let tree = Tree { folder };
+        let tree = TempCopy { folder };
         fs::create_dir(tree.root()).with_context(|| cannot("create", &tree.root()))?;
         copies::copy_files(root, &tree.root())?;
         Ok(tree)
@@ -36,7 +36,6 @@ impl Tree {
         self.folder.path().join("tree")
     }
 
-    /// Returns the target folder.
     pub(crate) fn target(&self) -> PathBuf {
         self.folder.path().join("target")
     }
@@ -49,26 +48,24 @@ impl Tree {
 
     /// Copies the libraries that Cargo has built for another workspace, so that this
     /// tree need not build the dependencies again.
-    pub(crate) fn seed(&self, other: &Workspace) -> Result<()> {
+    pub(crate) fn reuse_build(&self, other: &Workspace) -> Result<()> {
         copies::seed(other, &self.workspace())
     }
 
-    /// Applies a patch.
-    pub(crate) fn plant(&self, patch: &str) -> Result<Planted> {
+    pub(crate) fn apply(&self, patch: &str) -> Result<AppliedPatch> {
         let mut originals = Vec::new();
-        for file in hunks::files(patch) {
+        for file in hunks::parse(patch) {
             let path = self.root().join(file.path);
             let contents = path.exists().then(|| fs::read(&path)).transpose();
             let contents = contents.with_context(|| cannot("read", &path))?;
             originals.push((path, contents));
         }
         git::apply(&self.root(), &[], patch).map_err(Error::msg)?;
-        Ok(Planted { originals })
+        Ok(AppliedPatch { originals })
     }
 
-    /// Makes a lasting folder equal to this copy. Only the files that differ are
-    /// written, so Cargo builds only these again.
-    pub(crate) fn keep(&self, folder: &Path) -> Result<()> {
+    /// Mirrors this copy to `folder`. Writes only changed files, so Cargo rebuilds only those.
+    pub(crate) fn sync_to(&self, folder: &Path) -> Result<()> {
         // Git lists the files, with those that a patch has added.
         git::run(&self.root(), ["init", "--quiet"], "").map_err(Error::msg)?;
         let mut items = Vec::new();
@@ -82,15 +79,15 @@ impl Tree {
     }
 }
 
-/// A patch in a copy.
-pub(crate) struct Planted {
+/// A patch that has been applied to a copy.
+pub(crate) struct AppliedPatch {
     /// The contents of its files before the patch. A new file has none.
     originals: Vec<(PathBuf, Option<Vec<u8>>)>,
 }
 
-impl Planted {
-    /// Takes the patch back. `git apply --reverse` might match in another place.
-    pub(crate) fn remove(self) -> Result<()> {
+impl AppliedPatch {
+    /// Restores the original files. `git apply --reverse` might match at a different line.
+    pub(crate) fn revert(self) -> Result<()> {
         for (path, contents) in self.originals {
             let restored = match contents {
                 Some(contents) => fs::write(&path, contents),

@@ -1,7 +1,7 @@
-//! Finds what a file of results would lose if it is written again.
+//! Detects the grades and manual edits that overwriting a results file would lose.
 //!
-//! Nothing shows who has typed a value. So all values count, except those that change while the
-//! grades stay the same: times, the commit of the kit, and the mark of a submission that waits.
+//! Any value may be a manual edit. So all values count, except those that change while the grades
+//! stay the same: times, the commit of the kit, and the mark of a pending submission.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,17 +11,16 @@ use serde_json::Value;
 use super::results::{Fault, Grade, Results};
 use crate::backup::has_added_field;
 use crate::files::is_ordinary;
-use crate::lab::options::Files;
+use crate::lab::options::Outputs;
 use crate::wording::counted;
 
-/// The field whose value is a submission's grade.
-const POINTS: &str = "points";
+const POINTS_FIELD: &str = "points";
 
 /// The owner of the values that belong to no submission.
-const NOBODY: &str = "the class";
+const CLASS_OWNER: &str = "the class";
 
-/// What stands before and after the parts of a line that do not count.
-const PASSING: [(&str, &str); 7] = [
+/// The delimiters around the parts of a line that the comparison ignores.
+const VOLATILE_DELIMITERS: [(&str, &str); 7] = [
     (" points in ", " s"),
     (" with the kit ", "."),
     ("<a href=\"#s", "\""),
@@ -33,12 +32,12 @@ const PASSING: [(&str, &str); 7] = [
 
 /// The values in a file, by submission and field. The rows of a team share their fields.
 #[derive(Default)]
-pub(super) struct Values(BTreeMap<String, BTreeMap<String, BTreeSet<String>>>);
+pub(super) struct StoredValues(BTreeMap<String, BTreeMap<String, BTreeSet<String>>>);
 
 /// Reads the text of a file. Returns `None` if it has a different format.
-type Reader = fn(&str) -> Option<Values>;
+type Parser = fn(&str) -> Option<StoredValues>;
 
-/// What a call grades.
+/// What an invocation grades.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Scope {
     /// Scripts use one file for one submission after the other.
@@ -49,24 +48,24 @@ pub(super) enum Scope {
 }
 
 /// Returns an error if a file has grades of more submissions than these, or of a different class.
-pub(super) fn refuse_fewer(files: &Files, names: &BTreeSet<&str>, scope: Scope) -> Result<()> {
+pub(super) fn check_overwrite(files: &Outputs, names: &BTreeSet<&str>, scope: Scope) -> Result<()> {
     if files.overwrite {
         return Ok(());
     }
-    let readers: [(_, Reader); 4] = [
-        (&files.json, in_json),
+    let readers: [(_, Parser); 4] = [
+        (&files.json, parse_json),
         // A sheet with semicolons or tabs has been saved by hand, and gets a backup.
         (&files.csv, |text| {
-            in_csv(text).filter(|_| !text.starts_with("name;") && !text.starts_with("name\t"))
+            parse_csv(text).filter(|_| !text.starts_with("name;") && !text.starts_with("name\t"))
         }),
-        (&files.junit, in_junit),
-        (&files.page, in_page),
+        (&files.junit, parse_junit),
+        (&files.page, parse_html),
     ];
     let checked = if scope == Scope::Shard { 1 } else { usize::MAX };
-    for (path, reader) in readers.into_iter().take(checked) {
+    for (path, parser) in readers.into_iter().take(checked) {
         let Some(path) = path.as_ref().filter(|path| is_ordinary(path)) else { continue };
         let text = reading::read_to_string(path).unwrap_or_default();
-        let values = reader(&text).unwrap_or_default();
+        let values = parser(&text).unwrap_or_default();
         let stored = BTreeSet::from_iter(values.owners().filter(|it| values.points(it).is_some()));
         let lost = Vec::from_iter(stored.difference(names));
         let is_other_class = scope == Scope::Class && lost.len() == stored.len();
@@ -85,9 +84,9 @@ pub(super) fn refuse_fewer(files: &Files, names: &BTreeSet<&str>, scope: Scope) 
 }
 
 /// Returns whose values differ in the new text, with the points if they are among them.
-pub(super) fn losses(reader: Reader, old: &str, new: &str) -> Option<Vec<String>> {
-    let old = reader(old)?;
-    let new = reader(new).unwrap_or_default();
+pub(super) fn losses(parser: Parser, old: &str, new: &str) -> Option<Vec<String>> {
+    let old = parser(old)?;
+    let new = parser(new).unwrap_or_default();
     let mut owners = Vec::new();
     for (owner, fields) in &old.0 {
         let is_kept = fields.iter().all(|(field, values)| match new.get(owner, field) {
@@ -106,9 +105,9 @@ pub(super) fn losses(reader: Reader, old: &str, new: &str) -> Option<Vec<String>
     Some(owners)
 }
 
-impl Values {
+impl StoredValues {
     fn add(&mut self, owner: &str, field: &str, value: impl ToString) {
-        let owner = if owner.is_empty() { NOBODY } else { owner };
+        let owner = if owner.is_empty() { CLASS_OWNER } else { owner };
         let fields = self.0.entry(owner.to_owned()).or_default();
         fields.entry(field.to_owned()).or_default().insert(value.to_string());
     }
@@ -118,25 +117,25 @@ impl Values {
     }
 
     fn owners(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str).filter(|owner| *owner != NOBODY)
+        self.0.keys().map(String::as_str).filter(|owner| *owner != CLASS_OWNER)
     }
 
     fn points(&self, owner: &str) -> Option<&String> {
-        self.get(owner, POINTS)?.iter().find(|points| !points.is_empty())
+        self.get(owner, POINTS_FIELD)?.iter().find(|points| !points.is_empty())
     }
 }
 
-/// The hash of the code is a value too: equal points may be those of another student.
-pub(super) fn in_json(text: &str) -> Option<Values> {
+/// Parses the JSON file. The code's hash counts too: a different student may have equal points.
+pub(super) fn parse_json(text: &str) -> Option<StoredValues> {
     let stored: Value = serde_json::from_str(text).ok()?;
     let results: Results = serde_json::from_str(text).ok()?;
     let known = serde_json::to_value(&results).ok()?;
-    let mut values = Values::default();
-    let mut owner_of_addition = has_added_field(&stored, &known).then_some(NOBODY);
+    let mut values = StoredValues::default();
+    let mut owner_of_addition = has_added_field(&stored, &known).then_some(CLASS_OWNER);
     let superseded = results.superseded.iter().flat_map(|upload| &upload.result);
     for grade in superseded.chain(&results.submissions) {
         let name = &grade.name;
-        values.add(name, POINTS, grade.points);
+        values.add(name, POINTS_FIELD, grade.points);
         values.add(name, "of", grade.of);
         values.add(name, "digest", &grade.digest);
         for remark in grade.remarks().chain(grade.tests.iter().flat_map(|test| &test.notes)) {
@@ -173,25 +172,25 @@ pub(super) fn in_json(text: &str) -> Option<Values> {
     Some(values)
 }
 
-/// Reads the sheet also as a spreadsheet saves it. An empty cell is a value: it may be cleared.
-pub(super) fn in_csv(text: &str) -> Option<Values> {
+/// Parses the CSV file, even if a spreadsheet has saved it. An empty cell may be an edit too.
+pub(super) fn parse_csv(text: &str) -> Option<StoredValues> {
     let delimiter = text.bytes().find(|byte| b",;\t".contains(byte))?;
     let mut file =
         csv::ReaderBuilder::new().delimiter(delimiter).flexible(true).from_reader(text.as_bytes());
     let columns = file.headers().ok()?.clone();
     let names = columns.iter().position(|column| column == "name")?;
-    let waits = format!("not graded: {}", Fault::Pending);
-    let mut values = Values::default();
+    let pending = format!("not graded: {}", Fault::Pending);
+    let mut values = StoredValues::default();
     for row in file.records() {
         let row = row.ok()?;
         let cells = Vec::from_iter(row.iter().map(|cell| cell.strip_prefix('\'').unwrap_or(cell)));
         let name = cells.get(names).copied().unwrap_or_default();
-        let is_waiting = cells.contains(&&*waits);
+        let is_waiting = cells.contains(&&*pending);
         for (at, &cell) in cells.iter().enumerate() {
             let column = columns.get(at).unwrap_or_default();
             let commit = cell.trim_end_matches(" with changes").strip_prefix("commit ");
             let is_commit = column == "kit" && commit.is_some_and(|hash| !hash.contains(' '));
-            if at == names || is_commit || is_waiting && (cell.is_empty() || cell == waits) {
+            if at == names || is_commit || is_waiting && (cell.is_empty() || cell == pending) {
                 continue;
             }
             match cell.replace(',', ".").parse::<f64>() {
@@ -203,14 +202,14 @@ pub(super) fn in_csv(text: &str) -> Option<Values> {
     Some(values)
 }
 
-pub(super) fn in_junit(text: &str) -> Option<Values> {
-    in_markup(text, |line| Some((between(line, "<testsuite name=\"", "\"")?, POINTS)))
+pub(super) fn parse_junit(text: &str) -> Option<StoredValues> {
+    parse_markup(text, |line| Some((between(line, "<testsuite name=\"", "\"")?, POINTS_FIELD)))
 }
 
-pub(super) fn in_page(text: &str) -> Option<Values> {
-    in_markup(text, |line| {
+pub(super) fn parse_html(text: &str) -> Option<StoredValues> {
+    parse_markup(text, |line| {
         if line.starts_with("<tr><td><a ") {
-            Some((between(line, "\">", "<")?, POINTS))
+            Some((between(line, "\">", "<")?, POINTS_FIELD))
         } else if line.starts_with("<h2 ") {
             let (start, _) = line.split_once('>')?.1.rsplit_once(" points in ")?;
             Some((start.rsplit_once(": ")?.0, ""))
@@ -221,9 +220,9 @@ pub(super) fn in_page(text: &str) -> Option<Values> {
 }
 
 /// Each line is a value. `start` returns the submission that a line starts, and the line's field.
-fn in_markup(text: &str, start: fn(&str) -> Option<(&str, &str)>) -> Option<Values> {
-    let waits = Fault::Pending.to_string();
-    let mut values = Values::default();
+fn parse_markup(text: &str, start: fn(&str) -> Option<(&str, &str)>) -> Option<StoredValues> {
+    let pending = Fault::Pending.to_string();
+    let mut values = StoredValues::default();
     let mut waiting = BTreeSet::new();
     let mut owner = String::new();
     for line in text.lines().map(str::trim) {
@@ -232,12 +231,12 @@ fn in_markup(text: &str, start: fn(&str) -> Option<(&str, &str)>) -> Option<Valu
             owner = quick_xml::escape::unescape(name).ok()?.into_owned();
             field = first;
         }
-        if line.ends_with(&waits) || line.contains(&format!("\"{waits}\"")) {
+        if line.ends_with(&pending) || line.contains(&format!("\"{pending}\"")) {
             waiting.insert(owner.clone());
         }
         // The end of a table follows whoever is last.
         if !["</table>", "</testsuites>"].contains(&line) {
-            values.add(&owner, field, lasting(line));
+            values.add(&owner, field, strip_volatile(line));
         }
     }
     values.0.retain(|owner, _| !waiting.contains(owner));
@@ -245,14 +244,13 @@ fn in_markup(text: &str, start: fn(&str) -> Option<(&str, &str)>) -> Option<Valu
 }
 
 /// Returns the losses of a student's report, whose file has the student's name.
-pub(super) fn of_report(old: &str, new: &str) -> Option<Vec<String>> {
-    old.lines().map(lasting).eq(new.lines().map(lasting)).then(Vec::new)
+pub(super) fn report_losses(old: &str, new: &str) -> Option<Vec<String>> {
+    old.lines().map(strip_volatile).eq(new.lines().map(strip_volatile)).then(Vec::new)
 }
 
-/// Returns a line without the parts that do not count.
-fn lasting(line: &str) -> String {
+fn strip_volatile(line: &str) -> String {
     let mut line = line.to_owned();
-    for (before, after) in PASSING {
+    for (before, after) in VOLATILE_DELIMITERS {
         if let Some(part) = between(&line, before, after) {
             line = line.replacen(&format!("{before}{part}"), before, 1);
         }

@@ -1,25 +1,23 @@
-//! Shares the machine among the submissions, and notices when it is too busy for a run in real
-//! time.
+//! Limits the grader's concurrency, and detects when the host is too busy for real-time runs.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Condvar, Mutex, RwLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// A thread that sleeps for this time, and wakes up as much too late, shows a busy machine.
-const NAP: Duration = Duration::from_millis(10);
+/// The host counts as busy if a sleep of this length takes twice as long.
+const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The number of runs in real time for each core. They mostly wait.
-const WAITING_PER_CORE: usize = 4;
+const REAL_TIME_RUNS_PER_CORE: usize = 4;
 
 /// What all runs and builds share.
 #[derive(Debug)]
 pub(super) struct Machine {
     pub(super) cores: usize,
-    /// The places for runs in real time.
-    pub(super) waiting: Slots,
+    pub(super) real_time_permits: Semaphore,
     /// Builds and runs share this lock, unless a run must be alone.
-    quiet: RwLock<()>,
+    exclusive: RwLock<()>,
     /// How often a thread has woken up too late.
     stalls: Arc<AtomicU64>,
 }
@@ -32,60 +30,60 @@ impl Machine {
         thread::spawn(move || {
             while let Some(stalls) = counter.upgrade() {
                 let start = Instant::now();
-                thread::sleep(NAP);
-                stalls.fetch_add((start.elapsed() > 2 * NAP).into(), Relaxed);
+                thread::sleep(PROBE_INTERVAL);
+                stalls.fetch_add((start.elapsed() > 2 * PROBE_INTERVAL).into(), Relaxed);
             }
         });
         Machine {
             cores,
-            waiting: Slots::new(WAITING_PER_CORE * cores),
-            quiet: RwLock::new(()),
+            real_time_permits: Semaphore::new(REAL_TIME_RUNS_PER_CORE * cores),
+            exclusive: RwLock::new(()),
             stalls,
         }
     }
 
-    /// Does some work beside other work. Also returns whether the machine was too busy meanwhile.
-    pub(super) fn beside<T>(&self, work: impl FnOnce() -> T) -> (T, bool) {
-        let _shared = self.quiet.read();
+    /// Runs `work` concurrently with other work. Also returns whether the host was busy meanwhile.
+    pub(super) fn run_shared<T>(&self, work: impl FnOnce() -> T) -> (T, bool) {
+        let _shared = self.exclusive.read();
         let before = self.stalls.load(Relaxed);
         (work(), self.stalls.load(Relaxed) > before)
     }
 
-    /// Does some work while the grader does nothing else.
-    pub(super) fn alone<T>(&self, work: impl FnOnce() -> T) -> T {
-        let _own = self.quiet.write();
+    /// Runs `work` while the grader does nothing else.
+    pub(super) fn run_exclusive<T>(&self, work: impl FnOnce() -> T) -> T {
+        let _own = self.exclusive.write();
         work()
     }
 }
 
-/// A number of places. They go to the threads in the order in which these have asked.
+/// A counting semaphore that grants permits in FIFO order.
 #[derive(Debug)]
-pub(super) struct Slots {
+pub(super) struct Semaphore {
     /// The number of the next ticket, and the first ticket that must wait.
     tickets: Mutex<(usize, usize)>,
     freed: Condvar,
 }
 
-/// A place, until it is dropped.
+/// A permit, which is released on drop.
 #[derive(Debug)]
-pub(super) struct Slot<'a>(&'a Slots);
+pub(super) struct Permit<'a>(&'a Semaphore);
 
-impl Slots {
+impl Semaphore {
     pub(super) fn new(count: usize) -> Self {
-        Slots { tickets: Mutex::new((0, count)), freed: Condvar::new() }
+        Semaphore { tickets: Mutex::new((0, count)), freed: Condvar::new() }
     }
 
-    /// Waits for a place.
-    pub(super) fn take(&self) -> Slot<'_> {
+    /// Blocks until a permit is available.
+    pub(super) fn acquire(&self) -> Permit<'_> {
         let mut tickets = self.tickets.lock().expect("no holder panics");
         let own = tickets.0;
         tickets.0 += 1;
         drop(self.freed.wait_while(tickets, |tickets| own >= tickets.1));
-        Slot(self)
+        Permit(self)
     }
 }
 
-impl Drop for Slot<'_> {
+impl Drop for Permit<'_> {
     fn drop(&mut self) {
         self.0.tickets.lock().expect("no holder panics").1 += 1;
         self.0.freed.notify_all();

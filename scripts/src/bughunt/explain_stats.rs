@@ -1,4 +1,4 @@
-//! `--explain`: how short `lab explain` makes the failures of planted bugs.
+//! `bughunt --explain` measures how far `lab explain` shrinks the failing runs of seeded bugs.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 
 use super::hunt::Hunter;
 use super::options::Options;
-use super::tree::Tree;
+use super::temp_copy::TempCopy;
 use super::{runners, unless_interrupted};
 use crate::catalogue::{self, Bug, Kind};
 use crate::explain::{Explanation, explain};
@@ -19,7 +19,7 @@ use crate::runner::{Clock, replay};
 use crate::shared_options::Explain;
 use crate::stdout;
 
-const HEAD: &str = "| bug | RPCs | faults | virtual s | tries |\n|---|---|---|---|---|\n";
+const TABLE_HEADER: &str = "| bug | RPCs | faults | virtual s | tries |\n|---|---|---|---|---|\n";
 
 /// Explains `count` bugs, one after the other, because each search uses all cores.
 pub(super) fn run(
@@ -29,25 +29,25 @@ pub(super) fn run(
     count: usize,
     stop: Stop,
 ) -> Result<()> {
-    let tree = Tree::copy(root, options.folder.as_deref())?;
-    tree.seed(&Workspace::at(root))?;
-    let (clean, seeds) = (BTreeMap::new(), options.seeds);
-    let hunter = Hunter { runners: runners(options, &stop)?, clean, seeds, limit: None };
+    let tree = TempCopy::copy(root, options.folder.as_deref())?;
+    tree.reuse_build(&Workspace::at(root))?;
+    let (clean_tests, seeds) = (BTreeMap::new(), options.seeds);
+    let hunter = Hunter { runners: runners(options, &stop)?, clean_tests, seeds, max_secs: None };
     let seconds = options.seconds.map_or(30, |seconds| seconds.ceil() as u64);
-    stdout::print(HEAD)?;
-    for bug in draw(bugs, count) {
-        let planted = tree.plant(&bug.text)?;
-        let cells = cells(&hunter, &tree.workspace(), &bug, seconds);
+    stdout::print(TABLE_HEADER)?;
+    for bug in sample_bugs(bugs, count) {
+        let applied = tree.apply(&bug.text)?;
+        let cells = explain_bug(&hunter, &tree.workspace(), &bug, seconds);
         let cells = unless_interrupted(&stop, Ok(cells))?;
         let cells = cells.unwrap_or_else(|error| format!("{error:#} | | |"));
         stdout::print(format!("| {} | {cells} |\n", bug.name))?;
-        planted.remove()?;
+        applied.revert()?;
     }
     Ok(())
 }
 
 /// Chooses the safety bugs. The same catalogue always gives the same choice.
-fn draw(mut bugs: Vec<Bug>, count: usize) -> Vec<Bug> {
+fn sample_bugs(mut bugs: Vec<Bug>, count: usize) -> Vec<Bug> {
     bugs.retain(|bug| bug.kind == Kind::Safety);
     catalogue::shuffle(&mut bugs, "explain");
     let (mut plain, mut others): (Vec<_>, Vec<_>) =
@@ -59,10 +59,10 @@ fn draw(mut bugs: Vec<Bug>, count: usize) -> Vec<Bug> {
     plain
 }
 
-/// Explains a planted bug, and returns its cells of the table.
-fn cells(hunter: &Hunter, workspace: &Workspace, bug: &Bug, seconds: u64) -> Result<String> {
+/// Explains a seeded bug, and returns its cells of the table.
+fn explain_bug(hunter: &Hunter, workspace: &Workspace, bug: &Bug, seconds: u64) -> Result<String> {
     let all = workspace.tests(&Vec::from_iter(workspace.metadata()?.tested(&bug.package)))?;
-    let (test, seed) = hunter.failure(&all)?.context("no test fails")?;
+    let (test, seed) = hunter.find_failure(&all)?.context("no test fails")?;
     let named = Vec::from_iter(all.iter().filter(|one| one.name() == test).cloned());
     let output = Path::new("bundles/stories").join(&bug.name);
     let options = Explain {

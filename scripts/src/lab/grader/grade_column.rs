@@ -1,25 +1,25 @@
-//! The grade column of a roster: its position, its scale, and the meaning of its cells.
+//! Finds the grade column of a roster, determines its scale, and parses its cells.
 
 use std::collections::BTreeMap;
 
 use anyhow::{Result, bail, ensure};
 use printing::error_line;
 
+use super::csv_table::{Table, normalize};
 use super::results::Grade;
 use super::roster::{Field, Roster};
-use super::table::{Table, folded};
 
 /// What these platforms write between the name of a column and its maximum, in lower case.
-const BLACKBOARD: &str = " [total pts:";
-const BRIGHTSPACE: &str = " points grade <numeric maxpoints:";
+const BLACKBOARD_MARKER: &str = " [total pts:";
+const BRIGHTSPACE_MARKER: &str = " points grade <numeric maxpoints:";
 
-/// The folded headings of the grade column if `--column` is absent.
+/// The normalized headings of the grade column if `--column` is absent.
 const DEFAULT_NAMES: [&str; 4] = ["grade", "points", "score", "totalscore"];
 
-/// The folded headings of columns that cannot have a maximum.
+/// The normalized headings of columns that cannot have a maximum.
 const TEXT_HEADINGS: [&str; 6] = ["section", "status", "comment", "comments", "notes", "feedback"];
 
-/// Folded headings that identify a platform's file even if it has no maximum.
+/// Normalized headings that identify a platform's file even if it has no maximum.
 const PLATFORM_HEADINGS: [&str; 7] = [
     "sisuserid",
     "sisloginid",
@@ -48,18 +48,18 @@ impl Column {
         let headings = roster.table.headings();
         let width = headings.len();
         let has_maximums = roster.points_possible.is_some()
-            || headings.iter().any(|it| split_heading(it).is_some() || maximum_of(it).is_some());
+            || headings.iter().any(|it| split_heading(it).is_some() || assignment_of(it).is_some());
         let is_canvas = headings[0] == "Student" && headings.iter().any(|it| title(it) != it);
         // Blackboard translates its headings, but always appends the column's number.
         let is_export = has_maximums
             || headings.iter().any(|it| it.contains("] |") || it.ends_with(" (Percentage)"))
             || is_canvas
-            || headings.iter().any(|it| PLATFORM_HEADINGS.contains(&&*folded(it)));
+            || headings.iter().any(|it| PLATFORM_HEADINGS.contains(&&*normalize(it)));
         // A platform would turn a mistyped name into a new assignment.
         let index = find_or_add(&mut roster.table, name, !has_maximums)?;
         let mut scales = BTreeMap::new();
         for &row in &roster.students {
-            let (text, display) = maximum(roster, row, index);
+            let (text, display) = cell_maximum(roster, row, index);
             let scale = Scale::new(text, &roster.table)?;
             let checked = match (scale.maximum, &*display.to_lowercase()) {
                 (None, _) if is_export && index < width => Err("the roster gives no maximum"),
@@ -80,12 +80,12 @@ fn find_or_add(table: &mut Table, name: Option<&str>, may_add: bool) -> Result<u
         Some(name) => {
             [&*headings[*at], title(&headings[*at])].contains(&&*name.trim().to_lowercase())
         }
-        None => DEFAULT_NAMES.contains(&&*folded(&headings[*at])),
+        None => DEFAULT_NAMES.contains(&&*normalize(&headings[*at])),
     });
     let has_scale = ["identifier", "scale"].iter().all(|word| headings.iter().any(|it| it == word));
     ensure!(!has_scale, "the assignment has a scale: set its grade type to points");
     match found[..] {
-        [column] if Field::of(&headings[column]).is_none() => Ok(column),
+        [column] if Field::from_heading(&headings[column]).is_none() => Ok(column),
         [] if may_add => {
             for row in table.header..table.rows.len() {
                 table.get_mut(row, headings.len()).clear();
@@ -96,8 +96,9 @@ fn find_or_add(table: &mut Table, name: Option<&str>, may_add: bool) -> Result<u
             Ok(headings.len())
         }
         _ => {
-            let others =
-                Vec::from_iter(table.headings().iter().filter(|it| Field::of(it).is_none()));
+            let others = Vec::from_iter(
+                table.headings().iter().filter(|it| Field::from_heading(it).is_none()),
+            );
             bail!("--column must name exactly one of {others:?}")
         }
     }
@@ -106,30 +107,31 @@ fn find_or_add(table: &mut Table, name: Option<&str>, may_add: bool) -> Result<u
 /// Splits a heading that contains a maximum into title, maximum and Blackboard's display format.
 fn split_heading(heading: &str) -> Option<[&str; 3]> {
     let lower = heading.to_ascii_lowercase();
-    let (at, marker) =
-        [BLACKBOARD, BRIGHTSPACE].iter().find_map(|it| Some((lower.find(it)?, it)))?;
+    let (at, marker) = [BLACKBOARD_MARKER, BRIGHTSPACE_MARKER]
+        .iter()
+        .find_map(|it| Some((lower.find(it)?, it)))?;
     let rest = heading[at + marker.len()..].split([']', '>']).next()?.trim();
     let (maximum, display) = rest.split_once(' ').unwrap_or((rest, ""));
-    Some([&heading[..at], maximum, if *marker == BLACKBOARD { display } else { "" }])
+    Some([&heading[..at], maximum, if *marker == BLACKBOARD_MARKER { display } else { "" }])
 }
 
 /// Returns a heading without what a platform appends to the name of an assignment.
 fn title(heading: &str) -> &str {
     match (split_heading(heading), heading.rsplit_once(" (")) {
         (Some([title, ..]), _) => title,
-        (_, Some((title, id))) if folded(id).parse::<u64>().is_ok() => title,
+        (_, Some((title, id))) if normalize(id).parse::<u64>().is_ok() => title,
         _ => heading,
     }
 }
 
 /// If a column has maximums, returns their assignment, which is empty in a file with only one.
-fn maximum_of(heading: &str) -> Option<String> {
-    let heading = folded(heading);
+fn assignment_of(heading: &str) -> Option<String> {
+    let heading = normalize(heading);
     heading.strip_suffix("maxpoints").or(heading.strip_suffix("maximumgrade")).map(str::to_owned)
 }
 
 /// Returns the maximum of a cell and its display format. Both may be empty.
-fn maximum(
+fn cell_maximum(
     Roster { table, points_possible, .. }: &Roster,
     row: usize,
     column: usize,
@@ -147,25 +149,25 @@ fn maximum(
 /// Returns the number in a heading such as Sakai's `Lab 2 [100]`.
 fn bracketed_maximum(heading: &str) -> Option<&str> {
     let (_, text) = heading.trim().strip_suffix(']')?.rsplit_once('[')?;
-    number(text).map(|_| text)
+    parse_number(text).map(|_| text)
 }
 
 /// Finds the maximums of a grade column, unless they could belong to a different one.
 fn maximum_column(headings: &[String], column: usize) -> Option<usize> {
-    let name = folded(&headings[column]);
-    let is_named = headings.iter().any(|it| maximum_of(it).as_ref() == Some(&name));
+    let name = normalize(&headings[column]);
+    let is_named = headings.iter().any(|it| assignment_of(it).as_ref() == Some(&name));
     let assignment = if is_named { &name } else { "" };
     let mut found = Vec::from_iter(0..headings.len());
-    found.retain(|at| maximum_of(&headings[*at]).as_deref() == Some(assignment));
+    found.retain(|at| assignment_of(&headings[*at]).as_deref() == Some(assignment));
     if found.contains(&(column + 1)) {
         return Some(column + 1);
     }
     let [only] = found[..] else { return None };
     let is_own = match headings[..only].last() {
-        Some(before) if is_named => folded(before) != name,
+        Some(before) if is_named => normalize(before) != name,
         Some(before) => {
-            Field::of(before).is_some()
-                || TEXT_HEADINGS.contains(&&*folded(before))
+            Field::from_heading(before).is_some()
+                || TEXT_HEADINGS.contains(&&*normalize(before))
                 || DEFAULT_NAMES.contains(&&*name)
         }
         None => true,
@@ -183,7 +185,7 @@ pub(super) struct Scale {
 impl Scale {
     fn new(text: &str, table: &Table) -> Result<Self> {
         let text = without_thousands(text);
-        let number = number(&text).filter(|it| (0.0..1e9).contains(it));
+        let number = parse_number(&text).filter(|it| (0.0..1e9).contains(it));
         let may_be_thousands = text.split_once(',').is_some_and(|(_, digits)| digits.len() == 3);
         if !text.is_empty() && number.is_none() || may_be_thousands {
             bail!("the maximum of the grade column is {text:?}, not a number such as 100 or 12.5");
@@ -226,12 +228,12 @@ impl Cell {
         match value {
             "ex" | "excused" | "exempt" => Cell::Excused,
             _ if PLACEHOLDERS.contains(&value) => Cell::Empty,
-            _ => number(value).map_or(Cell::Text, Cell::Grade),
+            _ => parse_number(value).map_or(Cell::Text, Cell::Grade),
         }
     }
 }
 
-fn number(text: &str) -> Option<f64> {
+fn parse_number(text: &str) -> Option<f64> {
     without_thousands(text).replace(',', ".").parse().ok().filter(|it: &f64| it.is_finite())
 }
 

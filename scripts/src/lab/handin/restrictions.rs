@@ -1,4 +1,4 @@
-//! The rules for a student's code, which `lab grade` and `lab submit` share.
+//! Restricts student code to safe Rust and the allowed crates, for `lab grade` and `lab submit`.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -9,17 +9,16 @@ use super::submission::Submission;
 use handout::contents::Item;
 use handout::{manifest, sync};
 
-/// In front of each root file of a student's code. Without unsafe code, a program cannot
-/// read the memory of the tester or run before the tests. This text is no line of its own,
-/// so that the line numbers in messages stay.
-const NO_UNSAFE: &str = "#![forbid(unsafe_code)] ";
+/// Prepended to each crate root of a student. Without unsafe code, it cannot read the tester's
+/// memory or run before the tests. There is no newline, so line numbers stay the same.
+const FORBID_UNSAFE: &str = "#![forbid(unsafe_code)] ";
 
-/// How the compiler says that it does not know a crate.
-const UNKNOWN_CRATE: [&str; 3] = ["unlinked crate", "can't find crate", "no external crate"];
+const UNKNOWN_CRATE_MESSAGES: [&str; 3] =
+    ["unlinked crate", "can't find crate", "no external crate"];
 
 /// Writes a workspace with the files of a handout and a student's code for these labs. A lab
 /// without code keeps its skeleton. Returns the files.
-pub(in crate::lab) fn write(
+pub(in crate::lab) fn write_workspace(
     folder: &Path,
     handout: &[Item],
     code: &Submission,
@@ -35,7 +34,7 @@ pub(in crate::lab) fn write(
         kept.iter().any(|kit| kit.path.starts_with(path) || path.starts_with(&kit.path))
     };
     let own = own().filter(|(path, _)| !clashes(path)).map(|(path, text)| Item {
-        contents: without_unsafe(path, text),
+        contents: forbid_unsafe(path, text),
         path: path.clone(),
         is_students: true,
         is_program: false,
@@ -45,8 +44,7 @@ pub(in crate::lab) fn write(
     Ok(items)
 }
 
-/// Returns the crates that the code of a lab may use.
-pub(in crate::lab) fn crates(handout: &[Item], lab: &str) -> Vec<String> {
+pub(in crate::lab) fn allowed_crates(handout: &[Item], lab: &str) -> Vec<String> {
     let path = Path::new(lab).join("Cargo.toml");
     let manifest = handout.iter().find(|item| item.path == path);
     manifest.map(|item| manifest::crates(&item.contents)).unwrap_or_default()
@@ -54,26 +52,25 @@ pub(in crate::lab) fn crates(handout: &[Item], lab: &str) -> Vec<String> {
 
 /// Returns the first line of the report about a lab that does not compile. It names the rule that
 /// the code may have broken.
-pub(in crate::lab) fn headline(handout: &[Item], lab: &str, messages: &str) -> String {
+pub(in crate::lab) fn error_headline(handout: &[Item], lab: &str, messages: &str) -> String {
     let rule = if messages.contains("forbid(unsafe_code)") && messages.contains("`unsafe") {
         "; the code must not be unsafe".to_owned()
-    } else if UNKNOWN_CRATE.iter().any(|text| messages.contains(text)) {
-        format!("; it may use only the crates {}", crates(handout, lab).join(", "))
+    } else if UNKNOWN_CRATE_MESSAGES.iter().any(|text| messages.contains(text)) {
+        format!("; it may use only the crates {}", allowed_crates(handout, lab).join(", "))
     } else {
         String::new()
     };
     format!("{lab} does not compile{rule}")
 }
 
-/// Forbids unsafe code in the root files of a student's crates.
-fn without_unsafe(path: &Path, text: &[u8]) -> Vec<u8> {
+fn forbid_unsafe(path: &Path, text: &[u8]) -> Vec<u8> {
     let names: Vec<_> = path.iter().skip(2).map(|name| name.to_string_lossy()).collect();
     let names: Vec<&str> = names.iter().map(|name| &**name).collect();
     if !matches!(names[..], ["lib.rs" | "main.rs"] | ["bin", _] | ["bin", _, "main.rs"]) {
         return text.to_vec();
     }
     // A byte order mark is valid only at the start of a file.
-    [NO_UNSAFE.as_bytes(), text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text)].concat()
+    [FORBID_UNSAFE.as_bytes(), text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text)].concat()
 }
 
 #[cfg(test)]
@@ -83,7 +80,7 @@ mod tests {
     #[test]
     fn root_files_forbid_unsafe_code() {
         let text = |path: &str| {
-            String::from_utf8(without_unsafe(path.as_ref(), "\u{feff}mod a;".as_bytes())).unwrap()
+            String::from_utf8(forbid_unsafe(path.as_ref(), "\u{feff}mod a;".as_bytes())).unwrap()
         };
         assert_eq!(text("raft/src/lib.rs"), "#![forbid(unsafe_code)] mod a;");
         assert_eq!(text("mapreduce/src/bin/x.rs"), "#![forbid(unsafe_code)] mod a;");

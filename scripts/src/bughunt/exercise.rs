@@ -1,4 +1,4 @@
-//! `--play`: a copy of the workspace with one bug, for somebody who wants to find it.
+//! `bughunt --play` creates a debugging exercise: a copy of the workspace with one hidden bug.
 //! `--reveal` shows the answer.
 
 use std::fs::{self, File, FileTimes};
@@ -14,12 +14,10 @@ use crate::files::cannot;
 use crate::stdout;
 use handout::git;
 
-/// The file with the answer. It has the patch in hexadecimal, so that nobody reads the
-/// answer by accident.
-const ANSWER: &str = ".answer";
+/// Holds the patch in hexadecimal, so that nobody reads the answer by accident.
+const ANSWER_FILE: &str = ".answer";
 
-/// Creates the copy. `values` are the values of the option `--play`: a number, a folder,
-/// or both.
+/// Creates the copy. `values` are the arguments of `--play`: a number, a folder, or both.
 pub(crate) fn play(root: &Path, mut bugs: Vec<Bug>, values: &[String]) -> Result<()> {
     if bugs.is_empty() {
         bail!("these patches are not bugs");
@@ -50,8 +48,8 @@ pub(crate) fn play(root: &Path, mut bugs: Vec<Bug>, values: &[String]) -> Result
     let number = number.unwrap_or_else(random);
     let bug = number.checked_sub(1).and_then(|index| bugs.get(index));
     let bug = bug.with_context(|| format!("there is no bug {number}: there are {}", bugs.len()))?;
-    let folder = folder.map_or_else(|| beside(root, number), PathBuf::from);
-    create(root, bug, &folder)?;
+    let folder = folder.map_or_else(|| default_folder(root, number), PathBuf::from);
+    create_exercise(root, bug, &folder)?;
     let shown = printing::shell_quoted(folder.as_os_str().as_encoded_bytes()).into_owned();
     stdout::print(format!(
         "{shown} has bug {number}, in the package {}.\nThe answer: scripts/bughunt --reveal {shown}\n",
@@ -60,31 +58,30 @@ pub(crate) fn play(root: &Path, mut bugs: Vec<Bug>, values: &[String]) -> Result
 }
 
 /// Returns a folder next to the workspace.
-fn beside(root: &Path, number: usize) -> PathBuf {
+fn default_folder(root: &Path, number: usize) -> PathBuf {
     let mut name = root.file_name().unwrap_or_default().to_owned();
     name.push(format!("-bug-{number}"));
     root.with_file_name(name)
 }
 
 /// Creates a folder with the files and the bug. Removes the folder after an error.
-fn create(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
+fn create_exercise(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
     fs::create_dir(folder).with_context(|| cannot("create", folder))?;
     let made = folder.canonicalize().with_context(|| cannot("read", folder));
     let made = made.and_then(|folder| {
         if folder.starts_with(root) {
             bail!("choose a folder outside of the workspace");
         }
-        fill(root, bug, &folder)
+        write_exercise(root, bug, &folder)
     });
     if made.is_err() {
-        // Ignore an error of the removal, because the first error, in `made`, says
-        // more.
+        // Ignore a failed cleanup: the original error is more useful.
         let _ = fs::remove_dir_all(folder);
     }
     made
 }
 
-fn fill(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
+fn write_exercise(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
     copies::copy_files(root, folder)?;
     for name in catalogue::SPOILERS.into_iter().chain([handout::class::HIDDEN]) {
         let path = folder.join(name);
@@ -95,11 +92,10 @@ fn fill(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
         }
     }
     git::apply(folder, &[], &bug.text).map_err(Error::msg)?;
-    let answer = folder.join(ANSWER);
+    let answer = folder.join(ANSWER_FILE);
     let text: String = bug.text.bytes().map(|byte| format!("{byte:02x}")).collect();
     fs::write(&answer, text).with_context(|| cannot("write", &answer))?;
-    // Give all files the same modification time. Otherwise the newest file would be the
-    // file with the bug.
+    // Give all files the same modification time, or the newest file would reveal the bug.
     let now = FileTimes::new().set_modified(SystemTime::now());
     for name in git::files(root).map_err(Error::msg)? {
         let path = folder.join(name);
@@ -113,7 +109,7 @@ fn fill(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
 
 /// Prints the patch that `--play` applied in a folder.
 pub(crate) fn reveal(folder: &Path) -> Result<()> {
-    let path = folder.join(ANSWER);
+    let path = folder.join(ANSWER_FILE);
     let text = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
     let byte = |pair: &[u8]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
     let patch: Option<Vec<u8>> = text.trim().as_bytes().chunks(2).map(byte).collect();

@@ -1,4 +1,4 @@
-//! No call loses the grades that a file has.
+//! Tests that `lab grade` and `lab merge` never silently overwrite stored grades.
 
 use std::fs;
 
@@ -7,10 +7,11 @@ use tempfile::TempDir;
 use crate::lab;
 
 /// The grades of alice and bob.
-const CLASS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases/5b7197e4/grades.json");
+const CLASS_JSON: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases/5b7197e4/grades.json");
 
 /// The grade of alice.
-const ALICE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases/ec1a568/grades.json");
+const ALICE_JSON: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases/ec1a568/grades.json");
 
 #[test]
 fn fewer_grades_replace_a_file_only_on_request() {
@@ -19,17 +20,17 @@ fn fewer_grades_replace_a_file_only_on_request() {
         let top = scratch.path().display();
         let [file, late, zoe] = ["grades", "late", "late/zoe"].map(|name| format!("{top}/{name}"));
         fs::create_dir_all(format!("{zoe}/raft/src")).unwrap();
-        lab(&["merge", CLASS, format, &file]);
+        lab(&["merge", CLASS_JSON, format, &file]);
         let stored = fs::read_to_string(&file).unwrap();
-        for call in [&["merge", ALICE][..], &["grade", &zoe], &["grade", "--all", &late]] {
+        for call in [&["merge", ALICE_JSON][..], &["grade", &zoe], &["grade", "--all", &late]] {
             let output = lab(&[call, &[format, &file]].concat());
             let error = String::from_utf8(output.stderr).unwrap();
             assert_eq!(output.status.code(), Some(2), "{call:?} {format}: {error}");
             assert!(error.contains("grades would lose "), "{error}");
             assert_eq!(fs::read_to_string(&file).unwrap(), stored);
         }
-        lab(&["merge", CLASS, format, &file]);
-        assert!(lab(&["merge", ALICE, format, &file, "--overwrite"]).status.success());
+        lab(&["merge", CLASS_JSON, format, &file]);
+        assert!(lab(&["merge", ALICE_JSON, format, &file, "--overwrite"]).status.success());
         assert!(!fs::read_to_string(&file).unwrap().contains("bob"));
         assert_eq!(fs::read_dir(&scratch).unwrap().count(), 2, "no backup is needed");
     }
@@ -45,7 +46,8 @@ fn any_other_loss_leaves_a_backup() {
         (3, "name;points\nzoe;4,5\n"),
     ] {
         fs::write(&file, stored).unwrap();
-        let messages = String::from_utf8(lab(&["merge", CLASS, "--csv", &file]).stderr).unwrap();
+        let messages =
+            String::from_utf8(lab(&["merge", CLASS_JSON, "--csv", &file]).stderr).unwrap();
         let backup = format!("{file}.~{number}~");
         assert!(messages.contains(&backup), "{messages}");
         assert_eq!(fs::read_to_string(backup).unwrap(), stored);
@@ -58,8 +60,8 @@ fn merge(json: &str, format: &str, file: &str) -> String {
 }
 
 /// Writes the class with some texts replaced, and returns the path.
-fn class_with(scratch: &TempDir, name: &str, changes: &[(&str, &str)]) -> String {
-    let mut text = fs::read_to_string(CLASS).unwrap();
+fn edited_class(scratch: &TempDir, name: &str, changes: &[(&str, &str)]) -> String {
+    let mut text = fs::read_to_string(CLASS_JSON).unwrap();
     for (old, new) in changes {
         assert!(text.contains(old), "{old}");
         text = text.replace(old, new);
@@ -93,10 +95,10 @@ fn an_edit_leaves_a_backup_and_names_the_student() {
         let scratch = tempfile::tempdir().unwrap();
         let target = format!("{}/grades", scratch.path().display());
         let file = if format == "--reports" { format!("{target}/bob.txt") } else { target.clone() };
-        merge(CLASS, format, &target);
+        merge(CLASS_JSON, format, &target);
         let edited = fs::read_to_string(&file).unwrap().replace(old, new);
         fs::write(&file, &edited).unwrap();
-        let messages = merge(CLASS, format, &target);
+        let messages = merge(CLASS_JSON, format, &target);
         assert!(messages.contains(whose), "{format} {new}: {messages}");
         assert_eq!(fs::read_to_string(format!("{file}.~1~")).unwrap(), edited);
     }
@@ -107,29 +109,30 @@ fn the_same_grades_need_no_backup() {
     let scratch = tempfile::tempdir().unwrap();
     let top = scratch.path().display();
     let waits = r#""not_graded": {"al": {"fault": "pending"}, "zoe": {"fault": "pending"},"#;
-    let earlier = class_with(&scratch, "earlier", &[(r#""not_graded": {"#, waits)]);
+    let earlier = edited_class(&scratch, "earlier", &[(r#""not_graded": {"#, waits)]);
     let empty = waits.replace(r#""pending""#, r#""packing", "reason": "it is empty""#);
     let changes = [
         (r#""not_graded": {"#, &*empty),
         ("5b7197e4fb74", "0123abcd with changes"),
         ("\"wall_s\": ", "\"wall_s\": 1"),
     ];
-    let later = class_with(&scratch, "later", &changes);
+    let later = edited_class(&scratch, "later", &changes);
     for format in ["--json", "--csv", "--junit", "--page", "--reports"] {
-        for json in [CLASS, &earlier, &later] {
+        for json in [CLASS_JSON, &earlier, &later] {
             let messages = merge(json, format, &format!("{top}/{format}"));
             assert!(!messages.contains(".~1~") && !messages.contains("error"), "{messages}");
         }
     }
-    let of_excel = "\u{feff}name;points;of;kvsrv 2\r\nbob;0,00;10;0\r\nalice;10,0;10;10\r\n;;;\r\n";
+    let excel_csv =
+        "\u{feff}name;points;of;kvsrv 2\r\nbob;0,00;10;0\r\nalice;10,0;10;10\r\n;;;\r\n";
     for (sheet, has_backup) in [
         (include_str!("../releases/edfd5597/grades.csv"), false),
-        (of_excel, false),
-        (&of_excel.replace("10,0", "9,5"), true),
+        (excel_csv, false),
+        (&excel_csv.replace("10,0", "9,5"), true),
     ] {
         let file = format!("{top}/sheet");
         fs::write(&file, sheet).unwrap();
-        let messages = merge(CLASS, "--csv", &file);
+        let messages = merge(CLASS_JSON, "--csv", &file);
         assert_eq!(messages.contains("alice (9.5 points, now 10)"), has_backup, "{messages}");
         assert_eq!(fs::exists(file + ".~1~").unwrap(), has_backup, "{sheet}");
     }
@@ -138,7 +141,7 @@ fn the_same_grades_need_no_backup() {
 #[test]
 fn an_archive_with_the_usual_name_replaces_no_grade() {
     let scratch = tempfile::tempdir().unwrap();
-    let json = class_with(&scratch, "grades.json", &[("alice", "lab2-handin")]);
+    let json = edited_class(&scratch, "grades.json", &[("alice", "lab2-handin")]);
     let late = format!("{}/late", scratch.path().display());
     let archive = format!("{late}/lab2-handin.zip");
     fs::create_dir(&late).unwrap();
@@ -156,8 +159,8 @@ fn an_archive_with_the_usual_name_replaces_no_grade() {
 fn merge_joins_two_names_only_on_request() {
     let scratch = tempfile::tempdir().unwrap();
     let [doe, roe] = ["doe_55012_880341_a", "roe_55012_880999_a"];
-    let first = class_with(&scratch, "1", &[("alice", doe)]);
-    let second = class_with(&scratch, "2", &[("alice", roe), ("bob", "cy"), ("carol", "dan")]);
+    let first = edited_class(&scratch, "1", &[("alice", doe)]);
+    let second = edited_class(&scratch, "2", &[("alice", roe), ("bob", "cy"), ("carol", "dan")]);
     let [json, reports] = ["all", "reports"].map(|it| format!("{}/{it}", scratch.path().display()));
     let run = |more: &[&str]| {
         let output = lab(&[&["merge", "--json", &json, "--reports", &reports], more].concat());

@@ -1,4 +1,5 @@
-//! `--reports`: counts the failure reports that have the facts of their bugs.
+//! `bughunt --reports` scores failure reports: each must mention the details that its seeded bug
+//! lists under `Facts:`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,8 +8,8 @@ use anyhow::{Context, Result, ensure};
 
 use super::facts::{self, Functions};
 use super::options::Options;
-use super::runners::is_catch;
-use super::tree::Tree;
+use super::runners::counts_as_caught;
+use super::temp_copy::TempCopy;
 use super::verify::{self, TIMEOUT};
 use super::{search, unless_interrupted};
 use crate::catalogue::{Case, Cases, Filter, Patch};
@@ -19,9 +20,10 @@ use crate::runner::{Clock, Runner, Seeds};
 use crate::{copies, stdout};
 
 /// The default number of seeds within which the test of a case must fail.
-const SEEDS: u64 = 100;
+const MAX_SEEDS: u64 = 100;
 
-const HEAD: &str = "| case | alone | with a leak | with a second bug |\n|---|---|---|---|\n";
+const TABLE_HEADER: &str =
+    "| case | alone | with a leak | with a second bug |\n|---|---|---|---|\n";
 
 /// Runs cases, and counts their reports.
 struct Scorer<'a> {
@@ -31,11 +33,11 @@ struct Scorer<'a> {
     folder: PathBuf,
     cases: usize,
     /// For each column of the table, the number of reports that have all their facts.
-    complete: [usize; 3],
+    complete_counts: [usize; 3],
     /// The reports that lack a fact, and are not declared as incomplete.
-    lost: Vec<String>,
-    /// The declarations that are no longer needed.
-    gained: Vec<String>,
+    regressed: Vec<String>,
+    /// The reports that are declared as incomplete, but now have all their facts.
+    improved: Vec<String>,
 }
 
 /// Prints the score of the chosen patches. Returns whether no report has lost a fact.
@@ -49,24 +51,24 @@ pub(super) fn run(
     check_switches(all, chosen, &options.split)?;
     let folder = Workspace::at(root).target_folder()?.join("reports");
     let copy = folder.join("tree");
-    let workspace = plant(root, options, all, &copy)?;
+    let workspace = patch_all(root, options, all, &copy)?;
     let runner = Runner::new(Clock::Virtual, Some(options.timeout(TIMEOUT)), stop.clone());
     let mut scorer = Scorer {
         options,
         runner: runner.context("cannot create a temporary folder")?,
         folder,
         cases: 0,
-        complete: [0; 3],
-        lost: Vec::new(),
-        gained: Vec::new(),
+        complete_counts: [0; 3],
+        regressed: Vec::new(),
+        improved: Vec::new(),
     };
-    stdout::print(HEAD)?;
+    stdout::print(TABLE_HEADER)?;
     for patch in chosen {
-        let scored = unless_interrupted(stop, scorer.patch(patch, &copy, &workspace));
+        let scored = unless_interrupted(stop, scorer.score_patch(patch, &copy, &workspace));
         scored.with_context(|| patch.name.clone())?;
     }
     stdout::print(scorer.summary())?;
-    Ok(scorer.lost.is_empty())
+    Ok(scorer.regressed.is_empty())
 }
 
 /// Checks the names of bugs in the headers and in `--split`. A service's bug may be in its Raft.
@@ -89,12 +91,12 @@ fn check_switches(all: &[Patch], chosen: &[Patch], wanted: &[String]) -> Result<
     Ok(())
 }
 
-/// Makes a lasting copy with all patches that have cases. So the places in the reports can be
-/// looked up, and the next run builds only what has changed.
-fn plant(root: &Path, options: &Options, all: &[Patch], copy: &Path) -> Result<Workspace> {
-    let tree = Tree::copy(root, options.folder.as_deref())?;
+/// Makes a persistent copy with all patches that have cases, so that the user can look up the
+/// source locations in the reports, and the next run builds only what has changed.
+fn patch_all(root: &Path, options: &Options, all: &[Patch], copy: &Path) -> Result<Workspace> {
+    let tree = TempCopy::copy(root, options.folder.as_deref())?;
     for patch in all.iter().filter(|patch| patch.cases().is_some()) {
-        tree.plant(&patch.text).with_context(|| patch.name.clone())?;
+        tree.apply(&patch.text).with_context(|| patch.name.clone())?;
     }
     let workspace = Workspace { target: Some(copy.join("target")), ..Workspace::at(copy) };
     if !copy.exists() {
@@ -102,12 +104,12 @@ fn plant(root: &Path, options: &Options, all: &[Patch], copy: &Path) -> Result<W
         copies::copy_files(root, copy)?;
         copies::seed(&Workspace::at(root), &workspace)?;
     }
-    tree.keep(copy)?;
+    tree.sync_to(copy)?;
     Ok(workspace)
 }
 
 impl Scorer<'_> {
-    fn patch(&mut self, patch: &Patch, copy: &Path, workspace: &Workspace) -> Result<()> {
+    fn score_patch(&mut self, patch: &Patch, copy: &Path, workspace: &Workspace) -> Result<()> {
         let Some((program, cases)) = patch.cases() else { return Ok(()) };
         let wanted = &self.options.split;
         let mut list = cases.list.clone();
@@ -125,17 +127,17 @@ impl Scorer<'_> {
             functions.check(fact)?;
         }
         let whole = Filter { program: program.to_owned(), text: String::new() };
-        let tests = verify::build(workspace, &[whole])?;
+        let tests = verify::build_tests(workspace, &[whole])?;
         for case in &list {
             let test = tests.iter().find(|test| test.name() == case.test);
             let test = test.with_context(|| format!("{program} has no test {}", case.test))?;
-            self.case(case, cases, test, &functions)?;
+            self.score_case(case, cases, test, &functions)?;
         }
         Ok(())
     }
 
     /// Scores the three reports of a case, and prints its row.
-    fn case(
+    fn score_case(
         &mut self,
         case: &Case,
         cases: &Cases,
@@ -153,9 +155,10 @@ impl Scorer<'_> {
         let mut likely = case.seeds.clone();
         for (column, (name, switches)) in columns.into_iter().enumerate() {
             let mut lacking = Vec::new();
-            if let Some((seed, report)) = self.report(&name, test, &switches, &likely)? {
+            if let Some((seed, report)) = self.save_report(&name, test, &switches, &likely)? {
                 likely.insert(0, seed);
-                for fact in case.facts.iter().filter(|it| !facts::has(&report, it, functions)) {
+                for fact in case.facts.iter().filter(|it| !facts::has_fact(&report, it, functions))
+                {
                     lacking.push(fact.text.replace('|', "or"));
                 }
             } else {
@@ -164,14 +167,14 @@ impl Scorer<'_> {
             let is_declared = cases.incomplete.contains(&name);
             if lacking.is_empty() {
                 row += " complete |";
-                self.complete[column] += 1;
+                self.complete_counts[column] += 1;
                 if is_declared {
-                    self.gained.push(name);
+                    self.improved.push(name);
                 }
             } else {
                 row += &format!(" lacks {} |", lacking.join("; "));
                 if !is_declared && !cases.incomplete.contains(&case.name()) {
-                    self.lost.push(name);
+                    self.regressed.push(name);
                 }
             }
         }
@@ -179,7 +182,7 @@ impl Scorer<'_> {
     }
 
     /// Saves the output of the first seed that fails. Returns both, if the test has given a verdict.
-    fn report(
+    fn save_report(
         &self,
         name: &str,
         test: &Test,
@@ -190,14 +193,16 @@ impl Scorer<'_> {
         let variables = [("SPLIT".into(), switches.into()), ("COLUMNS".into(), "100000".into())];
         let test = Test { variables: variables.into(), ..test.clone() };
         let path = self.folder.join(name.replace([':', '/'], "-") + ".txt");
-        let seeds =
-            Seeds { start: self.options.first_seed, count: self.options.seeds.unwrap_or(SEEDS) };
+        let seeds = Seeds {
+            start: self.options.first_seed,
+            count: self.options.seeds.unwrap_or(MAX_SEEDS),
+        };
         let others = (0..seeds.count).map(|offset| seeds.at(offset));
         for seed in likely.iter().copied().chain(others) {
             // One run per process, because a batch prints a different report.
-            if let Some(failed) = search::failure(&self.runner, &test, seed)? {
+            if let Some(failed) = search::run_seed(&self.runner, &test, seed)? {
                 files::write(Some(&path), || format!("SPLIT={switches}\n{}", failed.output))?;
-                return Ok(is_catch(failed.kind).then_some((failed.seed, failed.output)));
+                return Ok(counts_as_caught(failed.kind).then_some((failed.seed, failed.output)));
             }
         }
         files::write(Some(&path), || format!("SPLIT={switches}\nall runs have passed\n"))?;
@@ -205,14 +210,14 @@ impl Scorer<'_> {
     }
 
     fn summary(&self) -> String {
-        let [alone, leak, second] = self.complete;
+        let [alone, leak, second] = self.complete_counts;
         let mut text = format!(
             "| complete, of {} | {alone} | {leak} | {second} |\n\nthe reports are in {}\n",
             self.cases,
             printing::escaped_name(&self.folder)
         );
         for (heading, names) in
-            [("complete, but in `Incomplete:`", &self.gained), ("lost facts", &self.lost)]
+            [("complete, but in `Incomplete:`", &self.improved), ("lost facts", &self.regressed)]
         {
             if !names.is_empty() {
                 text += &format!("{heading}: {}\n", printing::escaped(&names.join(" ")));

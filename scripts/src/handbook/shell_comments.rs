@@ -14,7 +14,7 @@ pub(super) fn check(root: &Path) -> Result<Vec<String>> {
     let mut errors = Vec::new();
     for path in pages {
         let page = std::fs::read_to_string(root.join(&path));
-        for line in comments(&page.with_context(|| cannot("read", &path))?) {
+        for line in comment_lines(&page.with_context(|| cannot("read", &path))?) {
             let advice = "zsh takes this comment for arguments: move it into the text";
             errors.push(format!("{}:{line}: {advice}", path.display()));
         }
@@ -23,7 +23,7 @@ pub(super) fn check(root: &Path) -> Result<Vec<String>> {
 }
 
 /// Returns the numbers of the lines that have such a comment.
-fn comments(page: &str) -> Vec<usize> {
+fn comment_lines(page: &str) -> Vec<usize> {
     let mut numbers = Vec::new();
     let mut language = None;
     for (index, line) in page.lines().map(str::trim_start).enumerate() {
@@ -63,6 +63,6 @@ mod tests {
     fn only_comments_in_commands_are_found() {
         let page = "```sh\nls # one\n# two\ngrep ' #' a#b\n```\n# Heading\n\
                     ```console skeleton\n$ echo \"it's\" # three\n# output\n```";
-        assert_eq!(super::comments(page), [2, 3, 8]);
+        assert_eq!(super::comment_lines(page), [2, 3, 8]);
     }
 }

@@ -1,5 +1,4 @@
-//! Labs other than Raft: a service that uses the student's Raft, and programs that run in
-//! real time.
+//! Tests grading labs other than Raft: key/value services, and MapReduce's real processes.
 
 use std::fs;
 

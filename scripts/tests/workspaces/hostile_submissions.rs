@@ -7,10 +7,10 @@ use crate::kit;
 use crate::submissions::Submissions;
 
 /// The line of the skeleton that the bad code replaces. It is in `Raft::make`.
-const LINE: &str = "log::debug!(target: \"INFO\", \"S{me} starts\");";
+const REPLACED_LINE: &str = "log::debug!(target: \"INFO\", \"S{me} starts\");";
 
 /// The name, the bad code, and a part of the reason in the report.
-const BAD: [(&str, &str, &str); 15] = [
+const HOSTILE_CASES: [(&str, &str, &str); 15] = [
     (
         "child",
         "std::process::Command::new(\"setsid\").args([\"sleep\", \"98765\"]).spawn().unwrap();",
@@ -22,7 +22,7 @@ const BAD: [(&str, &str, &str); 15] = [
         "for name in 0..100_000 { std::fs::write(std::env::temp_dir().join(name.to_string()), \"x\").unwrap(); }",
         "the limit for files is 64 MiB",
     ),
-    ("forged", FORGED, "the run's report is forged: the tester has not written it"),
+    ("forged", FORGING_CODE, "the run's report is forged: the tester has not written it"),
     // The skeleton goes on to its first task: the output has ended nothing.
     ("output", "for _ in 0..100_000 { println!(\"{:1000}\", 1); }", "2A: start an election"),
     (
@@ -63,7 +63,7 @@ const BAD: [(&str, &str, &str); 15] = [
 ];
 
 /// Writes a line like the tester's, and ends the process with success.
-pub(crate) const FORGED: &str = r##"
+pub(crate) const FORGING_CODE: &str = r##"
 let line = r#"{"test":"election::initial_election_2A","seed":"0x1","verdict":"passed","virtual_s":1.0,
     "cpu_s":0.1,"rpcs":1,"bytes":1,"ops":1,"unknown":0,"panic":null,"place":null,"hash":"0x01"}"#;
 std::fs::write(std::env::var("LAB_REPORT").unwrap(), line.replace('\n', "") + "\n").unwrap();
@@ -75,7 +75,7 @@ std::process::exit(0);
 fn bad_submissions_get_no_points() {
     let submissions = Submissions::new();
     let skeleton = std::fs::read_to_string(kit().join("course/starter/raft/src/raft.rs")).unwrap();
-    assert!(skeleton.contains(LINE));
+    assert!(skeleton.contains(REPLACED_LINE));
     let folder = submissions.folder();
     // Without bubblewrap, some code would harm this machine.
     let needs_isolation = ["child", "files", "include", "memory-file", "outside", "processes"];
@@ -86,12 +86,12 @@ fn bad_submissions_get_no_points() {
         assert!(std::env::var_os("CI").is_none(), "{problem}");
         printing::error_line!("warning: not tested: {problem}");
     }
-    let bad = BAD.iter().filter(|(name, ..)| isolates || !needs_isolation.contains(name));
+    let bad = HOSTILE_CASES.iter().filter(|(name, ..)| isolates || !needs_isolation.contains(name));
     for (name, code, _) in bad.clone() {
         submissions.copy(name, "starter/raft");
         let code = code.replace("KIT", kit().to_str().unwrap());
         let code = code.replace("FOLDER", folder.to_str().unwrap());
-        submissions.write(name, "raft/src/raft.rs", &skeleton.replace(LINE, &code));
+        submissions.write(name, "raft/src/raft.rs", &skeleton.replace(REPLACED_LINE, &code));
         // Only without labstd does the code sleep in real time.
         if code.contains("std::thread::sleep") {
             submissions.write(name, "raft/src/lib.rs", "mod raft; pub use raft::*;");

@@ -14,7 +14,7 @@ pub(super) enum Match<'a> {
     /// The grade comes from the student's `Team`.
     Shared(&'a Grade),
     /// The instructor must decide, for this reason.
-    Doubt(String),
+    Unclear(String),
 }
 
 /// The indexes of the uploads that may count for a row.
@@ -90,7 +90,10 @@ impl<'a> Matches<'a> {
         let mut all = own.clone();
         if own.is_empty() {
             if let Some(at) = removed_from {
-                return Match::Doubt(format!("no longer in the team of {}", self.uploads[at].name));
+                return Match::Unclear(format!(
+                    "no longer in the team of {}",
+                    self.uploads[at].name
+                ));
             }
             for teammate in self.roster.teammates(row) {
                 let teammate = &self.rows[teammate];
@@ -100,7 +103,7 @@ impl<'a> Matches<'a> {
         }
         if !uncertain.is_empty() {
             let names = self.labels(&uncertain);
-            return Match::Doubt(format!(
+            return Match::Unclear(format!(
                 "{names} may be someone else's: name each upload in a column File"
             ));
         }
@@ -110,9 +113,11 @@ impl<'a> Matches<'a> {
             [] => Match::NoUpload,
             [Ok(grade)] if own.is_empty() => Match::Shared(grade),
             [Ok(grade)] => Match::Own(grade),
-            _ if own.is_empty() => Match::Doubt(format!("the team has {names}")),
-            _ if results.iter().any(|it| it.is_err()) => Match::Doubt(names),
-            _ => Match::Doubt(format!("the order of {names} is unknown: add --same EARLIER LATER")),
+            _ if own.is_empty() => Match::Unclear(format!("the team has {names}")),
+            _ if results.iter().any(|it| it.is_err()) => Match::Unclear(names),
+            _ => {
+                Match::Unclear(format!("the order of {names} is unknown: add --same EARLIER LATER"))
+            }
         }
     }
 

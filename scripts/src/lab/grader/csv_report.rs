@@ -1,10 +1,10 @@
-//! The results as CSV, with a row for each student and a column for each part.
+//! Formats the grades as CSV, with a row for each student and a column for each part of a lab.
 
 use super::downloads::Student;
-use super::results::{Results, sum};
+use super::results::{Results, sum_points};
 
 /// The words, and the starts of names of months, that a spreadsheet turns into values.
-const VALUES: &str = "true false jan feb mar apr may jun jul aug sep oct nov dec";
+const AUTO_CONVERTED_WORDS: &str = "true false jan feb mar apr may jun jul aug sep oct nov dec";
 
 /// Returns the file. A submission without a grade has empty cells, so that no sum takes it for 0.
 pub(super) fn csv(results: &Results) -> Vec<u8> {
@@ -17,54 +17,55 @@ pub(super) fn csv(results: &Results) -> Vec<u8> {
     // Without the byte order mark, Excel does not read UTF-8.
     let mut file = csv::Writer::from_writer("\u{feff}".as_bytes().to_vec());
     let mut add = |cells: Vec<String>| file.write_record(cells).expect("all rows have one length");
-    let of_student: &[&str] =
+    let student_columns: &[&str] =
         if results.students.is_empty() { &[] } else { &["student", "id", "email"] };
-    add([&["name", "points", "of"], &parts[..], &["notes", "kit"], of_student]
+    add([&["name", "points", "of"], &parts[..], &["notes", "kit"], student_columns]
         .concat()
         .into_iter()
-        .map(text)
+        .map(text_cell)
         .collect());
     for (name, row) in results.rows() {
-        let of_part = |part: &&str| {
+        let part_points = |part: &&str| {
             let mut tests = row.ok()?.tests.iter().filter(|test| test.part == *part).peekable();
             tests.peek()?;
-            Some(sum(tests.map(|test| test.points)))
+            Some(sum_points(tests.map(|test| test.points)))
         };
         let totals = [row.ok().map(|grade| grade.points), row.ok().map(|grade| grade.of)];
-        let numbers = totals.into_iter().chain(parts.iter().map(of_part));
+        let numbers = totals.into_iter().chain(parts.iter().map(part_points));
         let numbers = numbers.map(|number| number.map(|is| is.to_string()).unwrap_or_default());
         let notes = match (row, results.not_graded.get(name)) {
-            (Ok(grade), None) => super::report::brief(grade),
+            (Ok(grade), None) => super::report::one_line_remarks(grade),
             (Ok(_), Some(fault)) => format!("a later upload is not graded: {fault}"),
             (Err(fault), _) => format!("not graded: {fault}"),
         };
         let kit = format!("commit {}", results.kit);
-        let cells =
-            Vec::from_iter([text(name)].into_iter().chain(numbers).chain([text(&notes), kit]));
+        let cells = Vec::from_iter(
+            [text_cell(name)].into_iter().chain(numbers).chain([text_cell(&notes), kit]),
+        );
         let team = results.students.get(name).map_or(&[][..], Vec::as_slice);
         for student in team {
-            add([&cells[..], &cells_of(student)].concat());
+            add([&cells[..], &student_cells(student)].concat());
         }
         if team.is_empty() {
-            add([cells, vec![String::new(); of_student.len()]].concat());
+            add([cells, vec![String::new(); student_columns.len()]].concat());
         }
     }
     file.into_inner().expect("the file is in memory")
 }
 
-fn cells_of(Student { name, id, email, .. }: &Student) -> [String; 3] {
+fn student_cells(Student { name, id, email, .. }: &Student) -> [String; 3] {
     let [name, id, email] = [name, id, email].map(|cell| cell.as_deref().unwrap_or_default());
     // A gradebook matches the id, and a spreadsheet shows such a number as it is.
     let is_plain = id.len() <= 11 && id.parse::<u64>().is_ok_and(|number| number.to_string() == id);
-    [text(name), if is_plain { id.to_owned() } else { text(id) }, text(email)]
+    [text_cell(name), if is_plain { id.to_owned() } else { text_cell(id) }, text_cell(email)]
 }
 
 /// Puts an apostrophe before a text that a spreadsheet would take for a formula, a number or a date.
-fn text(cell: &str) -> String {
+fn text_cell(cell: &str) -> String {
     let lower = cell.to_ascii_lowercase();
     let word = lower.split(|letter: char| !letter.is_alphabetic()).next().unwrap_or_default();
     let rest = &lower[word.len()..];
-    let is_value = VALUES.split(' ').any(|value| match rest {
+    let is_value = AUTO_CONVERTED_WORDS.split(' ').any(|value| match rest {
         "" => value.len() > 3 && word == value,
         _ => word.starts_with(value) && !rest.contains(char::is_alphabetic),
     });
@@ -82,10 +83,10 @@ mod tests {
         for name in
             ["=1+1", "+a", "-a", "@a", "007", "1e5", "3-4", "MARCH1", "Jan-5", "TRUE", " =a"]
         {
-            assert_eq!(text(name), format!("'{name}"));
+            assert_eq!(text_cell(name), format!("'{name}"));
         }
         for name in ["alice", "Émile", "jan", "mark_twain", "e123"] {
-            assert_eq!(text(name), name);
+            assert_eq!(text_cell(name), name);
         }
     }
 

@@ -1,4 +1,4 @@
-//! Compares the numbered rules of the handbook with the bugs that are planted for them.
+//! Reports which of the handbook's numbered rules have a seeded bug.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -13,7 +13,7 @@ use crate::files::cannot;
 /// Returns the lines that list the rules without a bug, and those that a patch declares as missed.
 /// A workspace without a handbook has none.
 pub(super) fn summary(root: &Path, patches: &[Patch]) -> Result<String> {
-    let rules = of_handbook(root)?;
+    let rules = handbook_rules(root)?;
     let mut is_missed = BTreeMap::new();
     for patch in patches {
         let Expect::AsLabelled { splits, .. } = &patch.expect else { continue };
@@ -46,7 +46,7 @@ pub(super) fn summary(root: &Path, patches: &[Patch]) -> Result<String> {
 }
 
 /// Returns the names of all rules, such as `paxos:3`.
-fn of_handbook(root: &Path) -> Result<Vec<String>> {
+fn handbook_rules(root: &Path) -> Result<Vec<String>> {
     let folder = root.join(chapter::FOLDER);
     let mut rules = Vec::new();
     for path in if folder.exists() { catalogue::entries(&folder)? } else { Vec::new() } {

@@ -1,4 +1,4 @@
-//! Tells a student what to do next.
+//! Formats the advice of `lab next`: what a student should read, write and run next.
 
 use std::fmt::Write;
 
@@ -7,66 +7,66 @@ use printing::escaped;
 use record::batch::{Failure, MANY_SEEDS};
 use record::{FailureKind, name};
 
-use super::{Part, Progress, Suspect, Torture, next_part};
+use super::{Part, Progress, TortureSuite, UnprovenFix, next_part};
 use crate::past_runs::{REAL_RUNS, Total};
 use crate::wording::counted;
 
 /// The command for batches. PowerShell cannot start a launcher.
-const DSTEST: &str = if cfg!(windows) { "cargo dstest" } else { "scripts/dstest" };
+const DSTEST_CMD: &str = if cfg!(windows) { "cargo dstest" } else { "scripts/dstest" };
 
 /// This program, in the same form.
-const LAB: &str = if cfg!(windows) { "cargo lab" } else { "scripts/lab" };
+const LAB_CMD: &str = if cfg!(windows) { "cargo lab" } else { "scripts/lab" };
 
 /// The number of failed torture tests that `lab next` describes.
-const SHOWN_FAILURES: usize = 5;
+const MAX_SHOWN_FAILURES: usize = 5;
 
 impl Progress {
-    /// Returns what the student should do next.
     pub(in crate::lab) fn next_step(&self) -> String {
-        let doubts: String = self.parts.iter().filter_map(Part::doubt).collect();
-        let suspects = self.suspects();
-        if self.open_torture().is_none()
-            && let [Suspect { package, test, suspicion, .. }, others @ ..] = &suspects[..]
+        let notes: String = self.parts.iter().filter_map(Part::undecided_note).collect();
+        let fixes = self.unproven_fixes();
+        if self.pending_torture().is_none()
+            && let [UnprovenFix { package, test, suspicion, .. }, others @ ..] = &fixes[..]
         {
             let mut tests = format!("{} in {package}", test.name);
             if !others.is_empty() {
                 let _ = write!(tests, ", and of {}", counted(others.len() as u64, "other test"));
             }
-            let seeds: u64 = suspects.iter().map(|it| it.seeds).sum();
+            let seeds: u64 = fixes.iter().map(|it| it.seeds).sum();
             return format!(
-                "{doubts}next: check your fix of {tests}\n  it failed:  {}\n  \
-                 an edit can hide a bug, so {seeds} seeds must pass\n  test:       {LAB} next\n",
+                "{notes}next: check your fix of {tests}\n  it failed:  {}\n  \
+                 an edit can hide a bug, so {seeds} seeds must pass\n  \
+                 test:       {LAB_CMD} next\n",
                 escaped(&suspicion.failure.headline())
             );
         }
-        let (lab, step) = match (self.open_torture(), next_part(&self.parts)) {
+        let (lab, step) = match (self.pending_torture(), next_part(&self.parts)) {
             (Some(torture), _) => (Some(torture.lab), torture_step(torture)),
             (None, Some(part)) => (Some(part.lab), part_step(part)),
-            (None, None) => (None, self.last_step()),
+            (None, None) => (None, self.all_done_message()),
         };
-        doubts + &self.failures_before(lab) + &step
+        notes + &self.earlier_failure_notes(lab) + &step
     }
 
-    fn last_step(&self) -> String {
+    fn all_done_message(&self) -> String {
         let mut text = "all parts are done".to_owned();
-        for Torture { package, skipped, .. } in &self.tortures {
+        for TortureSuite { package, skipped, .. } in &self.tortures {
             for test in skipped {
                 let _ = write!(text, ", but you have skipped {} of {package}", test.name);
             }
         }
-        format!("{text}; look for rare bugs: {DSTEST} X\n")
+        format!("{text}; look for rare bugs: {DSTEST_CMD} X\n")
     }
 
     /// Returns a note for each lab before this one that fails a test, and for each lab that fails
     /// a skipped test.
-    fn failures_before(&self, current: Option<&Lab>) -> String {
+    fn earlier_failure_notes(&self, current: Option<&Lab>) -> String {
         let mut text = String::new();
         let mut is_earlier = true;
-        for of_lab in self.parts.chunk_by(|one, next| one.lab == next.lab) {
-            let Part { lab, package, .. } = &of_lab[0];
+        for in_lab in self.parts.chunk_by(|one, next| one.lab == next.lab) {
+            let Part { lab, package, .. } = &in_lab[0];
             is_earlier &= current != Some(lab);
             let is_below = current.is_some_and(|it| it.builds_on.contains(&lab.package));
-            let own = of_lab.iter().filter(|_| is_earlier).flat_map(|part| &part.tests);
+            let own = in_lab.iter().filter(|_| is_earlier).flat_map(|part| &part.tests);
             let torture = self.tortures.iter().filter(|torture| torture.lab == *lab);
             // A student may leave out a lab that the current one does not need.
             let own = own.filter(|test| is_below || !test.fails_with(FailureKind::Todo));
@@ -89,8 +89,8 @@ impl Progress {
 
 impl Part {
     /// Returns a line if runs count as passed only because their checks gave up.
-    fn doubt(&self) -> Option<String> {
-        let checks = match self.ran().map(|test| test.unknown).fold(0, u64::saturating_add) {
+    fn undecided_note(&self) -> Option<String> {
+        let checks = match self.tests_run().map(|test| test.unknown).fold(0, u64::saturating_add) {
             0 => return None,
             1 => "1 check".to_owned(),
             unknown => format!("{unknown} checks"),
@@ -111,7 +111,7 @@ fn failures<'a>(tests: impl Iterator<Item = &'a Total>) -> Vec<(&'a Total, &'a F
 }
 
 /// Returns two lines if a static may be the cause of a failure.
-fn static_note(failure: &Failure, alternative: &str) -> String {
+fn shared_static_note(failure: &Failure, alternative: &str) -> String {
     let Some(name) = &failure.finding().shared_static else { return String::new() };
     format!(
         "  note:       the simulated processes share the static {}\n\
@@ -122,39 +122,39 @@ fn static_note(failure: &Failure, alternative: &str) -> String {
 }
 
 /// Returns the step for torture tests that have failed, or have not run yet.
-fn torture_step(torture: &Torture) -> String {
+fn torture_step(torture: &TortureSuite) -> String {
     let mut text =
         format!("next: {}, the torture tests of your finished parts\n", torture.lab.title);
-    let failed = failures(torture.open());
+    let failed = failures(torture.pending());
     if failed.iter().any(|(test, _)| test.is_outdated) {
         text.push_str("  before your last change:\n");
     }
-    for (test, failure) in failed.iter().take(SHOWN_FAILURES) {
+    for (test, failure) in failed.iter().take(MAX_SHOWN_FAILURES) {
         let _ = writeln!(text, "  {} fails: {}", test.name, escaped(&failure.headline()));
     }
-    if failed.len() > SHOWN_FAILURES {
-        let _ = writeln!(text, "  and {} more", failed.len() - SHOWN_FAILURES);
+    if failed.len() > MAX_SHOWN_FAILURES {
+        let _ = writeln!(text, "  and {} more", failed.len() - MAX_SHOWN_FAILURES);
     }
     if let Some((_, failure)) = failed.first() {
-        text += &static_note(failure, "leave out these tests with --skip");
+        text += &shared_static_note(failure, "leave out these tests with --skip");
         let _ = writeln!(text, "  repeat it:  {}", failure.replay);
         text.push_str("  debug it:   book/src/debugging.md\n");
     }
-    let label = if torture.open().any(Total::is_due) { "test:" } else { "test a fix:" };
-    let _ = writeln!(text, "  {label:<11} {LAB} next");
+    let label = if torture.pending().any(Total::is_due) { "test:" } else { "test a fix:" };
+    let _ = writeln!(text, "  {label:<11} {LAB_CMD} next");
     if !failed.is_empty() {
-        let _ = writeln!(text, "  or go on:   {LAB} next --skip");
+        let _ = writeln!(text, "  or go on:   {LAB_CMD} next --skip");
     }
     text
 }
 
 /// Returns the step for a part that is not done, or has changed since.
 fn part_step(part: &Part) -> String {
-    let Part { package, word, lab, chapter, .. } = part;
-    let mut text = format!("next: {}, part {word}\n", lab.title);
+    let Part { package, tag, lab, chapter, .. } = part;
+    let mut text = format!("next: {}, part {tag}\n", lab.title);
     let mut lacks_view = false;
-    let twins = part.twins.iter().filter(|_| part.has_open_twins());
-    if let Some((test, first)) = failures(twins.chain(part.ran())).first() {
+    let sim_tests = part.sim_tests.iter().filter(|_| part.has_pending_simulated());
+    if let Some((test, first)) = failures(sim_tests.chain(part.tests_run())).first() {
         let headline = escaped(&first.headline()).into_owned();
         let finding = first.finding();
         lacks_view = finding.lacks_view && !test.is_outdated;
@@ -166,9 +166,9 @@ fn part_step(part: &Part) -> String {
         } else {
             let Total { name, failed, runs, .. } = test;
             let _ = writeln!(text, "  {name} fails in {failed} of {runs} runs: {headline}");
-            text += &static_note(
+            text += &shared_static_note(
                 first,
-                &format!("pass the tests {word}, and then use `lab next --skip`"),
+                &format!("pass the tests {tag}, and then use `lab next --skip`"),
             );
             let _ = writeln!(text, "  repeat it:  {}", first.replay);
             text.push_str("  debug it:   book/src/debugging.md\n");
@@ -183,12 +183,12 @@ fn part_step(part: &Part) -> String {
     if let Some(view) = part.view.filter(|_| lacks_view) {
         let _ = writeln!(text, "  view:       add {view} to `view`, so that reports name the rule");
     }
-    if part.has_open_twins() {
+    if part.has_pending_simulated() {
         let _ = writeln!(text, "  test:       cargo test -p {package} {}", name::TWIN);
-        return text + &format!("  then:       cargo test -p {package} {word}\n");
+        return text + &format!("  then:       cargo test -p {package} {tag}\n");
     }
-    let _ = writeln!(text, "  test:       cargo test -p {package} {word}");
-    let runs = if lab.real_time.contains(&word.as_str()) { REAL_RUNS } else { MANY_SEEDS };
-    let _ = writeln!(text, "  then:       {DSTEST} -n {runs} {package}:{word}");
+    let _ = writeln!(text, "  test:       cargo test -p {package} {tag}");
+    let runs = if lab.real_time.contains(&tag.as_str()) { REAL_RUNS } else { MANY_SEEDS };
+    let _ = writeln!(text, "  then:       {DSTEST_CMD} -n {runs} {package}:{tag}");
     text
 }

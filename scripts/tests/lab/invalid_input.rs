@@ -3,7 +3,7 @@
 use crate::lab;
 
 #[test]
-fn wrong_input_is_one_line() {
+fn invalid_input_prints_one_error_line() {
     let scratch = tempfile::tempdir().unwrap();
     let (class, nothing) = (scratch.path().to_str().unwrap(), tempfile::tempdir().unwrap());
     let empty = nothing.path().to_str().unwrap();
@@ -41,9 +41,9 @@ fn wrong_input_is_one_line() {
     }
 }
 
-/// The refusal comes before the build, which would succeed on macOS and Windows.
+/// The rejection comes before the build, which would succeed on macOS and Windows.
 #[test]
-fn submit_refuses_a_file_with_other_capitals() {
+fn submit_rejects_a_file_name_with_the_wrong_case() {
     let folder = tempfile::tempdir().unwrap();
     let record = r#"{"year": 2024, "labs": ["kvsrv"], "with_solution": [], "kit": {}}"#;
     for (name, text) in [

@@ -1,5 +1,5 @@
-//! The workspace in which submissions are built: a handout with the pristine tests, and in
-//! each lab's `src` folder the files of one student.
+//! Builds submissions in a workspace that has the pristine tests, and one student's files in each
+//! lab's `src` folder.
 //!
 //! The workspace stays in the target folder of this repository, so that Cargo builds the
 //! simulator and the tester only once. The tests run from a copy of what was built, so the next
@@ -9,7 +9,7 @@
 //! a secret is in the workspace only while the compiler needs it:
 //!
 //! * The hidden tests come in after the student's libraries and the public tests are built. They
-//!   get programs and a copy of their own.
+//!   get binaries and a copy of their own.
 //! * The solutions of `--with-solution` are built once. Then their files become empty.
 //! * What was built from a lab is removed after each submission, and after our own solution.
 
@@ -25,7 +25,7 @@ use tempfile::TempDir;
 use super::points;
 use super::results::Fault;
 use crate::files::cannot;
-use crate::lab::handin::rules;
+use crate::lab::handin::restrictions;
 use crate::lab::handin::submission::Submission;
 use crate::runner::lock::Lock;
 use crate::runner::process::Process;
@@ -36,41 +36,38 @@ use handout::contents::{Handout, Item, LOCK};
 use handout::course::Lab;
 use handout::{debug_lines, facades};
 
-/// What the compiler may use for one lab.
-const LIMITS: Limits = Limits { cpu: 600, memory: 8 << 10, files: 2 << 10, processes: 64 };
+const COMPILER_LIMITS: Limits = Limits { cpu: 600, memory: 8 << 10, files: 2 << 10, processes: 64 };
 
 /// The interval at which the limits are checked.
-const TICK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The first words of the environment variables that change how Cargo builds. The
 /// sandbox must have them too, because otherwise Cargo would build everything again.
-const BUILD_VARIABLES: [&str; 4] =
+const BUILD_ENV_PREFIXES: [&str; 4] =
     ["CARGO_BUILD_", "CARGO_INCREMENTAL", "CARGO_PROFILE_", "RUSTFLAGS"];
 
-/// Messages of a build that has failed because of the machine.
-const OF_MACHINE: [&str; 4] = ["No space left on device", "Disk quota", "SIGKILL", "linking with"];
+const HOST_FAILURE_MESSAGES: [&str; 4] =
+    ["No space left on device", "Disk quota", "SIGKILL", "linking with"];
 
 /// The compiler's code for an ambiguous name, such as `println` with labstd's feature `print`.
-const AMBIGUOUS: &str = "E0659";
+const AMBIGUOUS_NAME_ERROR: &str = "E0659";
 
-/// The workspace with the pristine tests.
 #[derive(Debug)]
-pub(super) struct Bench {
+pub(super) struct BuildWorkspace {
     /// The folder with the workspace, its target folder and the copies.
     root: PathBuf,
     pub(super) handout: Handout,
     /// The files that a student's code may see.
     items: Vec<Item>,
-    /// The same with the hidden tests.
     with_hidden: Vec<Item>,
     /// The files with the hidden tests and the solutions.
-    pub(super) complete: Vec<Item>,
+    pub(super) all_items: Vec<Item>,
     /// The labs as Cargo knows them.
     packages: Vec<workspace::Lab>,
     /// All tests of the labs that are graded.
     pub(super) tests: Vec<Test>,
     /// Our solutions, as a student would hand them in.
-    pub(super) known_good: Submission,
+    pub(super) solution: Submission,
     /// The sandbox of the compiler.
     sandbox: Sandbox,
     /// The folder of the Rust toolchain.
@@ -94,9 +91,9 @@ enum Atomics {
     Real,
 }
 
-/// The programs and the sources of one submission, for the tests of one stage.
+/// The binaries and sources of one submission, for the tests of one stage.
 #[derive(Debug)]
-pub(super) struct Built {
+pub(super) struct Artifacts {
     copy: TempDir,
     /// For each lab whose tests cannot run, the reason.
     pub(super) problems: BTreeMap<String, String>,
@@ -105,23 +102,23 @@ pub(super) struct Built {
 /// What was built for one submission.
 #[derive(Debug)]
 pub(super) struct Builds {
-    pub(super) public: Built,
-    /// Other users cannot read it before [`Built::open`].
-    pub(super) hidden: Built,
-    /// Whether the next build must wait for the runs. Without isolation these start programs from
-    /// the bench, and could read the hidden tests there.
-    pub(super) needs_bench: bool,
+    pub(super) public: Artifacts,
+    /// Other users cannot read it before [`Artifacts::make_readable`].
+    pub(super) hidden: Artifacts,
+    /// Whether the next build must wait for the runs. Without isolation, they start binaries from
+    /// the build workspace, and could read the hidden tests there.
+    pub(super) is_exclusive: bool,
 }
 
-impl Built {
+impl Artifacts {
     /// Lets the user of the runs read the copy.
-    pub(super) fn open(&self) -> Result<()> {
+    pub(super) fn make_readable(&self) -> Result<()> {
         let folder = self.copy.path();
         crate::platform::admit_others(folder, true).with_context(|| cannot("change", folder))
     }
 }
 
-impl Bench {
+impl BuildWorkspace {
     /// Writes the workspace with our solutions, builds the tests of the labs in `graded`, and lists
     /// them. The list must not come from a binary with a student's code.
     pub(super) fn new(
@@ -135,38 +132,39 @@ impl Bench {
         let lock = Lock::take(&root).map_err(|_| {
             anyhow!("another `lab grade` is using this repository: wait until it has ended")
         })?;
-        let complete = handout.items_with_hidden_tests(kit).map_err(Error::msg)?;
-        let mut bench = Bench {
-            known_good: known_good(kit, &handout, &complete)?,
+        let all_items = handout.items_with_hidden_tests(kit).map_err(Error::msg)?;
+        let mut builder = BuildWorkspace {
+            solution: solution(kit, &handout, &all_items)?,
             root,
             items: handout.items(kit).map_err(Error::msg)?,
-            with_hidden: complete.clone(),
-            complete,
+            with_hidden: all_items.clone(),
+            all_items,
             handout,
             packages: Vec::new(),
             tests: Vec::new(),
-            sandbox: Sandbox { limits: LIMITS, is_patient: true, ..sandbox },
+            sandbox: Sandbox { limits: COMPILER_LIMITS, is_patient: true, ..sandbox },
             toolchain: PathBuf::new(),
             _lock: lock,
         };
         // A killed grader has left its copies.
-        let _ = fs::remove_dir_all(bench.copies());
-        fs::create_dir_all(bench.copies()).with_context(|| cannot("create", &bench.root))?;
+        let _ = fs::remove_dir_all(builder.copies_dir());
+        fs::create_dir_all(builder.copies_dir())
+            .with_context(|| cannot("create", &builder.root))?;
         // Do not reuse the repository's build: it has the compiled reference solutions, and the
         // compiler can read this target folder.
-        bench.install(&bench.known_good, Stage::Hidden, Atomics::Simulated, true)?;
-        bench.packages = bench.workspace().labs()?;
+        builder.install(&builder.solution, Stage::Hidden, Atomics::Simulated, true)?;
+        builder.packages = builder.workspace().labs()?;
         for lab in graded {
-            let tests = bench.workspace().tests(&bench.package(lab));
+            let tests = builder.workspace().tests(&builder.package(lab));
             let tests = tests.context("cannot build the tests")?;
             // The table of points has the names of this repository.
             let package = || lab.package.to_owned();
-            bench.tests.extend(tests.into_iter().map(|test| Test { package: package(), ..test }));
+            builder.tests.extend(tests.into_iter().map(|test| Test { package: package(), ..test }));
         }
-        let has_git_crates = bench.keep_lock_file()?;
-        bench.prepare_sandbox(has_git_crates)?;
-        bench.empty_solutions(graded)?;
-        Ok(bench)
+        let has_git_crates = builder.keep_lock_file()?;
+        builder.prepare_sandbox(has_git_crates)?;
+        builder.erase_solutions(graded)?;
+        Ok(builder)
     }
 
     /// Keeps the `Cargo.lock` that Cargo has just written. In the sandbox Cargo cannot
@@ -174,28 +172,28 @@ impl Bench {
     fn keep_lock_file(&mut self) -> Result<bool> {
         let path = self.folder().join(LOCK);
         let contents = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
-        self.replace(Path::new(LOCK), contents.as_bytes());
+        self.replace_item(Path::new(LOCK), contents.as_bytes());
         Ok(contents.contains("source = \"git+"))
     }
 
-    fn replace(&mut self, path: &Path, contents: &[u8]) {
+    fn replace_item(&mut self, path: &Path, contents: &[u8]) {
         let items = self.items.iter_mut().chain(&mut self.with_hidden);
         items.filter(|item| item.path == path).for_each(|item| item.contents = contents.to_vec());
     }
 
     /// Replaces the sources of the solved labs with empty files. These are older than the
     /// libraries, so Cargo keeps the libraries.
-    fn empty_solutions(&mut self, graded: &[&Lab]) -> Result<()> {
+    fn erase_solutions(&mut self, graded: &[&Lab]) -> Result<()> {
         let mut folders = Vec::new();
         for lab in self.handout.labs.iter().filter(|lab| self.handout.solved.contains(&lab.package))
         {
-            let name = self.name(lab.package);
+            let name = self.package_name(lab.package);
             match self.labs().find(|own| lab.builds_on.contains(&own.package)) {
                 None => folders.push(Path::new(&name).join("src")),
                 Some(own) => printing::error_line!(
                     "warning: a submission can read our {name}, because that is built again with \
                      each student's {}",
-                    self.name(own.package)
+                    self.package_name(own.package)
                 ),
             }
         }
@@ -205,14 +203,14 @@ impl Bench {
         // Cargo may have other settings in the sandbox. The check of the grader reports problems.
         for has_print in [false, true] {
             for atomics in [Atomics::Real, Atomics::Simulated] {
-                self.install(&self.known_good, Stage::Hidden, atomics, has_print)?;
+                self.install(&self.solution, Stage::Hidden, atomics, has_print)?;
                 graded.iter().try_for_each(|lab| self.compile(lab, &Stop::default()).map(drop))?;
             }
         }
         let mut sources: Vec<PathBuf> = self.items.iter().map(|item| item.path.clone()).collect();
         sources.retain(|path| folders.iter().any(|folder| path.starts_with(folder)));
         for source in sources {
-            self.replace(&source, b"");
+            self.replace_item(&source, b"");
             let path = self.folder().join(source);
             let emptied =
                 File::create(&path).and_then(|it| it.set_modified(SystemTime::UNIX_EPOCH));
@@ -237,7 +235,7 @@ impl Bench {
     }
 
     /// Returns the name that the package of a lab has in this year.
-    pub(super) fn name(&self, package: &str) -> String {
+    pub(super) fn package_name(&self, package: &str) -> String {
         Lab::of(package).map_or(package.to_owned(), |lab| self.handout.edition.package(lab))
     }
 
@@ -254,7 +252,7 @@ impl Bench {
         atomics: Atomics,
         has_print: bool,
     ) -> Result<Vec<Item>> {
-        let labs: Vec<String> = self.labs().map(|lab| self.name(lab.package)).collect();
+        let labs: Vec<String> = self.labs().map(|lab| self.package_name(lab.package)).collect();
         let mut items =
             if stage == Stage::Hidden { &self.with_hidden } else { &self.items }.clone();
         if atomics == Atomics::Real {
@@ -263,7 +261,7 @@ impl Bench {
         if !has_print {
             debug_lines::remove_print(&mut items).map_err(Error::msg)?;
         }
-        rules::write(&self.folder(), &items, code, &labs)
+        restrictions::write_workspace(&self.folder(), &items, code, &labs)
     }
 
     /// Builds the tests of these labs with the code of a student.
@@ -273,19 +271,19 @@ impl Bench {
         labs: &[&Lab],
         stop: &Stop,
     ) -> Result<Builds, Fault> {
-        self.labs().flat_map(|lab| self.programs(lab)).for_each(|old| _ = fs::remove_file(old));
-        let builds = self.build_with_fitting_features(code, labs, stop);
+        self.labs().flat_map(|lab| self.binaries(lab)).for_each(|old| _ = fs::remove_file(old));
+        let builds = self.build_with_fallbacks(code, labs, stop);
         let cleaned = self.clean();
         let mut builds = builds?;
         cleaned?;
         if !self.sandbox.isolates() {
-            builds.needs_bench = self.tests.iter().any(points::is_hidden);
-            // The tests know these programs by their paths in the bench.
-            for program in labs.iter().flat_map(|lab| self.programs(lab)) {
-                let kept = self.in_copy(&builds.public, &program);
+            builds.is_exclusive = self.tests.iter().any(points::is_hidden);
+            // The tests refer to these binaries by their paths in the build workspace.
+            for binary in labs.iter().flat_map(|lab| self.binaries(lab)) {
+                let kept = self.path_in_copy(&builds.public, &binary);
                 if kept.exists() {
-                    link(&kept, &program)?;
-                    builds.needs_bench = true;
+                    link(&kept, &binary)?;
+                    builds.is_exclusive = true;
                 }
             }
         }
@@ -294,20 +292,21 @@ impl Bench {
 
     /// Uses std's own macros for printing if the compiler finds a name ambiguous, and the real
     /// atomics only if more labs compile with them.
-    fn build_with_fitting_features(
+    fn build_with_fallbacks(
         &self,
         code: &Submission,
         labs: &[&Lab],
         stop: &Stop,
     ) -> Result<Builds, Fault> {
         let mut simulated = self.build_stages(code, labs, Atomics::Simulated, true, stop)?;
-        let has_print = !simulated.public.problems.values().any(|it| it.contains(AMBIGUOUS));
+        let has_print =
+            !simulated.public.problems.values().any(|it| it.contains(AMBIGUOUS_NAME_ERROR));
         if !has_print {
             self.clean()?;
             simulated = self.build_stages(code, labs, Atomics::Simulated, false, stop)?;
         }
         let problems = &simulated.public.problems;
-        let is_rejected = problems.keys().any(|lab| code.labs.contains(&self.name(lab)));
+        let is_rejected = problems.keys().any(|lab| code.labs.contains(&self.package_name(lab)));
         if !is_rejected || !uses_atomics(code) {
             return Ok(simulated);
         }
@@ -326,24 +325,24 @@ impl Bench {
         stop: &Stop,
     ) -> Result<Builds, Fault> {
         let items = self.install(code, Stage::Public, atomics, has_print)?;
-        let mut public = self.copy(&items)?;
+        let mut public = self.copy_sources(&items)?;
         for lab in labs {
             let is_used = |own: &&Lab| own == lab || lab.builds_on.contains(&own.package);
             let used: Vec<_> =
-                self.labs().filter(is_used).map(|own| self.name(own.package)).collect();
+                self.labs().filter(is_used).map(|own| self.package_name(own.package)).collect();
             let problem = match used.iter().find(|name| !code.labs.contains(*name)) {
                 Some(name) => Some(format!("{name}/src is missing")),
                 None => self.compile(lab, stop)?,
             };
             let Some(problem) = problem else {
-                self.keep_programs(lab, &public)?;
+                self.link_binaries(lab, &public)?;
                 continue;
             };
-            if let Some(gap) = used.iter().find_map(|name| code.gap(name)) {
-                return Err(Fault::Packing(gap));
+            if let Some(reason) = used.iter().find_map(|name| code.defect(name)) {
+                return Err(Fault::Packing(reason));
             }
-            if let Some(solved) = with_earlier_solution(&self.handout, lab, code) {
-                let name = self.name(lab.package);
+            if let Some(solved) = legacy_dependency(&self.handout, lab, code) {
+                let name = self.package_name(lab.package);
                 return Err(Fault::Machine(format!(
                     "{name} does not compile with our {solved}, and an earlier release handed out \
                      a different one: grade this student's {name} without --with-solution"
@@ -351,31 +350,32 @@ impl Bench {
             }
             public.problems.insert(lab.package.to_owned(), problem);
         }
-        public.open()?;
+        public.make_readable()?;
 
-        let mut hidden = Built { problems: public.problems.clone(), ..self.copy(&items)? };
+        let mut hidden =
+            Artifacts { problems: public.problems.clone(), ..self.copy_sources(&items)? };
         let is_due = |lab: &&&Lab| {
             self.tests_of(lab).any(points::is_hidden) && !public.problems.contains_key(lab.package)
         };
         for lab in labs.iter().filter(is_due) {
             self.install(code, Stage::Hidden, atomics, has_print)?;
             let Some(problem) = self.compile(lab, stop)? else {
-                self.keep_programs(lab, &hidden)?;
+                self.link_binaries(lab, &hidden)?;
                 continue;
             };
-            let name = self.name(lab.package);
+            let name = self.package_name(lab.package);
             let problem = format!("{name} does not compile with the hidden tests:\n{problem}");
             hidden.problems.insert(lab.package.to_owned(), problem);
         }
-        Ok(Builds { public, hidden, needs_bench: false })
+        Ok(Builds { public, hidden, is_exclusive: false })
     }
 
     /// Makes a private folder with the sources and the manifests, which the tester reads to explain
     /// a failure.
-    fn copy(&self, items: &[Item]) -> Result<Built> {
-        let copy = tempfile::tempdir_in(self.copies())
+    fn copy_sources(&self, items: &[Item]) -> Result<Artifacts> {
+        let copy = tempfile::tempdir_in(self.copies_dir())
             .and_then(|copy| crate::platform::admit_others(copy.path(), false).map(|()| copy));
-        let copy = copy.with_context(|| cannot("write", &self.copies()))?;
+        let copy = copy.with_context(|| cannot("write", &self.copies_dir()))?;
         let is_read = |item: &&Item| {
             self.handout.lab_at(&item.path).is_some() || item.path.iter().count() == 1
         };
@@ -386,7 +386,7 @@ impl Bench {
         let record = copy.path().join("labs").join(handout::record::NAME);
         let year = serde_json::json!({ "year": self.handout.edition.year });
         fs::write(&record, year.to_string()).with_context(|| cannot("write", &record))?;
-        Ok(Built { copy, problems: BTreeMap::new() })
+        Ok(Artifacts { copy, problems: BTreeMap::new() })
     }
 
     /// Puts the skeletons back, and removes all that was built from the labs of a student.
@@ -394,11 +394,11 @@ impl Bench {
         self.install(&Submission::default(), Stage::Public, Atomics::Simulated, true)?;
         let mut cargo = crate::cargo::command("clean");
         crate::cargo::build_in(cargo.args(["--offline", "--color=never"]), &self.target());
-        cargo.args(self.labs().map(|lab| format!("--package={}", self.name(lab.package))));
+        cargo.args(self.labs().map(|lab| format!("--package={}", self.package_name(lab.package))));
         crate::cargo::output(cargo.current_dir(self.folder()), true).map(drop)
     }
 
-    /// Returns what is wrong with the code of a lab. An error is a fault of the machine.
+    /// Returns the compile errors of a lab, if any. `Err` means that the host has failed.
     fn compile(&self, lab: &Lab, stop: &Stop) -> Result<Option<String>> {
         // The linker must make new files, because a copy may have a link to the old ones.
         self.tests_of(lab).for_each(|test| _ = fs::remove_file(&test.binary));
@@ -409,7 +409,7 @@ impl Bench {
         let search = std::env::var("PATH").unwrap_or_default();
         command.env("PATH", format!("{}:{search}", self.toolchain.join("bin").display()));
         command.envs(std::env::vars_os().filter(|(name, _)| {
-            BUILD_VARIABLES
+            BUILD_ENV_PREFIXES
                 .iter()
                 .any(|start| name.as_encoded_bytes().starts_with(start.as_bytes()))
         }));
@@ -420,26 +420,28 @@ impl Bench {
         drop(command);
         let (capture, process) = started.context("cannot start Cargo")?;
         let mut excess = None;
-        while excess.is_none() && !process.wait(TICK) && !stop.requested() {
+        while excess.is_none() && !process.wait(POLL_INTERVAL) && !stop.requested() {
             excess = self.sandbox.excess(&process);
         }
         let status = self.sandbox.status(process.end().status);
         let messages = String::from_utf8_lossy(&capture.finish()).into_owned();
-        let name = self.name(lab.package);
+        let name = self.package_name(lab.package);
         let mut lines = messages.lines().map(str::trim);
-        let of_machine = lines.find(|line| {
-            sandbox::is_shortage(line) || OF_MACHINE.iter().any(|text| line.contains(text))
+        let host_failure = lines.find(|line| {
+            sandbox::is_shortage(line)
+                || HOST_FAILURE_MESSAGES.iter().any(|text| line.contains(text))
         });
-        match (excess, of_machine) {
+        match (excess, host_failure) {
             _ if status.success() => {
                 self.tests_of(lab).try_for_each(|test| move_into_place(&test.binary))?;
                 Ok(None)
             }
             _ if stop.requested() => bail!("the grader has stopped the compiler"),
             (Some(limit), _) => Ok(Some(format!("{name} does not compile; the compiler {limit}"))),
-            (None, None) if messages.contains("could not compile") => {
-                Ok(Some(format!("{}:\n{messages}", rules::headline(&self.items, &name, &messages))))
-            }
+            (None, None) if messages.contains("could not compile") => Ok(Some(format!(
+                "{}:\n{messages}",
+                restrictions::error_headline(&self.items, &name, &messages)
+            ))),
             (None, line) => {
                 let line = line.or(messages.lines().next()).unwrap_or("no message");
                 Err(anyhow!("the compiler has failed ({status}): {line}"))
@@ -447,17 +449,17 @@ impl Bench {
         }
     }
 
-    /// Links the tests of a lab and the programs that they start into the copy. The next build
-    /// makes new files, and does not change these.
-    fn keep_programs(&self, lab: &Lab, built: &Built) -> Result<()> {
+    /// Hard-links a lab's tests and the binaries that they start into the copy. The next build
+    /// creates new files, and leaves these unchanged.
+    fn link_binaries(&self, lab: &Lab, built: &Artifacts) -> Result<()> {
         let binaries = self.tests_of(lab).map(|test| test.binary.to_path_buf());
-        let mut programs = binaries.chain(self.programs(lab));
-        programs.try_for_each(|program| link(&program, &self.in_copy(built, &program)))
+        let mut all = binaries.chain(self.binaries(lab));
+        all.try_for_each(|binary| link(&binary, &self.path_in_copy(built, &binary)))
     }
 
-    /// Returns the programs that the tests of a lab start.
-    fn programs(&self, lab: &Lab) -> Vec<PathBuf> {
-        let folder = Path::new(&self.name(lab.package)).join("src/bin");
+    /// Returns the binaries that the tests of a lab start.
+    fn binaries(&self, lab: &Lab) -> Vec<PathBuf> {
+        let folder = Path::new(&self.package_name(lab.package)).join("src/bin");
         let sources = self.items.iter().filter(|item| item.path.parent() == Some(&folder));
         let names = sources.filter_map(|item| item.path.file_stem());
         // With Cargo's `build.target`, the folder of the profile is one level deeper.
@@ -467,21 +469,21 @@ impl Bench {
     }
 
     /// Returns the folder with a copy, and where the tests must see it.
-    pub(super) fn mount(&self, built: &Built) -> [PathBuf; 2] {
+    pub(super) fn bind_mount(&self, built: &Artifacts) -> [PathBuf; 2] {
         [built.copy.path().to_owned(), self.root.clone()]
     }
 
     /// Returns a test with the paths at which it finds the files of a copy.
-    pub(super) fn located(&self, built: &Built, test: &Test) -> Test {
+    pub(super) fn relocate(&self, built: &Artifacts, test: &Test) -> Test {
         if self.sandbox.isolates() {
             return test.clone();
         }
         let [binary, folder] =
-            [&test.binary, &test.folder].map(|at| self.in_copy(built, at).into());
+            [&test.binary, &test.folder].map(|at| self.path_in_copy(built, at).into());
         Test { binary, folder, ..test.clone() }
     }
 
-    fn in_copy(&self, built: &Built, path: &Path) -> PathBuf {
+    fn path_in_copy(&self, built: &Artifacts, path: &Path) -> PathBuf {
         built.copy.path().join(path.strip_prefix(&self.root).unwrap_or(path))
     }
 
@@ -490,7 +492,7 @@ impl Bench {
     }
 
     fn package(&self, lab: &Lab) -> Vec<workspace::Lab> {
-        let name = self.name(lab.package);
+        let name = self.package_name(lab.package);
         self.packages.iter().filter(|package| package.package == name).cloned().collect()
     }
 
@@ -502,7 +504,7 @@ impl Bench {
         self.root.join("target")
     }
 
-    fn copies(&self) -> PathBuf {
+    fn copies_dir(&self) -> PathBuf {
         self.root.join("copies")
     }
 
@@ -517,8 +519,8 @@ fn uses_atomics(code: &Submission) -> bool {
     code.files.values().any(|source| String::from_utf8_lossy(source).contains("atomic"))
 }
 
-/// Returns a solved lab below `lab` for which the student may have got a different solution.
-fn with_earlier_solution(handout: &Handout, lab: &Lab, code: &Submission) -> Option<String> {
+/// Returns a solved dependency of `lab` for which the student may have an older release's solution.
+fn legacy_dependency(handout: &Handout, lab: &Lab, code: &Submission) -> Option<String> {
     let root_of =
         |lab| code.files.get(&Path::new(&handout.edition.package(lab)).join("src/lib.rs"));
     let own = root_of(lab)?;
@@ -532,11 +534,11 @@ fn with_earlier_solution(handout: &Handout, lab: &Lab, code: &Submission) -> Opt
     None
 }
 
-/// Gives a test program that was just linked the path from the list of tests. With other
-/// features of labstd, Cargo ends its name with another hash.
+/// Moves a newly linked test binary to the path in the list of tests. Different features of labstd
+/// give its name a different hash.
 fn move_into_place(listed: &Path) -> Result<()> {
-    fn target_of(program: &Path) -> Option<&str> {
-        Some(program.file_name()?.to_str()?.rsplit_once('-')?.0)
+    fn target_of(binary: &Path) -> Option<&str> {
+        Some(binary.file_name()?.to_str()?.rsplit_once('-')?.0)
     }
 
     if listed.exists() {
@@ -553,7 +555,7 @@ fn move_into_place(listed: &Path) -> Result<()> {
     fs::rename(newest, listed).with_context(|| cannot("write", listed))
 }
 
-/// Gives a program a second path, unless it has that path already.
+/// Creates a hard link, unless `to` exists.
 fn link(from: &Path, to: &Path) -> Result<()> {
     let linked = fs::create_dir_all(to.parent().expect("a file is in a folder"))
         .and_then(|()| if to.exists() { Ok(()) } else { fs::hard_link(from, to) });
@@ -562,15 +564,15 @@ fn link(from: &Path, to: &Path) -> Result<()> {
 
 /// Returns our solutions that follow the rules for students. Leaves out extra labs, and any
 /// solution that needs a crate which its skeleton lacks.
-fn known_good(kit: &Path, handout: &Handout, skeletons: &[Item]) -> Result<Submission> {
+fn solution(kit: &Path, handout: &Handout, skeletons: &[Item]) -> Result<Submission> {
     let Handout { edition, labs, .. } = handout;
     let solved = labs.iter().filter(|lab| !lab.is_extra).map(|lab| lab.package).collect();
     let solved = Handout { edition, labs: labs.clone(), solved };
     let items = solved.items(kit).map_err(Error::msg)?;
     let mut code = Submission::default();
     for lab in labs.iter().filter(|lab| !lab.is_extra).map(|lab| edition.package(lab)) {
-        let allowed = rules::crates(skeletons, &lab);
-        if rules::crates(&items, &lab).iter().all(|name| allowed.contains(name)) {
+        let allowed = restrictions::allowed_crates(skeletons, &lab);
+        if restrictions::allowed_crates(&items, &lab).iter().all(|name| allowed.contains(name)) {
             let source = Path::new(&lab).join("src");
             let own = items.iter().filter(|item| item.path.starts_with(&source));
             code.files.extend(own.map(|item| (item.path.clone(), item.contents.clone())));

@@ -1,4 +1,4 @@
-//! The grader reads the archives and the tables of points of the releases.
+//! Tests that the grader still reads the archives and points tables of earlier releases.
 
 use std::path::{Path, PathBuf};
 
@@ -14,7 +14,7 @@ fn sample(name: &str) -> PathBuf {
 #[test]
 fn an_archive_has_its_year_and_all_its_code() {
     let code = Submission::open(&sample("5b7197e4/kvsrv-handin.zip")).unwrap();
-    assert_eq!((code.year, code.note()), (Some(2024), None));
+    assert_eq!((code.year, code.warning()), (Some(2024), None));
     assert!(code.labs.iter().eq(["kvsrv"]));
     let sizes = [("client.rs", 1838), ("common.rs", 1001), ("lib.rs", 510), ("server.rs", 2223)];
     assert_eq!(
@@ -37,6 +37,10 @@ fn a_table_gives_its_points() {
         ("a4c7f734", [5.0, 40.0, 0.0]),
     ] {
         let points = Points::read(Some(&sample(release).join("points.toml")), edition).unwrap();
-        assert_eq!(tests.each_ref().map(|test| points.of(edition, test)), expected, "{release}");
+        assert_eq!(
+            tests.each_ref().map(|test| points.for_test(edition, test)),
+            expected,
+            "{release}"
+        );
     }
 }

@@ -1,5 +1,4 @@
-//! Runs the tests of one submission. Each run has a new process, so that it cannot change the
-//! next one.
+//! Runs the tests of one submission. Each run has its own process, so it cannot affect the next.
 
 use std::collections::VecDeque;
 use std::sync::Mutex;
@@ -10,11 +9,11 @@ use anyhow::{Context, Result, bail};
 use handout::course::Lab;
 use record::{FailureKind, Finding};
 
-use super::bench::{Bench, Built};
-use super::machine::Machine;
+use super::build_workspace::{Artifacts, BuildWorkspace};
+use super::concurrency::Machine;
 use super::points;
-use super::results::Graded;
-use super::scheme::{Planned, Scheme};
+use super::results::TestGrade;
+use super::scheme::{PlannedTest, Scheme};
 use crate::runner::names::starts_processes;
 use crate::runner::process::Ended;
 use crate::runner::results::Tally;
@@ -25,30 +24,30 @@ use crate::runner::{
     Clock, FOR_GRADES, Measured, Outcome, Purpose, Run, Runner, Seeds, logs, replay,
 };
 
-/// What a simulated run may use.
+/// The resource limits of a simulated run.
 pub(super) const LIMITS: Limits = Limits { cpu: 20, memory: 1 << 10, files: 64, processes: 64 };
 
 /// The CPU seconds of a run in real time. Clients work as fast as they can there, on all cores.
-const REAL_CPU: u64 = 600;
+const REAL_TIME_CPU_SECS: u64 = 600;
 
 /// How many times more processes and memory a run may use if its servers are processes.
-const FOR_PROCESSES: u8 = 4;
+const PROCESS_LIMIT_FACTOR: u8 = 4;
 
 /// The time limit for a run on the wall clock. It ends a run that only waits.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The number of failures that the results keep for a test.
-const KEPT: usize = 3;
+const MAX_FAILURES: usize = 3;
 
 /// The number of bytes at the end of a run's output that a student's report has.
-const DIAGNOSIS: u64 = 4 << 10;
+const MAX_DIAGNOSIS_BYTES: u64 = 4 << 10;
 
 /// The note on a grade with fewer runs than the scheme has.
-pub(super) const LATE: &str = "the time limit has ended the runs early";
+pub(super) const TIME_LIMIT_NOTE: &str = "the time limit has ended the runs early";
 
-/// What all submissions of a call share.
+/// The state that the grader shares among all submissions.
 pub(super) struct Grader<'a> {
-    pub(super) bench: Bench,
+    pub(super) builder: BuildWorkspace,
     pub(super) scheme: Scheme<'a>,
     pub(super) machine: Machine,
     /// The sandbox of the runs.
@@ -59,10 +58,10 @@ pub(super) struct Grader<'a> {
 }
 
 /// The runs of one submission. An error is a fault of the machine.
-pub(super) struct Trial<'a> {
+pub(super) struct Session<'a> {
     grader: &'a Grader<'a>,
-    built: &'a Built,
-    tests: Vec<(&'a Planned, Mutex<Graded>)>,
+    built: &'a Artifacts,
+    tests: Vec<(&'a PlannedTest, Mutex<TestGrade>)>,
     /// Whether the seeds are those of the scheme, and not 1, 2, 3 and so on.
     is_student: bool,
 }
@@ -75,27 +74,32 @@ struct Attempt {
     is_forged: bool,
 }
 
-impl<'a> Trial<'a> {
+impl<'a> Session<'a> {
     pub(super) fn new(
         grader: &'a Grader<'a>,
-        built: &'a Built,
-        plan: &[&'a Planned],
+        built: &'a Artifacts,
+        plan: &[&'a PlannedTest],
         is_student: bool,
     ) -> Self {
-        let graded = |&planned: &&'a Planned| {
-            let Planned { test, of, .. } = planned;
-            let part = format!("{} {}", grader.bench.name(&test.package), test.last_word());
+        let graded = |&planned: &&'a PlannedTest| {
+            let PlannedTest { test, points: of, .. } = planned;
+            let part =
+                format!("{} {}", grader.builder.package_name(&test.package), test.last_word());
             let (tally, hidden) = (Tally::new(test), points::is_hidden(test));
-            (planned, Mutex::new(Graded { of: *of, part, hidden, tally, ..Graded::default() }))
+            (
+                planned,
+                Mutex::new(TestGrade { of: *of, part, hidden, tally, ..TestGrade::default() }),
+            )
         };
-        Trial { grader, built, tests: plan.iter().map(graded).collect(), is_student }
+        Session { grader, built, tests: plan.iter().map(graded).collect(), is_student }
     }
 
     /// Makes the simulated runs, on all cores. The tests take turns, so that all of them have some
     /// runs when a time limit ends the grader. After `until`, no test gets a further turn.
     pub(super) fn simulate(&self, until: Option<Instant>) -> Result<()> {
         let runner = self.runner(Clock::Virtual, true)?;
-        let simulated = self.usable().filter(|(planned, _)| !starts_processes(&planned.test));
+        let simulated =
+            self.runnable_tests().filter(|(planned, _)| !starts_processes(&planned.test));
         let queue = Mutex::new(simulated.map(|test| (test, 1)).collect::<VecDeque<_>>());
         let queue = || queue.lock().expect("no worker panics here");
         let next = || queue().pop_front();
@@ -105,7 +109,7 @@ impl<'a> Trial<'a> {
                     continue;
                 }
                 if until.is_some_and(|until| Instant::now() >= until) {
-                    test.1.lock().expect("no run panics").notes.push(LATE.to_owned());
+                    test.1.lock().expect("no run panics").notes.push(TIME_LIMIT_NOTE.to_owned());
                 } else {
                     queue().push_back((test, number + 1));
                 }
@@ -114,18 +118,18 @@ impl<'a> Trial<'a> {
         })
     }
 
-    /// Makes the runs in real time, beside those of other tests and submissions.
-    pub(super) fn wait(&self) -> Result<()> {
+    /// Performs the real-time runs, concurrently with those of other tests and submissions.
+    pub(super) fn run_real_time(&self) -> Result<()> {
         let runners = [self.runner(Clock::Virtual, false)?, self.runner(Clock::Real, false)?];
-        let processes = self.grader.scheme.has_processes().then(|| self.runner_of_processes());
+        let processes = self.grader.scheme.has_processes().then(|| self.process_runner());
         let processes = processes.transpose()?;
-        in_parallel(self.usable(), |test| {
+        in_parallel(self.runnable_tests(), |test| {
             let once = starts_processes(&test.0.test).then_some((&runners[0], 1));
             let lab = Lab::of(&test.0.test.package);
             let own = processes.as_ref().filter(|_| lab.is_some_and(|lab| lab.has_processes));
-            let real = (1..=test.0.real).map(|number| (own.unwrap_or(&runners[1]), number));
+            let real = (1..=test.0.real_runs).map(|number| (own.unwrap_or(&runners[1]), number));
             for (runner, number) in once.into_iter().chain(real) {
-                let _slot = self.grader.machine.waiting.take();
+                let _permit = self.grader.machine.real_time_permits.acquire();
                 self.run(runner, test, number)?;
             }
             Ok(())
@@ -133,38 +137,38 @@ impl<'a> Trial<'a> {
     }
 
     /// Returns the results, without points.
-    pub(super) fn results(self) -> Vec<Graded> {
+    pub(super) fn results(self) -> Vec<TestGrade> {
         self.tests
             .into_iter()
             .map(|(_, graded)| graded.into_inner().expect("no run panics"))
             .collect()
     }
 
-    fn usable(&self) -> impl Iterator<Item = &(&'a Planned, Mutex<Graded>)> {
+    fn runnable_tests(&self) -> impl Iterator<Item = &(&'a PlannedTest, Mutex<TestGrade>)> {
         let problems = &self.built.problems;
         self.tests.iter().filter(|(planned, _)| !problems.contains_key(&planned.test.package))
     }
 
     fn runner(&self, clock: Clock, is_simulation: bool) -> Result<Runner> {
-        let Grader { bench, sandbox, stop, .. } = self.grader;
+        let Grader { builder, sandbox, stop, .. } = self.grader;
         let runner = Runner::new(clock, Some(TIMEOUT), stop.clone());
         let mut runner = runner.context("cannot create a folder")?;
-        let cpu = if is_simulation { sandbox.limits.cpu } else { REAL_CPU };
+        let cpu = if is_simulation { sandbox.limits.cpu } else { REAL_TIME_CPU_SECS };
         runner.sandbox = Some(Sandbox {
             limits: Limits { cpu, ..sandbox.limits },
             is_patient: is_simulation,
-            readable: vec![bench.mount(self.built)],
+            readable: vec![builder.bind_mount(self.built)],
             ..sandbox.clone()
         });
         Ok(runner)
     }
 
-    fn runner_of_processes(&self) -> Result<Runner> {
+    fn process_runner(&self) -> Result<Runner> {
         let mut runner = self.runner(Clock::Real, false)?;
         runner.has_processes = true;
         if let Some(Sandbox { limits, .. }) = &mut runner.sandbox {
-            limits.processes *= usize::from(FOR_PROCESSES);
-            limits.memory *= u64::from(FOR_PROCESSES);
+            limits.processes *= usize::from(PROCESS_LIMIT_FACTOR);
+            limits.memory *= u64::from(PROCESS_LIMIT_FACTOR);
         }
         Ok(runner)
     }
@@ -173,29 +177,29 @@ impl<'a> Trial<'a> {
     fn run(
         &self,
         runner: &Runner,
-        (planned, graded): &(&Planned, Mutex<Graded>),
+        (planned, graded): &(&PlannedTest, Mutex<TestGrade>),
         number: u64,
     ) -> Result<bool> {
-        let Grader { bench, scheme, machine, stop, .. } = self.grader;
+        let Grader { builder, scheme, machine, stop, .. } = self.grader;
         let graded = &mut *graded.lock().expect("no run panics");
-        if scheme.is_lost(planned, &graded.tally) || stop.requested() {
+        if scheme.cannot_score(planned, &graded.tally) || stop.requested() {
             return Ok(false);
         }
-        let test = bench.located(self.built, &planned.test);
+        let test = builder.relocate(self.built, &planned.test);
         let seed = if self.is_student { scheme.seed(&test, number) } else { number };
-        let (first, was_busy) = machine.beside(|| attempt(runner, &test, seed));
+        let (first, was_busy) = machine.run_shared(|| run_once(runner, &test, seed));
         let Some(mut last) = first? else { return Ok(false) };
         let is_real = runner.clock == Clock::Real || starts_processes(&test);
-        if let Some(doubt) = last.doubt(is_real && was_busy) {
+        if let Some(reason) = last.retry_reason(is_real && was_busy) {
             graded
                 .notes
-                .push(format!("a run was repeated alone, after this on a busy machine: {doubt}"));
-            let Some(again) = machine.alone(|| attempt(runner, &test, seed))? else {
+                .push(format!("a run was repeated alone, after this on a busy machine: {reason}"));
+            let Some(again) = machine.run_exclusive(|| run_once(runner, &test, seed))? else {
                 return Ok(false);
             };
             last = Attempt { is_forged: last.is_forged || again.is_forged, ..again };
         }
-        if let Some(fault) = last.fault() {
+        if let Some(fault) = last.host_failure() {
             bail!("{} cannot run: {fault}", test.name());
         }
         graded.is_forged |= last.is_forged;
@@ -205,15 +209,18 @@ impl<'a> Trial<'a> {
         graded.tally.run(&run);
         // The results must not give the secret seeds away.
         graded.tally.seeds = Default::default();
-        if let Some(failure) = run.failure.as_mut().filter(|_| graded.tally.failures.len() < KEPT) {
+        if let Some(failure) =
+            run.failure.as_mut().filter(|_| graded.tally.failures.len() < MAX_FAILURES)
+        {
             if failure.message.contains("No space left on device") {
                 let limit = format!("the limit for files is {} MiB: ", LIMITS.files);
                 failure.message.insert_str(0, &limit);
             }
-            let command = replay::Command::new(runner.clock, &bench.workspace(), None, variable)
-                .with_processes(runner.has_processes);
+            let command =
+                replay::Command::new(runner.clock, &builder.workspace(), None, run_env_var)
+                    .with_processes(runner.has_processes);
             // In the student's workspace, the package has the name of that year.
-            let named = Test { package: bench.name(&test.package), ..test };
+            let named = Test { package: builder.package_name(&test.package), ..test };
             graded.tally.failure(command.failed(&named, run));
             graded.diagnosis.get_or_insert(output);
         }
@@ -223,38 +230,38 @@ impl<'a> Trial<'a> {
 
 impl Attempt {
     /// Returns the first line of the message, if the run has failed with such a finding.
-    fn failed(&self, is_wanted: impl Fn(&Finding) -> bool) -> Option<&str> {
+    fn failure_if(&self, is_wanted: impl Fn(&Finding) -> bool) -> Option<&str> {
         let failure = self.run.failure.as_ref().filter(|it| is_wanted(&it.finding))?;
         Some(failure.message.lines().next().unwrap_or_default())
     }
 
     /// Returns the message of a failure that the machine has caused.
-    fn fault(&self) -> Option<&str> {
-        self.failed(|finding| finding.kind == FailureKind::Shortage)
+    fn host_failure(&self) -> Option<&str> {
+        self.failure_if(|finding| finding.kind == FailureKind::Shortage)
     }
 
     /// Returns the message of a failure that other work on the machine may have caused.
-    fn doubt(&self, was_disturbed: bool) -> Option<&str> {
-        self.failed(|finding| match finding.kind {
+    fn retry_reason(&self, was_disturbed: bool) -> Option<&str> {
+        self.failure_if(|finding| match finding.kind {
             FailureKind::Shortage | FailureKind::TimedOut => true,
             FailureKind::Todo | FailureKind::Forged => false,
-            // Load never explains a breach of safety.
+            // Load never explains a safety violation.
             kind => was_disturbed && (finding.timed || kind.may_be_due_to_waits()),
         })
     }
 }
 
 /// Returns a variable of the runs. They get none from the environment.
-fn variable(name: &str) -> Option<String> {
+fn run_env_var(name: &str) -> Option<String> {
     let (only, value) = FOR_GRADES;
     (name == only).then(|| value.to_owned())
 }
 
 /// Makes one run. Returns `None` if the grader has stopped it.
-fn attempt(runner: &Runner, test: &Test, seed: u64) -> Result<Option<Attempt>> {
+fn run_once(runner: &Runner, test: &Test, seed: u64) -> Result<Option<Attempt>> {
     let outcome = runner.run(test, Seeds { start: seed, count: 1 }, Purpose::Verbose(0));
     let outcome = outcome.with_context(|| format!("{} cannot run", test.name()))?;
-    let output = logs::end_of(&outcome.output, DIAGNOSIS).unwrap_or_default();
+    let output = logs::end_of(&outcome.output, MAX_DIAGNOSIS_BYTES).unwrap_or_default();
     let output = String::from_utf8_lossy(&output).into_owned();
     outcome.discard();
     let Outcome { runs, ended, is_forged, .. } = outcome;
@@ -290,7 +297,7 @@ mod tests {
         let ended =
             Ended { status: Default::default(), wall: TIMEOUT, user: TIMEOUT, system: TIMEOUT };
         let attempt = Attempt { run, ended, output: String::new(), is_forged: false };
-        attempt.doubt(was_disturbed).is_some()
+        attempt.retry_reason(was_disturbed).is_some()
     }
 
     #[test]
