@@ -24,12 +24,14 @@
 //! | file | contents |
 //! |---|---|
 //! | `chapter` | finds the commands in a chapter, and replaces their output |
+//! | `code_blocks` | finds the fenced code blocks of a page |
 //! | `links` | checks the links between Markdown files |
 //! | `output` | compares the output with the text |
 //! | `shell_comments` | finds commands that cannot be pasted into zsh |
 //! | `workspace` | the workspaces in which the commands run |
 
 mod chapter;
+mod code_blocks;
 mod links;
 mod output;
 mod shell_comments;

@@ -6,10 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+use super::code_blocks;
 use crate::files::cannot;
-
-/// The kind of code block whose commands run.
-const KIND: &str = "```console";
 
 const PROMPT: &str = "$ ";
 
@@ -59,19 +57,18 @@ impl Chapter {
 
     pub(crate) fn examples(&self) -> Vec<Example> {
         let mut examples: Vec<Example> = Vec::new();
-        let mut workspace = None;
-        for (index, line) in self.lines.iter().enumerate() {
-            if line.starts_with("```") {
-                workspace = line.strip_prefix(KIND).map(|rest| match rest.trim() {
-                    "" => WorkspaceKind::Reference,
-                    "skeleton" => WorkspaceKind::Skeleton,
-                    bug => WorkspaceKind::Bug(bug.to_owned()),
-                });
-            } else if let Some(workspace) = &workspace {
+        for block in code_blocks::parse(&self.lines.join("\n")) {
+            let workspace = match block.info.strip_prefix("console").map(str::trim) {
+                None => continue,
+                Some("") => WorkspaceKind::Reference,
+                Some("skeleton") => WorkspaceKind::Skeleton,
+                Some(bug) => WorkspaceKind::Bug(bug.to_owned()),
+            };
+            for (number, line) in &block.lines {
                 if let Some(command) = line.strip_prefix(PROMPT) {
                     examples.push(Example {
                         chapter: self.path.clone(),
-                        line: index + 1,
+                        line: *number,
                         workspace: workspace.clone(),
                         command: command.to_owned(),
                         output: String::new(),

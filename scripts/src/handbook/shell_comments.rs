@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context, Error, Result};
 
+use super::code_blocks;
 use crate::files::cannot;
 
 /// Returns a message for each such comment in the Markdown files of the repository.
@@ -25,18 +26,16 @@ pub(super) fn check(root: &Path) -> Result<Vec<String>> {
 /// Returns the numbers of the lines that have such a comment.
 fn comment_lines(page: &str) -> Vec<usize> {
     let mut numbers = Vec::new();
-    let mut language = None;
-    for (index, line) in page.lines().map(str::trim_start).enumerate() {
-        if let Some(fence) = line.strip_prefix("```") {
-            language = fence.split_whitespace().next();
-        }
-        let is_command = match language {
-            Some("sh" | "bash" | "zsh" | "shell") => true,
-            Some("console") => line.starts_with("$ "),
-            _ => false,
+    for block in code_blocks::parse(page) {
+        let prompt = match block.info.split_whitespace().next() {
+            Some("sh" | "bash" | "zsh" | "shell") => "",
+            Some("console") => "$ ",
+            _ => continue,
         };
-        if is_command && has_comment(line) {
-            numbers.push(index + 1);
+        for (number, line) in block.lines {
+            if line.trim_start().starts_with(prompt) && has_comment(&line) {
+                numbers.push(number);
+            }
         }
     }
     numbers
