@@ -1,12 +1,12 @@
-//! Reads and writes files so that the kind of checkout does not matter. Git may have changed
-//! the line ends, and a ZIP file, a umask or Windows the permissions.
+//! Reads and writes files the same way in every checkout. Git may have converted line endings, and
+//! a ZIP file, a umask or Windows may have changed permissions.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use crate::failed;
 
-/// Reads a file. The lines of a text end with LF.
+/// Reads a file, and converts line endings to LF if it is UTF-8.
 pub(crate) fn read(path: &Path) -> Result<Vec<u8>, String> {
     let bytes = fs::read(path).map_err(|error| failed("read", path, &error))?;
     Ok(match String::from_utf8(bytes) {
@@ -15,14 +15,13 @@ pub(crate) fn read(path: &Path) -> Result<Vec<u8>, String> {
     })
 }
 
-/// Reads a text, however it was saved. Its lines end with LF.
+/// Reads a text file in any supported encoding, and converts line endings to LF.
 pub(crate) fn read_text(path: &Path) -> Result<String, String> {
     let text = reading::read_to_string(path).map_err(|error| failed("read", path, &error))?;
     Ok(text.replace("\r\n", "\n"))
 }
 
-/// Writes a file in one step: after an interruption it has its old or its new contents. Creates
-/// its folder.
+/// Writes a file atomically, creating its folder. `is_program` makes it executable.
 pub fn write(path: &Path, contents: &[u8], is_program: bool) -> Result<(), String> {
     let mut name = std::ffi::OsString::from(".");
     name.extend([path.file_name().unwrap_or_default(), ".unfinished".as_ref()]);
@@ -40,20 +39,19 @@ pub fn write(path: &Path, contents: &[u8], is_program: bool) -> Result<(), Strin
     })
 }
 
-/// Returns whether a file with these contents is a script.
-pub(crate) fn is_program(contents: &[u8]) -> bool {
+pub(crate) fn is_script(contents: &[u8]) -> bool {
     contents.starts_with(b"#!/")
 }
 
-/// Converts a name that Git has printed. On Windows, Git prints UTF-8.
-pub(crate) fn path_from(name: &[u8]) -> PathBuf {
+/// Converts a path from Git's output. On Windows, Git prints UTF-8.
+pub(crate) fn path_from_bytes(name: &[u8]) -> PathBuf {
     #[cfg(unix)]
     return <std::ffi::OsStr as std::os::unix::ffi::OsStrExt>::from_bytes(name).into();
     #[cfg(windows)]
     return String::from_utf8_lossy(name).into_owned().into();
 }
 
-/// Lets everybody who may read a file execute it, or lets nobody.
+/// Grants execute permission to everyone who can read the file, or revokes it.
 #[cfg(unix)]
 pub(crate) fn set_executable(path: &Path, is_program: bool) -> io::Result<()> {
     use std::os::unix::fs::PermissionsExt;

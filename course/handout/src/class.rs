@@ -1,11 +1,11 @@
-//! What an instructor adds to the kit, and what must not reach the students.
+//! Reads and validates the extra crates that an instructor allows, and locates hidden tests.
 
 use std::path::Path;
 use std::process::{self, Command, Output};
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::{env, fs};
 
-use toml_edit::{Document, Item as Setting, Table};
+use toml_edit::{Document, Item as TomlItem, Table};
 
 use crate::course::Lab;
 use crate::{checkout, debug_lines, facades, failed, manifest};
@@ -13,14 +13,14 @@ use crate::{checkout, debug_lines, facades, failed, manifest};
 /// The folder with a subfolder of hidden tests for each lab.
 pub const HIDDEN: &str = "course/hidden";
 
-/// The start of the name of a module with hidden tests.
+/// The name prefix of modules with hidden tests.
 pub const HIDDEN_MODULE: &str = "hidden_";
 
 /// The file with the crates that the instructor allows.
-const CRATES: &str = "course/crates.toml";
+const CRATES_FILE: &str = "course/crates.toml";
 
-/// The manifest of the package with which Cargo tries such a crate.
-const TRIAL_PACKAGE: &str = "\
+/// The manifest of a temporary package, used to check that Cargo can resolve a dependency.
+const PROBE_MANIFEST: &str = "\
 package = { name = 'lab', edition = '2024' }
 lib.path = 'lib.rs'
 [workspace]
@@ -28,26 +28,26 @@ lib.path = 'lib.rs'
 ";
 
 /// Returns the crates that every lab may use in addition to those of its skeleton.
-pub(crate) fn crates(kit: &Path) -> Result<Table, String> {
-    let path = kit.join(CRATES);
+pub(crate) fn allowed_crates(kit: &Path) -> Result<Table, String> {
+    let path = kit.join(CRATES_FILE);
     if !path.exists() {
         return Ok(Table::new());
     }
     let text = checkout::read_text(&path)?;
-    let mut file = manifest::parse(Path::new(CRATES), &text)?;
-    let crates = file.remove("dependencies").map(Setting::into_table);
+    let mut file = manifest::parse(Path::new(CRATES_FILE), &text)?;
+    let crates = file.remove("dependencies").map(TomlItem::into_table);
     let mut crates = match (crates, file.iter().next()) {
         (None, None) => Table::new(),
         (Some(Ok(crates)), None) => crates,
-        _ => return Err(format!("{CRATES} must have only the table [dependencies]")),
+        _ => return Err(format!("{CRATES_FILE} must have only the table [dependencies]")),
     };
     for (key, source) in &crates {
-        if let Some(problem) = problem(kit, key, source)? {
-            return Err(format!("{CRATES}:{}: `{key}` {problem}", line_of(&text, key)));
+        if let Some(problem) = rejection_reason(kit, key, source)? {
+            return Err(format!("{CRATES_FILE}:{}: `{key}` {problem}", line_number(&text, key)));
         }
     }
     // Every lab has the facades under these names.
-    crates.retain(|key, _| !facades::has_name(key));
+    crates.retain(|key, _| !facades::is_facade(key));
     if let Some(source) = crates.get_mut(debug_lines::LOG) {
         debug_lines::prefer_facade(kit, source)?;
     }
@@ -55,7 +55,7 @@ pub(crate) fn crates(kit: &Path) -> Result<Table, String> {
 }
 
 /// Returns the number of the line that names a crate.
-fn line_of(text: &str, key: &str) -> usize {
+fn line_number(text: &str, key: &str) -> usize {
     let start = || {
         let file = Document::parse(text).ok()?;
         Some(file.get("dependencies")?.as_table_like()?.key(key)?.span()?.start)
@@ -64,13 +64,13 @@ fn line_of(text: &str, key: &str) -> usize {
 }
 
 /// Returns why the labs cannot have a dependency.
-fn problem(kit: &Path, key: &str, source: &Setting) -> Result<Option<String>, String> {
-    if facades::has_name(key) {
-        let Some(lacking) = facades::lacking(kit, key, source)? else { return Ok(None) };
+fn rejection_reason(kit: &Path, key: &str, source: &TomlItem) -> Result<Option<String>, String> {
+    if facades::is_facade(key) {
+        let Some(mismatch) = facades::mismatch(kit, key, source)? else { return Ok(None) };
         return Ok(Some(format!(
             "asks for {}, but every lab now has the simulator's {key}: remove the line when the \
              students' code and your other crates fit that one; until then, keep your earlier kit",
-            printing::escaped(&lacking)
+            printing::escaped(&mismatch)
         )));
     }
     if let Some(name) = facades::real_crate(key, source) {
@@ -79,12 +79,12 @@ fn problem(kit: &Path, key: &str, source: &Setting) -> Result<Option<String>, St
              every lab has a {name} for the simulator"
         )));
     }
-    let is_set = |field: &str| source.get(field).is_some_and(|is| is.as_bool() != Some(false));
+    let is_set = |field: &str| source.get(field).is_some_and(|it| it.as_bool() != Some(false));
     if let Some(field) = ["path", "optional"].into_iter().find(|field| is_set(field)) {
         return Ok(Some(format!("has `{field}`, so the grader could not build with it")));
     }
     if !is_set("workspace") {
-        return objection_of_cargo(kit, key, source);
+        return resolution_error(kit, key, source);
     }
     let manifest = manifest::read(&kit.join("Cargo.toml"))?;
     let is_shared =
@@ -92,15 +92,15 @@ fn problem(kit: &Path, key: &str, source: &Setting) -> Result<Option<String>, St
     Ok((!is_shared).then(|| "is not a crate of every workspace: write its version".to_owned()))
 }
 
-/// Lets Cargo resolve a package with only this dependency, and returns its complaint. Cargo uses
-/// the network only if its own copy of the registry is not enough.
-fn objection_of_cargo(kit: &Path, key: &str, source: &Setting) -> Result<Option<String>, String> {
-    static CALLS: AtomicU32 = AtomicU32::new(0);
-    let name = format!("handout-{}-{}-crate", process::id(), CALLS.fetch_add(1, Relaxed));
+/// Has Cargo resolve a package with only this dependency, and returns its error, if any. Cargo uses
+/// the network only if offline resolution fails.
+fn resolution_error(kit: &Path, key: &str, source: &TomlItem) -> Result<Option<String>, String> {
+    static NEXT_ID: AtomicU32 = AtomicU32::new(0);
+    let name = format!("handout-{}-{}-crate", process::id(), NEXT_ID.fetch_add(1, Relaxed));
     let scratch = env::temp_dir().join(name);
     fs::create_dir(&scratch).map_err(|error| failed("create", &scratch, &error))?;
     let path = scratch.join("Cargo.toml");
-    let mut package = manifest::parse(&path, TRIAL_PACKAGE)?;
+    let mut package = manifest::parse(&path, PROBE_MANIFEST)?;
     package["dependencies"][key] = source.clone();
     let resolve = |options: &[&str]| {
         let mut cargo = Command::new("cargo");
@@ -142,34 +142,34 @@ mod tests {
         let secret = format!("fn {}_2A() {{}}", "s3cret");
         write("course/hidden/raft/more.rs".as_ref(), secret.as_bytes());
         write(
-            CRATES.as_ref(),
+            CRATES_FILE.as_ref(),
             b"[dependencies]\nitertools = '0.14'\nrand = '0.10.1'\nlazy-static = '1'",
         );
         git::create(kit, "The kit").unwrap();
         write("raft/tests/raft/exam.rs".as_ref(), secret.as_bytes());
         let edition = Edition::of(2023).unwrap();
         let handout = Handout { edition, labs: vec![edition.lab("raft").unwrap()], solved: vec![] };
-        let with = |items: &[Item], text: &str| {
+        let grep = |items: &[Item], text: &str| {
             let has = |item: &&Item| String::from_utf8_lossy(&item.contents).contains(text);
             let mut names: Vec<_> =
-                items.iter().filter(has).map(|is| links::shown(&is.path)).collect();
+                items.iter().filter(has).map(|it| links::to_slash(&it.path)).collect();
             names.retain(|name| !name.ends_with("src/class.rs"));
             names.sort();
             names.join(" ")
         };
 
-        let (items, note) = handout.published(kit).unwrap();
-        assert_eq!(with(&items, &secret), "");
+        let (items, note) = handout.student_items(kit).unwrap();
+        assert_eq!(grep(&items, &secret), "");
         assert_eq!(note, "Not in Git, so not handed out: raft/tests/raft/exam.rs\n");
-        assert_eq!(with(&items, "itertools = '0.14'"), "kit/originals/raft.toml raft/Cargo.toml");
-        assert_eq!(with(&items, "allows `itertools`."), "README.md kit/originals/README.txt");
+        assert_eq!(grep(&items, "itertools = '0.14'"), "kit/originals/raft.toml raft/Cargo.toml");
+        assert_eq!(grep(&items, "allows `itertools`."), "README.md kit/originals/README.txt");
         let items = handout.items_with_hidden_tests(kit).unwrap();
-        assert_eq!(with(&items, "rand = '0.10.1'") + &with(&items, "lazy-static = '1'"), "");
-        assert_eq!(with(&items, &secret), "raft/tests/raft/exam.rs raft/tests/raft/hidden_more.rs");
-        assert_eq!(with(&items, "\nmod hidden_more;\n"), "raft/tests/raft/main.rs");
+        assert_eq!(grep(&items, "rand = '0.10.1'") + &grep(&items, "lazy-static = '1'"), "");
+        assert_eq!(grep(&items, &secret), "raft/tests/raft/exam.rs raft/tests/raft/hidden_more.rs");
+        assert_eq!(grep(&items, "\nmod hidden_more;\n"), "raft/tests/raft/main.rs");
 
         write("raft/tests/raft/main.rs".as_ref(), b"mod exam;\n");
-        let error = handout.published(kit).unwrap_err();
+        let error = handout.student_items(kit).unwrap_err();
         assert!(
             error.contains("exam.rs is not in Git, but raft/tests/raft/main.rs needs"),
             "{error}"
@@ -186,8 +186,8 @@ mod tests {
                 "`rand` asks for the feature `serde`",
             ),
         ] {
-            write(CRATES.as_ref(), format!("[dependencies]\n{line}").as_bytes());
-            let error = crates(kit).unwrap_err();
+            write(CRATES_FILE.as_ref(), format!("[dependencies]\n{line}").as_bytes());
+            let error = allowed_crates(kit).unwrap_err();
             assert!(error.starts_with(&format!("course/crates.toml:2: {cause}")), "{error}");
         }
         for (line, in_lab, has_facade) in [
@@ -196,14 +196,14 @@ mod tests {
             ("log = { version = '0.4', features = ['kv_std'] }", "'0.4', features = ['kv_s", false),
             ("log = { workspace = true, features = ['kv_std'] }", "true, features = ['kv_s", false),
         ] {
-            write(CRATES.as_ref(), format!("[dependencies]\n{line}").as_bytes());
+            write(CRATES_FILE.as_ref(), format!("[dependencies]\n{line}").as_bytes());
             let items = handout.items(kit).unwrap();
-            assert_eq!(with(&items, in_lab), "kit/originals/raft.toml raft/Cargo.toml", "{line}");
-            let facade = with(&items, "\nlog = { package = \"labstd-log\"");
+            assert_eq!(grep(&items, in_lab), "kit/originals/raft.toml raft/Cargo.toml", "{line}");
+            let facade = grep(&items, "\nlog = { package = \"labstd-log\"");
             assert_eq!(facade == "Cargo.toml", has_facade, "{line}");
         }
         for other_name in ["dice = { package = 'rand' }", "real-rand.workspace = true"] {
-            write(CRATES.as_ref(), format!("[dependencies]\n{other_name}").as_bytes());
+            write(CRATES_FILE.as_ref(), format!("[dependencies]\n{other_name}").as_bytes());
             let error = handout.items(kit).unwrap_err();
             assert!(error.contains("` is the real crate rand, "), "{error}");
         }
@@ -231,13 +231,16 @@ mod tests {
             ("raft.workspace = true", "is not a crate of every workspace"),
             ("strsim: 0.11", "key"),
         ] {
-            write(CRATES, &format!("# Ours\r\n[dependencies]\r\nlibc.workspace = true\r\n{line}"));
-            let error = crates(kit.path()).unwrap_err();
+            write(
+                CRATES_FILE,
+                &format!("# Ours\r\n[dependencies]\r\nlibc.workspace = true\r\n{line}"),
+            );
+            let error = allowed_crates(kit.path()).unwrap_err();
             assert!(error.starts_with("course/crates.toml:4: "), "{line}: {error}");
             assert!(error.contains(cause) && !error.contains('\n'), "{line}: {error}");
         }
         let utf16 = "[dependencies]\r\nmine.path = 'a'".encode_utf16().flat_map(u16::to_le_bytes);
-        fs::write(kit.path().join(CRATES), Vec::from_iter(utf16)).unwrap();
-        assert!(crates(kit.path()).unwrap_err().starts_with("course/crates.toml:2: "));
+        fs::write(kit.path().join(CRATES_FILE), Vec::from_iter(utf16)).unwrap();
+        assert!(allowed_crates(kit.path()).unwrap_err().starts_with("course/crates.toml:2: "));
     }
 }

@@ -1,5 +1,6 @@
-//! The table of the course, `course.toml`: its labs, and the parts and tests of each year.
-//! The file itself explains its keys.
+//! Parses `course.toml`: the labs, and each year's parts and tests. That file documents its keys.
+//!
+//! A part's *word* is the suffix of its tests' names in this repository, such as `2A` or `MR`.
 
 use std::sync::LazyLock;
 
@@ -13,19 +14,19 @@ pub const USUAL_YEAR: u16 = 2023;
 /// have. All other labs are in the top folder.
 pub const FOLDERS_OF_YEARS: [&str; 2] = ["editions/y2015", "editions/y2025"];
 
-/// The end of an item in a list, if the course gave no credit for the test.
-const NO_CREDIT: &str = " (no credit)";
+/// Marks a test in a list for which the course gave no credit.
+const NO_CREDIT_SUFFIX: &str = " (no credit)";
 
-/// The text of the table. Its place differs in a package: see `Cargo.toml`.
-const TABLE: &str = include_str!(concat!("../", env!("CARGO_PKG_README")));
+/// The file has a different location in a published package: see `Cargo.toml`.
+const COURSE_TOML: &str = include_str!(concat!("../", env!("CARGO_PKG_README")));
 
 /// The course of all years.
 pub static COURSE: LazyLock<Course> = LazyLock::new(|| {
-    let course = Course::parse(TABLE);
+    let course = Course::parse(COURSE_TOML);
     course.unwrap_or_else(|error| panic!("course.toml: {error}"))
 });
 
-/// The contents of the table.
+/// The contents of `course.toml`.
 #[derive(Debug)]
 pub struct Course {
     /// All labs. The labs of each year are in the order of the course.
@@ -41,7 +42,7 @@ pub struct Course {
 pub struct Edition {
     /// The year.
     pub year: u16,
-    /// The address of the folder with MIT's handouts. `None` in the edition of the repository.
+    /// The base URL of MIT's handouts. `None` in the repository's edition.
     pub handouts: Option<&'static str>,
     /// The parts in the order of the course, with those of the extra labs.
     pub parts: Vec<Part>,
@@ -64,7 +65,7 @@ pub struct Lab {
     pub is_extra: bool,
     /// The points of a test, by its name or by the word of its part.
     pub points: Vec<(&'static str, f64)>,
-    /// The Go names that follow no rule, each with its test or list.
+    /// The Go test names that cannot be derived from ours, each with its test or list.
     pub go_names: Vec<(&'static str, &'static str)>,
     /// Whether the servers can be processes.
     pub has_processes: bool,
@@ -82,18 +83,18 @@ pub struct Lab {
     /// The words of parts, each with the torture tests that need no later part.
     torture: Vec<(&'static str, Vec<&'static str>)>,
     view: Vec<(&'static str, &'static str)>,
-    /// Some years, and the words that they replace.
+    /// The term replacements for each range of years.
     pub(crate) words: Vec<(&'static str, Vec<(&'static str, &'static str)>)>,
-    /// Some years, and the files of the reference solution that their students get.
+    /// The reference solution's files that students get, for each range of years.
     pub(crate) given: Vec<(&'static str, Vec<&'static str>)>,
     lists: Vec<(&'static str, Vec<Entry>)>,
 }
 
-/// What one run of a test takes in Go.
+/// The measured cost of one run of a test in Go.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct InGo {
-    /// The time on the wall clock.
+    /// The wall-clock time.
     pub seconds: f64,
     /// The number of requests.
     pub rpcs: u16,
@@ -121,7 +122,7 @@ pub struct Part {
     pub tests: Vec<Entry>,
 }
 
-/// Splits the name or path of a test into its first words and its last word, without modules.
+/// Splits a test's name at its last underscore, ignoring any module path.
 pub fn split(path: &str) -> (&str, &str) {
     let name = leaf(path);
     name.rsplit_once('_').unwrap_or(("", name))
@@ -134,7 +135,7 @@ pub fn leaf(path: &str) -> &str {
 
 /// Returns whether a text such as `2024`, `-2020`, `2025-` or `2013,2016-2018` includes a
 /// year, or `None` if the text does not name years.
-pub(crate) fn includes(years: &str, year: u16) -> Option<bool> {
+pub(crate) fn includes_year(years: &str, year: u16) -> Option<bool> {
     let bound = |text: &str, open| if text.is_empty() { Some(open) } else { text.parse().ok() };
     years.split(',').try_fold(false, |found, range| {
         let (first, last) = range.split_once('-').unwrap_or((range, range));
@@ -143,7 +144,7 @@ pub(crate) fn includes(years: &str, year: u16) -> Option<bool> {
 }
 
 impl Entry {
-    /// Returns whether this is the test with a name or path of this repository.
+    /// Returns whether a test name or path in this repository refers to this entry.
     pub fn is(&self, path: &str) -> bool {
         let ends_with = |long: &str, short| {
             long.strip_suffix(short).is_some_and(|rest| rest.is_empty() || rest.ends_with("::"))
@@ -232,26 +233,26 @@ impl Lab {
             given: Vec::new(),
             lists: Vec::new(),
         };
-        table(item, |key, item| {
+        parse_table(item, |key, item| {
             match key {
                 "title" => lab.title = text(item)?,
-                "builds_on" => lab.builds_on = texts(item)?.leak(),
-                "aliases" => lab.aliases = texts(item)?,
+                "builds_on" => lab.builds_on = strings(item)?.leak(),
+                "aliases" => lab.aliases = strings(item)?,
                 "extra" => lab.is_extra = flag(item)?,
                 "processes" => lab.has_processes = flag(item)?,
                 "store" => lab.has_store = flag(item)?,
                 "had_other_solution" => lab.had_other_solution = flag(item)?,
-                "real_time" => lab.real_time = texts(item)?,
-                "script" => lab.script = pairs(item)?,
-                "in_go" => lab.in_go = table(item, |_, item| in_go(item))?,
-                "points" => lab.points = table(item, |_, item| Ok(number(item)?.into()))?,
-                "go_names" => lab.go_names = pairs(item)?,
-                "chapters" => lab.chapters = pairs(item)?,
-                "torture" => lab.torture = table(item, |_, item| texts(item))?,
-                "view" => lab.view = pairs(item)?,
-                "words" => lab.words = table(item, |_, item| pairs(item))?,
-                "given" => lab.given = table(item, |_, item| texts(item))?,
-                "lists" => _ = table(item, |name, item| lab.add_list(name, &texts(item)?))?,
+                "real_time" => lab.real_time = strings(item)?,
+                "script" => lab.script = string_pairs(item)?,
+                "in_go" => lab.in_go = parse_table(item, |_, item| in_go(item))?,
+                "points" => lab.points = parse_table(item, |_, item| Ok(number(item)?.into()))?,
+                "go_names" => lab.go_names = string_pairs(item)?,
+                "chapters" => lab.chapters = string_pairs(item)?,
+                "torture" => lab.torture = parse_table(item, |_, item| strings(item))?,
+                "view" => lab.view = string_pairs(item)?,
+                "words" => lab.words = parse_table(item, |_, item| string_pairs(item))?,
+                "given" => lab.given = parse_table(item, |_, item| strings(item))?,
+                "lists" => _ = parse_table(item, |name, item| lab.add_list(name, &strings(item)?))?,
                 _ => return Err("unknown key".to_owned()),
             }
             Ok(())
@@ -268,7 +269,7 @@ impl Lab {
                 let index = tests.iter().position(|test| test.name == name);
                 tests.remove(index.ok_or_else(|| format!("{name} is not in the list"))?);
             } else if item.contains('_') {
-                let name = item.trim_end_matches(NO_CREDIT);
+                let name = item.trim_end_matches(NO_CREDIT_SUFFIX);
                 let entry = Entry { name, has_credit: name == *item };
                 match tests.iter_mut().find(|test| split(test.name).0 == split(name).0) {
                     Some(replaced) => *replaced = entry,
@@ -291,11 +292,11 @@ impl Lab {
             })?;
             Ok(Part { lab: self, word, tag, tests: tests.to_vec() })
         };
-        pairs(item)?.into_iter().map(part).collect()
+        string_pairs(item)?.into_iter().map(part).collect()
     }
 
     /// Returns the parts as this repository has them: each has the tests that end in its word.
-    fn parts_by_word(&'static self) -> impl Iterator<Item = Part> {
+    fn repository_parts(&'static self) -> impl Iterator<Item = Part> {
         self.part_words().map(move |word| {
             let mut tests: Vec<Entry> = Vec::new();
             for test in self.tests().filter(|test| split(test.name).1 == word) {
@@ -309,29 +310,28 @@ impl Lab {
 }
 
 impl Course {
-    /// Reads a table. Its memory is never freed, because all names point into it.
+    /// Parses the text of `course.toml`. Leaks the document, because all names borrow from it.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let document: DocumentMut = text.parse().map_err(|error| format!("{error}"))?;
         let document = &*Box::leak(Box::new(document));
         let top = |key| document.get(key).ok_or_else(|| format!("[{key}] is missing"));
-        let labs = table(top("labs")?, Lab::parse)?;
+        let labs = parse_table(top("labs")?, Lab::parse)?;
         let labs = &*labs.into_iter().map(|(_, lab)| lab).collect::<Vec<_>>().leak();
         let mut editions = Vec::new();
-        table(top("years")?, |year, item| {
+        parse_table(top("years")?, |year, item| {
             let year = year.parse().map_err(|_| "expected a year")?;
-            let edition = edition(year, item, labs, &editions)?;
+            let edition = parse_edition(year, item, labs, &editions)?;
             editions.push(edition);
             Ok(())
         })?;
         editions.sort_by_key(|edition| edition.year);
-        let parts = labs.iter().flat_map(Lab::parts_by_word).collect();
+        let parts = labs.iter().flat_map(Lab::repository_parts).collect();
         let repository = Edition { year: USUAL_YEAR, handouts: None, parts, helpers: Vec::new() };
         Ok(Course { labs, editions, repository })
     }
 }
 
-/// Reads the entry of a year.
-fn edition(
+fn parse_edition(
     year: u16,
     item: &'static Item,
     labs: &'static [Lab],
@@ -349,15 +349,15 @@ fn edition(
         parts.extend(lab.parts(item)?);
         Ok(())
     };
-    table(item, |key, item| match key {
+    parse_table(item, |key, item| match key {
         "like" | "handouts" => Ok(()),
-        "helpers" => table(item, |lab, item| replace(&mut helpers, lab, item)).map(drop),
+        "helpers" => parse_table(item, |lab, item| replace(&mut helpers, lab, item)).map(drop),
         lab => replace(&mut parts, lab, item),
     })?;
     parts.retain(|part| !part.lab.is_extra);
     for lab in labs.iter().filter(|lab| lab.is_extra) {
         if lab.builds_on.iter().all(|base| parts.iter().any(|part| part.lab.package == *base)) {
-            parts.extend(lab.parts_by_word());
+            parts.extend(lab.repository_parts());
         }
     }
     parts.sort_by_key(|part| labs.iter().position(|lab| lab.package == part.lab.package));
@@ -369,8 +369,8 @@ fn find<'a, T>(rows: &'a [(&str, T)], key: &str) -> Option<&'a T> {
     rows.iter().find(|(name, _)| *name == key).map(|(_, value)| value)
 }
 
-/// Reads each value of a table. An error gets the key.
-fn table<T>(
+/// Parses each value of a table. Prefixes an error with its key.
+fn parse_table<T>(
     item: &'static Item,
     mut read: impl FnMut(&'static str, &'static Item) -> Result<T, String>,
 ) -> Result<Vec<(&'static str, T)>, String> {
@@ -379,17 +379,17 @@ fn table<T>(
         .collect()
 }
 
-fn pairs(item: &'static Item) -> Result<Vec<(&'static str, &'static str)>, String> {
-    table(item, |_, item| text(item))
+fn string_pairs(item: &'static Item) -> Result<Vec<(&'static str, &'static str)>, String> {
+    parse_table(item, |_, item| text(item))
 }
 
 fn text(item: &'static Item) -> Result<&'static str, String> {
     Ok(item.as_str().ok_or("expected a text")?)
 }
 
-fn texts(item: &'static Item) -> Result<Vec<&'static str>, String> {
-    let texts = item.as_array().and_then(|array| array.iter().map(|one| one.as_str()).collect());
-    Ok(Option::ok_or(texts, "expected a list of texts")?)
+fn strings(item: &'static Item) -> Result<Vec<&'static str>, String> {
+    let list = item.as_array().and_then(|array| array.iter().map(|one| one.as_str()).collect());
+    Ok(Option::ok_or(list, "expected a list of texts")?)
 }
 
 fn in_go(item: &Item) -> Result<InGo, String> {
@@ -410,13 +410,14 @@ fn number(item: &Item) -> Result<u16, String> {
 mod tests {
     use super::*;
 
-    fn with(entry: &str) -> Result<Course, String> {
-        Course::parse(&format!("{TABLE}\n[years.2040]\n{entry}"))
+    fn with_year(entry: &str) -> Result<Course, String> {
+        Course::parse(&format!("{COURSE_TOML}\n[years.2040]\n{entry}"))
     }
 
     #[test]
     fn a_new_year_is_one_entry() {
-        let course = with("handouts = 'x'\nlike = 2026\nraft = { 7A = '2A', 7B = '2C' }").unwrap();
+        let course =
+            with_year("handouts = 'x'\nlike = 2026\nraft = { 7A = '2A', 7B = '2C' }").unwrap();
         let new = course.editions.last().unwrap();
         let packages: Vec<_> = new.labs().map(|lab| lab.package).collect();
         assert_eq!(packages, ["mapreduce", "kvsrv1", "raft", "rsm", "kvraft1", "shardkv1"]);
@@ -438,7 +439,7 @@ mod tests {
             ("[labs.new]\nin_go.a_1.seconds = 0.5", "new: in_go: a_1: rpcs is missing"),
             ("[labs.new]\ntitel = ''", "new: titel: unknown key"),
         ] {
-            let message = with(entry).map(drop).unwrap_err();
+            let message = with_year(entry).map(drop).unwrap_err();
             assert!(message.starts_with(error), "{message}");
         }
     }
@@ -468,10 +469,10 @@ mod tests {
 
     #[test]
     fn years_are_ranges_and_lists() {
-        let of = |text| [2013, 2020, 2025].map(|year| includes(text, year).unwrap());
-        assert_eq!(of("-2020"), [true, true, false]);
-        assert_eq!(of("2021-"), [false, false, true]);
-        assert_eq!(of("2013,2024-2026"), [true, false, true]);
-        assert_eq!(includes("paxos-shardkv", 2015), None);
+        let matches = |text| [2013, 2020, 2025].map(|year| includes_year(text, year).unwrap());
+        assert_eq!(matches("-2020"), [true, true, false]);
+        assert_eq!(matches("2021-"), [false, false, true]);
+        assert_eq!(matches("2013,2024-2026"), [true, false, true]);
+        assert_eq!(includes_year("paxos-shardkv", 2015), None);
     }
 }

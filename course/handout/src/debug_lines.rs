@@ -1,11 +1,11 @@
-//! The facade of `log` and labstd's feature `print`, with which a debug line leaves a run
-//! unchanged. Some code of earlier releases compiles only without them. An update cannot see the
-//! code of the students who pull it, so it switches them on only on request.
+//! Configures the `log` facade and labstd's `print` feature, which keep debug output from changing
+//! a simulated run. Some code from earlier releases compiles only without them. An update cannot
+//! see the code of the students who pull it, so it enables them only on request.
 
 use std::path::Path;
 
 use proc_macro2::{Spacing, TokenStream, TokenTree};
-use toml_edit::{DocumentMut, InlineTable, Item as Setting, value};
+use toml_edit::{DocumentMut, InlineTable, Item as TomlItem, value};
 
 use crate::item::Item;
 use crate::{facades, manifest};
@@ -13,19 +13,17 @@ use crate::{facades, manifest};
 /// The key of the dependency, and the subfolder of its facade.
 pub(crate) const LOG: &str = "log";
 
-/// The feature of labstd.
-pub(crate) const PRINT: &str = "print";
+pub(crate) const PRINT_FEATURE: &str = "print";
 
-/// The macros that the feature replaces.
-const MACROS: [&str; 4] = ["print", "println", "eprint", "eprintln"];
+/// The macros that the `print` feature replaces.
+const PRINT_MACROS: [&str; 4] = ["print", "println", "eprint", "eprintln"];
 
-/// Returns whether a workspace has the facade of `log`.
-pub(crate) fn has_log(workspace: &Path) -> bool {
-    facades::shared_setting(workspace, LOG, "package").as_str() == Some("labstd-log")
+pub(crate) fn has_log_facade(workspace: &Path) -> bool {
+    facades::dependency_setting(workspace, LOG, "package").as_str() == Some("labstd-log")
 }
 
-/// Returns whether a file imports a macro for printing from std or its prelude, by name or with
-/// `*`. With the feature `print`, the compiler finds the macro ambiguous wherever a `*` brings it.
+/// Returns whether a file imports a print macro from std or its prelude, by name or by glob. With
+/// the `print` feature, the macro is ambiguous wherever a glob import brings it into scope.
 pub fn rules_out_print(path: &Path, contents: &[u8]) -> bool {
     if path.extension() != Some("rs".as_ref()) {
         return false;
@@ -52,7 +50,7 @@ pub fn rules_out_print(path: &Path, contents: &[u8]) -> bool {
                         with_macros.extend(tokens.next().map(|alias| alias.to_string()));
                     }
                 }
-                TokenTree::Ident(word) if MACROS.iter().any(|name| word == name) => {
+                TokenTree::Ident(word) if PRINT_MACROS.iter().any(|name| word == name) => {
                     let is_call = tokens.peek().is_some_and(|next| next.to_string() == "!");
                     imported_from.extend(module.take().filter(|_| !is_call));
                 }
@@ -75,9 +73,9 @@ pub fn rules_out_print(path: &Path, contents: &[u8]) -> bool {
     imported_from.iter().any(|module| with_macros.contains(module))
 }
 
-/// Gives a handout std's own macros for printing.
+/// Disables the `print` feature, so that a handout uses std's own print macros.
 pub fn remove_print(items: &mut [Item]) -> Result<(), String> {
-    facades::remove_feature(items, PRINT)
+    facades::remove_feature(items, PRINT_FEATURE)
 }
 
 /// Returns whether a file is a manifest that asks for the real `log`, or for a feature that the
@@ -86,10 +84,10 @@ pub(crate) fn rules_out_log(kit: &Path, path: &Path, contents: &[u8]) -> Result<
     if !path.ends_with("Cargo.toml") {
         return Ok(false);
     }
-    // Cargo reports a manifest that is damaged.
+    // Cargo reports an invalid manifest.
     let file: DocumentMut = String::from_utf8_lossy(contents).parse().unwrap_or_default();
     for (_, source) in manifest::dependencies(&file).filter(|(key, _)| *key == LOG) {
-        if source.get("workspace").is_none() || facades::lacking(kit, LOG, source)?.is_some() {
+        if source.get("workspace").is_none() || facades::mismatch(kit, LOG, source)?.is_some() {
             return Ok(true);
         }
     }
@@ -109,11 +107,11 @@ pub(crate) fn remove_log(items: &mut [Item]) -> Result<(), String> {
     facades::edit_dependencies(items, |all| all[LOG] = all["real-log"].clone())
 }
 
-/// Turns an instructor's line for `log` into one for the facade, if that has what the line asks for.
-pub(crate) fn prefer_facade(kit: &Path, source: &mut Setting) -> Result<(), String> {
-    if facades::lacking(kit, LOG, source)?.is_none() {
+/// Redirects an instructor's `log` dependency to the facade, if its version and features allow it.
+pub(crate) fn prefer_facade(kit: &Path, source: &mut TomlItem) -> Result<(), String> {
+    if facades::mismatch(kit, LOG, source)?.is_none() {
         let mut line = InlineTable::from_iter([("workspace", true)]);
-        line.extend(source.get("features").and_then(Setting::as_value).map(|it| ("features", it)));
+        line.extend(source.get("features").and_then(TomlItem::as_value).map(|it| ("features", it)));
         *source = value(line);
     }
     Ok(())

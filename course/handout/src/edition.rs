@@ -1,11 +1,10 @@
-//! One year of the course: its labs, and the names that packages and tests have in its
-//! workspaces.
+//! Looks up one year's labs, and the names of packages and tests in its workspaces.
 
 pub use crate::course::Edition;
-use crate::course::{COURSE, Entry, Lab, Part, includes, leaf, split};
+use crate::course::{COURSE, Entry, Lab, Part, includes_year, leaf, split};
 
-/// In a workspace, the last word of the course's tests that its year did not have. It has no
-/// digit, so the filter of no part selects it.
+/// In a workspace, the suffix of MIT's tests from other years. It has no digit, so no part's filter
+/// selects it.
 pub const OTHER: &str = "OTHER";
 
 /// Returns whether a test in a workspace is one that only other years had.
@@ -14,8 +13,8 @@ pub fn is_of_other_years(name: &str) -> bool {
     last == OTHER || last.len() == 4 && last.parse().is_ok_and(|year: u16| year >= 2013)
 }
 
-/// Adds the command for the last year that has a lab, if there is one.
-fn with_other_year(error: String, lab: &str) -> String {
+/// Appends the command for the latest year that has the lab, if there is one.
+fn suggest_other_year(error: String, lab: &str) -> String {
     match COURSE.editions.iter().rfind(|edition| edition.lab_in(lab).is_some()) {
         Some(Edition { year, .. }) => {
             format!("{error}; or run `scripts/handout NEW_FOLDER --year {year} --lab {lab}`")
@@ -38,8 +37,7 @@ impl Edition {
         })
     }
 
-    /// Returns the last edition up to a year. So a year that the table lacks has the names of
-    /// the year before it.
+    /// Returns the latest edition up to a year, so an unlisted year uses its predecessor's names.
     pub fn until(year: u16) -> &'static Self {
         let editions = &COURSE.editions;
         editions.iter().rfind(|edition| edition.year <= year).unwrap_or(&editions[0])
@@ -75,7 +73,7 @@ impl Edition {
     pub fn choose(&self, names: &[String]) -> Result<Vec<&'static Lab>, String> {
         let mut named = Vec::new();
         for name in names {
-            named.push(self.lab(name).map_err(|error| with_other_year(error, name))?);
+            named.push(self.lab(name).map_err(|error| suggest_other_year(error, name))?);
         }
         let is_needed = |lab: &&Lab| {
             let needs = |named: &&Lab| named == lab || named.builds_on.contains(&lab.package);
@@ -84,8 +82,7 @@ impl Edition {
         Ok(self.labs_and_extras().filter(is_needed).collect())
     }
 
-    /// Returns the packages of exactly these labs, which come with a solution. An extra lab
-    /// is an error.
+    /// Returns the packages of the labs to hand out with a solution. Rejects extra labs.
     pub fn choose_solved(&self, names: &[String]) -> Result<Vec<&'static str>, String> {
         let solved = |name: &String| match self.lab(name)? {
             Lab { package, is_extra: true, .. } => {
@@ -115,11 +112,11 @@ impl Edition {
         self.with_words(lab, lab.package)
     }
 
-    /// Returns a text with this year's words for the things of a lab, also inside longer names.
+    /// Replaces a lab's terms in a text with this year's, even inside longer names.
     pub fn with_words(&self, lab: &Lab, text: &str) -> String {
-        let of_year =
-            lab.words.iter().filter(|(years, _)| includes(years, self.year) == Some(true));
-        let pairs = of_year.flat_map(|(_, pairs)| pairs);
+        let applicable =
+            lab.words.iter().filter(|(years, _)| includes_year(years, self.year) == Some(true));
+        let pairs = applicable.flat_map(|(_, pairs)| pairs);
         pairs.fold(text.to_owned(), |text, (ours, theirs)| text.replace(ours, theirs))
     }
 
@@ -136,8 +133,8 @@ impl Edition {
             return leaf(path).to_owned();
         }
         // The letter of the part keeps `speed_3A` and `speed_3B` apart.
-        let is_twin = |name| is_tagged(name) && split(name).0 == first && split(name).1 != last;
-        if lab.tests().any(|test| is_twin(test.name)) {
+        let clashes = |name| is_tagged(name) && split(name).0 == first && split(name).1 != last;
+        if lab.tests().any(|test| clashes(test.name)) {
             return format!("{first}_{}_{OTHER}", last[1..].to_lowercase());
         }
         format!("{first}_{OTHER}")
@@ -146,7 +143,7 @@ impl Edition {
     /// Returns whether a test of the table has this name or path in a workspace of this year.
     pub fn is_called(&self, lab: &Lab, test: &Entry, path: &str) -> bool {
         let name = leaf(path);
-        // A student's own test may be a changed copy of one of the course.
+        // A student's own test may be a modified copy of a course test.
         !path.starts_with("mine::")
             && name.starts_with(split(test.name).0)
             && self.test_name(lab, test.name) == name
@@ -166,13 +163,14 @@ impl Edition {
 mod tests {
     use super::*;
 
-    fn of(year: u16) -> &'static Edition {
+    fn edition(year: u16) -> &'static Edition {
         Edition::of(year).unwrap()
     }
 
     #[test]
     fn a_year_has_its_labs_and_parts() {
-        let packages = |year| of(year).labs().map(|lab| lab.package).collect::<Vec<_>>().join(" ");
+        let packages =
+            |year| edition(year).labs().map(|lab| lab.package).collect::<Vec<_>>().join(" ");
         assert_eq!(packages(2023), "mapreduce raft kvraft shardctrler shardkv");
         assert_eq!(packages(2024), "mapreduce kvsrv raft kvraft shardctrler shardkv");
         assert_eq!(packages(2026), "mapreduce kvsrv1 raft rsm kvraft1 shardkv1");
@@ -182,7 +180,7 @@ mod tests {
              paxos-shardkv diskv"
         );
         let tags = |year, lab| -> Vec<_> {
-            of(year).parts_of(Lab::of(lab).unwrap()).map(Part::filter).collect()
+            edition(year).parts_of(Lab::of(lab).unwrap()).map(Part::filter).collect()
         };
         assert_eq!(tags(2020, "raft"), ["2A", "2B", "2C"]);
         assert_eq!(tags(2026, "raft"), ["3A", "3B", "3C", "3D"]);
@@ -198,24 +196,24 @@ mod tests {
     #[test]
     fn a_year_has_as_many_tests_as_the_course_had() {
         let count = |year, labs: &[char]| -> usize {
-            let parts = of(year).parts.iter().filter(|part| part.tag.starts_with(labs));
+            let parts = edition(year).parts.iter().filter(|part| part.tag.starts_with(labs));
             parts.map(|part| part.tests.len()).sum()
         };
-        let of_raft = [2016, 2017, 2018, 2020, 2021].map(|year| count(year, &['2', '3', '4']));
-        assert_eq!(of_raft, [49, 50, 53, 54, 62]);
+        let counts = [2016, 2017, 2018, 2020, 2021].map(|year| count(year, &['2', '3', '4']));
+        assert_eq!(counts, [49, 50, 53, 54, 62]);
         assert_eq!([2020, 2021].map(|year| count(year, &['1'])), [5, 7]);
     }
 
     #[test]
     fn a_lab_brings_the_labs_below_it() {
         let names = |year, lab: &str| -> Vec<_> {
-            of(year).choose(&[lab.to_owned()]).unwrap().iter().map(|lab| lab.package).collect()
+            edition(year).choose(&[lab.to_owned()]).unwrap().iter().map(|lab| lab.package).collect()
         };
         assert_eq!(names(2023, "raft"), ["raft"]);
         assert_eq!(names(2023, "shardkv"), ["raft", "shardctrler", "shardkv"]);
         assert_eq!(names(2023, "shardtxn"), ["raft", "shardctrler", "shardkv", "shardtxn"]);
-        assert!(of(2026).lab("shardtxn").is_err());
-        let error = of(2023).choose(&["kvsrv".to_owned()]).unwrap_err();
+        assert!(edition(2026).lab("shardtxn").is_err());
+        let error = edition(2023).choose(&["kvsrv".to_owned()]).unwrap_err();
         assert!(error.starts_with("2023 has no lab `kvsrv`: choose from mapreduce, raft"));
     }
 
@@ -231,7 +229,7 @@ mod tests {
             (2018, "mapreduce", "mapreduce-library"),
             (2015, "shardmaster", "paxos-shardmaster"),
         ] {
-            assert_eq!(of(year).lab(name).unwrap().package, package);
+            assert_eq!(edition(year).lab(name).unwrap().package, package);
         }
     }
 
@@ -248,10 +246,10 @@ mod tests {
             (2018, "mapreduce-library", "numbers::one_failure_1D", "one_failure_1D"),
             (2018, "mapreduce-library", "splitting::one_failure_1D", "one_failure_OTHER"),
         ] {
-            assert_eq!(of(year).test_name(Lab::of(lab).unwrap(), path), name);
+            assert_eq!(edition(year).test_name(Lab::of(lab).unwrap(), path), name);
         }
-        let (part, test) = of(2026).entry_of("raft", "variants_2025::figure_8_3C").unwrap();
+        let (part, test) = edition(2026).entry_of("raft", "variants_2025::figure_8_3C").unwrap();
         assert_eq!((part.tag, test.name), ("3C", "figure_8_2025"));
-        assert!(of(2026).entry_of("raft", "mine::figure_8_3C").is_none());
+        assert!(edition(2026).entry_of("raft", "mine::figure_8_3C").is_none());
     }
 }

@@ -1,4 +1,4 @@
-//! Calls Git.
+//! Runs Git to list, hash, commit and patch files.
 
 use std::ffi::OsStr;
 use std::io::Write;
@@ -9,36 +9,33 @@ use std::{env, fs};
 
 use crate::{checkout, failed};
 
-/// Variables that Git sets when it runs a hook. Our calls of Git must not inherit them,
-/// because then Git would use another repository.
-const REDIRECTIONS: [&str; 4] = ["GIT_DIR", "GIT_INDEX_FILE", "GIT_PREFIX", "GIT_WORK_TREE"];
+/// Git sets these for hooks. If inherited, they would point our commands at a different repository.
+const HOOK_ENV_VARS: [&str; 4] = ["GIT_DIR", "GIT_INDEX_FILE", "GIT_PREFIX", "GIT_WORK_TREE"];
 
-/// The address of the author of a workspace's first commit.
+/// The author of a workspace's first commit.
 const EMAIL: &str = "labs@localhost";
 
-/// Returns a Git command that works in a folder. The command does not let Git search the
-/// parent folders for a repository. If Git found a repository there, the paths in a patch
-/// would start at the top of that repository. `git apply` would then silently skip all
-/// files, because they are outside of the folder.
+/// Returns a Git command that runs in a folder and ignores any enclosing repository. Otherwise the
+/// paths in a patch would be relative to that repository's root, and `git apply` would silently
+/// skip all files as being outside the folder.
 fn git<I: IntoIterator<Item: AsRef<OsStr>>>(folder: &Path, arguments: I) -> Command {
     let mut command = Command::new("git");
     // Without this option, `git status` would write to the index.
     command.arg("--no-optional-locks").args(arguments).current_dir(folder).env("LC_ALL", "C");
     command.env("GIT_CEILING_DIRECTORIES", folder.parent().unwrap_or(folder));
-    for name in REDIRECTIONS {
+    for name in HOOK_ENV_VARS {
         command.env_remove(name);
     }
     command
 }
 
-/// Runs Git with this input and returns its output. The error is Git's first error
-/// message.
+/// Runs Git with this input, and returns its output or its first error message.
 pub fn run<I>(folder: &Path, arguments: I, input: &str) -> Result<Vec<u8>, String>
 where
     I: IntoIterator<Item: AsRef<OsStr>>,
 {
     let mut command = git(folder, arguments);
-    let done = with_input(&mut command, input);
+    let done = run_with_input(&mut command, input);
     let Output { status, stdout, stderr } =
         done.map_err(|error| format!("cannot run git: {error}"))?;
     if status.success() {
@@ -52,26 +49,25 @@ where
 
 /// Creates a repository, and commits all files of the folder with this message.
 pub fn create(folder: &Path, message: &str) -> Result<(), String> {
-    let as_kit = ["-c", "user.name=labs", "-c", &format!("user.email={EMAIL}")];
+    let author = ["-c", "user.name=labs", "-c", &format!("user.email={EMAIL}")];
     let commit = ["commit", "--quiet", "--no-verify", "--no-gpg-sign", "--message", message];
     run(folder, ["init", "--quiet"], "")?;
     run(folder, ["add", "--all"], "")?;
     // Without this, a workspace from Windows would have no executable scripts elsewhere.
-    let mut programs = files(folder)?;
-    programs.retain(|name| fs::read(folder.join(name)).is_ok_and(|is| checkout::is_program(&is)));
+    let mut scripts = files(folder)?;
+    scripts.retain(|name| fs::read(folder.join(name)).is_ok_and(|it| checkout::is_script(&it)));
     let chmod = ["update-index", "--chmod=+x", "--"].map(PathBuf::from);
-    run(folder, chmod.iter().chain(&programs), "")?;
-    run(folder, as_kit.iter().chain(&commit), "").map(|_| ())
+    run(folder, chmod.iter().chain(&scripts), "")?;
+    run(folder, author.iter().chain(&commit), "").map(|_| ())
 }
 
-fn with_input(command: &mut Command, input: &str) -> std::io::Result<Output> {
+fn run_with_input(command: &mut Command, input: &str) -> std::io::Result<Output> {
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn()?;
     let mut pipe = child.stdin.take().expect("the input is a pipe");
-    // Git may fill its output before it reads on, so another thread writes.
+    // Write from a separate thread, because Git may block on a full output pipe.
     std::thread::scope(|scope| {
-        // Ignore an error: Git may end before it has read the whole input. Git's output
-        // then says why.
+        // Ignore write errors: if Git exits before reading all input, its output says why.
         scope.spawn(move || pipe.write_all(input.as_bytes()));
         child.wait_with_output()
     })
@@ -81,24 +77,27 @@ fn with_input(command: &mut Command, input: &str) -> std::io::Result<Output> {
 /// files. The folder need not be a repository: it may come from a ZIP file.
 pub fn files(root: &Path) -> Result<Vec<PathBuf>, String> {
     let list = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"];
-    let names =
-        if root.join(".git").exists() { run(root, list, "") } else { run_as_if_new(root, &list) }?;
-    Ok(paths(&names))
+    let names = if root.join(".git").exists() {
+        run(root, list, "")
+    } else {
+        run_in_temp_repo(root, &list)
+    }?;
+    Ok(parse_paths(&names))
 }
 
-/// Returns the new files of a working tree. If Git tracks no file there, no file is new.
+/// Returns the untracked files of a working tree, or none if Git does not track the tree at all.
 pub(crate) fn untracked(root: &Path) -> Result<Vec<PathBuf>, String> {
     if !root.join(".git").exists() || run(root, ["ls-files", "Cargo.toml"], "")?.is_empty() {
         return Ok(Vec::new());
     }
-    Ok(paths(&run(root, ["ls-files", "-z", "--others", "--exclude-standard"], "")?))
+    Ok(parse_paths(&run(root, ["ls-files", "-z", "--others", "--exclude-standard"], "")?))
 }
 
-fn paths(names: &[u8]) -> Vec<PathBuf> {
+fn parse_paths(names: &[u8]) -> Vec<PathBuf> {
     names
         .split(|&byte| byte == 0)
         .filter(|name| !name.is_empty())
-        .map(checkout::path_from)
+        .map(checkout::path_from_bytes)
         .collect()
 }
 
@@ -110,7 +109,7 @@ pub(crate) fn hash(folder: &Path, text: &[u8]) -> Result<String, String> {
 
 /// Returns the hashes of the files in the commit that [`create`] has made with this message.
 /// Returns nothing if the history does not begin with that commit.
-pub(crate) fn first_files(folder: &Path, message: &str) -> Vec<(PathBuf, String)> {
+pub(crate) fn first_commit_files(folder: &Path, message: &str) -> Vec<(PathBuf, String)> {
     let text = |arguments: &[&str]| {
         String::from_utf8_lossy(&run(folder, arguments, "").unwrap_or_default()).into_owned()
     };
@@ -127,14 +126,14 @@ pub(crate) fn first_files(folder: &Path, message: &str) -> Vec<(PathBuf, String)
 }
 
 /// Runs Git as if the folder were a new repository, but changes nothing there.
-fn run_as_if_new(folder: &Path, arguments: &[&str]) -> Result<Vec<u8>, String> {
-    static CALLS: AtomicU32 = AtomicU32::new(0);
-    let name = format!("handout-{}-{}.git", std::process::id(), CALLS.fetch_add(1, Relaxed));
+fn run_in_temp_repo(folder: &Path, arguments: &[&str]) -> Result<Vec<u8>, String> {
+    static NEXT_ID: AtomicU32 = AtomicU32::new(0);
+    let name = format!("handout-{}-{}.git", std::process::id(), NEXT_ID.fetch_add(1, Relaxed));
     let empty = env::temp_dir().join(name);
     fs::create_dir(&empty).map_err(|error| failed("create", &empty, &error))?;
-    let places = ["--git-dir".as_ref(), empty.as_os_str(), "--work-tree=.".as_ref()];
+    let options = ["--git-dir".as_ref(), empty.as_os_str(), "--work-tree=.".as_ref()];
     let output = run(&empty, ["init", "--quiet", "--bare"], "")
-        .and_then(|_| run(folder, places.into_iter().chain(arguments.iter().map(OsStr::new)), ""));
+        .and_then(|_| run(folder, options.into_iter().chain(arguments.iter().map(OsStr::new)), ""));
     // An error only leaves a small temporary folder.
     let _ = fs::remove_dir_all(&empty);
     output
@@ -159,7 +158,7 @@ mod tests {
     #[test]
     fn input_and_output_may_exceed_a_pipe() {
         let input = "line\n".repeat(200_000);
-        let output = with_input(Command::new("timeout").args(["20", "cat"]), &input).unwrap();
+        let output = run_with_input(Command::new("timeout").args(["20", "cat"]), &input).unwrap();
         assert_eq!(output.stdout.len(), 1_000_000);
     }
 }

@@ -1,4 +1,4 @@
-//! One file of a handout.
+//! Defines [`Item`], one generated file of a student workspace.
 
 use std::path::{Path, PathBuf};
 
@@ -13,12 +13,12 @@ pub struct Item {
     pub contents: Vec<u8>,
     /// Whether the file belongs to the student. An update changes it only if it is unedited.
     pub is_students: bool,
-    /// Whether the system may execute the file.
+    /// Whether the file is executable.
     pub is_program: bool,
 }
 
-/// Returns whether a path in a handout is a place for the student's own tests.
-pub(crate) fn is_own_test(path: &Path) -> bool {
+/// Returns whether a path in a handout is reserved for the student's own tests.
+pub(crate) fn is_student_test(path: &Path) -> bool {
     let names = Vec::from_iter(path.iter().filter_map(|name| name.to_str()));
     matches!(names[..], [_, "tests", _, "mine.rs"] | [_, "scenarios", "mine", _])
 }
@@ -31,6 +31,6 @@ impl Item {
 
     /// Returns whether a folder has this file with these contents.
     pub(crate) fn is_in(&self, folder: &Path) -> bool {
-        checkout::read(&folder.join(&self.path)).is_ok_and(|is| is == self.contents)
+        checkout::read(&folder.join(&self.path)).is_ok_and(|bytes| bytes == self.contents)
     }
 }

@@ -19,32 +19,33 @@
 //! | `options` | the command line |
 //! | `course` | reads `course.toml`, the table of all labs and years |
 //! | `edition` | one year: its labs, and the names of packages and tests |
-//! | `choice`, `item` | the labs of a handout, and one of its files |
-//! | `names` | translates these names in a text |
-//! | `pages` | the markers in the Markdown files |
-//! | `outputs` | the tests and their counts in the handbook's outputs |
-//! | `lists` | the parts in the README and the workflow, the chapters in the book |
+//! | `lab_selection`, `item` | the labs of a handout, and one of its files |
+//! | `year_names` | translates the names in a text to those of a year |
+//! | `page_markers` | the markers in the Markdown files |
+//! | `book_outputs` | the tests and their counts in the handbook's outputs |
+//! | `listings` | the parts in the README and the workflow, the chapters in the book |
 //! | `sources` | finds the tests in source files |
-//! | `other_years` | marks the tests that run only on request |
+//! | `other_year_tests` | marks the tests that run only on request |
 //! | `contents` | which file of the kit goes where |
-//! | `unusable` | the code of the kit that a workspace does not get |
-//! | `checkout` | line ends and permissions |
+//! | `strip` | the code of the kit that a workspace does not get |
+//! | `checkout` | line endings and permissions |
 //! | `links` | the links in the Markdown files |
-//! | `manifest`, `packages`, `lints` | read and make the `Cargo.toml` files |
-//! | `settings` | the profile, the aliases and the other settings of the daily work |
+//! | `manifest`, `manifest_gen`, `lints` | read and make the `Cargo.toml` files |
+//! | `settings` | the build profile, Cargo aliases and lab dependencies |
 //! | `facades` | labstd and the facades of other crates |
-//! | `stores` | the binaries behind `lab cluster` |
+//! | `cluster_stores` | the binaries behind `lab cluster` |
 //! | `record` | `.handout.json` |
 //! | `update`, `readme` | `--update`, and its merge of the README |
-//! | `old_names` | a harness function whose signature differs between releases |
-//! | `originals` | the README and the labs' manifests as the kit has them |
-//! | `class`, `secrets` | an instructor's crates and hidden tests, and who gets them |
+//! | `harness_compat` | a harness function whose signature differs between releases |
+//! | `originals` | unmodified copies of the README and the lab manifests |
+//! | `class`, `hidden_tests` | an instructor's crates and hidden tests, and who gets them |
 //! | `sync` | brings a folder up to date, for `lab grade` and `handbook` |
 //! | `git` | calls Git |
 
+mod book_outputs;
 pub mod checkout;
-mod choice;
 pub mod class;
+mod cluster_stores;
 pub mod contents;
 pub mod course;
 #[doc(hidden)]
@@ -52,28 +53,27 @@ pub mod debug_lines;
 pub mod edition;
 pub mod facades;
 pub mod git;
+mod harness_compat;
+mod hidden_tests;
 mod item;
+mod lab_selection;
 pub mod links;
 mod lints;
-mod lists;
+mod listings;
 pub mod manifest;
-mod names;
-mod old_names;
+mod manifest_gen;
 mod options;
 pub mod originals;
-mod other_years;
-mod outputs;
-mod packages;
-mod pages;
+mod other_year_tests;
+mod page_markers;
 mod readme;
 pub mod record;
-mod secrets;
 mod settings;
 pub mod sources;
-mod stores;
+mod strip;
 pub mod sync;
-mod unusable;
 mod update;
+mod year_names;
 
 use std::fs;
 use std::io::ErrorKind;
@@ -85,8 +85,7 @@ use edition::Edition;
 use options::Options;
 use record::Record;
 
-/// The exit status after an error.
-const FAILED: u8 = 2;
+const ERROR_STATUS: u8 = 2;
 
 /// Returns the top folder of the kit: the folder that `HANDOUT_KIT` names, the one from which
 /// these tools were built, or the one around the current folder.
@@ -97,29 +96,28 @@ const FAILED: u8 = 2;
 pub fn kit() -> Result<PathBuf, String> {
     let built = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2);
     let here = std::env::current_dir().unwrap_or_default();
-    let named = std::env::var_os("HANDOUT_KIT").map(PathBuf::from);
-    let places = match &named {
-        Some(named) => vec![named.as_path()],
+    let path = std::env::var_os("HANDOUT_KIT").map(PathBuf::from);
+    let candidates = match &path {
+        Some(path) => vec![path.as_path()],
         None => built.into_iter().chain(here.ancestors()).collect(),
     };
-    let kit = places.into_iter().find(|folder| folder.join("course/starter").is_dir());
+    let kit = candidates.into_iter().find(|folder| folder.join("course/starter").is_dir());
     let kit = kit.ok_or("the skeletons are missing: set HANDOUT_KIT to a clone of the kit")?;
     dunce::canonicalize(kit).map_err(|error| failed("read", kit, &error))
 }
 
-/// Returns the message about a file or folder that could not be used.
+/// Formats the error message for a failed file operation.
 pub fn failed(action: &str, path: &Path, error: &std::io::Error) -> String {
     format!("cannot {action} {}: {error}", printing::escaped_name(path))
 }
 
-/// Runs the program. Its exit status is 0 if the workspace is complete, and 2 if an error
-/// prevented that.
+/// Runs the tool. The exit status is 0 if the workspace is complete, and 2 after an error.
 pub fn main() -> ExitCode {
-    let options = Options::parse(FAILED.into());
+    let options = Options::parse(ERROR_STATUS.into());
     run(&options).map_or_else(
         |error| {
             printing::error_line!("error: {error}");
-            ExitCode::from(FAILED)
+            ExitCode::from(ERROR_STATUS)
         },
         |()| ExitCode::SUCCESS,
     )
@@ -127,27 +125,29 @@ pub fn main() -> ExitCode {
 
 fn run(options: &Options) -> Result<(), String> {
     let chosen = options.year.map(Edition::of).transpose()?;
-    let Some(named) = &options.folder else { return printing::to_stdout(lists::tests(chosen)) };
+    let Some(path) = &options.folder else {
+        return printing::to_stdout(listings::test_list(chosen));
+    };
     let kit = kit()?;
     if options.update {
-        return printing::to_stdout(update::run(&kit, named, options)?);
+        return printing::to_stdout(update::run(&kit, path, options)?);
     }
     let edition = chosen.map_or_else(|| Edition::of(course::USUAL_YEAR), Ok)?;
     let solved = edition.choose_solved(&options.with_solution)?;
     let handout = Handout { edition, labs: edition.choose(&options.lab)?, solved };
-    let folder = new_folder(&kit, named)?;
-    let made = fill(&handout, &kit, &folder);
-    if made.is_err() {
-        // Ignore an error of the removal, because the first error, in `made`, says more.
+    let folder = create_folder(&kit, path)?;
+    let result = write_workspace(&handout, &kit, &folder);
+    if result.is_err() {
+        // Ignore a cleanup error, because the original error is more useful.
         let _ = fs::remove_dir_all(&folder);
     }
-    let note = made?;
-    let shown = printing::shell_quoted(named.as_os_str().as_encoded_bytes()).into_owned();
+    let note = result?;
+    let shown = printing::shell_quoted(path.as_os_str().as_encoded_bytes()).into_owned();
     printing::to_stdout(format!("{note}{shown} is ready: continue with its README.md\n"))
 }
 
 /// Creates the folder, which must be outside of the kit, and new or empty.
-fn new_folder(kit: &Path, folder: &Path) -> Result<PathBuf, String> {
+fn create_folder(kit: &Path, folder: &Path) -> Result<PathBuf, String> {
     match fs::read_dir(folder).map(|mut entries| entries.next().is_none()) {
         Ok(true) => {}
         Ok(false) => {
@@ -173,18 +173,18 @@ fn new_folder(kit: &Path, folder: &Path) -> Result<PathBuf, String> {
 }
 
 /// Writes all files, and commits them to a new Git repository. Returns a note for the user.
-fn fill(handout: &Handout, kit: &Path, folder: &Path) -> Result<String, String> {
-    let (mut items, note) = handout.published(kit)?;
+fn write_workspace(handout: &Handout, kit: &Path, folder: &Path) -> Result<String, String> {
+    let (mut items, note) = handout.student_items(kit)?;
     settings::remove_services(kit, &mut items)?;
     items.iter().try_for_each(|item| item.write(folder))?;
-    remove_other_packages(folder);
+    prune_lockfile(folder);
     Record::new(handout, &items, folder)?.write(folder)?;
-    git::create(folder, record::FIRST_COMMIT).map(|()| note)
+    git::create(folder, record::FIRST_COMMIT_MESSAGE).map(|()| note)
 }
 
 /// Removes the packages of the kit that are not in the workspace from `Cargo.lock`, so
 /// that the first build does not change this file. Versions stay as they are.
-fn remove_other_packages(folder: &Path) {
+fn prune_lockfile(folder: &Path) {
     let mut cargo = Command::new("cargo");
     cargo.args(["update", "--workspace", "--offline", "--quiet"]).current_dir(folder);
     // Ignore an error: the first build would then remove these packages.

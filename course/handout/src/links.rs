@@ -1,6 +1,4 @@
-//! The links in the Markdown files of a handout.
-//!
-//! A handout has only some files of the kit, and has them in other folders.
+//! Rewrites Markdown links for a student workspace, which omits some files and moves others.
 
 use std::collections::HashMap;
 use std::path::{Component, Path, PathBuf};
@@ -9,7 +7,7 @@ use std::path::{Component, Path, PathBuf};
 pub const SUMMARY: &str = "book/src/SUMMARY.md";
 
 /// Each file of the kit, with its path in the handout if it has one.
-pub(crate) type Places = HashMap<PathBuf, Option<PathBuf>>;
+pub(crate) type PathMap = HashMap<PathBuf, Option<PathBuf>>;
 
 /// Returns the path of `file`, which is relative to the page `from`.
 pub fn resolve(from: &Path, file: &str) -> PathBuf {
@@ -25,41 +23,40 @@ pub fn resolve(from: &Path, file: &str) -> PathBuf {
     path
 }
 
-/// Returns whether a file is a Markdown file.
-pub(crate) fn is_page(file: &Path) -> bool {
+pub(crate) fn is_markdown(file: &Path) -> bool {
     file.extension().is_some_and(|extension| extension == "md")
 }
 
 /// Returns the text of the kit's file `source` with links that work in the handout.
-pub(crate) fn adjust(text: &str, source: &Path, places: &Places) -> String {
-    if !is_page(source) {
+pub(crate) fn rewrite(text: &str, source: &Path, path_map: &PathMap) -> String {
+    if !is_markdown(source) {
         return text.to_owned();
     }
     if source != Path::new(SUMMARY) {
-        return relink(text, source, places);
+        return relink(text, source, path_map);
     }
     // mdBook rejects a row without a link.
-    let rows = text.split_inclusive('\n').map(|row| relink(row, source, places));
+    let rows = text.split_inclusive('\n').map(|row| relink(row, source, path_map));
     rows.filter(|row| !row.starts_with("- ") || row.contains("](")).collect()
 }
 
-/// Points each link to the new place of its file. If the handout lacks the file, the link
-/// becomes a text that says where the file is.
-fn relink(text: &str, source: &Path, places: &Places) -> String {
-    let Some(Some(page)) = places.get(source) else { return text.to_owned() };
+/// Points each link to its target's new path. If the handout omits the target, the link becomes
+/// plain text that says where to find it.
+fn relink(text: &str, source: &Path, path_map: &PathMap) -> String {
+    let Some(Some(page)) = path_map.get(source) else { return text.to_owned() };
     let mut pieces = text.split("](");
     let mut adjusted = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
         let (file, rest) = piece.split_at(piece.find([')', '#']).unwrap_or(0));
         let target = resolve(source, file);
-        match (places.get(&target), adjusted.rfind('['), rest.split_once(')')) {
-            (Some(Some(place)), ..) => {
-                adjusted += &format!("]({}{rest}", shown(&relative(page, place)));
+        match (path_map.get(&target), adjusted.rfind('['), rest.split_once(')')) {
+            (Some(Some(new_path)), ..) => {
+                adjusted += &format!("]({}{rest}", to_slash(&relative(page, new_path)));
             }
             (Some(None), Some(start), Some((_, after))) => {
                 adjusted.remove(start);
                 adjusted +=
-                    &format!(" (`{}` in the repository of the labs){after}", shown(&target));
+                    &format!(" (`{}` in the repository of the labs){after}", to_slash(&target));
             }
             // Another site, a heading of this page, or code that only looks like a link.
             _ => adjusted += &format!("]({piece}"),
@@ -68,8 +65,8 @@ fn relink(text: &str, source: &Path, places: &Places) -> String {
     adjusted
 }
 
-/// Returns a path of the kit or of a handout as a text that is equal on all systems.
-pub(crate) fn shown(path: &Path) -> String {
+/// Formats a path with forward slashes on every platform.
+pub(crate) fn to_slash(path: &Path) -> String {
     printing::with_slashes(&path.to_string_lossy()).into_owned()
 }
 

@@ -16,7 +16,7 @@ const UNUSED_DEPENDENCY_LINTS: [&str; 2] = ["unused_dependencies", "unused_works
 pub(crate) fn silence_kit(items: &mut [Item]) -> Result<(), String> {
     edit_kit_manifests(items, |manifest| {
         if manifest.contains_key("package") {
-            manifest["lints"] = Table::from_iter([("rust", allowed(&["warnings"]))]).into();
+            manifest["lints"] = Table::from_iter([("rust", allow_table(&["warnings"]))]).into();
         }
     })
 }
@@ -28,7 +28,7 @@ pub(crate) fn allow_unused_dependencies(items: &mut [Item]) -> Result<(), String
         return Ok(());
     }
     edit_kit_manifests(items, |manifest| {
-        let lints = allowed(&UNUSED_DEPENDENCY_LINTS).into();
+        let lints = allow_table(&UNUSED_DEPENDENCY_LINTS).into();
         if manifest.contains_key("package") {
             manifest["lints"]["cargo"] = lints;
         } else {
@@ -46,7 +46,7 @@ fn edit_kit_manifests(items: &mut [Item], edit: impl Fn(&mut DocumentMut)) -> Re
     Ok(())
 }
 
-fn allowed(lints: &[&str]) -> Table {
+fn allow_table(lints: &[&str]) -> Table {
     lints.iter().map(|&lint| (lint, "allow")).collect()
 }
 

@@ -25,7 +25,7 @@ pub(crate) fn remove(table: &mut Item, key: &str) {
     }
 }
 
-/// Returns the crates that the code of a package may use. A damaged manifest has none.
+/// Returns the names of a package's dependencies. An invalid manifest has none.
 pub fn crates(text: &[u8]) -> Vec<String> {
     let manifest: DocumentMut = String::from_utf8_lossy(text).parse().unwrap_or_default();
     entries(manifest.get("dependencies")).map(|(name, _)| name.to_owned()).collect()
@@ -43,13 +43,13 @@ pub(crate) fn entries(table: Option<&Item>) -> impl Iterator<Item = (&str, &Item
     table.and_then(Item::as_table_like).into_iter().flat_map(|table| table.iter())
 }
 
-/// Returns whether two keys of dependencies give the same name in Rust.
+/// Returns whether two dependency keys yield the same crate name.
 pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
     one.replace('-', "_") == other.replace('-', "_")
 }
 
-/// Returns the dependencies of the tests in a manifest. Leaves out the labs.
-pub(crate) fn shared_dependencies(kit: &DocumentMut) -> Table {
+/// Returns the dev-dependencies that a manifest inherits from the workspace, which excludes labs.
+pub(crate) fn test_dependencies(kit: &DocumentMut) -> Table {
     let all = kit.get("dev-dependencies").and_then(Item::as_table).into_iter().flatten();
     let shared = all.filter(|(_, source)| source.get("workspace").is_some());
     shared.map(|(name, _)| (name, from_workspace())).collect()

@@ -1,4 +1,4 @@
-//! The command line.
+//! Parses the command line of `handout`.
 
 use std::path::PathBuf;
 
@@ -17,7 +17,7 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    /// Reads the command line. If it is wrong, ends the process with this status.
+    /// Parses the command line, and exits with `status` if it is invalid.
     pub(crate) fn parse(status: i32) -> Self {
         let mut found: ArgMatches = arguments::matches(command(), std::env::args_os(), status);
         let mut labs = |name| found.remove_many(name).into_iter().flatten().collect();
@@ -39,7 +39,7 @@ fn command() -> Command {
     let switch = |name| option(name).action(ArgAction::SetTrue);
     let folder = Arg::new("DIR").value_parser(value_parser!(PathBuf));
     let command = Command::new("handout").version(env!("CARGO_PKG_VERSION"));
-    command.about(ABOUT).after_help(AFTER).args([
+    command.about(ABOUT).after_help(AFTER_HELP).args([
         folder
             .required_unless_present("list")
             .help("The folder for the workspace. It must be empty or not exist yet"),
@@ -73,7 +73,7 @@ const ABOUT: &str = "\
 Writes a workspace in which students solve the labs. It has skeletons instead of solutions, and \
 the course's tests, the simulator and the tools";
 
-const AFTER: &str = "\
+const AFTER_HELP: &str = "\
 Examples:
   scripts/handout ../labs
   scripts/handout ../labs --year 2026 --lab raft

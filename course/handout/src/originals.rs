@@ -1,4 +1,4 @@
-//! The folder `kit/originals` of a workspace: files that people may edit, as the kit has them.
+//! Generates `kit/originals`, a workspace's unmodified copies of files that users may edit.
 //!
 //! An update needs the README to merge an instructor's edits. `lab submit` needs the manifests of
 //! the labs, because the grader builds with these.
@@ -7,11 +7,10 @@ use std::path::{Path, PathBuf};
 
 use crate::item::Item;
 
-/// The front page of a workspace.
 pub(crate) const README: &str = "README.md";
 
-/// Its original. The name keeps tools from taking it for a page with broken links.
-pub(crate) const OF_README: &str = "kit/originals/README.txt";
+/// The extension keeps tools from treating this copy as a Markdown page with broken links.
+pub(crate) const README_ORIGINAL: &str = "kit/originals/README.txt";
 
 /// Returns the path of the original of a lab's manifest.
 pub fn of_manifest(package: &str) -> PathBuf {
@@ -19,10 +18,10 @@ pub fn of_manifest(package: &str) -> PathBuf {
 }
 
 /// Returns the originals for the files of a workspace.
-pub(crate) fn of(items: &[Item]) -> Vec<Item> {
+pub(crate) fn copy_from(items: &[Item]) -> Vec<Item> {
     let original = |item: &Item| {
         let path = match item.path.parent()?.to_str()? {
-            "" if item.path == Path::new(README) => OF_README.into(),
+            "" if item.path == Path::new(README) => README_ORIGINAL.into(),
             lab if item.is_students && item.path.ends_with("Cargo.toml") => of_manifest(lab),
             _ => return None,
         };

@@ -1,38 +1,37 @@
-//! Merges an instructor's edits of the README into its new text.
+//! Merges an instructor's edits of a workspace's README into the updated README.
 
 use std::path::Path;
 use std::{env, fs, process};
 
 use crate::item::Item;
-use crate::originals::{OF_README, README};
+use crate::originals::{README, README_ORIGINAL};
 use crate::record::Record;
 use crate::{checkout, failed, git};
 
-/// The README after an update.
-pub(crate) struct Readme {
+pub(crate) struct MergedReadme {
     pub(crate) item: Item,
     /// A line for the user, or nothing.
     pub(crate) note: String,
 }
 
-/// Returns the new README with the edits that the old one has. If both have changed a line, the
-/// edit wins.
-pub(crate) fn merged_readme(folder: &Path, old: &Record, new: &[Item]) -> Result<Readme, String> {
+/// Returns the new README with the old one's edits. In a conflict, the edit wins.
+pub(crate) fn merge(folder: &Path, old: &Record, new: &[Item]) -> Result<MergedReadme, String> {
     let new = new.iter().find(|item| item.path == Path::new(README)).expect("there is a README");
-    let readme = |contents, note| Ok(Readme { item: Item { contents, ..new.clone() }, note });
+    let readme = |contents, note| Ok(MergedReadme { item: Item { contents, ..new.clone() }, note });
     if !folder.join(README).exists() || new.is_in(folder) {
         return readme(new.contents.clone(), String::new());
     }
     let own = checkout::read(&folder.join(README))?;
     // An older workspace has no originals, but its history may have the text.
     let hash = old.hash_of_kit_file(README.as_ref()).unwrap_or_default();
-    let base = checkout::read(&folder.join(OF_README))
+    let base = checkout::read(&folder.join(README_ORIGINAL))
         .or_else(|_| git::run(folder, ["cat-file", "blob", hash], ""));
     if base.as_ref() == Ok(&own) || git::hash(folder, &own)? == hash {
         return readme(new.contents.clone(), String::new());
     }
-    let note =
-        format!("{README} keeps your edits, but lacks some of the new text: see {OF_README}\n");
+    let note = format!(
+        "{README} keeps your edits, but lacks some of the new text: see {README_ORIGINAL}\n"
+    );
     let Ok(base) = base else { return readme(own, note) };
     let scratch = env::temp_dir().join(format!("handout-{}-merge", process::id()));
     fs::create_dir(&scratch).map_err(|error| failed("create", &scratch, &error))?;

@@ -1,4 +1,4 @@
-//! The file `.handout.json`: what a handout contains, and which files belong to the kit.
+//! Reads and writes `.handout.json`, which records a workspace's labs and original file hashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -8,20 +8,19 @@ use serde::de::DeserializeOwned;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::{Map, Value};
 
-use crate::choice::Handout;
 use crate::edition::Edition;
 use crate::item::Item;
-use crate::originals::{OF_README, README};
+use crate::lab_selection::Handout;
+use crate::originals::{README, README_ORIGINAL};
 use crate::{checkout, git, links};
 
 /// The name of the file.
 pub const NAME: &str = ".handout.json";
 
-/// The message of a workspace's first commit.
-pub(crate) const FIRST_COMMIT: &str = "Start of the labs";
+pub(crate) const FIRST_COMMIT_MESSAGE: &str = "Start of the labs";
 
-/// The newest format of the file.
-const FORMAT: u32 = 1;
+/// The latest version of the file format.
+const FORMAT_VERSION: u32 = 1;
 
 /// The contents of the file.
 #[derive(Debug)]
@@ -40,21 +39,21 @@ pub struct Record {
 impl Record {
     /// Creates the record of a handout. Its files must already be in the folder.
     pub fn new(handout: &Handout, items: &[Item], folder: &Path) -> Result<Self, String> {
-        Self::after(handout, items, folder, None)
+        Self::with_update(handout, items, folder, None)
     }
 
     /// Creates a record. `update` has the old record, and the student's files that were written.
-    pub(crate) fn after(
+    pub(crate) fn with_update(
         handout: &Handout,
         items: &[Item],
         folder: &Path,
         update: Option<(&Record, &[&Path])>,
     ) -> Result<Self, String> {
-        let name = |item: &Item| PathBuf::from(links::shown(&item.path));
+        let name = |item: &Item| PathBuf::from(links::to_slash(&item.path));
         let (students, kit): (Vec<_>, Vec<_>) = items.iter().partition(|item| item.is_students);
         let mut kit = hashes(folder, kit.into_iter().map(name).collect())?;
         // The README in the folder may have edits.
-        kit.insert(README.into(), kit[Path::new(OF_README)].clone());
+        kit.insert(README.into(), kit[Path::new(README_ORIGINAL)].clone());
         let is_unedited = |item: &&Item| {
             update.is_none_or(|(_, written)| written.contains(&&*item.path) || item.is_in(folder))
         };
@@ -87,9 +86,9 @@ impl Record {
         let fields = serde_json::from_slice(&text).map_err(|error| damaged(error.to_string()))?;
         // A file without this field has the format 1.
         match field::<Option<u32>>(&fields, "format").map_err(damaged)? {
-            Some(format) if format > FORMAT => Err(format!(
+            Some(format) if format > FORMAT_VERSION => Err(format!(
                 "{shown}/{NAME} has the format {format}, but this version of the kit reads only \
-                 {FORMAT}: use a newer version"
+                 {FORMAT_VERSION}: use a newer version"
             )),
             _ => Ok(Record {
                 year: field(&fields, "year").map_err(damaged)?,
@@ -137,8 +136,8 @@ impl Record {
         self.before_labstd.iter().any(|lab| lab == package)
     }
 
-    /// Notes that the source files of a lab are those of this release.
-    pub(crate) fn renew(&mut self, package: &str) {
+    /// Records that a lab's source files are now from this release.
+    pub(crate) fn mark_migrated(&mut self, package: &str) {
         self.before_labstd.retain(|lab| lab != package);
     }
 
@@ -148,28 +147,28 @@ impl Record {
     }
 
     /// Returns the hash with which a file of the student was handed out.
-    pub(crate) fn skeleton(&self, path: &Path) -> Option<&String> {
+    pub(crate) fn skeleton_hash(&self, path: &Path) -> Option<&String> {
         self.skeletons.get(path)
     }
 
     /// Returns the student's files that are still as they were handed out.
     pub(crate) fn unedited(&self, folder: &Path) -> Result<BTreeSet<PathBuf>, String> {
         let is_file =
-            |path: &&PathBuf| folder.join(path).symlink_metadata().is_ok_and(|is| is.is_file());
+            |path: &&PathBuf| folder.join(path).symlink_metadata().is_ok_and(|it| it.is_file());
         let found = hashes(folder, self.skeletons().filter(is_file).cloned().collect())?;
         let same = found.into_iter().filter(|(path, hash)| self.skeletons[path] == *hash);
         Ok(same.map(|(path, _)| path).collect())
     }
 
-    /// An older record has no skeletons, but the workspace's first commit has them. Takes those of
-    /// the labs that nobody has begun: an edited file may not fit the others of a later release.
+    /// Recovers the skeleton hashes that a legacy record lacks from the workspace's first commit.
+    /// Skips labs that are already started: an edited file may not work with a later release's.
     pub(crate) fn recover_skeletons(&mut self, folder: &Path) -> Result<(), String> {
         if !self.skeletons.is_empty() {
             return Ok(());
         }
         let handout = self.handout()?;
         let lab = |path: &Path| handout.lab_at(path).map(|lab| lab.package);
-        let mut first = git::first_files(folder, FIRST_COMMIT);
+        let mut first = git::first_commit_files(folder, FIRST_COMMIT_MESSAGE);
         first.retain(|(path, _)| {
             !self.has_kit_file(path) && lab(path).is_some_and(|lab| !handout.is_solved(lab))
         });
@@ -178,14 +177,13 @@ impl Record {
         // An earlier update may have added lines to the manifest.
         let is_edited =
             |path: &&PathBuf| !unedited.contains(*path) && !path.ends_with("Cargo.toml");
-        let begun: Vec<_> = self.skeletons().filter(is_edited).map(|path| lab(path)).collect();
-        self.skeletons.retain(|path, _| !begun.contains(&lab(path)));
+        let started: Vec<_> = self.skeletons().filter(is_edited).map(|path| lab(path)).collect();
+        self.skeletons.retain(|path, _| !started.contains(&lab(path)));
         Ok(())
     }
 
-    /// Returns the kit's files that somebody has changed, except the README. An interrupted update
-    /// may have replaced some files already. These files count as unchanged, so that the user can
-    /// repeat the update.
+    /// Returns the kit's files that were modified, except the README. Files that an interrupted
+    /// update has already replaced count as unchanged, so that the user can retry.
     pub fn changed(&self, folder: &Path, new: &[Item]) -> Result<Vec<PathBuf>, String> {
         let is_new = |path: &Path| new.iter().any(|item| item.path == path && item.is_in(folder));
         let present = self.kit.keys().filter(|path| folder.join(path).is_file()).cloned();
@@ -201,7 +199,7 @@ impl Record {
 impl Serialize for Record {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut fields = serializer.serialize_map(None)?;
-        fields.serialize_entry("format", &FORMAT)?;
+        fields.serialize_entry("format", &FORMAT_VERSION)?;
         fields.serialize_entry("year", &self.year)?;
         fields.serialize_entry("labs", &self.labs)?;
         fields.serialize_entry("with_solution", &self.with_solution)?;
@@ -218,7 +216,7 @@ fn field<T: DeserializeOwned>(fields: &Map<String, Value>, name: &str) -> Result
     T::deserialize(value).map_err(|error| format!("field `{name}`: {error}"))
 }
 
-/// Returns Git's hashes of these files, with LF as the end of lines.
+/// Returns Git's hashes of these files, with LF line endings.
 fn hashes(folder: &Path, paths: Vec<PathBuf>) -> Result<BTreeMap<PathBuf, String>, String> {
     let text = |path: &PathBuf| path.to_str().expect("the kit's names are UTF-8").to_owned() + "\n";
     let input: String = paths.iter().map(text).collect();

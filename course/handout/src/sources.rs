@@ -28,16 +28,16 @@ pub fn tests_of(file: &Path, text: &str) -> Vec<String> {
     for line in text.split_inclusive('\n') {
         let code = line.trim();
         if code.strip_prefix("#[").is_some_and(is_test_attribute) {
-            names.extend(rest.split_once("fn ").and_then(|(_, after)| first_name(after)));
+            names.extend(rest.split_once("fn ").and_then(|(_, after)| first_ident(after)));
         } else if let Some((name, _)) = code.split_once("!(")
-            && name.chars().all(|c| is_in_name(c) || c == ':')
+            && name.chars().all(|c| is_ident_char(c) || c == ':')
             && (line.starts_with(name) || name.ends_with("_test"))
         {
             let call = rest.split_once("!(").map_or("", |(_, call)| call);
             let arguments = call.split(");").next().unwrap_or(call);
-            let first = first_name(arguments);
-            // Some macros define the forms of several years.
-            let more = arguments.split(',').skip(1).filter_map(first_name).filter(|name| {
+            let first = first_ident(arguments);
+            // Some macros define several years' variants of a test.
+            let more = arguments.split(',').skip(1).filter_map(first_ident).filter(|name| {
                 let last = split(name).1;
                 name.starts_with(char::is_lowercase)
                     && (last.contains(char::is_uppercase) || last.len() == 4 && last < "3")
@@ -55,16 +55,16 @@ fn is_test_attribute(text: &str) -> bool {
     text.split(['(', '=', ']']).next().is_some_and(|name| name.contains("test"))
 }
 
-fn is_in_name(c: char) -> bool {
+fn is_ident_char(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
 /// Returns the name with which a text begins, perhaps after an attribute.
-fn first_name(text: &str) -> Option<&str> {
+fn first_ident(text: &str) -> Option<&str> {
     let after_attribute =
         text.trim_start().strip_prefix("#[").and_then(|text| text.split_once(']'));
     let text = after_attribute.map_or(text, |(_, rest)| rest);
-    text.trim_start().split(|c| !is_in_name(c)).next().filter(|name| !name.is_empty())
+    text.trim_start().split(|c| !is_ident_char(c)).next().filter(|name| !name.is_empty())
 }
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
 //! Brings a folder up to date with a list of files.
 //!
-//! Files that are equal stay as they are, because Cargo builds files again that have a new
-//! time.
+//! Identical files are not rewritten, because a new modification time makes Cargo rebuild.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -22,8 +21,7 @@ pub fn write(folder: &Path, items: &[&Item]) -> Result<(), String> {
     items.iter().filter(is_old).try_for_each(|item| item.write(folder))
 }
 
-/// Removes the files and folders that are not in `files`. The paths in `files` begin at
-/// `folder`.
+/// Removes the files and folders that are not in `files`, whose paths are relative to `folder`.
 pub fn remove_others(folder: &Path, files: &BTreeSet<&Path>) -> Result<(), String> {
     remove_below(folder, folder, files)
 }

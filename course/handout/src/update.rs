@@ -1,8 +1,8 @@
 //! `--update`: brings a workspace up to date, and adds labs or solutions to it.
 //!
-//! An update checks everything before it changes anything. It replaces or removes a file only if
-//! the file is as the kit has handed it out. Each file changes in one step, and the record comes
-//! last, so an interrupted update loses nothing and can be repeated.
+//! An update checks everything before it changes anything. It replaces or removes only unedited
+//! files. Each write is atomic, and `.handout.json` is written last, so an interrupted update loses
+//! nothing and can be retried.
 //!
 //! One line in a lab's `lib.rs` decides whether `std` means labstd in all its files. So a lab from
 //! a release without labstd gets all new source files or none: none, if the student has changed
@@ -17,20 +17,22 @@ use crate::contents::{Handout, Item, LOCK};
 use crate::course::Lab;
 use crate::options::Options;
 use crate::record::Record;
-use crate::{debug_lines, facades, failed, git, item, links, old_names, readme, settings, sync};
+use crate::{
+    debug_lines, facades, failed, git, harness_compat, item, links, readme, settings, sync,
+};
 
 /// A workspace before its update.
-struct Old<'a> {
+struct OldWorkspace<'a> {
     folder: &'a Path,
     record: Record,
     handout: Handout,
-    /// The student's files that are as the kit has handed them out.
+    /// The student's files that are unchanged since they were handed out.
     unedited: BTreeSet<PathBuf>,
 }
 
 /// What an update does with the student's files.
 #[derive(Default)]
-struct Plan<'a> {
+struct UpdatePlan<'a> {
     write: Vec<&'a Item>,
     remove: Vec<&'a Path>,
     /// The edited files whose skeleton has changed.
@@ -42,21 +44,21 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
     let mut record = Record::read(folder)?;
     record.recover_skeletons(folder)?;
     let (handout, unedited) = (record.handout()?, record.unedited(folder)?);
-    let mut old = Old { folder, record, handout, unedited };
-    let handout = old.extended(options)?;
-    let (mut items, mut text) = handout.published(kit)?;
+    let mut old = OldWorkspace { folder, record, handout, unedited };
+    let handout = old.extended_handout(options)?;
+    let (mut items, mut text) = handout.student_items(kit)?;
     if !facades::has_atomics(folder) {
         facades::remove_atomics(&mut items)?;
     }
     if !settings::has_services(folder) {
         settings::remove_services(kit, &mut items)?;
     }
-    let on_lines = old.fit_debug_lines(kit, &mut items, options.debug_lines)?;
-    old_names::keep(folder, &mut items);
-    old.check_kit(&items)?;
-    old.renew_labs(&handout, &items)?;
+    let debug_notes = old.configure_debug_output(kit, &mut items, options.debug_lines)?;
+    harness_compat::keep_signature(folder, &mut items);
+    old.check_kit_files(&items)?;
+    old.mark_migrated_labs(&handout, &items)?;
     let plan = old.plan(&handout, &items)?;
-    let readme = readme::merged_readme(folder, &old.record, &items)?;
+    let readme = readme::merge(folder, &old.record, &items)?;
 
     // The README comes before its original: a merge with the new original would change nothing.
     readme.item.write(folder)?;
@@ -65,12 +67,12 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
     let is_gone = |path: &&Path| items.iter().all(|item| item.path != *path);
     let gone = old.record.kit_files().map(PathBuf::as_path).filter(is_gone);
     gone.chain(plan.remove.iter().copied()).try_for_each(|path| remove(folder, path))?;
-    let completed = settings::complete(folder, &items)?;
+    let completed = settings::add_missing(folder, &items)?;
     let mut written: Vec<&Path> = plan.write.iter().map(|item| &*item.path).collect();
     if written.contains(&Path::new(LOCK)) {
-        crate::remove_other_packages(folder);
+        crate::prune_lockfile(folder);
     }
-    Record::after(&handout, &items, folder, Some((&old.record, &written)))?.write(folder)?;
+    Record::with_update(&handout, &items, folder, Some((&old.record, &written)))?.write(folder)?;
 
     written.retain(|path| *path != Path::new(LOCK));
     text += &format!("The tests and tools are up to date. {completed}\n");
@@ -79,17 +81,17 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
         ("Removed for the solution", &plan.remove),
         ("Edited, so they did not get the changes of their skeletons", &plan.kept),
     ] {
-        let names: BTreeSet<String> = paths.iter().map(|path| links::shown(path)).collect();
+        let names: BTreeSet<String> = paths.iter().map(|path| links::to_slash(path)).collect();
         if !names.is_empty() {
             text += &format!("{what}: {}\n", Vec::from_iter(names).join(", "));
         }
     }
-    Ok(text + &readme.note + &on_lines + &old.notes_on_facades() + &old.notes_on_views(&items))
+    Ok(text + &readme.note + &debug_notes + &old.facade_notes() + &old.view_warnings(&items))
 }
 
-impl Old<'_> {
+impl OldWorkspace<'_> {
     /// Returns the handout with the labs and the solutions that the options add.
-    fn extended(&self, options: &Options) -> Result<Handout, String> {
+    fn extended_handout(&self, options: &Options) -> Result<Handout, String> {
         let Handout { edition, labs, solved } = &self.handout;
         let labs = labs.iter().map(|lab| lab.package.to_owned());
         let more = options.lab.iter().chain(&options.with_solution).cloned();
@@ -99,9 +101,9 @@ impl Old<'_> {
         Ok(Handout { edition, labs, solved: [solved.clone(), more].concat() })
     }
 
-    /// Takes the feature `print` and the facade of `log` out of the new files, unless the workspace
-    /// has them or they are wanted; also if the code at hand would not compile. Returns the notes.
-    fn fit_debug_lines(
+    /// Disables the `print` feature and the `log` facade in the new files, unless they are already
+    /// enabled or requested, and the existing code compiles with them. Returns notes for the user.
+    fn configure_debug_output(
         &self,
         kit: &Path,
         items: &mut [Item],
@@ -109,7 +111,7 @@ impl Old<'_> {
     ) -> Result<String, String> {
         let mut with_import = None;
         let mut with_log = None;
-        let mut paths = self.own_code();
+        let mut paths = self.student_code();
         // The record lacks the kit's files that an interrupted update has written.
         for item in items.iter().filter(|item| !item.is_students) {
             paths.remove(&item.path);
@@ -123,11 +125,11 @@ impl Old<'_> {
                 with_log.get_or_insert(path);
             }
         }
-        let gets_print = is_wanted || facades::is_switched_on(self.folder, debug_lines::PRINT);
+        let gets_print = is_wanted || facades::is_enabled(self.folder, debug_lines::PRINT_FEATURE);
         if !gets_print || with_import.is_some() {
             debug_lines::remove_print(items)?;
         }
-        let gets_log = is_wanted || debug_lines::has_log(self.folder);
+        let gets_log = is_wanted || debug_lines::has_log_facade(self.folder);
         if !gets_log || with_log.is_some() {
             debug_lines::remove_log(items)?;
         }
@@ -136,14 +138,14 @@ impl Old<'_> {
             text += &format!(
                 "note: a `println!` can change a run, because {} imports `*` or a macro for \
                  printing from std: remove that import, and update with --debug-lines\n",
-                printing::escaped(&links::shown(&path))
+                printing::escaped(&links::to_slash(&path))
             );
         }
         if let Some(path) = with_log {
             text += &format!(
                 "note: a line of `log` can change a run, because {} needs the real crate: write \
                  only `log.workspace = true` there if you can, and update with --debug-lines\n",
-                printing::escaped(&links::shown(&path))
+                printing::escaped(&links::to_slash(&path))
             );
         }
         if text.is_empty() && !(gets_print && gets_log) {
@@ -155,7 +157,7 @@ impl Old<'_> {
 
     /// Returns the sources and manifests that the update may leave as they are, also those of the
     /// student's own packages.
-    fn own_code(&self) -> BTreeSet<PathBuf> {
+    fn student_code(&self) -> BTreeSet<PathBuf> {
         let mut files = BTreeSet::new();
         let mut folders = vec![PathBuf::new()];
         while let Some(folder) = folders.pop() {
@@ -184,7 +186,7 @@ impl Old<'_> {
     }
 
     /// Returns an error if the files of the kit would replace somebody's work.
-    fn check_kit(&self, items: &[Item]) -> Result<(), String> {
+    fn check_kit_files(&self, items: &[Item]) -> Result<(), String> {
         let changed = self.record.changed(self.folder, items)?;
         if let Some(first) = changed.first() {
             let (first, count) = (printing::escaped_name(first), changed.len());
@@ -196,11 +198,11 @@ impl Old<'_> {
             };
             return Err(format!("{what}, for example with git checkout"));
         }
-        items.iter().filter(|item| !item.is_students).try_for_each(|item| self.check_place(item))
+        items.iter().filter(|item| !item.is_students).try_for_each(|item| self.check_path(item))
     }
 
-    /// Returns an error if something of the user is where a file or one of its folders must be.
-    fn check_place(&self, item: &Item) -> Result<(), String> {
+    /// Returns an error if a user's file occupies the path of an item or of one of its folders.
+    fn check_path(&self, item: &Item) -> Result<(), String> {
         let is_taken = |path: &&Path| {
             let full = self.folder.join(path);
             if *path != item.path {
@@ -216,8 +218,8 @@ impl Old<'_> {
         })
     }
 
-    /// Notes in the record which labs from a release without labstd get the new source files.
-    fn renew_labs(&mut self, new: &Handout, items: &[Item]) -> Result<(), String> {
+    /// Records which labs from a release without labstd get the new source files.
+    fn mark_migrated_labs(&mut self, new: &Handout, items: &[Item]) -> Result<(), String> {
         for lab in &self.handout.labs {
             if new.is_solved(lab.package) && !self.handout.is_solved(lab.package) {
                 // The solution would be built with the student's manifest.
@@ -225,23 +227,23 @@ impl Old<'_> {
                 if let Some(problem) = bypassed.into_iter().next() {
                     return Err(problem);
                 }
-            } else if self.is_begun(lab, items) || self.has_other_solution(lab, items) {
+            } else if self.is_started(lab, items) || self.has_other_solution(lab, items) {
                 continue;
             }
-            self.record.renew(lab.package);
+            self.record.mark_migrated(lab.package);
         }
         Ok(())
     }
 
     /// Returns whether the student has edited or removed a file of a lab.
-    fn is_begun(&self, lab: &Lab, items: &[Item]) -> bool {
+    fn is_started(&self, lab: &Lab, items: &[Item]) -> bool {
         let students = || items.iter().filter(|item| item.is_students);
         // The record may lack files that were edited before an earlier update.
         let present = students().map(|item| &item.path).filter(|it| self.folder.join(it).exists());
         // An interrupted update may have written a file.
         let is_new = |path| students().any(|item| item.path == path && item.is_in(self.folder));
         let files = self.record.skeletons().chain(present).map(PathBuf::as_path);
-        let files = files.filter(|path| !item::is_own_test(path));
+        let files = files.filter(|path| !item::is_student_test(path));
         let mut own = files.filter(|path| self.handout.lab_at(path) == Some(lab));
         own.any(|path| !self.unedited.contains(path) && !is_new(path))
     }
@@ -254,13 +256,13 @@ impl Old<'_> {
             && own.any(|path| items.iter().all(|item| item.path != *path))
     }
 
-    /// Returns a warning for each real crate in the place of its facade. The update that brings
-    /// labstd also says how to use it.
-    fn notes_on_facades(&self) -> String {
+    /// Returns a warning for each real crate used instead of its facade. The update that introduces
+    /// labstd also explains how to use it.
+    fn facade_notes(&self) -> String {
         let labs = || self.handout.labs.iter().map(|lab| self.handout.edition.package(lab));
         let mut text = String::new();
         if !self.record.has_kit_file(&Path::new(facades::FOLDER).join("Cargo.toml")) {
-            text += &facades::invitation(self.folder, labs());
+            text += &facades::migration_hint(self.folder, labs());
         }
         for problem in labs().flat_map(|lab| facades::bypassed(self.folder, &lab)) {
             text += &format!("warning: {problem}\n");
@@ -270,7 +272,7 @@ impl Old<'_> {
 
     /// Returns a warning for each lab with a copy of the skeleton's `view`, if the tests cannot see
     /// its type.
-    fn notes_on_views(&self, items: &[Item]) -> String {
+    fn view_warnings(&self, items: &[Item]) -> String {
         let mut text = String::new();
         for item in items.iter().filter(|item| item.is_students) {
             let skeleton = String::from_utf8_lossy(&item.contents);
@@ -282,7 +284,7 @@ impl Old<'_> {
             let [own, exports] = [&item.path, &root]
                 .map(|path| fs::read_to_string(self.folder.join(path)).unwrap_or_default());
             if own.contains(signature) && !exports.contains("View") && !exports.contains("::*") {
-                let root = links::shown(&root);
+                let root = links::to_slash(&root);
                 text +=
                     &format!("warning: the tests read your view only if {root} exports `View`\n");
             }
@@ -290,22 +292,22 @@ impl Old<'_> {
         text
     }
 
-    /// Decides about the student's files.
-    fn plan<'a>(&'a self, new: &Handout, items: &'a [Item]) -> Result<Plan<'a>, String> {
-        let mut plan = Plan::default();
+    /// Decides which of the student's files to write, remove or keep.
+    fn plan<'a>(&'a self, new: &Handout, items: &'a [Item]) -> Result<UpdatePlan<'a>, String> {
+        let mut plan = UpdatePlan::default();
         let lab_of = |path: &Path| new.lab_at(path).map(|lab| lab.package);
         let is_solved_now = |lab| new.is_solved(lab) && !self.handout.is_solved(lab);
         for item in items.iter().filter(|item| item.is_students && !item.is_in(self.folder)) {
             let (path, lab) = (&*item.path, lab_of(&item.path));
-            let handed_out = self.record.skeleton(path);
+            let handed_out = self.record.skeleton_hash(path);
             let is_source = !path.ends_with("Cargo.toml");
             let is_there = self.folder.join(path).symlink_metadata().is_ok();
             let is_new_lab = lab.is_some_and(|lab| !self.handout.has(lab));
-            if item::is_own_test(path) {
-                // The test program needs the Rust file. An example that was removed stays away.
+            if item::is_student_test(path) {
+                // The test binary needs the Rust file. A deleted example is not restored.
                 let is_needed = handed_out.is_none() || path.extension() == Some("rs".as_ref());
                 if self.unedited.contains(path) || !is_there && is_needed {
-                    self.check_place(item)?;
+                    self.check_path(item)?;
                     plan.write.push(item);
                 }
                 continue;
@@ -317,7 +319,7 @@ impl Old<'_> {
                 continue;
             }
             if is_new_lab || lab.is_some_and(is_solved_now) && (is_source || !is_there) {
-                self.check_place(item)?;
+                self.check_path(item)?;
                 plan.write.push(item);
             } else if self.unedited.contains(path) {
                 plan.write.push(item);
@@ -326,10 +328,10 @@ impl Old<'_> {
                 if is_code && git::hash(self.folder, &item.contents)? != *hash {
                     plan.kept.push(path);
                 }
-            } else if !is_there && path == Path::new(settings::IGNORE) {
+            } else if !is_there && path == Path::new(settings::IGNORE_FILE) {
                 plan.write.push(item);
             } else if !is_there && lab.is_some() && self.has_skeleton_of(new, lab) {
-                self.check_place(item)?;
+                self.check_path(item)?;
                 plan.write.push(item);
             }
         }
@@ -342,15 +344,15 @@ impl Old<'_> {
     /// Returns whether a lab is still there, and its files are known. Otherwise a missing file may
     /// be one that the student has removed.
     fn has_skeleton_of(&self, new: &Handout, lab: Option<&str>) -> bool {
-        let is_its = |path: &&PathBuf| new.lab_at(path).map(|lab| lab.package) == lab;
-        self.record.skeletons().filter(is_its).any(|path| self.folder.join(path).exists())
+        let is_in_lab = |path: &&PathBuf| new.lab_at(path).map(|lab| lab.package) == lab;
+        self.record.skeletons().filter(is_in_lab).any(|path| self.folder.join(path).exists())
     }
 }
 
 /// Removes a file, and the folders that become empty.
 fn remove(folder: &Path, name: &Path) -> Result<(), String> {
     let path = folder.join(name);
-    // A folder in the place of the file is the user's.
+    // A folder at this path belongs to the user.
     if path.is_file() {
         let removed = fs::remove_file(&path);
         if let Some(error) = removed.err().filter(|error| error.kind() != ErrorKind::NotFound) {

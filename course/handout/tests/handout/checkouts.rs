@@ -1,4 +1,4 @@
-//! The kit and the workspace as people get them.
+//! Tests kits and workspaces that have CRLF line endings, no permissions or no Git repository.
 
 use std::fs;
 use std::path::Path;

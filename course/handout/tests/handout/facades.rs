@@ -7,13 +7,13 @@ use serde_json::Value;
 use toml_edit::DocumentMut;
 
 use crate::support::{Workspace, handout};
-use crate::update::age;
+use crate::update::make_outdated;
 
-const KEYS: [&str; 5] = ["labstd", "crossbeam-channel", "lazy_static", "parking_lot", "rand"];
+const FACADES: [&str; 5] = ["labstd", "crossbeam-channel", "lazy_static", "parking_lot", "rand"];
 
-const OLD: &str = "an older text\n";
+const OLD_TEXT: &str = "an older text\n";
 
-const LINE: &str = "#[macro_use] extern crate labstd as std;";
+const LABSTD_IMPORT: &str = "#[macro_use] extern crate labstd as std;";
 
 fn cargo(workspace: &Workspace, arguments: &str) -> String {
     let mut cargo = Command::new("cargo");
@@ -25,7 +25,7 @@ fn cargo(workspace: &Workspace, arguments: &str) -> String {
 
 fn without_facades(manifest: &str) -> String {
     let remove = |text: String, key| text.replace(&format!("\n{key}.workspace = true"), "");
-    KEYS.iter().fold(manifest.to_owned(), remove)
+    FACADES.iter().fold(manifest.to_owned(), remove)
 }
 
 /// Returns a workspace with Raft and kvraft, as if it came from a release without labstd.
@@ -44,13 +44,13 @@ fn as_before_labstd(workspace: Workspace) -> Workspace {
     }
     workspace.write(".handout.json", &record.to_string());
     for name in workspace.git("ls-files raft/src kvraft/src").lines() {
-        age(&workspace, name);
+        make_outdated(&workspace, name);
     }
     workspace
 }
 
 /// Returns the files in a lab's `src` that differ from those of a new workspace.
-fn not_new(workspace: &Workspace, lab: &str) -> String {
+fn outdated_files(workspace: &Workspace, lab: &str) -> String {
     workspace.git(&format!("diff --name-only HEAD -- {lab}/src")).trim().replace('\n', " ")
 }
 
@@ -90,22 +90,22 @@ fn cargo_add_gives_the_facades() {
 }
 
 #[test]
-fn a_begun_lab_keeps_all_its_sources_and_another_gets_all() {
+fn update_replaces_sources_only_in_unstarted_labs() {
     for (edited, unedited) in
         [("raft/src/lib.rs", "raft/src/raft.rs"), ("raft/src/raft.rs", "raft/src/lib.rs")]
     {
         let workspace = old_workspace();
         workspace.write(edited, "// mine\n");
         let text = workspace.update("");
-        assert_eq!([workspace.read(edited), workspace.read(unedited)], ["// mine\n", OLD]);
-        assert_eq!(not_new(&workspace, "kvraft"), "");
+        assert_eq!([workspace.read(edited), workspace.read(unedited)], ["// mine\n", OLD_TEXT]);
+        assert_eq!(outdated_files(&workspace, "kvraft"), "");
         assert_eq!(workspace.git("diff --name-only HEAD -- raft/Cargo.toml kit"), "");
-        assert_eq!(text.matches(LINE).count(), 1, "{text}");
+        assert_eq!(text.matches(LABSTD_IMPORT).count(), 1, "{text}");
         assert!(text.ends_with("above the first `mod` in raft/src/lib.rs.\n"), "{text}");
 
-        assert!(!workspace.update("").contains(LINE));
+        assert!(!workspace.update("").contains(LABSTD_IMPORT));
         // The student's code may depend on the types in the older files.
-        workspace.write("raft/src/lib.rs", LINE);
+        workspace.write("raft/src/lib.rs", LABSTD_IMPORT);
         let own = workspace.read("raft/src/raft.rs");
         workspace.update("--lab shardctrler");
         assert_eq!(workspace.read("raft/src/raft.rs"), own);
@@ -113,25 +113,28 @@ fn a_begun_lab_keeps_all_its_sources_and_another_gets_all() {
 }
 
 #[test]
-fn a_removed_file_or_an_unrecorded_edit_begins_a_lab() {
+fn a_removed_file_or_an_unrecorded_edit_marks_a_lab_as_started() {
     let workspace = old_workspace();
     fs::remove_file(workspace.root().join("kvraft/src/common.rs")).unwrap();
     let record = workspace.read(".handout.json");
     workspace.write(".handout.json", &record.replace("\"raft/src/raft.rs\"", "\"unknown\""));
     workspace.update("");
-    assert_eq!(["raft/src/lib.rs", "kvraft/src/lib.rs"].map(|it| workspace.read(it)), [OLD; 2]);
+    assert_eq!(
+        ["raft/src/lib.rs", "kvraft/src/lib.rs"].map(|it| workspace.read(it)),
+        [OLD_TEXT; 2]
+    );
 }
 
 #[test]
-fn an_interrupted_update_does_not_begin_a_lab() {
+fn an_interrupted_update_does_not_mark_a_lab_as_started() {
     let workspace = old_workspace();
     workspace.git("checkout kvraft/src/server.rs");
-    assert!(!workspace.update("").contains(LINE));
-    assert_eq!(not_new(&workspace, "kvraft"), "");
+    assert!(!workspace.update("").contains(LABSTD_IMPORT));
+    assert_eq!(outdated_files(&workspace, "kvraft"), "");
 }
 
 #[test]
-fn a_solution_replaces_an_older_lab_but_not_beside_a_real_crate() {
+fn a_solution_replaces_an_older_lab_unless_it_bypasses_a_facade() {
     let workspace = old_workspace();
     let manifest = workspace.read("raft/Cargo.toml");
     let real = manifest.replace("[dependencies]", "[dependencies]\nrand = '0.8'");
@@ -157,10 +160,10 @@ fn an_edited_manifest_gets_the_names_that_it_lacks() {
     workspace
         .write("raft/Cargo.toml", &(own + "[target.'cfg(unix)'.dev-dependencies]\nrand = '0.10'"));
     let text = workspace.update("");
-    assert_eq!(workspace.read("raft/src/lib.rs"), OLD, "new files would get the real crates");
+    assert_eq!(workspace.read("raft/src/lib.rs"), OLD_TEXT, "new files would get the real crates");
     let manifest: DocumentMut = workspace.read("raft/Cargo.toml").parse().unwrap();
     let is_added = |key| manifest["dependencies"].get(key).is_some_and(|it| !it.is_str());
-    assert_eq!(KEYS.map(is_added), [true, true, true, false, false]);
+    assert_eq!(FACADES.map(is_added), [true, true, true, false, false]);
     for name in ["parking_lot", "rand"] {
         let warning = format!("warning: raft/Cargo.toml has the real crate {name}, ");
         assert!(text.contains(&warning), "{text}");
@@ -174,13 +177,13 @@ fn an_old_solution_stays_if_it_has_other_files_than_the_new_one() {
         let workspace = as_before_labstd(Workspace::new("--lab kvraft --with-solution raft"));
         if has_other_file {
             let name = "raft/src/older.rs";
-            workspace.write(name, OLD);
+            workspace.write(name, OLD_TEXT);
             let mut record: Value = serde_json::from_str(&workspace.read(".handout.json")).unwrap();
             record["skeletons"][name] = workspace.git(&format!("hash-object {name}")).trim().into();
             workspace.write(".handout.json", &record.to_string());
         }
         workspace.update("");
-        assert_eq!(workspace.read("raft/src/lib.rs") == OLD, has_other_file);
+        assert_eq!(workspace.read("raft/src/lib.rs") == OLD_TEXT, has_other_file);
     }
 }
 
@@ -194,7 +197,7 @@ fn an_update_switches_nothing_on_unless_it_is_asked() {
     };
     assert!(!workspace.update("").contains("--debug-lines"));
     assert_eq!(switches(), [true; 3]);
-    age(&workspace, "Cargo.toml");
+    make_outdated(&workspace, "Cargo.toml");
     for _ in 0..2 {
         let text = workspace.update("");
         assert_eq!(switches(), [false; 3]);

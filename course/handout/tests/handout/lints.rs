@@ -1,4 +1,4 @@
-//! Clippy names the real items of std in a crate that lacks labstd's line, and the remedy.
+//! Checks that Clippy flags real std items in a crate without labstd, and suggests the fix.
 
 use std::fs;
 use std::process::Command;
@@ -6,7 +6,7 @@ use std::process::Command;
 use crate::support::kit;
 
 /// Uses an item of each list in `clippy.toml`.
-const PORTED: &str = "
+const CODE_WITH_REAL_STD: &str = "
 thread_local! {
     static COUNT: std::cell::Cell<u32> = const { std::cell::Cell::new(0) };
 }
@@ -18,13 +18,13 @@ pub fn ported() {
 ";
 
 #[test]
-fn clippy_names_the_real_items_and_the_line() {
+fn clippy_flags_real_std_items_and_suggests_labstd() {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
     write("Cargo.toml", "[package]\nname = \"ported\"\nedition = \"2024\"\n[workspace]\n");
     write("clippy.toml", &fs::read_to_string(kit().join("clippy.toml")).unwrap());
     fs::create_dir(folder.path().join("src")).unwrap();
-    write("src/lib.rs", PORTED);
+    write("src/lib.rs", CODE_WITH_REAL_STD);
     let mut cargo = Command::new(env!("CARGO"));
     cargo.arg("clippy").current_dir(folder.path());
     // These variables would send the output to the kit's own folder, or change the lints.

@@ -1,16 +1,16 @@
 //! Runs `handout` as a process, on this repository.
 
-mod automation;
+mod chapters;
 mod checkouts;
-mod commands;
+mod ci_config;
+mod doc_commands;
+mod doc_tables;
 mod facades;
-mod leaks;
+mod git_pull;
+mod invalid_input;
 mod lints;
-mod pulls;
-mod reading;
 mod settings;
+mod solution_leaks;
 mod support;
-mod tables;
 mod update;
 mod workspace;
-mod wrong;

@@ -6,9 +6,9 @@ use toml_edit::DocumentMut;
 
 use crate::support::{Workspace, handout};
 
-const ALIASES: &str = ".cargo/config.toml";
+const CARGO_CONFIG: &str = ".cargo/config.toml";
 
-fn parsed(workspace: &Workspace, name: &str) -> DocumentMut {
+fn read_toml(workspace: &Workspace, name: &str) -> DocumentMut {
     workspace.read(name).parse().unwrap()
 }
 
@@ -16,11 +16,11 @@ fn parsed(workspace: &Workspace, name: &str) -> DocumentMut {
 fn every_lab_may_log_and_print() {
     let workspace = Workspace::new("--year 2024 --with-solution kvsrv");
     for lab in ["mapreduce", "kvsrv", "raft", "kvraft", "shardctrler", "shardkv"] {
-        let manifest = parsed(&workspace, &format!("{lab}/Cargo.toml"));
+        let manifest = read_toml(&workspace, &format!("{lab}/Cargo.toml"));
         assert!(manifest["dependencies"].get("log").is_some(), "{lab}");
         assert_eq!(manifest["dev-dependencies"].get("tempfile").is_some(), lab == "mapreduce");
     }
-    let lints = parsed(&workspace, "Cargo.toml")["workspace"]["lints"].clone();
+    let lints = read_toml(&workspace, "Cargo.toml")["workspace"]["lints"].clone();
     for rules in [workspace.read("clippy.toml"), lints["clippy"].to_string()] {
         assert!(!rules.contains("print") && !rules.contains("dbg"), "{rules}");
     }
@@ -42,22 +42,22 @@ fn tests_keep_the_dependencies_of_the_releases() {
 
 #[test]
 fn only_an_older_raft_has_the_crates_for_clients() {
-    const RAFT: &str = "raft/Cargo.toml";
+    const RAFT_MANIFEST: &str = "raft/Cargo.toml";
     let workspace = Workspace::new("--lab kvraft");
-    let fresh = workspace.read(RAFT);
+    let fresh = workspace.read(RAFT_MANIFEST);
     assert!(fresh.contains("default-features = false") && !fresh.contains("porcupine"), "{fresh}");
     workspace.update("");
-    assert_eq!(workspace.read(RAFT), fresh);
+    assert_eq!(workspace.read(RAFT_MANIFEST), fresh);
 
     // An update may replace a manifest that is as a release has handed it out.
     let older = "[dev-dependencies]\nporcupine.workspace = true\ntester.workspace = true\n";
-    workspace.write(RAFT, older);
-    let hash = workspace.git(&format!("hash-object {RAFT}"));
-    let fresh_hash = workspace.git(&format!("rev-parse HEAD:{RAFT}"));
+    workspace.write(RAFT_MANIFEST, older);
+    let hash = workspace.git(&format!("hash-object {RAFT_MANIFEST}"));
+    let fresh_hash = workspace.git(&format!("rev-parse HEAD:{RAFT_MANIFEST}"));
     let record = workspace.read(".handout.json").replace(fresh_hash.trim(), hash.trim());
     workspace.write(".handout.json", &record);
     workspace.update("");
-    let updated = workspace.read(RAFT);
+    let updated = workspace.read(RAFT_MANIFEST);
     assert!(updated.starts_with("[package]"), "{updated}");
     assert!(older.lines().all(|line| updated.contains(line)), "{updated}");
 }
@@ -66,7 +66,7 @@ fn only_an_older_raft_has_the_crates_for_clients() {
 #[test]
 fn the_profile_names_only_packages_of_the_smallest_workspace() {
     let workspace = Workspace::new("--year 2013 --lab lockservice");
-    let (manifest, lock) = (parsed(&workspace, "Cargo.toml"), workspace.read("Cargo.lock"));
+    let (manifest, lock) = (read_toml(&workspace, "Cargo.toml"), workspace.read("Cargo.lock"));
     for profile in ["dev", "release"] {
         for (package, _) in manifest["profile"][profile]["package"].as_table().unwrap() {
             let is_locked = lock.contains(&format!("name = \"{package}\""));
@@ -79,11 +79,11 @@ fn the_profile_names_only_packages_of_the_smallest_workspace() {
 fn an_update_adds_log_and_the_aliases_to_the_lines_of_the_student() {
     let workspace = Workspace::new("--lab kvraft");
     let update = || assert_eq!(handout(&workspace.root(), "--update"), (Some(0), String::new()));
-    let aliases = workspace.read(ALIASES);
+    let aliases = workspace.read(CARGO_CONFIG);
     assert!(aliases.contains("--features lab --bin lab") && !aliases.contains("bughunt"));
     fs::remove_dir_all(workspace.root().join(".cargo")).unwrap();
     update();
-    assert_eq!(workspace.read(ALIASES), aliases);
+    assert_eq!(workspace.read(CARGO_CONFIG), aliases);
 
     let own =
         workspace.read("raft/Cargo.toml").replace("log.workspace = true", "log = '0.4' # mine");
@@ -91,24 +91,24 @@ fn an_update_adds_log_and_the_aliases_to_the_lines_of_the_student() {
     let old = "[dependencies]\r\nrand   = '0.9' # mine\r\n";
     workspace.write("kvraft/Cargo.toml", old);
     let settings = "[build]\ntarget-dir = 'built'\n\n[alias]\nlab = 'test' # mine\n";
-    workspace.write(ALIASES, settings);
+    workspace.write(CARGO_CONFIG, settings);
     update();
     assert_eq!(workspace.read("raft/Cargo.toml"), own);
     let manifest = workspace.read("kvraft/Cargo.toml");
     let (added, for_tests) = manifest.strip_prefix(old).unwrap().split_once('[').unwrap();
     assert!(added.contains("log.workspace = true\r\n") && !added.contains("rand"), "{manifest}");
     assert!(for_tests.contains("tester.workspace = true\r\n"), "{manifest}");
-    let completed = workspace.read(ALIASES);
+    let completed = workspace.read(CARGO_CONFIG);
     assert!(completed.starts_with(settings) && completed.contains("\ndstest = \"run "));
 }
 
 #[test]
 fn mapreduce_has_json_and_temporary_files_also_after_an_update() {
     let workspace = Workspace::new("--lab mapreduce");
-    let fresh = parsed(&workspace, "mapreduce/Cargo.toml");
+    let fresh = read_toml(&workspace, "mapreduce/Cargo.toml");
     workspace.write("mapreduce/Cargo.toml", "[dev-dependencies]\ntempfile.workspace = true\n");
     assert_eq!(handout(&workspace.root(), "--update"), (Some(0), String::new()));
-    for manifest in [fresh, parsed(&workspace, "mapreduce/Cargo.toml")] {
+    for manifest in [fresh, read_toml(&workspace, "mapreduce/Cargo.toml")] {
         for name in ["serde_json", "tempfile"] {
             assert!(manifest["dependencies"].get(name).is_some(), "{name}: {manifest}");
         }
@@ -116,7 +116,7 @@ fn mapreduce_has_json_and_temporary_files_also_after_an_update() {
 }
 
 #[test]
-fn an_update_brings_the_file_for_searches_and_keeps_the_students_own() {
+fn an_update_adds_the_ignore_file_unless_the_student_has_one() {
     let workspace = Workspace::new("--lab kvraft");
     let fresh = workspace.read(".ignore");
     assert!(fresh.contains("\n/kit/*\n") && fresh.contains("\n!/kit/tester/\n"), "{fresh}");
@@ -156,7 +156,7 @@ fn cargo_tests_only_the_labs() {
 fn rustc_warns_only_about_the_labs() {
     let workspace = Workspace::new("--year 2024 --with-solution kvsrv");
     let labs = ["mapreduce", "kvsrv", "raft", "kvraft", "shardctrler", "shardkv"];
-    let root = parsed(&workspace, "Cargo.toml");
+    let root = read_toml(&workspace, "Cargo.toml");
     assert!(root["workspace"]["lints"]["rust"].get("warnings").is_none());
     for member in root["workspace"]["members"].as_array().unwrap() {
         let member = member.as_str().unwrap();

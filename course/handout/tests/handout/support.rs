@@ -1,4 +1,4 @@
-//! Starts the program and reads the workspace that it writes.
+//! Runs `handout` and inspects the workspace that it writes.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
@@ -8,12 +8,12 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 use tempfile::TempDir;
 
-/// The top of this repository.
+/// Returns the root of this repository.
 pub(crate) fn kit() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
 }
 
-/// Runs the program. Returns its status and its messages.
+/// Runs `handout`, and returns its exit status and stderr.
 pub(crate) fn handout(folder: &Path, arguments: &str) -> (Option<i32>, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_handout"));
     // In the background, Git would change a new repository while it is copied.
@@ -23,37 +23,37 @@ pub(crate) fn handout(folder: &Path, arguments: &str) -> (Option<i32>, String) {
     (output.status.code(), String::from_utf8(output.stderr).unwrap())
 }
 
-/// Runs the program without a folder, and returns what it prints.
+/// Runs `handout` without a folder, and returns its stdout.
 pub(crate) fn handout_output(arguments: &str) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_handout"));
     String::from_utf8(command.args(arguments.split(' ')).output().unwrap().stdout).unwrap()
 }
 
 /// A file or folder in memory. Nothing would remove a shared folder after the last test.
-enum Entry {
+enum FileTree {
     File(Vec<u8>, Permissions),
-    Folder(Vec<(PathBuf, Entry)>),
+    Folder(Vec<(PathBuf, FileTree)>),
 }
 
-impl Entry {
+impl FileTree {
     fn read(path: &Path) -> Self {
         if path.is_file() {
-            return Entry::File(fs::read(path).unwrap(), path.metadata().unwrap().permissions());
+            return FileTree::File(fs::read(path).unwrap(), path.metadata().unwrap().permissions());
         }
         let mut entries = Vec::new();
         for entry in fs::read_dir(path).unwrap().map(Result::unwrap) {
-            entries.push((entry.file_name().into(), Entry::read(&entry.path())));
+            entries.push((entry.file_name().into(), FileTree::read(&entry.path())));
         }
-        Entry::Folder(entries)
+        FileTree::Folder(entries)
     }
 
     fn write(&self, path: &Path) {
         match self {
-            Entry::File(contents, permissions) => {
+            FileTree::File(contents, permissions) => {
                 fs::write(path, contents).unwrap();
                 fs::set_permissions(path, permissions.clone()).unwrap();
             }
-            Entry::Folder(entries) => {
+            FileTree::Folder(entries) => {
                 fs::create_dir(path).unwrap();
                 entries.iter().for_each(|(name, entry)| entry.write(&path.join(name)));
             }
@@ -67,15 +67,16 @@ pub(crate) struct Workspace {
 }
 
 impl Workspace {
-    /// Returns a workspace with these options. The program writes it once, and later tests get a copy.
+    /// Returns a workspace with these options. It is generated once, and later tests get a copy.
     pub(crate) fn new(arguments: &str) -> Self {
-        static WRITTEN: Mutex<BTreeMap<String, Arc<OnceLock<Entry>>>> = Mutex::new(BTreeMap::new());
+        static CACHE: Mutex<BTreeMap<String, Arc<OnceLock<FileTree>>>> =
+            Mutex::new(BTreeMap::new());
         let workspace = Workspace { folder: tempfile::tempdir().unwrap() };
         let root = workspace.root();
-        let written = Arc::clone(WRITTEN.lock().unwrap().entry(arguments.to_owned()).or_default());
+        let written = Arc::clone(CACHE.lock().unwrap().entry(arguments.to_owned()).or_default());
         let original = written.get_or_init(|| {
             assert_eq!(handout(&root, arguments), (Some(0), String::new()), "{arguments}");
-            Entry::read(&root)
+            FileTree::read(&root)
         });
         if !root.exists() {
             original.write(&root);
@@ -84,7 +85,7 @@ impl Workspace {
         workspace
     }
 
-    /// Updates the workspace with these options, and returns what the program prints.
+    /// Updates the workspace with these options, and returns the tool's stdout.
     #[track_caller]
     pub(crate) fn update(&self, arguments: &str) -> String {
         let mut command = Command::new(env!("CARGO_BIN_EXE_handout"));

@@ -5,13 +5,12 @@ use serde_json::{Map, Value};
 
 use crate::support::{Workspace, handout, handout_output};
 
-/// Changes a file of the kit and its record, as if the file came from an older
-/// kit.
-pub(crate) fn age(workspace: &Workspace, name: &str) {
-    age_to(workspace, name, "an older text\n");
+/// Changes a file and its recorded hash, as if it came from an older kit.
+pub(crate) fn make_outdated(workspace: &Workspace, name: &str) {
+    set_old_text(workspace, name, "an older text\n");
 }
 
-fn age_to(workspace: &Workspace, name: &str, text: &str) {
+fn set_old_text(workspace: &Workspace, name: &str, text: &str) {
     let hash = |workspace: &Workspace| workspace.git(&format!("hash-object {name}"));
     let new = hash(workspace);
     workspace.write(name, text);
@@ -25,7 +24,7 @@ fn an_update_keeps_the_files_of_the_student() {
     let newest = workspace.read("kit/tester/src/lib.rs");
     workspace.write("raft/src/raft.rs", "// my own Raft\n");
     workspace.write("raft/src/log.rs", "// my own file\n");
-    age(&workspace, "kit/tester/src/lib.rs");
+    make_outdated(&workspace, "kit/tester/src/lib.rs");
     assert_eq!(handout(&workspace.root(), "--update"), (Some(0), String::new()));
     assert_eq!(workspace.read("kit/tester/src/lib.rs"), newest);
     assert_eq!(workspace.read("raft/src/raft.rs"), "// my own Raft\n");
@@ -45,7 +44,7 @@ fn check_kept_has_the_parameters_that_a_workspace_uses() {
         (None, "fn f() { harness::check_kept(&g(a, b), &fewer,); }", "check_owners"),
     ] {
         if let Some(old) = old {
-            age_to(&workspace, harness, old);
+            set_old_text(&workspace, harness, old);
         }
         workspace.write("shardctrler/tests/shardctrler/mine.rs", mine);
         workspace.update("");
@@ -57,7 +56,7 @@ fn check_kept_has_the_parameters_that_a_workspace_uses() {
 #[test]
 fn an_update_stops_at_a_changed_file_of_the_kit() {
     let workspace = Workspace::new("--lab raft");
-    age(&workspace, "kit/tester/src/lib.rs");
+    make_outdated(&workspace, "kit/tester/src/lib.rs");
     workspace.write("kit/labrt/src/lib.rs", "// changed\n");
     let (status, message) = handout(&workspace.root(), "--update");
     assert_eq!(status, Some(2));
@@ -145,8 +144,8 @@ fn an_update_moves_the_kit_and_keeps_what_the_student_has_put_there() {
 fn only_unedited_skeletons_get_fixes() {
     let workspace = Workspace::new("--lab kvraft");
     let fixed = workspace.read("raft/src/lib.rs");
-    age(&workspace, "raft/src/lib.rs");
-    age(&workspace, "raft/src/raft.rs");
+    make_outdated(&workspace, "raft/src/lib.rs");
+    make_outdated(&workspace, "raft/src/raft.rs");
     workspace.write("raft/src/raft.rs", "// my own Raft\n");
     std::fs::remove_file(workspace.root().join("kvraft/src/server.rs")).unwrap();
     let text = workspace.update("");
@@ -210,7 +209,7 @@ fn the_readme_keeps_its_edits_and_gets_the_new_lab() {
     assert!(text.contains("lacks some of the new text: see kit/originals/README.txt"), "{text}");
 }
 
-/// A folder in the place of a temporary file makes the update fail at that file.
+/// A folder at a temporary file's path makes the update fail at that file.
 #[test]
 fn an_interrupted_update_loses_nothing_and_can_be_repeated() {
     let workspace = Workspace::new("--lab raft");

@@ -1,4 +1,4 @@
-//! What a workspace contains.
+//! Checks which files a generated workspace contains.
 
 use crate::support::{Workspace, kit};
 

@@ -1,15 +1,15 @@
-//! What a student reads in the chapters, and how much of it comes before the first line of code.
+//! Checks the structure of the lab chapters, and how much students must read before coding.
 
 use std::fs;
 
 use crate::support::{Workspace, kit};
 
-const MOST_WORDS: usize = 3500;
+const MAX_WORDS: usize = 3500;
 
-const MOST_WORDS_BEFORE_THE_PLAN: usize = 330;
+const MAX_WORDS_BEFORE_PLAN: usize = 330;
 
 /// The files that a student reads whole. The chapter's table of Go names leads to `from-go.md`.
-const WHOLE: [&str; 5] = [
+const REQUIRED_READING: [&str; 5] = [
     "README.md",
     "book/src/introduction.md",
     "book/src/from-go.md",
@@ -17,7 +17,7 @@ const WHOLE: [&str; 5] = [
     "raft/src/raft.rs",
 ];
 
-fn words(text: &str) -> usize {
+fn word_count(text: &str) -> usize {
     text.split_whitespace().count()
 }
 
@@ -27,11 +27,12 @@ fn few_words_come_before_the_first_line_of_raft() {
         let workspace = Workspace::new(&format!("--year {year} --lab raft"));
         let chapter = workspace.read("book/src/labs/raft-2a.md");
         let (through_step_1, _) = chapter.split_once("**Step 2").expect("the plan has a step 2");
-        let in_files: usize = WHOLE.iter().map(|file| words(&workspace.read(file))).sum();
+        let in_files: usize =
+            REQUIRED_READING.iter().map(|file| word_count(&workspace.read(file))).sum();
         let (_, rules) = chapter.split_once("\n## The rules").expect("the chapter has rules");
         let (rules, _) = rules.split_once("\n#").expect("a heading follows the rules");
-        let total = words(through_step_1) + words(rules) + in_files;
-        assert!(total <= MOST_WORDS, "{year}: {total} words; move some to a later step");
+        let total = word_count(through_step_1) + word_count(rules) + in_files;
+        assert!(total <= MAX_WORDS, "{year}: {total} words; move some to a later step");
     }
 }
 
@@ -62,8 +63,8 @@ fn a_chapter_opens_with_a_picture_and_a_command_and_soon_has_its_plan() {
         assert!(opening.contains(&format!("]({name}.svg)")), "{name} opens without its picture");
         assert!(opening.contains("cargo test -p "), "{name} opens without a command");
         let (before, _) = text.split_once("\n## A plan").expect("the chapter has a plan");
-        let count = words(before);
-        assert!(count <= MOST_WORDS_BEFORE_THE_PLAN, "{name}: {count} words before the plan");
+        let count = word_count(before);
+        assert!(count <= MAX_WORDS_BEFORE_PLAN, "{name}: {count} words before the plan");
     }
 }
 

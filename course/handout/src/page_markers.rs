@@ -1,14 +1,13 @@
-//! The markers with which a Markdown text says what depends on the workspace.
+//! Evaluates the markers that adapt Markdown pages to a workspace's year and labs.
 //!
-//! They are HTML comments, so the repository's own pages do not show them. CONTRIBUTING.md
-//! lists them.
+//! Markers are HTML comments, so rendered pages hide them. CONTRIBUTING.md lists them.
 
-use crate::choice::Handout;
-use crate::course::{COURSE, Lab, includes, split};
-use crate::names::{Modules, Names};
+use crate::course::{COURSE, Lab, includes_year, split};
+use crate::lab_selection::Handout;
+use crate::year_names::{ModuleMap, Translator};
 
-/// The start of a line of a crate's front page, which may have markers too.
-const DOC: &str = "//!";
+/// Crate documentation may contain markers too.
+const DOC_PREFIX: &str = "//!";
 
 /// What a marker says about the text up to its `end`.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -18,29 +17,29 @@ enum Scope {
     AsWritten,
 }
 
-/// A page while it is translated.
+/// The state of one page's translation.
 struct Page<'a> {
     handout: &'a Handout,
-    modules: &'a Modules,
-    /// The labs whose names the page has.
+    modules: &'a ModuleMap,
+    /// The labs whose names are translated.
     labs: Vec<&'static Lab>,
     scopes: Vec<Scope>,
     text: String,
 }
 
 /// Returns the text that a page has in a workspace. The error begins with the number of its line.
-pub(crate) fn adapt(text: &str, handout: &Handout, modules: &Modules) -> Result<String, String> {
+pub(crate) fn adapt(text: &str, handout: &Handout, modules: &ModuleMap) -> Result<String, String> {
     let mut page = Page { handout, modules, labs: vec![], scopes: vec![], text: String::new() };
     let mut follows_marker = false;
     for (line, number) in text.split_inclusive('\n').zip(1..) {
         // Do not leave two empty lines where a block was.
-        let has_gap = page.text.is_empty() || page.text.ends_with("\n\n");
-        if follows_marker && has_gap && line == "\n" {
+        let follows_blank = page.text.is_empty() || page.text.ends_with("\n\n");
+        if follows_marker && follows_blank && line == "\n" {
             continue;
         }
         let length = page.text.len();
         page.add_line(line).map_err(|error| format!("{number}: {error}"))?;
-        let is_empty = |text: &str| text.trim_start_matches(DOC).trim().is_empty();
+        let is_empty = |text: &str| text.trim_start_matches(DOC_PREFIX).trim().is_empty();
         follows_marker = !is_empty(line) && is_empty(&page.text[length..]);
         if follows_marker {
             page.text.truncate(length);
@@ -56,7 +55,7 @@ pub(crate) fn adapt(text: &str, handout: &Handout, modules: &Modules) -> Result<
 impl Page<'_> {
     fn add_line(&mut self, line: &str) -> Result<(), String> {
         let (depth, start) = (self.scopes.len(), self.text.len());
-        let is_row = line.trim_start_matches(DOC).trim_start().starts_with('|')
+        let is_row = line.trim_start_matches(DOC_PREFIX).trim_start().starts_with('|')
             && !line.contains("<!-- end -->");
         // The markers in a row of a table cover the whole row.
         let mut row = String::new();
@@ -67,12 +66,12 @@ impl Page<'_> {
             if is_row {
                 row += before.trim_end();
             } else {
-                self.add(before);
+                self.add_text(before);
             }
-            self.apply(marker)?;
+            self.apply_marker(marker)?;
             rest = after;
         }
-        self.add(&(row + rest));
+        self.add_text(&(row + rest));
         if is_row {
             self.scopes.truncate(depth);
         } else if self.text.len() > start && !self.text.ends_with('\n') && line.ends_with('\n') {
@@ -83,13 +82,13 @@ impl Page<'_> {
         Ok(())
     }
 
-    fn apply(&mut self, marker: &str) -> Result<(), String> {
+    fn apply_marker(&mut self, marker: &str) -> Result<(), String> {
         if let Some(labs) = marker.strip_prefix("names of ") {
             self.labs = labs.split_whitespace().map(lab).collect::<Result<_, _>>()?;
         } else if let Some(conditions) = marker.strip_prefix("only ") {
             let mut conditions = conditions.split_whitespace();
             let holds =
-                conditions.try_fold(true, |all, one| self.holds(one).map(|is| all && is))?;
+                conditions.try_fold(true, |all, one| self.holds(one).map(|it| all && it))?;
             self.scopes.push(if holds { Scope::Kept } else { Scope::Dropped });
         } else if marker == "as written" {
             self.scopes.push(Scope::AsWritten);
@@ -105,7 +104,7 @@ impl Page<'_> {
         let edition = self.handout.edition;
         if condition == "repository" {
             return Ok(false);
-        } else if let Some(holds) = includes(condition, edition.year) {
+        } else if let Some(holds) = includes_year(condition, edition.year) {
             return Ok(holds);
         }
         let Some((package, name)) = condition.split_once(':') else {
@@ -120,12 +119,13 @@ impl Page<'_> {
         let mut parts = edition.parts_of(lab).filter(|_| self.handout.has(package));
         // A variant of the test counts too.
         Ok(parts.any(|part| {
-            let is_form = |test: &str| part.word == last && split(test).0 == first;
-            part.word == name || part.tests.iter().any(|test| test.is(name) || is_form(test.name))
+            let is_variant = |test: &str| part.word == last && split(test).0 == first;
+            part.word == name
+                || part.tests.iter().any(|test| test.is(name) || is_variant(test.name))
         }))
     }
 
-    fn add(&mut self, text: &str) {
+    fn add_text(&mut self, text: &str) {
         if self.scopes.contains(&Scope::Dropped) {
             return;
         }
@@ -133,7 +133,7 @@ impl Page<'_> {
             return self.text.push_str(text);
         }
         let edition = self.handout.edition;
-        let mut text = Names { edition, labs: &self.labs }.in_prose(self.modules, text);
+        let mut text = Translator { edition, labs: &self.labs }.translate(self.modules, text);
         if let Some(handouts) = edition.handouts {
             for other in COURSE.editions.iter().filter_map(|edition| edition.handouts) {
                 text = text.replace(other, handouts);
@@ -152,10 +152,10 @@ mod tests {
     use super::*;
     use crate::edition::Edition;
 
-    fn in_year(year: u16, text: &str) -> Result<String, String> {
+    fn adapt_to(year: u16, text: &str) -> Result<String, String> {
         let edition = Edition::of(year).unwrap();
         let handout = Handout { edition, labs: edition.labs().collect(), solved: Vec::new() };
-        adapt(text, &handout, &Modules::new())
+        adapt(text, &handout, &ModuleMap::new())
     }
 
     #[test]
@@ -177,10 +177,10 @@ Plant a bug.
 ";
         let new =
             "Part 3A (2A until 2023).\n\nRead http://nil.csail.mit.edu/6.5840/2026/labs/x.\n\n";
-        assert_eq!(in_year(2026, page).unwrap(), format!("{new}| 3B | a |\n| 2C | b |\n"));
-        assert_eq!(in_year(2020, page).unwrap(), "Part 2A (2A until 2023).\n\n| 2C | b |\n");
-        assert_eq!(in_year(2026, "Part 2A\n").unwrap(), "Part 2A\n");
-        assert_eq!(in_year(2026, "<!-- only repository -->\n\n# A\n").unwrap(), "");
+        assert_eq!(adapt_to(2026, page).unwrap(), format!("{new}| 3B | a |\n| 2C | b |\n"));
+        assert_eq!(adapt_to(2020, page).unwrap(), "Part 2A (2A until 2023).\n\n| 2C | b |\n");
+        assert_eq!(adapt_to(2026, "Part 2A\n").unwrap(), "Part 2A\n");
+        assert_eq!(adapt_to(2026, "<!-- only repository -->\n\n# A\n").unwrap(), "");
     }
 
     #[test]
@@ -192,7 +192,7 @@ Plant a bug.
             ("<!-- end -->\n", "1: this <!-- end --> ends no marker"),
             ("a\n<!-- only 2024 -->\nb\n", "3: a marker lacks its <!-- end -->"),
         ] {
-            assert_eq!(in_year(2026, page).unwrap_err(), error);
+            assert_eq!(adapt_to(2026, page).unwrap_err(), error);
         }
     }
 }

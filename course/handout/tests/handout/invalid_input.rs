@@ -1,11 +1,11 @@
-//! For wrong input, `handout` prints one line and changes nothing.
+//! Checks that `handout` rejects invalid input with a one-line error, and changes nothing.
 
 use std::fs;
 
 use crate::support::{handout, kit};
 
 #[test]
-fn wrong_input_is_one_line() {
+fn invalid_input_gives_a_one_line_error() {
     let scratch = tempfile::tempdir().unwrap();
     let new = scratch.path().join("new");
     let full = scratch.path().join("full");

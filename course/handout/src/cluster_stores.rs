@@ -1,26 +1,25 @@
-//! The package `stores`, which has a program for each lab that `lab cluster` can run. A
-//! workspace gets the programs of its own labs.
+//! Trims the `stores` package (the server binaries for `lab cluster`) to a workspace's labs.
 
 use std::path::Path;
 
 use toml_edit::value;
 
-use crate::choice::Handout;
 use crate::course::Lab;
+use crate::lab_selection::Handout;
 use crate::manifest;
 
 /// The folder of the package in a workspace.
 pub(crate) const FOLDER: &str = "kit/stores";
 
 /// Returns whether a workspace has the package.
-pub(crate) fn is_in(handout: &Handout) -> bool {
+pub(crate) fn is_included(handout: &Handout) -> bool {
     handout.labs.iter().any(|lab| lab.has_store)
 }
 
 /// Returns whether a workspace has the file with this path in the package.
 pub(crate) fn has_file(handout: &Handout, path: &[&str]) -> bool {
     match path {
-        ["Cargo.toml"] => is_in(handout),
+        ["Cargo.toml"] => is_included(handout),
         ["src", name] => name.strip_suffix(".rs").is_some_and(|lab| handout.has(lab)),
         _ => false,
     }
@@ -35,8 +34,8 @@ pub(crate) fn adapt(handout: &Handout, path: &Path, mut text: String) -> Result<
         for table in ["features", "dependencies"] {
             kit[table].as_table_mut().into_iter().for_each(|it| it.retain(|name, _| stays(name)));
         }
-        if let Some(programs) = kit["bin"].as_array_of_tables_mut() {
-            programs.retain(|it| it["required-features"][0].as_str().is_some_and(stays));
+        if let Some(binaries) = kit["bin"].as_array_of_tables_mut() {
+            binaries.retain(|it| it["required-features"][0].as_str().is_some_and(stays));
         }
         for lab in &handout.labs {
             let source = kit["dependencies"].as_table_mut().and_then(|it| it.get_mut(lab.package));
@@ -47,7 +46,7 @@ pub(crate) fn adapt(handout: &Handout, path: &Path, mut text: String) -> Result<
         }
         text = kit.to_string();
     }
-    // A program also uses the labs below its own.
+    // A binary also uses the labs that its lab builds on.
     let stores = handout.labs.iter().filter(|lab| lab.has_store);
     let below = stores.flat_map(|lab| lab.builds_on).filter_map(|package| Lab::of(package));
     Ok(below.fold(text, |text, lab| handout.edition.with_words(lab, &text)))

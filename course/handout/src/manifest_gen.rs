@@ -1,8 +1,8 @@
-//! Makes the `Cargo.toml` files of a handout from those of the kit.
+//! Derives a student workspace's `Cargo.toml` files from this repository's.
 
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, value};
 
-use crate::contents::JOB_TESTER;
+use crate::contents::MR_TESTER;
 use crate::debug_lines::LOG;
 use crate::manifest::{from_workspace, remove};
 use crate::{facades, settings};
@@ -12,13 +12,13 @@ use crate::{facades, settings};
 ///
 /// The manifest also has the year of the course. dstest reads the year there, because the
 /// names of the parts depend on it.
-pub(crate) fn workspace(mut kit: DocumentMut, members: &[String], year: u16) -> String {
+pub(crate) fn for_workspace(mut kit: DocumentMut, members: &[String], year: u16) -> String {
     let workspace = &mut kit["workspace"];
     workspace["members"] = value(Array::from_iter(members));
     workspace["metadata"] = Table::from_iter([("labs_of", i64::from(year))]).into();
     if let Some(dependencies) = workspace["dependencies"].as_table_mut() {
         dependencies.retain(|key, source| {
-            source.get("path").is_none() || facades::has_name(key) || key == LOG
+            source.get("path").is_none() || facades::is_facade(key) || key == LOG
         });
         for path in members {
             let name = path.rsplit('/').next().unwrap_or(path);
@@ -30,22 +30,20 @@ pub(crate) fn workspace(mut kit: DocumentMut, members: &[String], year: u16) -> 
     // These settings are for the folders and the many packages of the kit.
     remove(workspace, "default-members");
     remove(workspace, "exclude");
-    settings::for_students(&mut kit);
+    settings::adapt_root_manifest(&mut kit);
     // Cargo warns about the profile of a package that the workspace lacks.
-    if !members.iter().any(|member| member.ends_with(JOB_TESTER)) {
-        remove(&mut kit["profile"]["dev"]["package"], JOB_TESTER);
+    if !members.iter().any(|member| member.ends_with(MR_TESTER)) {
+        remove(&mut kit["profile"]["dev"]["package"], MR_TESTER);
     }
     kit.to_string()
 }
 
-/// Makes the manifest of a lab from the manifest of its skeleton or solution. In the kit,
-/// the names of most of these packages have a prefix, as in `starter-raft`; the lab's
-/// name has none. The lab's tests, which are in another package of the kit, need the
-/// dependencies `for_tests`.
-pub(crate) fn lab(mut kit: DocumentMut, for_tests: &Table) -> String {
+/// Derives a lab's manifest from that of its skeleton or solution. Strips the package's prefix, as
+/// in `starter-raft`, and adds `test_deps`, because the kit builds the tests in a separate package.
+pub(crate) fn for_lab(mut kit: DocumentMut, test_deps: &Table) -> String {
     let name = without_prefix(kit["package"]["name"].as_str().unwrap_or_default()).to_owned();
     kit["package"]["name"] = value(name);
-    // A student may write unit tests, and examples in comments.
+    // A student may write unit tests and doc tests.
     kit.remove("lib");
     for table in ["dependencies", "dev-dependencies"] {
         let dependencies = kit.get_mut(table).and_then(Item::as_table_mut);
@@ -56,8 +54,8 @@ pub(crate) fn lab(mut kit: DocumentMut, for_tests: &Table) -> String {
         }
     }
     settings::add_log(&mut kit);
-    kit.entry("dev-dependencies").or_insert(for_tests.clone().into());
-    // The workspace decides about the features of labstd.
+    kit.entry("dev-dependencies").or_insert(test_deps.clone().into());
+    // The workspace selects labstd's features.
     remove(&mut kit["dev-dependencies"], "labstd");
     // With a second line, Cargo would reject a student's `log = "0.4"`.
     remove(&mut kit["dev-dependencies"], LOG);
@@ -68,9 +66,9 @@ pub(crate) fn lab(mut kit: DocumentMut, for_tests: &Table) -> String {
 /// manifest that names a missing test, and some unit tests need files of the kit.
 pub(crate) fn without_tests(mut kit: DocumentMut) -> String {
     kit.remove("test");
-    if let Some(programs) = kit.get_mut("bin").and_then(Item::as_array_of_tables_mut) {
-        for program in programs.iter_mut() {
-            program["test"] = value(false);
+    if let Some(binaries) = kit.get_mut("bin").and_then(Item::as_array_of_tables_mut) {
+        for binary in binaries.iter_mut() {
+            binary["test"] = value(false);
         }
     }
     if kit["package"].get("autolib").and_then(Item::as_bool) == Some(false) {
@@ -91,7 +89,7 @@ fn without_prefix(name: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::manifest::shared_dependencies;
+    use crate::manifest::test_dependencies;
 
     fn parsed(text: &str) -> DocumentMut {
         text.parse().unwrap()
@@ -135,7 +133,7 @@ labs_of = 2025
 [profile.dev]
 opt-level = 1
 "#;
-        let made = workspace(parsed(kit), &["raft", "kit/labrt"].map(String::from), 2025);
+        let made = for_workspace(parsed(kit), &["raft", "kit/labrt"].map(String::from), 2025);
         assert!(made.starts_with(handout) && !made.contains("benches"), "{made}");
         let (_, profiles) = made.split_once("[profile.dev.package]").unwrap();
         assert!(profiles.contains("\nzip = { incremental = false, opt-level = 0 }\n"), "{made}");
@@ -174,6 +172,6 @@ workspace = true
 tester.workspace = true
 "#;
         let tests = "[dev-dependencies]\nkvraft.path = 'a'\n\ntester = { workspace = true }\n";
-        assert_eq!(lab(parsed(kit), &shared_dependencies(&parsed(tests))), handout);
+        assert_eq!(for_lab(parsed(kit), &test_dependencies(&parsed(tests))), handout);
     }
 }

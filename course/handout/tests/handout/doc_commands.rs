@@ -1,5 +1,5 @@
-//! In the workspace of each year, a part has the tests of the table, and the commands and links
-//! of all pages work. The outputs in the handbook have the tests of that year.
+//! Checks each year's workspace: parts select the tests in `course.toml`, documented commands and
+//! links work, and the handbook's outputs show that year's tests.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -38,7 +38,7 @@ impl Files {
         self.texts.keys().any(|file| Path::new(file).starts_with(path))
     }
 
-    /// Returns the differences between the parts and the table.
+    /// Returns the differences between the parts and `course.toml`.
     fn wrong_parts(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         for part in &self.edition.parts {
@@ -57,7 +57,7 @@ impl Files {
         wrong
     }
 
-    /// Returns the outputs of whole parts that show other tests than the table has.
+    /// Returns the outputs of whole parts whose tests differ from those in `course.toml`.
     fn wrong_outputs(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         let pages = self.texts.iter().filter(|(path, _)| path.starts_with("book/"));
@@ -90,7 +90,7 @@ impl Files {
     }
 
     /// Returns the chapters that run all torture tests of a lab before its last chapter.
-    fn early_torture(&self) -> Vec<String> {
+    fn premature_torture_runs(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         for lab in self.edition.labs() {
             let mut chapters =
@@ -108,7 +108,7 @@ impl Files {
     }
 
     /// Returns the tests that have no tag and start no run, but would count as passed.
-    fn free_passes(&self) -> Vec<String> {
+    fn vacuous_tests(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         for (path, text) in
             self.texts.iter().filter(|(path, _)| path.split('/').nth(1) == Some("tests"))
@@ -126,12 +126,12 @@ impl Files {
     }
 
     /// Returns whether a command that begins with these words finds what it names.
-    fn works(&self, words: &[&str]) -> bool {
+    fn command_works(&self, words: &[&str]) -> bool {
         let is_placeholder = |word: &str| ["LAB", "FILTER", "NAME"].contains(&word);
         let is_tag = |word: &&&str| matches!(word.as_bytes(), [b'1'..=b'5', b'A'..=b'E']);
         match words {
             ["cargo", "test", "--release", rest @ ..] => {
-                self.works(&[&["cargo", "test"], rest].concat())
+                self.command_works(&[&["cargo", "test"], rest].concat())
             }
             ["cargo", "test", "-p", package, rest @ ..] if !is_placeholder(package) => {
                 let filter = rest.first().filter(|word| !word.starts_with(['-', '#']));
@@ -158,12 +158,12 @@ impl Files {
         }
     }
 
-    /// Returns the commands and links that lead nowhere, in the pages and in the labs' sources.
-    fn wrong_pages(&self) -> Vec<String> {
+    /// Returns the broken commands and links in the pages and the labs' sources.
+    fn broken_references(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         for (page, text) in &self.texts {
-            let is_of_lab = self.tests.contains_key(page.split('/').next().unwrap());
-            if !page.ends_with(".md") && !is_of_lab {
+            let is_lab_file = self.tests.contains_key(page.split('/').next().unwrap());
+            if !page.ends_with(".md") && !is_lab_file {
                 continue;
             }
             // A command between backticks may continue in the next line.
@@ -172,7 +172,7 @@ impl Files {
             let commands = text.split(['\n', '`', '"', '|', ';']);
             for command in commands.chain(wrapped.iter().map(String::as_str)) {
                 let words: Vec<_> = command.split_whitespace().collect();
-                if !(0..words.len()).all(|start| self.works(&words[start..])) {
+                if !(0..words.len()).all(|start| self.command_works(&words[start..])) {
                     wrong.push(format!("{page}: {command}"));
                 }
             }
@@ -200,10 +200,10 @@ fn parts_commands_and_links_work_in_each_year() {
         let files = Files::new(edition, lab.as_slice());
         let mistakes = [
             files.wrong_parts(),
-            files.wrong_pages(),
+            files.broken_references(),
             files.wrong_outputs(),
-            files.early_torture(),
-            files.free_passes(),
+            files.premature_torture_runs(),
+            files.vacuous_tests(),
         ];
         for mistake in mistakes.concat() {
             wrong.entry(mistake).or_default().push(edition.year);

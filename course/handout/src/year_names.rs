@@ -1,7 +1,6 @@
-//! Gives the names of some labs in a text the form that they have in one year.
+//! Translates test names, part tags and lab terminology in a text to those of one course year.
 //!
-//! Only the names that the table has for these labs change: their tests, the tags of their
-//! parts, and their `words`. The caller says which labs a text is about.
+//! Only names listed in `course.toml` change, and only for the labs that the caller selects.
 
 use std::collections::HashMap;
 
@@ -9,36 +8,36 @@ use crate::course::{Lab, leaf, split};
 use crate::edition::Edition;
 
 /// The module of each test, by its lab and its name in this repository.
-pub(crate) type Modules = HashMap<(&'static str, String), String>;
+pub(crate) type ModuleMap = HashMap<(&'static str, String), String>;
 
-/// The names of some labs in one year.
+/// Translates the names of the given labs for one year.
 #[derive(Clone, Copy)]
-pub(crate) struct Names<'a> {
+pub(crate) struct Translator<'a> {
     pub(crate) edition: &'a Edition,
     pub(crate) labs: &'a [&'static Lab],
 }
 
-impl Names<'_> {
+impl Translator<'_> {
     /// Translates the file that defines the tests of a module.
-    pub(crate) fn in_tests(self, module: &str, text: &str) -> String {
+    pub(crate) fn translate_tests(self, module: &str, text: &str) -> String {
         self.replace(text, |lab, name, _| self.edition.test_name(lab, &format!("{module}::{name}")))
     }
 
-    /// Translates a text that speaks about tests. It then names the form of each test that
-    /// the year has.
-    pub(crate) fn in_prose(self, modules: &Modules, text: &str) -> String {
+    /// Translates a text that mentions tests, so that it names this year's variant of each.
+    pub(crate) fn translate(self, modules: &ModuleMap, text: &str) -> String {
         self.replace(text, |lab, name, before| {
             let (first, last) = split(name);
             let parts = self.edition.parts_and_helpers(lab).filter(|part| part.word == last);
-            let form = parts.flat_map(|part| &part.tests).find(|test| split(test.name).0 == first);
-            let form = form.map_or(name, |test| leaf(test.name));
+            let variant =
+                parts.flat_map(|part| &part.tests).find(|test| split(test.name).0 == first);
+            let variant = variant.map_or(name, |test| leaf(test.name));
             let module = |name: &str| modules.get(&(lab.package, name.to_owned()));
-            if let Some((old, new)) = module(name).zip(module(form))
+            if let Some((old, new)) = module(name).zip(module(variant))
                 && let Some(start) = before.strip_suffix(&format!("{old}::"))
             {
                 *before = format!("{start}{new}::");
             }
-            self.edition.test_name(lab, form)
+            self.edition.test_name(lab, variant)
         })
     }
 
@@ -60,7 +59,7 @@ impl Names<'_> {
                 if last != name && lab.tests().any(|test| leaf(test.name) == name) {
                     return Some(test(lab, name, &mut replaced));
                 }
-                // If a year has divided a part, its last piece has most tests.
+                // If a year splits a part, the last piece has the most tests.
                 let part = parts.rfind(|part| part.word == last)?;
                 Some(format!("{}{}", &name[..name.len() - last.len()], part.filter()))
             });
@@ -79,7 +78,7 @@ mod tests {
         let labs: Vec<_> = labs.split(' ').filter_map(Lab::of).collect();
         let modules = [("figure_8_2C", "persistence"), ("figure_8_2025", "variants")];
         let modules = modules.map(|(test, module)| (("raft", test.into()), module.into())).into();
-        Names { edition: Edition::of(year).unwrap(), labs: &labs }.in_prose(&modules, text)
+        Translator { edition: Edition::of(year).unwrap(), labs: &labs }.translate(&modules, text)
     }
 
     #[test]
@@ -96,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_names_the_form_of_its_year() {
+    fn prose_names_the_test_variant_of_its_year() {
         let text = "persistence::figure_8_2C, many_elections_2A";
         assert_eq!(prose(2026, "raft", text), "variants::figure_8_3C, many_elections_3A");
         assert_eq!(prose(2020, "raft", text), "persistence::figure_8_2C, many_elections_OTHER");

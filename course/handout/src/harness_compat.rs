@@ -1,5 +1,5 @@
-//! In the harness of shardctrler, `check_kept` has two parameters in some workspaces and three in
-//! others. Rust has no overloading, so an update keeps the signature that `mine.rs` may call.
+//! Keeps students' tests (`mine.rs`) compiling against an updated shardctrler harness. Its
+//! `check_kept` takes two or three parameters depending on the release; Rust has no overloading.
 
 use std::fs;
 use std::path::Path;
@@ -8,23 +8,23 @@ use proc_macro2::{TokenStream, TokenTree};
 
 use crate::item::Item;
 
-const WITH_THREE: &str = "use check_transfers as check_kept;";
-const WITH_TWO: &str = "use check_owners as check_kept;";
+const THREE_ARG_ALIAS: &str = "use check_transfers as check_kept;";
+const TWO_ARG_ALIAS: &str = "use check_owners as check_kept;";
 
-/// Gives `check_kept` in the new files the meaning that it needs in a workspace.
-pub(crate) fn keep(workspace: &Path, items: &mut [Item]) {
+/// Points `check_kept` in the new files at the function whose signature the workspace uses.
+pub(crate) fn keep_signature(workspace: &Path, items: &mut [Item]) {
     for item in items.iter_mut().filter(|item| item.path.ends_with("harness.rs")) {
         let new = String::from_utf8_lossy(&item.contents);
-        if !new.contains(WITH_THREE) {
+        if !new.contains(THREE_ARG_ALIAS) {
             continue;
         }
         let path = workspace.join(&item.path);
         let old = fs::read_to_string(&path).unwrap_or_default();
         let mine = fs::read_to_string(path.with_file_name("mine.rs")).unwrap_or_default();
-        // Without a call, the students who pull this workspace still have those for its harness.
+        // Without a call here, follow the old harness: students who pull the update may call it.
         let count = count_arguments(&mine).or(count_arguments(&old));
-        if count.map_or(old.contains(WITH_TWO), |count| count == 2) {
-            item.contents = new.replace(WITH_THREE, WITH_TWO).into_bytes();
+        if count.map_or(old.contains(TWO_ARG_ALIAS), |count| count == 2) {
+            item.contents = new.replace(THREE_ARG_ALIAS, TWO_ARG_ALIAS).into_bytes();
         }
     }
 }

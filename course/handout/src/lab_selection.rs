@@ -1,4 +1,4 @@
-//! The year, the labs and the solutions that somebody has chosen for a handout.
+//! Defines [`Handout`]: the year, labs and solutions selected for a student workspace.
 
 use std::path::Path;
 
@@ -17,8 +17,7 @@ pub struct Handout {
 }
 
 impl Handout {
-    /// Returns a handout with the skeletons of all years, for the handbook. It has the names
-    /// that the labs have in the kit.
+    /// Returns a handout with all years' skeletons under their repository names, for the handbook.
     pub fn of_all_labs() -> Self {
         let edition = Edition::of_repository();
         Handout { edition, labs: edition.labs_and_extras().collect(), solved: Vec::new() }
@@ -33,12 +32,12 @@ impl Handout {
         self.labs.iter().any(|lab| lab.package == package)
     }
 
-    /// Returns the lab in whose folder a file of the handout is.
+    /// Returns the lab that contains a path, before the path gets the year's package names.
     pub(crate) fn lab_of(&self, path: &Path) -> Option<&'static Lab> {
         self.labs.iter().copied().find(|lab| path.starts_with(lab.package))
     }
 
-    /// Returns the lab in whose folder a file is. The path has the names of the year.
+    /// Returns the lab that contains a path that uses the year's package names.
     pub fn lab_at(&self, path: &Path) -> Option<&'static Lab> {
         self.labs.iter().copied().find(|lab| path.starts_with(self.edition.package(lab)))
     }

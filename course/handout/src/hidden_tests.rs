@@ -1,4 +1,4 @@
-//! Keeps an instructor's secrets out of the students' files, and gives them to the grader.
+//! Keeps untracked files out of student workspaces, and adds hidden tests to the grader's.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,14 +11,14 @@ use crate::{checkout, failed, git, links};
 impl Handout {
     /// Returns the files for students, and a line about the files that it has left out. A file
     /// that is not in Git may be a secret test or a table of grades, so it stays in the kit.
-    pub(crate) fn published(&self, kit: &Path) -> Result<(Vec<Item>, String), String> {
+    pub(crate) fn student_items(&self, kit: &Path) -> Result<(Vec<Item>, String), String> {
         let (mut files, untracked) = (git::files(kit)?, git::untracked(kit)?);
         files.retain(|file| !untracked.contains(file));
-        let mut items = self.items_of(kit, &files)?;
+        let mut items = self.generate(kit, &files)?;
         crate::lints::allow_unused_dependencies(&mut items)?;
         let mut left_out = Vec::new();
         for source in &untracked {
-            let Some(path) = self.place_of(kit, source)? else { continue };
+            let Some(path) = self.map_path(kit, source)? else { continue };
             let (shown, name) = (printing::escaped_name(source), path.file_stem());
             let declaration = format!("mod {};", name.unwrap_or_default().to_string_lossy());
             let parent = path.parent().unwrap_or(&path);
@@ -31,7 +31,7 @@ impl Handout {
                 return Err(format!(
                     "{shown} is not in Git, but {} needs it: hand it out with git add, or move a \
                      secret test to {HIDDEN}",
-                    links::shown(&user.path)
+                    links::to_slash(&user.path)
                 ));
             }
             left_out.push(shown);
@@ -44,14 +44,14 @@ impl Handout {
     /// of their files becomes a module of its lab's tests.
     pub fn items_with_hidden_tests(&self, kit: &Path) -> Result<Vec<Item>, String> {
         let mut items = self.items(kit)?;
-        for folder in entries(&kit.join(HIDDEN))?.iter().filter(|path| path.is_dir()) {
+        for folder in list_folder(&kit.join(HIDDEN))?.iter().filter(|path| path.is_dir()) {
             let name = folder.file_name().unwrap_or_default().to_string_lossy();
             let lab = Lab::of(&name).map_or_else(|| self.edition.lab(&name), Ok);
             let lab = lab.map_err(|error| format!("{HIDDEN}: {error}"))?;
             let package = self.edition.package(lab);
             let main = PathBuf::from(format!("{package}/tests/{package}/main.rs"));
             let Some(index) = items.iter().position(|item| item.path == main) else { continue };
-            for file in entries(folder)? {
+            for file in list_folder(folder)? {
                 let name = file.file_name().unwrap_or_default().to_string_lossy();
                 let Some(stem) = name.strip_suffix(".rs") else { continue };
                 let module = format!("{HIDDEN_MODULE}{}", stem.replace('-', "_"));
@@ -65,8 +65,8 @@ impl Handout {
     }
 }
 
-/// Returns what a folder contains, without the files of editors. The folder may be missing.
-fn entries(folder: &Path) -> Result<Vec<PathBuf>, String> {
+/// Lists a folder in sorted order, skipping dotfiles such as editors'. A missing folder is empty.
+fn list_folder(folder: &Path) -> Result<Vec<PathBuf>, String> {
     if !folder.exists() {
         return Ok(Vec::new());
     }

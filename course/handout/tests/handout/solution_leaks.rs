@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use crate::support::{Workspace, kit};
 
-/// The folders with solutions and planted bugs, except those of [`EDITIONS`].
-const SOLUTIONS: [&str; 10] = [
+/// The folders with solutions and seeded bugs, except those in [`EDITION_DIRS`].
+const SOLUTION_DIRS: [&str; 10] = [
     "course/bugs",
     "kvraft/src",
     "kvsrv/src",
@@ -20,10 +20,10 @@ const SOLUTIONS: [&str; 10] = [
 ];
 
 /// The folders with the labs that only some years have.
-const EDITIONS: [&str; 2] = ["editions/y2015", "editions/y2025"];
+const EDITION_DIRS: [&str; 2] = ["editions/y2015", "editions/y2025"];
 
-/// Files that the course gives to its students, so their code is no leak.
-const GIVEN_FILES: [&str; 7] = [
+/// Files that the course provides to students, so their code is not a leak.
+const PROVIDED_FILES: [&str; 7] = [
     "diskv/src/disk.rs",
     "mapreduce/src/bin/mrsequential.rs",
     "mapreduce-library/src/master.rs",
@@ -33,8 +33,8 @@ const GIVEN_FILES: [&str; 7] = [
     "shardkv1/src/shardcfg.rs",
 ];
 
-/// Functions and types that a skeleton gives, and that its solution has kept.
-const GIVEN_ITEMS: [(&str, &str); 21] = [
+/// Functions and types that a skeleton provides, and that its solution keeps.
+const PROVIDED_ITEMS: [(&str, &str); 21] = [
     ("diskv/src/server.rs", "DiskKv make describe"),
     ("kvpaxos/src/server.rs", "make services kill killed describe"),
     ("kvraft/src/server.rs", "services is_leader kill killed describe"),
@@ -61,20 +61,19 @@ const GIVEN_ITEMS: [(&str, &str); 21] = [
     ("viewservice/src/server.rs", "make services describe"),
 ];
 
-/// The code that reads the command lines of MapReduce's programs. This code is no leak,
-/// because students do not write it.
-const COMMANDS: &str = "mapreduce/src/command";
+/// MapReduce's command-line parsing. It is not a leak, because students do not write it.
+const MR_CLI_DIR: &str = "mapreduce/src/command";
 
 /// The number of consecutive lines that count as a leak.
-const RUN: usize = 3;
+const MIN_LEAK_LINES: usize = 3;
 
 /// Returns the files below a folder that may contain code.
-fn files(folder: &Path) -> Vec<PathBuf> {
+fn code_files(folder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
-            found.extend(files(&path));
+            found.extend(code_files(&path));
         } else if path.extension().is_some_and(|end| end == "rs" || end == "patch") {
             found.push(path);
         }
@@ -82,16 +81,17 @@ fn files(folder: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// Returns the folders with solutions and planted bugs.
+/// Returns the folders with solutions and seeded bugs.
 fn solution_folders() -> Vec<PathBuf> {
-    let labs = EDITIONS.iter().flat_map(|edition| std::fs::read_dir(kit().join(edition)).unwrap());
-    let of_editions = labs.map(|lab| lab.unwrap().path().join("src"));
-    SOLUTIONS.iter().map(|folder| kit().join(folder)).chain(of_editions).collect()
+    let labs =
+        EDITION_DIRS.iter().flat_map(|edition| std::fs::read_dir(kit().join(edition)).unwrap());
+    let edition_dirs = labs.map(|lab| lab.unwrap().path().join("src"));
+    SOLUTION_DIRS.iter().map(|folder| kit().join(folder)).chain(edition_dirs).collect()
 }
 
 /// Returns whether a line could give something away. Imports, declarations of
 /// functions, comments and lone brackets give nothing away.
-fn is_telling(line: &str) -> bool {
+fn is_revealing(line: &str) -> bool {
     let starts = ["\"", "//", "use ", "pub ", "fn ", "impl ", "mod ", "#[", "@@", "---", "+++"];
     line.len() > 8 && !starts.iter().any(|start| line.starts_with(start)) && !is_declaration(line)
 }
@@ -109,7 +109,7 @@ fn is_declaration(line: &str) -> bool {
 }
 
 /// Returns the name of the function or type that begins in this line.
-fn item_of(line: &str) -> Option<&str> {
+fn declared_item(line: &str) -> Option<&str> {
     let mut words = line.split(|c: char| !c.is_alphanumeric() && c != '_');
     words
         .find(|word| ["fn", "enum", "struct", "trait"].contains(word) && !line.starts_with("//"))?;
@@ -117,30 +117,30 @@ fn item_of(line: &str) -> Option<&str> {
 }
 
 /// Returns each group of consecutive lines that could give something away.
-fn runs(path: &Path) -> Vec<String> {
+fn line_windows(path: &Path) -> Vec<String> {
     let given =
-        GIVEN_ITEMS.iter().find(|(file, _)| path.ends_with(file) && !path.starts_with(kit()));
+        PROVIDED_ITEMS.iter().find(|(file, _)| path.ends_with(file) && !path.starts_with(kit()));
     let given: Vec<&str> = given.iter().flat_map(|(_, items)| items.split(' ')).collect();
     let text = std::fs::read_to_string(path).unwrap();
     let mut item = "";
     let mut lines: Vec<&str> =
         text.lines().map(|line| line.trim_start_matches(['+', ' ']).trim()).collect();
     lines.retain(|line| {
-        item = item_of(line).unwrap_or(item);
-        is_telling(line) && !given.contains(&item)
+        item = declared_item(line).unwrap_or(item);
+        is_revealing(line) && !given.contains(&item)
     });
-    lines.windows(RUN).map(|run| run.join("\n")).collect()
+    lines.windows(MIN_LEAK_LINES).map(|run| run.join("\n")).collect()
 }
 
 #[test]
 fn no_lines_of_a_solution_are_handed_out() {
     let mut solutions = HashMap::new();
-    let sources = solution_folders().into_iter().flat_map(|folder| files(&folder));
-    for path in sources.filter(|path| !path.starts_with(kit().join(COMMANDS))) {
-        solutions.extend(runs(&path).into_iter().map(|run| (run, path.clone())));
+    let sources = solution_folders().into_iter().flat_map(|folder| code_files(&folder));
+    for path in sources.filter(|path| !path.starts_with(kit().join(MR_CLI_DIR))) {
+        solutions.extend(line_windows(&path).into_iter().map(|run| (run, path.clone())));
     }
     let mut leaks = Vec::new();
-    let is_given = |path: &Path| GIVEN_FILES.iter().any(|file| path.ends_with(file));
+    let is_given = |path: &Path| PROVIDED_FILES.iter().any(|file| path.ends_with(file));
     // Together these workspaces have all labs. The students of 2015 get more of MapReduce's files.
     for year in [
         "2013",
@@ -152,8 +152,8 @@ fn no_lines_of_a_solution_are_handed_out() {
         "2026",
     ] {
         let workspace = Workspace::new(&format!("--year {year}"));
-        for path in files(&workspace.root()).iter().filter(|path| !is_given(path)) {
-            for run in runs(path) {
+        for path in code_files(&workspace.root()).iter().filter(|path| !is_given(path)) {
+            for run in line_windows(path) {
                 if let Some(from) = solutions.get(&run) {
                     leaks.push(format!(
                         "{} has lines of {}:\n{run}",

@@ -1,16 +1,16 @@
-//! The lists of parts and chapters that a handout gets from the table of the course.
+//! Generates lists of parts, chapters and tests for the README, workflow, handbook and `--list`.
 
 use std::path::Path;
 
-use crate::choice::Handout;
 use crate::course::{COURSE, Part};
 use crate::edition::Edition;
 use crate::item::Item;
-use crate::names::{Modules, Names};
+use crate::lab_selection::Handout;
 use crate::originals::README;
+use crate::year_names::{ModuleMap, Translator};
 
 /// Replaces the placeholders in the README or the workflow.
-pub(crate) fn fill(handout: &Handout, template: &str) -> String {
+pub(crate) fn fill_template(handout: &Handout, template: &str) -> String {
     let edition = handout.edition;
     let (mut rows, mut jobs) = (String::new(), String::new());
     for part in handout.parts() {
@@ -29,7 +29,7 @@ pub(crate) fn fill(handout: &Handout, template: &str) -> String {
             // Without the colons, `basic_5A` would also skip `join_basic_5A`.
             job += &format!(" -- --skip ::{}", optional.join(" --skip ::"));
         }
-        let chapter = chapter(edition, part);
+        let chapter = chapter_path(edition, part);
         rows +=
             &format!("| [{title}]({chapter}){given} | `cargo test -p {selection}` | {count} |\n");
         if optional.len() < tests.len() {
@@ -43,29 +43,29 @@ pub(crate) fn fill(handout: &Handout, template: &str) -> String {
         .replace("{{jobs}}\n", &jobs)
 }
 
-/// Gives the README the command with which the chapter of the student's first part opens.
+/// Inserts the first test command from the student's first chapter into the README.
 pub(crate) fn add_first_command(handout: &Handout, items: &mut [Item]) {
     let first = handout.parts().find(|part| !handout.is_solved(part.lab.package));
     let first = first.or(handout.parts().next()).expect("a handout has a lab");
     let chapter =
-        items.iter().find(|item| item.path == Path::new(&chapter(handout.edition, first)));
+        items.iter().find(|item| item.path == Path::new(&chapter_path(handout.edition, first)));
     let text = chapter.map(|item| String::from_utf8_lossy(&item.contents)).unwrap_or_default();
     let command =
         text.lines().find_map(|line| Some(line[line.find("cargo test -p ")?..].to_owned()));
-    let of_part =
+    let fallback =
         format!("cargo test -p {} {}", handout.edition.package(first.lab), first.filter());
     if let Some(readme) = items.iter_mut().find(|item| item.path == Path::new(README)) {
         let text = String::from_utf8_lossy(&readme.contents);
-        readme.contents = text.replace("{{first command}}", &command.unwrap_or(of_part)).into();
+        readme.contents = text.replace("{{first command}}", &command.unwrap_or(fallback)).into();
     }
 }
 
-fn chapter(edition: &Edition, part: &Part) -> String {
+fn chapter_path(edition: &Edition, part: &Part) -> String {
     format!("book/src/labs/{}.md", edition.with_words(part.lab, part.chapter()))
 }
 
-/// Returns the contents of the handbook with one section for the labs, in the order of the year.
-pub(crate) fn summary(handout: &Handout, text: &str) -> String {
+/// Returns the handbook's table of contents with the labs in one section, in the year's order.
+pub(crate) fn book_summary(handout: &Handout, text: &str) -> String {
     let edition = handout.edition;
     let mut rows = String::new();
     for lab in &handout.labs {
@@ -75,7 +75,8 @@ pub(crate) fn summary(handout: &Handout, text: &str) -> String {
             let link = format!("](labs/{chapter}.md)\n");
             let row = text.split_inclusive('\n').find_map(|row| row.strip_suffix(&link));
             let row = row.expect("SUMMARY.md has the chapters of course.toml");
-            rows += &(Names { edition, labs: &[lab] }.in_prose(&Modules::new(), row) + &link);
+            rows +=
+                &(Translator { edition, labs: &[lab] }.translate(&ModuleMap::new(), row) + &link);
         }
     }
     let mut labs = Some(format!("The labs\n\n{rows}"));
@@ -86,9 +87,9 @@ pub(crate) fn summary(handout: &Handout, text: &str) -> String {
     sections.collect::<Vec<_>>().join("\n# ")
 }
 
-/// Returns a line for each test of one year or of all: the year, the package, the last word,
-/// the name, the points, and the name in this repository.
-pub(crate) fn tests(only: Option<&Edition>) -> String {
+/// Returns a line for each test of one year or all years: the year, package, suffix, name, points,
+/// and name in this repository.
+pub(crate) fn test_list(only: Option<&Edition>) -> String {
     let mut lines = String::new();
     for edition in &COURSE.editions {
         let is_wanted = only.is_none_or(|only| only.year == edition.year);

@@ -1,4 +1,4 @@
-//! The tables in the docs say what `course.toml` says. A failure prints the right table.
+//! Checks that the tables in the docs match `course.toml`. A failure prints the correct table.
 
 use handout::course::{COURSE, Lab, leaf};
 use handout::edition::Edition;
@@ -6,13 +6,13 @@ use handout::edition::Edition;
 use crate::support::{handout_output, kit};
 
 #[track_caller]
-fn assert_has(file: &str, table: &str) {
+fn assert_file_contains(file: &str, table: &str) {
     let text = std::fs::read_to_string(kit().join(file)).unwrap().replace("\r\n", "\n");
     assert!(text.contains(table), "{file} must contain:\n{table}");
 }
 
 /// Returns a table with a column for each group of years whose cells are equal.
-fn by_years(rows: &[String], column: impl Fn(&Edition) -> Vec<String>) -> String {
+fn table_by_year(rows: &[String], column: impl Fn(&Edition) -> Vec<String>) -> String {
     let mut lines: Vec<String> = rows.iter().map(|row| format!("| {row} |")).collect();
     let (mut head, mut rule) = ("| package |".to_owned(), "|---|".to_owned());
     for years in COURSE.editions.chunk_by(|one, next| column(one) == column(next)) {
@@ -42,8 +42,8 @@ fn the_book_has_the_parts_of_each_year() {
             tags => tags.join(", "),
         };
     let rows: Vec<_> = labs().map(name).collect();
-    let table = by_years(&rows, |year| labs().map(|lab| tags(year, lab)).collect());
-    assert_has("book/src/years.md", &table);
+    let table = table_by_year(&rows, |year| labs().map(|lab| tags(year, lab)).collect());
+    assert_file_contains("book/src/years.md", &table);
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn the_sample_has_the_points_of_the_course() {
             tables += &format!("{row} = {points}\n");
         }
     }
-    assert_has("scripts/points.toml", &tables);
+    assert_file_contains("scripts/points.toml", &tables);
 }
 
 #[test]

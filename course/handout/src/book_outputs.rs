@@ -1,4 +1,4 @@
-//! Gives the outputs of `cargo test` in the handbook the tests and the counts of a workspace.
+//! Rewrites the handbook's `cargo test` outputs to show a workspace's tests and counts.
 //!
 //! The chapters show runs in this repository, which has the tests of all years.
 
@@ -10,48 +10,47 @@ use crate::edition::is_of_other_years;
 use crate::item::Item;
 use crate::{links, sources};
 
-/// The start of the last line of a test program that has passed.
-const RESULT: &str = "test result: ok. ";
+/// The start of a passing test binary's last line.
+const RESULT_PREFIX: &str = "test result: ok. ";
 
-/// The line that stands for lines that are left out.
-const GAP: &str = "...\n";
+const ELLIPSIS: &str = "...\n";
 
-/// The tests of a workspace, by their package and their test program.
-type Programs = BTreeMap<(String, String), Vec<String>>;
+/// A workspace's tests, by package and test binary.
+type TestsByBinary = BTreeMap<(String, String), Vec<String>>;
 
-/// What a command selects in one test program.
+/// The tests that a command selects in one test binary.
 struct Selection<'a> {
     passed: Vec<&'a str>,
     ignored: usize,
 }
 
-/// Changes the outputs in the handbook among the files of a workspace.
+/// Rewrites the outputs in the Markdown files under `book`.
 pub(crate) fn adapt(items: &mut [Item], book: &Path) {
-    let mut programs = Programs::new();
+    let mut binaries = TestsByBinary::new();
     for item in items.iter() {
-        let path = links::shown(&item.path);
-        if let [package, "tests", program, ..] = Vec::from_iter(path.split('/'))[..] {
+        let path = links::to_slash(&item.path);
+        if let [package, "tests", binary, ..] = Vec::from_iter(path.split('/'))[..] {
             let tests = sources::tests_of(&item.path, &String::from_utf8_lossy(&item.contents));
-            programs.entry((package.into(), program.into())).or_default().extend(tests);
+            binaries.entry((package.into(), binary.into())).or_default().extend(tests);
         }
     }
     for item in items {
-        if item.path.starts_with(book) && links::is_page(&item.path) {
-            item.contents = page(&String::from_utf8_lossy(&item.contents), &programs).into();
+        if item.path.starts_with(book) && links::is_markdown(&item.path) {
+            item.contents = adapt_page(&String::from_utf8_lossy(&item.contents), &binaries).into();
         }
     }
 }
 
-fn page(text: &str, programs: &Programs) -> String {
+fn adapt_page(text: &str, binaries: &TestsByBinary) -> String {
     let lines = Vec::from_iter(text.split_inclusive('\n'));
     let mut page = String::new();
     for block in lines.chunk_by(|_, next| !next.starts_with("$ ") && !next.starts_with("```")) {
-        let mut selections = select(block[0], programs);
+        let mut selections = select(block[0], binaries);
         let mut outputs = String::new();
-        // A gap at the start may cover whole programs, so begin with the last one.
-        for output in block[1..].split_inclusive(|line| line.starts_with(RESULT)).rev() {
+        // A leading ellipsis may hide whole binaries, so match from the end.
+        for output in block[1..].split_inclusive(|line| line.starts_with(RESULT_PREFIX)).rev() {
             if let [lines @ .., result] = output
-                && result.starts_with(RESULT)
+                && result.starts_with(RESULT_PREFIX)
                 && let Some(selection) = selections.pop()
             {
                 outputs.insert_str(0, &selection.output(lines));
@@ -65,26 +64,26 @@ fn page(text: &str, programs: &Programs) -> String {
     page
 }
 
-/// Returns what a line with `cargo test` selects, in the order in which Cargo runs the programs.
-fn select<'a>(command: &str, programs: &'a Programs) -> Vec<Selection<'a>> {
+/// Returns the tests that a `cargo test` line selects, in the order that Cargo runs the binaries.
+fn select<'a>(command: &str, binaries: &'a TestsByBinary) -> Vec<Selection<'a>> {
     let Some((_, arguments)) = command.split_once(" cargo test ") else { return Vec::new() };
     let mut package = None;
-    let mut program = None;
+    let mut binary = None;
     let mut filters = Vec::new();
     let mut skipped = Vec::new();
     let mut words = arguments.split_whitespace();
     while let Some(word) = words.next() {
         match word {
             "-p" => package = words.next(),
-            "--test" => program = words.next(),
+            "--test" => binary = words.next(),
             "--skip" => skipped.extend(words.next()),
             _ if word.starts_with('-') => {}
             _ => filters.push(word),
         }
     }
     let mut selections = Vec::new();
-    for ((its_package, name), tests) in programs {
-        if package != Some(its_package) || program.is_some_and(|program| program != name) {
+    for ((its_package, name), tests) in binaries {
+        if package != Some(its_package) || binary.is_some_and(|binary| binary != name) {
             continue;
         }
         let mut passed = Vec::from_iter(tests.iter().map(String::as_str));
@@ -103,7 +102,7 @@ fn select<'a>(command: &str, programs: &'a Programs) -> Vec<Selection<'a>> {
 }
 
 impl Selection<'_> {
-    /// Returns the output of a test program. `lines` are those before its result.
+    /// Returns a test binary's output. `lines` are those before its result line.
     fn output(&self, mut lines: &[&str]) -> String {
         let passed = self.passed.len();
         let ignored = self.ignored;
@@ -119,38 +118,39 @@ impl Selection<'_> {
             }
             lines = rest;
         }
-        text += &self.reports(lines);
-        // The number of the other tests changes with each one that a student adds.
-        text + &format!("{RESULT}{passed} passed; 0 failed; {ignored} ignored; …\n")
+        text += &self.selected_lines(lines);
+        // Omit the filtered-out count, which changes whenever a student adds a test.
+        text + &format!("{RESULT_PREFIX}{passed} passed; 0 failed; {ignored} ignored; …\n")
     }
 
-    /// Returns the lines of the selected tests, with a gap for those that the chapter lacks.
-    fn reports(&self, lines: &[&str]) -> String {
-        let end = lines.iter().rposition(|line| test_of(line).is_some()).map_or(0, |last| last + 1);
+    /// Returns the selected tests' lines, with an ellipsis for tests that the chapter omits.
+    fn selected_lines(&self, lines: &[&str]) -> String {
+        let end =
+            lines.iter().rposition(|line| test_name(line).is_some()).map_or(0, |last| last + 1);
         let (lines, rest) = lines.split_at(end);
-        let mut reports = Vec::from_iter(lines.split_inclusive(|line| test_of(line).is_some()));
-        // Of two tests that end together, the first may seem to have the lines of both.
+        let mut reports = Vec::from_iter(lines.split_inclusive(|line| test_name(line).is_some()));
+        // If two tests finish together, the first may appear to own the output of both.
         let is_mixed = reports.iter().any(|report| report.len() == 1);
         let count = reports.len();
         reports.retain(|report| {
-            let name = test_of(report[report.len() - 1]);
+            let name = test_name(report[report.len() - 1]);
             self.passed.iter().any(|test| Some(leaf(test)) == name)
         });
         let mut kept = reports.concat();
         if is_mixed && reports.len() < count {
-            kept.retain(|line| test_of(line).is_some());
-            kept.insert(0, GAP);
+            kept.retain(|line| test_name(line).is_some());
+            kept.insert(0, ELLIPSIS);
         }
-        let has_gap = kept.contains(&GAP) || rest.contains(&GAP);
-        if reports.len() < self.passed.len() + self.ignored && !has_gap {
-            kept.push(GAP);
+        let has_ellipsis = kept.contains(&ELLIPSIS) || rest.contains(&ELLIPSIS);
+        if reports.len() < self.passed.len() + self.ignored && !has_ellipsis {
+            kept.push(ELLIPSIS);
         }
         kept.concat() + &rest.concat()
     }
 }
 
 /// Returns the test whose result is in a line.
-fn test_of(line: &str) -> Option<&str> {
+fn test_name(line: &str) -> Option<&str> {
     let (path, _) = line.strip_prefix("test ")?.split_once(" ... ")?;
     Some(leaf(path))
 }

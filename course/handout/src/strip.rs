@@ -1,5 +1,4 @@
-//! Leaves out the code that nobody can use in a workspace: the kit's unit tests, and the tools
-//! that need the whole kit.
+//! Strips the framework's unit tests and the repository-only tools from a student workspace.
 
 use std::path::{Path, PathBuf};
 
@@ -7,11 +6,10 @@ use toml_edit::{Array, DocumentMut, value};
 
 use crate::manifest;
 
-/// The source files of the tools.
-const SOURCES: &str = "scripts/src";
+const SCRIPTS_SRC: &str = "scripts/src";
 
-/// The modules and programs among them that need the whole kit.
-const OF_KIT: [&str; 8] = [
+/// The modules and binaries of `scripts` that need the whole kit.
+const KIT_ONLY_MODULES: [&str; 8] = [
     "bin/bughunt",
     "bin/handbook",
     "bin/lab-full",
@@ -22,17 +20,17 @@ const OF_KIT: [&str; 8] = [
     "lab/grader",
 ];
 
-/// The crates that only these use.
-const CRATES: [&str; 5] = ["csv", "pulldown-cmark", "quick-xml", "sha2", "yaml_serde"];
+/// The crates that only those modules use.
+const KIT_ONLY_CRATES: [&str; 5] = ["csv", "pulldown-cmark", "quick-xml", "sha2", "yaml_serde"];
 
-/// The condition of the grader's code in other modules.
-const OF_GRADER: &str = "feature = \"grade\"";
+/// The `cfg` condition of the grader's code in other modules.
+const GRADER_CFG: &str = "feature = \"grade\"";
 
 /// Returns whether a file or module of the kit's packages is left out.
-pub(crate) fn contains(path: &Path) -> bool {
+pub(crate) fn is_omitted(path: &Path) -> bool {
     let module = path.with_extension("");
     module.iter().any(|name| name == "tests")
-        || OF_KIT.iter().any(|tool| module.starts_with(Path::new(SOURCES).join(tool)))
+        || KIT_ONLY_MODULES.iter().any(|tool| module.starts_with(Path::new(SCRIPTS_SRC).join(tool)))
 }
 
 /// Returns a source file without its unit tests, and without the declarations of the modules that
@@ -41,7 +39,7 @@ pub(crate) fn remove_from_source(path: &Path, text: &str) -> String {
     let mut kept = String::new();
     // The attributes and the documentation of the next item.
     let mut above = String::new();
-    let mut follows_gap = false;
+    let mut follows_removal = false;
     for line in text.split_inclusive('\n') {
         if line.starts_with("#[") || line.starts_with("///") {
             above += line;
@@ -54,17 +52,17 @@ pub(crate) fn remove_from_source(path: &Path, text: &str) -> String {
             break;
         }
         let name = module.and_then(|rest| rest.strip_suffix(";\n"));
-        let is_gone = name.is_some_and(|name| contains(&submodule(path, name)));
-        let is_second_blank = follows_gap && line == "\n" && kept.ends_with("\n\n");
+        let is_gone = name.is_some_and(|name| is_omitted(&submodule(path, name)));
+        let is_second_blank = follows_removal && line == "\n" && kept.ends_with("\n\n");
         if !is_gone && !is_second_blank {
             kept += &above;
             kept += line;
         }
         above.clear();
-        follows_gap = is_gone;
+        follows_removal = is_gone;
     }
-    if path.starts_with(SOURCES) {
-        kept = kept.replace(OF_GRADER, "false");
+    if path.starts_with(SCRIPTS_SRC) {
+        kept = kept.replace(GRADER_CFG, "false");
     }
     format!("{}\n", kept.trim_end())
 }
@@ -78,20 +76,20 @@ fn submodule(file: &Path, name: &str) -> PathBuf {
     }
 }
 
-/// Removes the programs and crates that are left out from the manifest of the tools. All features
-/// stay, because a student's aliases name them.
+/// Removes the omitted binaries and crates from the manifest of `scripts`. All features stay,
+/// because a student's aliases name them.
 pub(crate) fn remove_from_tools(tools: &mut DocumentMut) {
-    let folder = Path::new(SOURCES).join("bin");
-    if let Some(programs) = tools["bin"].as_array_of_tables_mut() {
-        programs.retain(|it| !contains(&folder.join(it["name"].as_str().unwrap_or_default())));
+    let folder = Path::new(SCRIPTS_SRC).join("bin");
+    if let Some(binaries) = tools["bin"].as_array_of_tables_mut() {
+        binaries.retain(|it| !is_omitted(&folder.join(it["name"].as_str().unwrap_or_default())));
     }
-    for name in CRATES {
+    for name in KIT_ONLY_CRATES {
         manifest::remove(&mut tools["dependencies"], name);
     }
     for (_, feature) in tools["features"].as_table_mut().into_iter().flat_map(|it| it.iter_mut()) {
         let mut kept = Array::new();
         for enabled in feature.as_array().into_iter().flatten().filter_map(|it| it.as_str()) {
-            if !enabled.strip_prefix("dep:").is_some_and(|name| CRATES.contains(&name)) {
+            if !enabled.strip_prefix("dep:").is_some_and(|name| KIT_ONLY_CRATES.contains(&name)) {
                 kept.push(enabled);
             }
         }

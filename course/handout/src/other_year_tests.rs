@@ -1,4 +1,4 @@
-//! Makes the tests of other years run only on request. A student's code need not pass them.
+//! Marks tests from other course years as `#[ignore]`, because students need not pass them.
 
 use std::path::Path;
 
@@ -7,21 +7,21 @@ use crate::edition::is_of_other_years;
 use crate::sources;
 
 /// The reason has no comma, because [`sources::tests_of`] splits at commas.
-const IGNORE: &str = r#"#[ignore = "a test of other years: name it to run it"] "#;
+const IGNORE_ATTR: &str = r#"#[ignore = "a test of other years: name it to run it"] "#;
 
-/// Marks these tests in a file, which already has the names of its year.
+/// Adds the attribute to those tests in a file whose names are already translated.
 pub(crate) fn ignore(file: &Path, text: &str) -> String {
     let tests = sources::tests_of(file, text);
     let names = tests.iter().map(|test| leaf(test)).filter(|name| is_of_other_years(name));
     names.fold(text.to_owned(), |mut text, name| {
-        let start = definition(&text, name).expect("the file defines the test");
-        text.insert_str(start, IGNORE);
+        let start = find_definition(&text, name).expect("the file defines the test");
+        text.insert_str(start, IGNORE_ATTR);
         text
     })
 }
 
-/// Returns where the function with this name begins, or the argument of a macro.
-fn definition(text: &str, name: &str) -> Option<usize> {
+/// Returns the offset of the function or macro argument that defines a test.
+fn find_definition(text: &str, name: &str) -> Option<usize> {
     let is_argument = |&start: &usize| {
         let (before, after) = (&text[..start], &text[start + name.len()..]);
         before.trim_end().ends_with(['(', ',']) && after.starts_with([',', ')'])
@@ -40,7 +40,7 @@ mod tests {
                       both!(\n    @ab_2013,\n    @b_2013,\n    1\n);\nfn helper() {}\n";
         let file = Path::new("a.rs");
         let ignored = ignore(file, &marked.replace('@', ""));
-        assert_eq!(ignored, marked.replace('@', IGNORE));
+        assert_eq!(ignored, marked.replace('@', IGNORE_ATTR));
         assert_eq!(
             sources::tests_of(file, &ignored),
             ["a::a_OTHER", "a::c_2B", "a::ab_2013", "a::b_2013"]

@@ -1,37 +1,37 @@
-//! Tests of the workflows and the dev container, which only run elsewhere.
+//! Checks the configuration of the GitHub workflows and the dev container, which cannot run here.
 
 use crate::support::Workspace;
 
-const OF_KIT: [&str; 2] = [
+const KIT_WORKFLOWS: [&str; 2] = [
     include_str!("../../../../.github/workflows/ci.yml"),
     include_str!("../../../../.github/workflows/full.yml"),
 ];
 
-const IN_MANUAL: &str = include_str!("../../../../docs/dstest.md");
+const DSTEST_MANUAL: &str = include_str!("../../../../docs/dstest.md");
 
 /// GitHub's actions, each with its first version for Node 24.
-const ACTIONS: [(&str, u32); 3] =
+const MIN_VERSIONS: [(&str, u32); 3] =
     [("checkout", 5), ("upload-artifact", 6), ("download-artifact", 7)];
 
 #[test]
 fn workflows_and_the_container_fit_their_platforms() {
     let workspace = Workspace::new("");
-    let of_student = workspace.read(".github/workflows/labs.yml");
-    let workflows = [OF_KIT[0], OF_KIT[1], &of_student];
+    let labs_yml = workspace.read(".github/workflows/labs.yml");
+    let workflows = [KIT_WORKFLOWS[0], KIT_WORKFLOWS[1], &labs_yml];
     for workflow in workflows {
         assert!(workflow.contains("rustup toolchain install") && !workflow.contains("rustup show"));
     }
-    for workflow in workflows.into_iter().chain([IN_MANUAL]) {
+    for workflow in workflows.into_iter().chain([DSTEST_MANUAL]) {
         for (_, action) in workflow.lines().filter_map(|line| line.split_once("uses: actions/")) {
             let (name, version) = action.split_once("@v").expect("an action has a version");
-            let (_, first) = ACTIONS.iter().find(|(known, _)| *known == name).expect(name);
+            let (_, first) = MIN_VERSIONS.iter().find(|(known, _)| *known == name).expect(name);
             assert!(version.parse::<u32>().unwrap() >= *first, "{action}");
         }
     }
 
     // A file with an old date that is not in the cache's key would leave an outdated build.
-    assert!(of_student.contains("cache-workspace-crates: true"));
-    let line = |word| of_student.lines().find(|line| line.contains(word)).expect(word);
+    assert!(labs_yml.contains("cache-workspace-crates: true"));
+    let line = |word| labs_yml.lines().find(|line| line.contains(word)).expect(word);
     let (_, folders) = line("-exec touch").split_once("find ").unwrap();
     for folder in folders.split(' ').take_while(|word| *word != "-exec") {
         assert!(workspace.has(folder), "{folder}");
