@@ -1,6 +1,6 @@
 //! The set of operations that a search has linearized so far.
 
-const BITS: usize = u64::BITS as usize;
+const WORD_BITS: usize = u64::BITS as usize;
 
 /// A set of operation numbers. Each number has one bit in `words`.
 ///
@@ -13,29 +13,28 @@ const BITS: usize = u64::BITS as usize;
 #[derive(Debug)]
 pub(crate) struct Bitset {
     words: Vec<u64>,
-    /// The number of the first word that is not full: at least one bit is 0.
+    /// The index of the first word that has a zero bit.
     first: usize,
-    /// The number of the last word that is not empty, plus one. Never below
-    /// `first`.
+    /// One past the index of the last nonzero word. Never below `first`.
     end: usize,
 }
 
 impl Bitset {
     /// Creates an empty set that can hold the numbers 0 to `capacity` - 1.
     pub(crate) fn new(capacity: usize) -> Bitset {
-        Bitset { words: vec![0; capacity.div_ceil(BITS)], first: 0, end: 0 }
+        Bitset { words: vec![0; capacity.div_ceil(WORD_BITS)], first: 0, end: 0 }
     }
 
     // The search is generic, so the compiler compiles it in the crate that defines the model.
     // Without `#[inline]`, the compiler could not inline the functions of this file and of
-    // `entries.rs` in that crate.
+    // `entry_list.rs` in that crate.
 
     /// Adds `number`, which is not in the set.
     #[inline]
     pub(crate) fn insert(&mut self, number: usize) {
-        let word = number / BITS;
-        debug_assert_eq!(self.words[word] >> (number % BITS) & 1, 0, "{number} is in the set");
-        self.words[word] |= 1 << (number % BITS);
+        let word = number / WORD_BITS;
+        debug_assert_eq!(self.words[word] >> (number % WORD_BITS) & 1, 0, "{number} is in the set");
+        self.words[word] |= 1 << (number % WORD_BITS);
         self.end = self.end.max(word + 1);
         while self.words.get(self.first) == Some(&u64::MAX) {
             self.first += 1;
@@ -45,9 +44,13 @@ impl Bitset {
     /// Removes `number`, which is in the set.
     #[inline]
     pub(crate) fn remove(&mut self, number: usize) {
-        let word = number / BITS;
-        debug_assert_eq!(self.words[word] >> (number % BITS) & 1, 1, "{number} is not in the set");
-        self.words[word] &= !(1 << (number % BITS));
+        let word = number / WORD_BITS;
+        debug_assert_eq!(
+            self.words[word] >> (number % WORD_BITS) & 1,
+            1,
+            "{number} is not in the set"
+        );
+        self.words[word] &= !(1 << (number % WORD_BITS));
         self.first = self.first.min(word);
         while self.end > 0 && self.words[self.end - 1] == 0 {
             self.end -= 1;

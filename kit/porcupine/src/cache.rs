@@ -27,7 +27,7 @@ pub(crate) struct Cache<S> {
 /// configurations. A lookup reads a stored configuration only if the hashes are
 /// equal. So most lookups of a new configuration read none.
 struct CacheSlot {
-    at: u32,
+    index: u32,
     hash: u32,
 }
 
@@ -65,22 +65,22 @@ impl<S: Eq + Hash> Cache<S> {
     ) -> bool {
         let (full, window) = set.window();
         let hash = hash_of(full, window, state);
-        let known = self
-            .table
-            .find(spread(hash), |slot| slot.hash == hash && self.is(slot.at, full, window, state));
+        let known = self.table.find(widen(hash), |slot| {
+            slot.hash == hash && self.matches(slot.index, full, window, state)
+        });
         if known.is_some() {
             return false;
         }
         let (state, bytes) = keep(state);
-        let slot = CacheSlot { at: in_32_bits(self.configurations.len()), hash };
+        let slot = CacheSlot { index: to_u32(self.configurations.len()), hash };
         self.configurations.push(Configuration {
-            start: in_32_bits(self.words.len()),
-            full: in_32_bits(full),
+            start: to_u32(self.words.len()),
+            full: to_u32(full),
             state,
         });
         self.words.extend_from_slice(window);
         self.state_bytes += bytes;
-        self.table.insert_unique(spread(hash), slot, |slot| spread(slot.hash));
+        self.table.insert_unique(widen(hash), slot, |slot| widen(slot.hash));
         true
     }
 
@@ -93,20 +93,19 @@ impl<S: Eq + Hash> Cache<S> {
     /// configurations that were inserted, so a memory limit ends the search at
     /// the same step in every run.
     pub(crate) fn bytes(&self) -> usize {
-        // Each place in the hash table takes the size of a `CacheSlot` plus one byte. The table has
-        // 8/7 to 16/7 places for each configuration, so the estimate uses the mean, 12/7.
-        const PLACE: usize = (size_of::<CacheSlot>() + 1) * 12 / 7;
-        self.configurations.len() * (size_of::<Configuration<S>>() + PLACE)
+        // Each bucket takes the size of a `CacheSlot` plus one byte. The table has 8/7 to 16/7
+        // buckets per configuration, so the estimate uses the mean, 12/7.
+        const BUCKET_BYTES: usize = (size_of::<CacheSlot>() + 1) * 12 / 7;
+        self.configurations.len() * (size_of::<Configuration<S>>() + BUCKET_BYTES)
             + size_of_val(self.words.as_slice())
             + self.state_bytes
     }
 
-    /// Returns whether the configuration at position `at` consists of this set and
-    /// this state.
-    fn is(&self, at: u32, full: usize, window: &[u64], state: &S) -> bool {
-        let known = &self.configurations[at as usize];
+    /// Returns whether the configuration at `index` has this set and state.
+    fn matches(&self, index: u32, full: usize, window: &[u64], state: &S) -> bool {
+        let known = &self.configurations[index as usize];
         let start = known.start as usize;
-        let next = self.configurations.get(at as usize + 1);
+        let next = self.configurations.get(index as usize + 1);
         let end = next.map_or(self.words.len(), |next| next.start as usize);
         // A window is only one or two words, so a loop is faster than a call to
         // memcmp.
@@ -129,12 +128,12 @@ fn hash_of<S: Hash>(full: usize, window: &[u64], state: &S) -> u32 {
 /// Spreads a 32-bit hash over 64 bits, because the hash table uses the lowest
 /// and the highest bits of a 64-bit hash.
 #[inline]
-fn spread(hash: u32) -> u64 {
+fn widen(hash: u32) -> u64 {
     u64::from(hash).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }
 
 #[inline]
-fn in_32_bits(number: usize) -> u32 {
+fn to_u32(number: usize) -> u32 {
     u32::try_from(number)
         .expect("the cache has fewer than 2^32 configurations and words: set a memory limit")
 }
@@ -143,9 +142,8 @@ fn in_32_bits(number: usize) -> u32 {
 mod tests {
     use super::*;
 
-    /// The number of configurations in a test. Among so many configurations,
-    /// about ten pairs have equal 32-bit hashes.
-    const MANY: usize = 300_000;
+    /// Large enough that about ten pairs have equal 32-bit hashes.
+    const CONFIGURATION_COUNT: usize = 300_000;
 
     fn insert(cache: &mut Cache<usize>, set: &Bitset, state: usize) -> bool {
         cache.insert(set, &state, |&state| (state, 0))
@@ -155,23 +153,23 @@ mod tests {
     fn equal_hashes_do_not_make_configurations_equal() {
         let mut by_state = Cache::new();
         let nothing = Bitset::new(64);
-        assert!((0..MANY).all(|state| insert(&mut by_state, &nothing, state)));
+        assert!((0..CONFIGURATION_COUNT).all(|state| insert(&mut by_state, &nothing, state)));
 
         let mut by_window = Cache::new();
-        for number in 0..MANY {
+        for number in 0..CONFIGURATION_COUNT {
             let mut set = Bitset::new(64);
             (0..32).filter(|bit| number >> bit & 1 == 1).for_each(|bit| set.insert(bit));
             assert!(insert(&mut by_window, &set, 0));
         }
 
         let mut by_length = Cache::new();
-        let mut set = Bitset::new(64 * MANY);
-        for word in 0..MANY {
+        let mut set = Bitset::new(64 * CONFIGURATION_COUNT);
+        for word in 0..CONFIGURATION_COUNT {
             assert!(insert(&mut by_length, &set, 0));
             (0..64).for_each(|bit| set.insert(64 * word + bit));
         }
         for cache in [by_state, by_window, by_length] {
-            assert_eq!(cache.len(), MANY);
+            assert_eq!(cache.len(), CONFIGURATION_COUNT);
         }
     }
 

@@ -9,18 +9,14 @@ use crate::report::{Counts, PartitionReport, Report, Verdict};
 use crate::search::Search;
 use crate::{EventError, HistoryEvent, Model, Operation, operations_of};
 
-/// The check searches one partition for this number of steps, and then
-/// continues with the next partition.
+/// The number of steps spent on one partition before switching to the next.
 ///
-/// One partition may be refuted immediately, while the search of another takes
-/// forever. So the check does not search one partition to its end before the
-/// next. With small slices, the check finds the first refutation soon. It costs
-/// little to switch between partitions.
-const SLICE: u64 = 512;
+/// One partition may be refuted immediately while another takes forever. Small slices find the
+/// first refutation early, and switching is cheap.
+const SLICE_STEPS: u64 = 512;
 
-/// If some steps take longer than this, the check looks at its time limit after every
-/// step.
-const SLOW: Duration = Duration::from_millis(1);
+/// If a batch of steps takes longer than this, the limits are checked after the next single step.
+const SLOW_BATCH_TIME: Duration = Duration::from_millis(1);
 
 /// Limits on the cost of a check, over all partitions together.
 ///
@@ -94,7 +90,7 @@ pub fn check_events<M: Model>(
     Ok(check_operations(model, &operations_of(events)?, limits))
 }
 
-/// What a check has used up, and its limits.
+/// A check's limits and resource usage.
 pub(crate) struct Budget {
     limits: Limits,
     deadline: Option<Instant>,
@@ -111,7 +107,7 @@ pub(crate) struct Check<'a, M: Model> {
     partitions: Vec<PartitionReport>,
     /// The searches of the undecided partitions, each with the partition's
     /// position in `partitions`.
-    pub(crate) open: Vec<(usize, Search<'a, M>)>,
+    pub(crate) undecided: Vec<(usize, Search<'a, M>)>,
 }
 
 impl Budget {
@@ -121,14 +117,16 @@ impl Budget {
         Budget { limits, deadline, steps: AtomicU64::new(0), bytes: AtomicUsize::new(0) }
     }
 
-    /// Searches a partition for at most `SLICE` steps, and stops early at a limit. A step
-    /// of some models takes long, or needs much memory. So the first look at the limits
-    /// comes after one step, and the time between two looks grows only while the steps are
-    /// quick.
-    pub(crate) fn run_a_slice<M: Model>(&self, search: &mut Search<'_, M>) -> Verdict {
+    /// Searches a partition for at most `SLICE_STEPS` steps, or until a limit. A model's steps
+    /// may be slow or need much memory, so this checks the limits after one step, and doubles the
+    /// interval only while steps are fast.
+    pub(crate) fn run_slice<M: Model>(&self, search: &mut Search<'_, M>) -> Verdict {
         let steps = self.steps.load(Relaxed);
-        let mut left =
-            self.limits.steps.map_or(SLICE, |limit| limit.saturating_sub(steps)).min(SLICE);
+        let mut left = self
+            .limits
+            .steps
+            .map_or(SLICE_STEPS, |limit| limit.saturating_sub(steps))
+            .min(SLICE_STEPS);
         let mut part = 1;
         loop {
             let start = self.deadline.map(|_| Instant::now());
@@ -138,15 +136,15 @@ impl Budget {
             left -= ran;
             self.steps.fetch_add(ran, Relaxed);
             self.bytes.fetch_add(search.bytes() - bytes, Relaxed);
-            if verdict != Verdict::Unknown || left == 0 || self.is_over_a_limit() {
+            if verdict != Verdict::Unknown || left == 0 || self.is_exhausted() {
                 return verdict;
             }
-            let is_slow = start.is_some_and(|start| start.elapsed() > SLOW);
+            let is_slow = start.is_some_and(|start| start.elapsed() > SLOW_BATCH_TIME);
             part = if is_slow { 1 } else { 2 * part };
         }
     }
 
-    pub(crate) fn is_over_a_limit(&self) -> bool {
+    pub(crate) fn is_exhausted(&self) -> bool {
         self.limits.steps.is_some_and(|limit| self.steps.load(Relaxed) >= limit)
             || self.limits.bytes.is_some_and(|limit| self.bytes.load(Relaxed) > limit)
             || self.deadline.is_some_and(|deadline| Instant::now() > deadline)
@@ -164,9 +162,9 @@ impl<'a, M: Model> Check<'a, M> {
             assert!(call <= ret, "operation {at} returns at {ret}, before its call at {call}");
         }
         let mut partitions = Vec::new();
-        let mut open = Vec::new();
+        let mut undecided = Vec::new();
         for (at, operations) in model.partition(history).into_iter().enumerate() {
-            open.push((at, Search::new(model, history, &operations, verbose)));
+            undecided.push((at, Search::new(model, history, &operations, verbose)));
             partitions.push(PartitionReport {
                 operations,
                 verdict: Verdict::Unknown,
@@ -174,12 +172,12 @@ impl<'a, M: Model> Check<'a, M> {
                 partial_linearizations: Vec::new(),
             });
         }
-        Check { verbose, budget: Budget::new(limits), partitions, open }
+        Check { verbose, budget: Budget::new(limits), partitions, undecided }
     }
 
     fn run(mut self) -> Report {
-        while !self.open.is_empty() && !self.budget.is_over_a_limit() {
-            let refuted = self.run_a_slice_each();
+        while !self.undecided.is_empty() && !self.budget.is_exhausted() {
+            let refuted = self.run_round();
             if refuted && !self.verbose {
                 break;
             }
@@ -187,20 +185,20 @@ impl<'a, M: Model> Check<'a, M> {
         self.report()
     }
 
-    /// Searches each undecided partition for at most `SLICE` steps. Returns
+    /// Searches each undecided partition for at most `SLICE_STEPS` steps. Returns
     /// whether a partition was refuted. Stops early when a limit is reached.
     /// Unless the check is verbose, it also stops at the first refutation.
-    fn run_a_slice_each(&mut self) -> bool {
+    fn run_round(&mut self) -> bool {
         let mut refuted = false;
-        for (at, mut search) in std::mem::take(&mut self.open) {
-            if (refuted && !self.verbose) || self.budget.is_over_a_limit() {
-                self.open.push((at, search));
+        for (at, mut search) in std::mem::take(&mut self.undecided) {
+            if (refuted && !self.verbose) || self.budget.is_exhausted() {
+                self.undecided.push((at, search));
                 continue;
             }
-            let verdict = self.budget.run_a_slice(&mut search);
+            let verdict = self.budget.run_slice(&mut search);
             refuted |= verdict == Verdict::Illegal;
             if verdict == Verdict::Unknown {
-                self.open.push((at, search));
+                self.undecided.push((at, search));
             } else {
                 self.record(at, search, verdict);
             }
@@ -219,7 +217,7 @@ impl<'a, M: Model> Check<'a, M> {
 
     /// Ends the searches that are still open, and returns the report.
     pub(crate) fn report(mut self) -> Report {
-        for (at, search) in std::mem::take(&mut self.open) {
+        for (at, search) in std::mem::take(&mut self.undecided) {
             self.record(at, search, Verdict::Unknown);
         }
         let any = |verdict| self.partitions.iter().any(|part| part.verdict == verdict);

@@ -1,4 +1,4 @@
-//! The names of earlier releases. `docs/upgrading.md` explains why they stay.
+//! Deprecated aliases for names from earlier releases. `docs/upgrading.md` explains why they stay.
 
 #[doc(hidden)]
 #[deprecated = "use `HistoryEvent`"]

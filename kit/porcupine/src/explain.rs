@@ -5,14 +5,13 @@ use std::collections::BTreeSet;
 use crate::report::{PartitionReport, Verdict};
 use crate::{Model, Operation, Report};
 
-/// The number of characters above which a text is shortened in the middle.
-const LONG: usize = 200;
+/// Longer texts are truncated in the middle.
+const MAX_CHARS: usize = 200;
 
-/// The number of characters that a shortened text keeps at its start and at its
-/// end. It keeps more at the end, because appends add text there.
-const KEPT: (usize, usize) = (50, 120);
+/// The characters kept at each end of a truncated text. Appends add to the end, so it keeps more.
+const KEPT_CHARS: (usize, usize) = (50, 120);
 
-/// Names the operation that has no place in any order, for example:
+/// Describes the first operation that cannot be linearized, for example:
 /// `client 0: get('6') -> 'x 2' between 1.2040 s and 1.3770 s cannot be placed`.
 ///
 /// `report` must come from a verbose check. Returns `None` if the history is
@@ -23,18 +22,18 @@ pub fn explain<M: Model>(
     report: &Report,
 ) -> Option<String> {
     let at = report.partitions.iter().find_map(|part| part.culprit(history))?;
-    Some(sentence(model, &history[at], is_in_nanoseconds(history)))
+    Some(describe_failure(model, &history[at], is_in_nanoseconds(history)))
 }
 
-/// Describes an operation that cannot be placed.
-pub(crate) fn sentence<M: Model>(
+/// Describes an operation that cannot be linearized.
+pub(crate) fn describe_failure<M: Model>(
     model: &M,
     operation: &Operation<M::Input, M::Output>,
     in_nanoseconds: bool,
 ) -> String {
     let Operation { client, input, call, output, ret } = operation;
     let what = model.describe_operation(input, output);
-    let what = shortened(&what).unwrap_or(what);
+    let what = truncated(&what).unwrap_or(what);
     let time = |time: i64| match in_nanoseconds {
         true => format!("{:.4} s", time as f64 / 1e9),
         false => time.to_string(),
@@ -49,17 +48,17 @@ pub(crate) fn is_in_nanoseconds<I, O>(history: &[Operation<I, O>]) -> bool {
     history.iter().any(|operation| operation.ret >= MILLISECOND)
 }
 
-/// Shortens a long text in the middle. Returns `None` if the text is short.
-pub(crate) fn shortened(text: &str) -> Option<String> {
-    shortened_of_length(text, text.chars().count())
+/// Truncates a long text in the middle. Returns `None` if the text is short.
+pub(crate) fn truncated(text: &str) -> Option<String> {
+    truncated_with_len(text, text.chars().count())
 }
 
-/// Shortens a text with a known number of characters, in constant time.
-pub(crate) fn shortened_of_length(text: &str, length: usize) -> Option<String> {
-    if length <= LONG {
+/// Truncates a text with a known number of characters, in constant time.
+pub(crate) fn truncated_with_len(text: &str, length: usize) -> Option<String> {
+    if length <= MAX_CHARS {
         return None;
     }
-    let (head, tail) = KEPT;
+    let (head, tail) = KEPT_CHARS;
     let start = &text[..text.char_indices().nth(head)?.0];
     let end = &text[text.char_indices().nth_back(tail - 1)?.0..];
     Some(format!("{start}… {} characters …{end}", length - head - tail))
@@ -74,9 +73,9 @@ impl PartitionReport {
         self.operations.iter().copied().filter(|at| !placed.contains(at)).collect()
     }
 
-    /// Returns the position of the operation that has no place in any order: the
-    /// first to return among those that the longest partial linearization lacks.
-    /// Returns `None` unless the partition is refuted.
+    /// Returns the position of the first operation that cannot be linearized: the first to return
+    /// among those outside the longest partial linearization. `None` unless the partition is
+    /// refuted.
     #[doc(hidden)]
     pub fn culprit<I, O>(&self, history: &[Operation<I, O>]) -> Option<usize> {
         if self.verdict != Verdict::Illegal {

@@ -1,4 +1,4 @@
-//! Histories, as operations of clients or as events.
+//! Defines the operations and events of a history, and pairs events into operations.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -78,7 +78,7 @@ impl fmt::Display for EventError {
 impl std::error::Error for EventError {}
 
 /// A call, and its return if the return has been found.
-struct Pair<I, O> {
+struct EventPair<I, O> {
     client: usize,
     input: I,
     call: usize,
@@ -94,7 +94,7 @@ struct Pair<I, O> {
 pub fn operations_of<I, O>(
     events: impl IntoIterator<Item = HistoryEvent<I, O>>,
 ) -> Result<Vec<Operation<I, O>>, EventError> {
-    let mut pairs: Vec<Pair<I, O>> = Vec::new();
+    let mut pairs: Vec<EventPair<I, O>> = Vec::new();
     let mut by_id = BTreeMap::new();
     for (at, HistoryEvent { client, id, kind }) in events.into_iter().enumerate() {
         match kind {
@@ -102,7 +102,7 @@ pub fn operations_of<I, O>(
                 if by_id.insert(id, pairs.len()).is_some() {
                     return Err(EventError::CalledTwice(at));
                 }
-                pairs.push(Pair { client, input, call: at, ret: None });
+                pairs.push(EventPair { client, input, call: at, ret: None });
             }
             EventKind::Return(output) => {
                 let open = by_id.get(&id).map(|&index| &mut pairs[index]);
@@ -115,7 +115,7 @@ pub fn operations_of<I, O>(
     }
     pairs
         .into_iter()
-        .map(|Pair { client, input, call, ret }| {
+        .map(|EventPair { client, input, call, ret }| {
             let (output, ret) = ret.ok_or(EventError::NeverReturned(call))?;
             Ok(Operation { client, input, call: call as i64, output, ret: ret as i64 })
         })

@@ -1,5 +1,4 @@
-//! The course's key/value service (2018 to 2024): get, put and append on
-//! strings.
+//! Models the course's key/value service (2018 to 2024): get, put and append on strings.
 
 mod read_aware;
 
@@ -146,14 +145,14 @@ impl Model for WholeKvModel {
 
     fn step(&self, state: &Self::State, input: &KvInput, output: &KvOutput) -> Option<Self::State> {
         let key = input.key();
-        let place = state.binary_search_by(|(other, _)| other.cmp(key));
-        let before = place.map_or(&Text::EMPTY, |at| &state[at].1);
+        let found = state.binary_search_by(|(other, _)| other.cmp(key));
+        let before = found.map_or(&Text::EMPTY, |at| &state[at].1);
         let after = apply(before, input, output)?;
         if matches!(input, KvInput::Get { .. }) {
             return Some(Arc::clone(state));
         }
-        let at = place.unwrap_or_else(|at| at);
-        let rest = &state[at + usize::from(place.is_ok())..];
+        let at = found.unwrap_or_else(|at| at);
+        let rest = &state[at + usize::from(found.is_ok())..];
         let written = std::iter::once((Arc::clone(key), after));
         Some(state[..at].iter().cloned().chain(written).chain(rest.iter().cloned()).collect())
     }

@@ -44,7 +44,7 @@
 //!
 //! 1. Put the calls and returns into a list, in the order of time. At equal
 //!    times, calls come before returns, because two operations overlap if one
-//!    starts at the moment when the other ends. (`entries.rs`)
+//!    starts at the moment when the other ends. (`entry_list.rs`)
 //! 2. Go through the list. At a call, check whether the model allows the called
 //!    operation next. If so, take the operation out of the list, and start
 //!    again at the front.
@@ -116,34 +116,34 @@
 mod bitset;
 mod cache;
 mod check;
+mod client_order;
 mod deprecated;
-mod entries;
+mod entry_list;
 mod explain;
 mod history;
-mod in_order;
 pub mod kv;
 pub mod log;
-mod longest;
+mod longest_linearizations;
 mod model;
 mod nondeterministic;
 mod page;
 mod parallel;
-mod pool;
 pub mod register;
 mod report;
 mod search;
 mod text;
+mod text_pool;
 pub mod versioned;
 
 pub use check::{Limits, check_events, check_operations, check_operations_verbose};
+pub use client_order::InOrder;
 pub use deprecated::*;
 pub use explain::explain;
 pub use history::{EventError, EventKind, HistoryEvent, Operation, operations_of};
-pub use in_order::InOrder;
 pub use model::{Model, partition_by_key};
 pub use nondeterministic::{Nondeterministic, NondeterministicModel, States};
 pub use page::{Annotation, Lane, Page};
 pub use parallel::check_operations_on_all_cores;
-pub use pool::TextPool;
 pub use report::{Counts, PartitionReport, Report, Verdict};
 pub use text::Text;
+pub use text_pool::TextPool;

@@ -1,18 +1,17 @@
-//! Histories in files. [`History`] reads them in two steps. It first parses the notation: EDN,
-//! JSON, or the lines of Jepsen's `history.txt` and `jepsen.log`. Then it interprets the events
-//! as operations of registers or of a key/value service. The README of `porcupine-cli` has the
-//! rules.
+//! Reads histories from files. [`History`] first parses the syntax: EDN, JSON, or the lines of
+//! Jepsen's `history.txt` and `jepsen.log`. It then interprets the events as register or key/value
+//! operations. The README of `porcupine-cli` has the rules.
 //!
 //! [`kv`] also writes histories, and [`Pairing`] helps to read other formats. If a process calls at
 //! the very time of its last return, only [`InOrder`](crate::InOrder) keeps the two in order.
 
+mod edn;
 mod event;
 mod history;
 pub mod jepsen;
 pub mod kv;
-mod notation;
 mod registers;
-mod times;
+mod timestamps;
 mod value;
 
 use std::collections::BTreeMap;
@@ -41,9 +40,9 @@ impl fmt::Display for LogError {
 impl std::error::Error for LogError {}
 
 impl LogError {
-    /// Shortens the message, which may quote a value of any length.
+    /// Truncates the message, which may quote a value of any length.
     fn new(line: usize, what: String) -> LogError {
-        LogError { line, what: crate::explain::shortened(&what).unwrap_or(what) }
+        LogError { line, what: crate::explain::truncated(&what).unwrap_or(what) }
     }
 }
 

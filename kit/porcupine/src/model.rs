@@ -33,9 +33,9 @@ pub trait Model {
         output: &Self::Output,
     ) -> Option<Self::State>;
 
-    /// Returns whether this is a read without a result, for example one that has timed out.
-    /// Such an operation must not change any state. The search then tries only one place for
-    /// it. Otherwise each lost read can double the number of steps.
+    /// Returns whether this is a read without a result, for example one that timed out. It must not
+    /// change any state. The search then tries only one position for it; otherwise each lost read
+    /// can double the number of steps.
     fn is_lost_read(&self, _input: &Self::Input, _output: &Self::Output) -> bool {
         false
     }

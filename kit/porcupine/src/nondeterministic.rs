@@ -62,7 +62,7 @@ pub struct Nondeterministic<M>(pub M);
 pub struct States<S>(Vec<S>);
 
 impl<S: Eq> States<S> {
-    fn of(states: impl IntoIterator<Item = S>) -> States<S> {
+    fn new(states: impl IntoIterator<Item = S>) -> States<S> {
         let mut distinct = Vec::new();
         for state in states {
             if !distinct.contains(&state) {
@@ -85,8 +85,8 @@ impl<S: Eq> Eq for States<S> {}
 
 impl<S: Hash> Hash for States<S> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        let of_one = |state: &S| FixedState::default().hash_one(state);
-        hasher.write_u64(self.0.iter().map(of_one).fold(0, |all, one| all ^ one));
+        let hash_one = |state: &S| FixedState::default().hash_one(state);
+        hasher.write_u64(self.0.iter().map(hash_one).fold(0, |all, one| all ^ one));
     }
 }
 
@@ -96,7 +96,7 @@ impl<M: NondeterministicModel> Model for Nondeterministic<M> {
     type State = States<M::State>;
 
     fn init(&self) -> Self::State {
-        States::of(self.0.init())
+        States::new(self.0.init())
     }
 
     fn step(
@@ -105,7 +105,7 @@ impl<M: NondeterministicModel> Model for Nondeterministic<M> {
         input: &Self::Input,
         output: &Self::Output,
     ) -> Option<Self::State> {
-        let next = States::of(state.0.iter().flat_map(|one| self.0.step(one, input, output)));
+        let next = States::new(state.0.iter().flat_map(|one| self.0.step(one, input, output)));
         (!next.0.is_empty()).then_some(next)
     }
 
@@ -139,7 +139,7 @@ mod tests {
     fn sets_are_equal_in_any_order_and_differ_from_their_subsets() {
         let hash = |states: &States<u32>| FixedState::default().hash_one(states);
         let [all, reordered, part] = [&[1, 2, 3][..], &[3, 1, 2, 1], &[1, 2]]
-            .map(|states| States::of(states.iter().copied()));
+            .map(|states| States::new(states.iter().copied()));
         assert_eq!((&all, hash(&all)), (&reordered, hash(&reordered)));
         assert_ne!(all, part);
         assert_ne!(part, all);

@@ -1,4 +1,4 @@
-//! A checked history as one self-contained HTML file.
+//! Renders a checked history as a self-contained HTML file.
 
 mod annotation;
 mod data;
@@ -68,7 +68,7 @@ impl<'a, M: Model> Page<'a, M> {
     ///
     /// If the report belongs to another history or model.
     pub fn write(&self, mut out: impl Write) -> io::Result<()> {
-        let data = data::Data::of(self);
+        let data = data::PageData::new(self);
         html::write(&mut out, &self.title, &data)
     }
 

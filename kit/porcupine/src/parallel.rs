@@ -35,16 +35,16 @@ where
     M::State: Send,
 {
     let mut check = Check::new(model, history, limits, verbose);
-    let searches = VecDeque::from(std::mem::take(&mut check.open));
+    let searches = VecDeque::from(std::mem::take(&mut check.undecided));
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let threads = cores.min(searches.len());
     let (waiting, ended) = (Mutex::new(searches), Mutex::new(Vec::new()));
     let is_refuted = AtomicBool::new(false);
     let search_in_turn = || {
-        while !check.budget.is_over_a_limit() && (verbose || !is_refuted.load(Relaxed)) {
+        while !check.budget.is_exhausted() && (verbose || !is_refuted.load(Relaxed)) {
             // If no search waits, the other threads have all searches that are left.
             let Some((at, mut search)) = lock(&waiting).pop_front() else { return };
-            match check.budget.run_a_slice(&mut search) {
+            match check.budget.run_slice(&mut search) {
                 Verdict::Unknown => lock(&waiting).push_back((at, search)),
                 verdict => {
                     is_refuted.fetch_or(verdict == Verdict::Illegal, Relaxed);
@@ -58,7 +58,7 @@ where
             scope.spawn(search_in_turn);
         }
     });
-    check.open = lock(&waiting).drain(..).collect();
+    check.undecided = lock(&waiting).drain(..).collect();
     for (at, search, verdict) in lock(&ended).drain(..) {
         check.record(at, search, verdict);
     }

@@ -1,5 +1,4 @@
-//! A register with reads, writes and compare-and-set, as in Jepsen's tests of
-//! etcd.
+//! Models a register with read, write and compare-and-set, as in Jepsen's etcd tests.
 
 use crate::Model;
 pub use crate::deprecated::register::*;

@@ -3,8 +3,8 @@
 
 use crate::bitset::Bitset;
 use crate::cache::Cache;
-use crate::entries::{Entries, EntryKind};
-use crate::longest::Longest;
+use crate::entry_list::{Entries, EntryKind};
+use crate::longest_linearizations::LongestTracker;
 use crate::report::{Counts, Verdict};
 use crate::{Model, Operation};
 
@@ -21,24 +21,24 @@ pub(crate) struct Search<'a, M: Model> {
     history: &'a [Operation<M::Input, M::Output>],
     /// The operations that are not linearized yet.
     entries: Entries,
-    /// The place in `entries` where the search continues.
+    /// The slot in `entries` where the search continues.
     cursor: u32,
     /// The linearized operations. This set and `state` are the current
     /// configuration.
     linearized: Bitset,
     state: M::State,
     /// The linearized operations in their order.
-    calls: Vec<Linearized<M::State>>,
+    calls: Vec<Choice<M::State>>,
     cache: Cache<M::State>,
     /// In a verbose search, the longest partial linearizations, which the page
     /// shows.
-    longest: Option<Longest>,
+    longest: Option<LongestTracker>,
     counts: Counts,
 }
 
 /// A linearized operation, which the search can undo.
-struct Linearized<S> {
-    /// The place of the operation's call in the list.
+struct Choice<S> {
+    /// The slot of the operation's call in the list.
     call: u32,
     /// The state before the operation.
     before: S,
@@ -62,7 +62,7 @@ impl<'a, M: Model> Search<'a, M> {
             state: model.init(),
             calls: Vec::new(),
             cache: Cache::new(),
-            longest: verbose.then(|| Longest::new(positions.len())),
+            longest: verbose.then(|| LongestTracker::new(positions.len())),
             counts: Counts::default(),
         }
     }
@@ -72,7 +72,7 @@ impl<'a, M: Model> Search<'a, M> {
     pub(crate) fn run(&mut self, steps: u64) -> Verdict {
         let end = self.counts.steps + steps;
         while !self.entries.is_empty() {
-            match self.entries.at(self.cursor) {
+            match self.entries.kind(self.cursor) {
                 EntryKind::Call(_) if self.counts.steps == end => return Verdict::Unknown,
                 EntryKind::Call(number) => self.try_to_linearize(number),
                 EntryKind::Return if self.calls.is_empty() => return Verdict::Illegal,
@@ -96,7 +96,7 @@ impl<'a, M: Model> Search<'a, M> {
     /// current one, as positions in the history. The longest comes first, and
     /// there are no duplicates. Empty unless the search is verbose.
     pub(crate) fn partial_linearizations(mut self) -> Vec<Vec<usize>> {
-        let distinct = self.longest.take().map(Longest::distinct).unwrap_or_default();
+        let distinct = self.longest.take().map(LongestTracker::distinct).unwrap_or_default();
         let position = |&number: &u32| self.entries.position(number as usize);
         distinct.iter().map(|numbers| numbers.iter().map(position).collect()).collect()
     }
@@ -118,22 +118,22 @@ impl<'a, M: Model> Search<'a, M> {
             return;
         }
         let before = std::mem::replace(&mut self.state, next);
-        self.calls.push(Linearized { call: self.cursor, before });
+        self.calls.push(Choice { call: self.cursor, before });
         self.counts.insertions = self.cache.len() as u64;
         self.counts.depth = self.counts.depth.max(self.calls.len());
         if let Some(longest) = &mut self.longest {
             longest.push(number);
         }
-        self.entries.lift(self.cursor);
+        self.entries.remove(self.cursor);
         self.cursor = self.entries.first();
     }
 
     /// Undoes the last choice. Call this only if there is a choice to undo.
     fn backtrack(&mut self) {
-        let Linearized { call, before } = self.calls.pop().expect("backtracking follows a choice");
+        let Choice { call, before } = self.calls.pop().expect("backtracking follows a choice");
         self.state = before;
         self.linearized.remove(self.entries.number(call));
-        self.entries.unlift(call);
+        self.entries.restore(call);
         self.cursor = self.alternative_to(call);
         if let Some(longest) = &mut self.longest {
             longest.pop();

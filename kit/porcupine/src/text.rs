@@ -68,13 +68,13 @@ impl Text {
         Text(Some(Arc::new(TextNode {
             before: self.clone(),
             len: self.len() + piece.len(),
-            hash: hash_on(self.hash_value(), &piece),
+            hash: extend_hash(self.hash_value(), &piece),
             class: AtomicU64::new(NEXT_CLASS.fetch_add(1, Ordering::Relaxed)),
             piece,
         })))
     }
 
-    /// Returns what this text has beyond `before`, if that is nothing or its last piece.
+    /// Returns the suffix that follows `before`, if it is empty or exactly the last piece.
     pub(crate) fn appended_to(&self, before: &Text) -> Option<&str> {
         let grown = self.0.as_ref().filter(|node| node.before == *before);
         grown.map(|node| &*node.piece).or((self == before).then_some(""))
@@ -83,18 +83,18 @@ impl Text {
     /// Returns the hash of the bytes, independent of the pieces.
     #[inline]
     pub(crate) fn hash_value(&self) -> u64 {
-        self.0.as_ref().map_or(HASH_OF_NOTHING, |node| node.hash)
+        self.0.as_ref().map_or(EMPTY_HASH, |node| node.hash)
     }
 
     /// Returns the [hashes](Self::hash_value) of all prefixes, including the
     /// empty text and this text.
     pub(crate) fn prefix_hashes(&self) -> impl Iterator<Item = u64> {
         let bytes = self.pieces().into_iter().flat_map(str::bytes);
-        let longer = bytes.scan(HASH_OF_NOTHING, |hash, byte| {
+        let longer = bytes.scan(EMPTY_HASH, |hash, byte| {
             *hash = hash_byte(*hash, byte);
             Some(*hash)
         });
-        std::iter::once(HASH_OF_NOTHING).chain(longer)
+        std::iter::once(EMPTY_HASH).chain(longer)
     }
 
     /// Returns the pieces in their order.
@@ -112,9 +112,9 @@ impl Text {
 
 // The hash is FNV-1a, because the hash of a longer text can then be computed
 // from the hash of its start.
-const HASH_OF_NOTHING: u64 = 0xcbf2_9ce4_8422_2325;
+const EMPTY_HASH: u64 = 0xcbf2_9ce4_8422_2325;
 
-fn hash_on(hash: u64, piece: &str) -> u64 {
+fn extend_hash(hash: u64, piece: &str) -> u64 {
     piece.bytes().fold(hash, hash_byte)
 }
 
@@ -132,14 +132,14 @@ impl TextNode {
 
     /// Compares two texts of the same length, piece by piece from the end,
     /// until the rest is known to be equal.
-    fn has_the_bytes_of(&self, other: &TextNode) -> bool {
-        let (mut left, mut right) = (TextTail::of(self), TextTail::of(other));
+    fn bytes_eq(&self, other: &TextNode) -> bool {
+        let (mut left, mut right) = (ReverseReader::new(self), ReverseReader::new(other));
         loop {
             let len = left.rest.len().min(right.rest.len());
             if left.take(len) != right.take(len) {
                 return false;
             }
-            match (left.at_cut(), right.at_cut()) {
+            match (left.at_boundary(), right.at_boundary()) {
                 (Some(None), Some(None)) => return true,
                 (Some(Some(a)), Some(Some(b))) if a.class() == b.class() => return true,
                 _ => {}
@@ -151,15 +151,15 @@ impl TextNode {
 }
 
 /// A reader that reads a text backwards from its end.
-struct TextTail<'a> {
+struct ReverseReader<'a> {
     node: &'a TextNode,
     /// The part of the node's piece that is not read yet.
     rest: &'a [u8],
 }
 
-impl<'a> TextTail<'a> {
-    fn of(node: &'a TextNode) -> TextTail<'a> {
-        TextTail { node, rest: node.piece.as_bytes() }
+impl<'a> ReverseReader<'a> {
+    fn new(node: &'a TextNode) -> ReverseReader<'a> {
+        ReverseReader { node, rest: node.piece.as_bytes() }
     }
 
     /// Reads the last `len` unread bytes. `len` must be at most the length of
@@ -171,14 +171,14 @@ impl<'a> TextTail<'a> {
     }
 
     /// Returns the text before the piece, if the whole piece has been read.
-    fn at_cut(&self) -> Option<Option<&'a TextNode>> {
+    fn at_boundary(&self) -> Option<Option<&'a TextNode>> {
         self.rest.is_empty().then_some(self.node.before.0.as_deref())
     }
 
     /// Moves to the previous piece, if the whole piece has been read.
     fn refill(&mut self) {
-        if let Some(Some(before)) = self.at_cut() {
-            *self = TextTail::of(before);
+        if let Some(Some(before)) = self.at_boundary() {
+            *self = ReverseReader::new(before);
         }
     }
 }
@@ -192,7 +192,7 @@ impl PartialEq for Text {
         if a.class() == b.class() {
             return true;
         }
-        let equal = a.hash == b.hash && a.len == b.len && a.has_the_bytes_of(b);
+        let equal = a.hash == b.hash && a.len == b.len && a.bytes_eq(b);
         if equal {
             b.class.store(a.class(), Ordering::Relaxed);
         }

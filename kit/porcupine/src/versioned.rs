@@ -1,5 +1,4 @@
-//! The course's key/value service with versions (2025 and 2026): get, and put
-//! on condition that the key still has a certain version.
+//! Models the course's versioned key/value service (2025 and 2026): get and conditional put.
 
 mod read_aware;
 
@@ -45,10 +44,9 @@ pub enum VersionedOutput {
     Written,
     /// The key does not exist.
     NoKey,
-    /// The key has another version. The put changed nothing.
+    /// The key has a different version. The put changed nothing.
     WrongVersion,
-    /// The client does not know whether the put replaced the value: either it did,
-    /// or the key has another version.
+    /// The outcome is unknown: either the put succeeded, or the key had a different version.
     Maybe,
 }
 
@@ -65,7 +63,7 @@ pub type VersionedState = (Text, u64);
 
 /// Returns whether an operation can have this output, if the key has this value and
 /// this version.
-fn fits(value: &Text, current: u64, input: &VersionedInput, output: &VersionedOutput) -> bool {
+fn is_legal(value: &Text, current: u64, input: &VersionedInput, output: &VersionedOutput) -> bool {
     match (input, output) {
         (VersionedInput::Get { .. }, VersionedOutput::Value(read, version)) => {
             current > 0 && current == *version && value == read
@@ -114,7 +112,7 @@ impl Model for VersionedModel {
         output: &VersionedOutput,
     ) -> Option<VersionedState> {
         let (value, current) = state;
-        fits(value, *current, input, output).then(|| match input {
+        is_legal(value, *current, input, output).then(|| match input {
             VersionedInput::Put { value, version, .. } if version == current => {
                 (value.clone(), current + 1)
             }

@@ -11,9 +11,8 @@ use porcupine::kv::KvModel;
 use porcupine::{Limits, Page, check_operations_verbose, explain};
 use support::{Plan, Service, history};
 
-/// Returns the elements of a page after its script has run. Returns `None` if there is no
-/// browser.
-fn elements(page: &Path) -> Option<String> {
+/// Returns a page's DOM after its script has run, or `None` if there is no browser.
+fn rendered_dom(page: &Path) -> Option<String> {
     let arguments = ["--headless=new", "--no-sandbox", "--disable-gpu", "--window-size=1400,900"];
     let output = Command::new("chromium")
         .args(arguments)
@@ -38,7 +37,7 @@ fn page_begins_with_the_operation_that_cannot_be_placed() {
     let reason = explain(&KvModel, &history, &report).expect("the history is not linearizable");
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("page.html");
     Page::new(&KvModel, &history, &report).save(&file).expect("the folder is writable");
-    let Some(page) = elements(&file) else {
+    let Some(page) = rendered_dom(&file) else {
         let problem = "the page needs the program chromium (apt install chromium)";
         assert!(std::env::var_os("CI").is_none(), "{problem}");
         writeln!(io::stderr(), "warning: not tested: {problem}")

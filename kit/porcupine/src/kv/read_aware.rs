@@ -40,9 +40,8 @@ impl ReadAwareKvModel {
         check_operations(&Self::of(history), history, limits).verdict
     }
 
-    /// Creates the model for this history. Do not use the model for another
-    /// history. If the history reads longer values, this function needs more
-    /// time and more memory.
+    /// Creates a model that is valid only for this history. Time and memory grow with the length of
+    /// the values that it reads.
     pub fn of(history: &[Operation<KvInput, KvOutput>]) -> ReadAwareKvModel {
         let mut outputs: Vec<&Text> = history
             .iter()

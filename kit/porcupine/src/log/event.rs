@@ -1,24 +1,23 @@
-//! Finds the events in a file: maps of EDN or JSON, or the lines of a log.
+//! Parses the events of a history file from EDN or JSON maps, or from Jepsen log lines.
 
 use super::LogError;
-use super::notation::{self, Entries};
+use super::edn::{self, Entries};
 use super::value::Value;
 
-/// The start of the lines in Jepsen's logs of 2014.
-const OF_2014: &str = "INFO  jepsen.util - ";
+const JEPSEN_2014_PREFIX: &str = "INFO  jepsen.util - ";
 
-const UNREADABLE: &str = "the line looks like an event, but does not have the form \
+const MALFORMED_EVENT: &str = "the line looks like an event, but does not have the form \
                           `0 :invoke :write 4`, and the file does not begin as EDN or JSON";
 
 /// The field `:type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum EventType {
     Invoke,
     Ok,
     /// The operation never happened.
     Fail,
-    /// A compare-and-set has found another value. The etcd test of 2014 fails only for this
-    /// reason, unless its line names another.
+    /// A compare-and-set found a different value. In Jepsen's 2014 etcd logs, `:fail` means this
+    /// unless the line gives a different reason.
     Mismatch,
     /// The outcome is unknown.
     Info,
@@ -44,7 +43,7 @@ const FUNCTIONS: [(&str, Function); 6] = [
 
 /// The fields that say where and how an operation ran, but not what it did. Jepsen writes the
 /// first two, and its tests often add the others.
-const REMARKS: [&str; 15] = [
+const META_FIELDS: [&str; 15] = [
     "error",
     "exception",
     "final?",
@@ -67,9 +66,9 @@ const REMARKS: [&str; 15] = [
 pub(super) struct Event<'a> {
     pub(super) line: usize,
     pub(super) process: Value<'a>,
-    pub(super) kind: Kind,
+    pub(super) kind: EventType,
     pub(super) function: Function,
-    /// The file's word for the function.
+    /// The function's name in the file.
     pub(super) name: &'static str,
     pub(super) key: Value<'a>,
     pub(super) value: Value<'a>,
@@ -78,21 +77,21 @@ pub(super) struct Event<'a> {
     /// The value before an append.
     pub(super) old: Value<'a>,
     pub(super) time: Value<'a>,
-    /// The event's place in the history, as Jepsen has counted it.
+    /// The event's position in the history, as numbered by Jepsen.
     pub(super) index: Option<i64>,
     /// The names of the fields that may change the meaning of the event.
     pub(super) unknown: Vec<String>,
 }
 
 /// Returns the events of the clients, and the number of other events and lines.
-pub(super) fn all(text: &str) -> Result<(Vec<Event<'_>>, usize), LogError> {
+pub(super) fn parse_all(text: &str) -> Result<(Vec<Event<'_>>, usize), LogError> {
     let (mut events, mut skipped) = (Vec::new(), 0);
     let mut add = |event| match event {
         Some(event) => events.push(event),
         None => skipped += 1,
     };
-    if notation::begins(text) {
-        notation::maps(text, |line, entries| Event::of_map(line, entries).map(&mut add))?;
+    if edn::is_edn_or_json(text) {
+        edn::for_each_map(text, |line, entries| Event::from_map(line, entries).map(&mut add))?;
     } else {
         let mut has_prefixes = false;
         let mut follows_text = false;
@@ -105,8 +104,8 @@ pub(super) fn all(text: &str) -> Result<(Vec<Event<'_>>, usize), LogError> {
             follows_text = start.is_none() || is_repeated;
             let event = match start {
                 _ if is_repeated => Ok(None),
-                Some(start) => Event::of_line(line, content, start),
-                None if resembles_event(content, has_prefixes) => Err(UNREADABLE.to_owned()),
+                Some(start) => Event::from_line(line, content, start),
+                None if resembles_event(content, has_prefixes) => Err(MALFORMED_EVENT.to_owned()),
                 None => Ok(None),
             };
             add(event.map_err(|what| LogError::new(line, what))?);
@@ -130,40 +129,40 @@ fn start_of_event(line: &str) -> Option<usize> {
         let is_name = process.ends_with(|last: char| last.is_alphanumeric() || last == '"')
             && !process.starts_with(['{', '[', '('])
             && process != ":type";
-        let has_type = kind(word(&line[colon + 1..]).0).is_some();
+        let has_type = parse_kind(split_word(&line[colon + 1..]).0).is_some();
         let has_tab = line[..colon].ends_with('\t');
         let signs = [is_first || has_tab, is_number, has_type];
         (is_name && signs.into_iter().filter(|&sign| sign).count() >= 2).then_some(start)
     })
 }
 
-/// Returns whether a line has the words of an event in another form. To skip it would hide an
-/// operation. A logger's other lines quote events as maps, so there only columns count.
-fn resembles_event(line: &str, is_of_logger: bool) -> bool {
+/// Returns whether a line looks like an event in an unsupported format, so that skipping it could
+/// hide an operation. Logger output also quotes events as maps, so only columns count there.
+fn resembles_event(line: &str, is_logger_output: bool) -> bool {
     let line = line.to_ascii_lowercase();
     let words = line.split(|it: char| !it.is_alphanumeric()).filter(|word| !word.is_empty());
     let words = Vec::from_iter(words);
     let is_function = |word: &str| FUNCTIONS.iter().any(|(name, _)| *name == word);
     let is_columns = |three: &[&str]| {
-        three[0].parse::<u64>().is_ok() && kind(three[1]).is_some() && is_function(three[2])
+        three[0].parse::<u64>().is_ok() && parse_kind(three[1]).is_some() && is_function(three[2])
     };
     let is_map = line.trim_start_matches([' ', '\t', '[', '(']).starts_with(['{', '#'])
         && ["process", "type", "f"].iter().all(|field| words.contains(field));
-    is_map && !is_of_logger || words.windows(3).any(is_columns)
+    is_map && !is_logger_output || words.windows(3).any(is_columns)
 }
 
 /// Returns the first word of a text, and the rest.
-fn word(text: &str) -> (&str, &str) {
+fn split_word(text: &str) -> (&str, &str) {
     let (word, rest) = text.split_once([' ', '\t']).unwrap_or((text, ""));
     (word, rest.trim_ascii_start())
 }
 
-fn kind(name: &str) -> Option<Kind> {
+fn parse_kind(name: &str) -> Option<EventType> {
     Some(match name {
-        "invoke" => Kind::Invoke,
-        "ok" => Kind::Ok,
-        "fail" => Kind::Fail,
-        "info" => Kind::Info,
+        "invoke" => EventType::Invoke,
+        "ok" => EventType::Ok,
+        "fail" => EventType::Fail,
+        "info" => EventType::Info,
         _ => return None,
     })
 }
@@ -175,8 +174,8 @@ impl<'a> Event<'a> {
         [process, kind_name, f]: [Value<'a>; 3],
     ) -> Result<Option<Event<'a>>, String> {
         let known = FUNCTIONS.into_iter().find(|(name, _)| f.name() == Some(name));
-        let kind = kind_name.name().and_then(kind);
-        let (is_note, is_unknown) = (kind == Some(Kind::Info), known.is_none());
+        let kind = kind_name.name().and_then(parse_kind);
+        let (is_note, is_unknown) = (kind == Some(EventType::Info), known.is_none());
         let is_fault = match &process {
             Value::Nil => return Err("the event has no :process".to_owned()),
             Value::Integer(0..) => false,
@@ -212,13 +211,13 @@ impl<'a> Event<'a> {
         }))
     }
 
-    fn of_map(line: usize, entries: Entries<'a>) -> Result<Option<Event<'a>>, String> {
+    fn from_map(line: usize, entries: Entries<'a>) -> Result<Option<Event<'a>>, String> {
         const FIELDS: [&str; 8] = ["value", "process", "type", "f", "key", "old", "time", "index"];
         let mut fields = [const { None }; FIELDS.len()];
         let mut unknown = Vec::new();
         for (name, value) in entries {
             let Some(at) = FIELDS.iter().position(|&field| name.name() == Some(field)) else {
-                if value != Value::Nil && !name.name().is_some_and(|it| REMARKS.contains(&it)) {
+                if value != Value::Nil && !name.name().is_some_and(|it| META_FIELDS.contains(&it)) {
                     unknown.push(name.name().map_or_else(|| name.to_string(), str::to_owned));
                 }
                 continue;
@@ -231,7 +230,7 @@ impl<'a> Event<'a> {
         let [value, process, kind, f, key, old, time, index] =
             fields.map(|it| it.unwrap_or(Value::Nil));
         let Some(event) = Event::new(line, [process, kind, f])? else { return Ok(None) };
-        if old != Value::Nil && (event.kind, event.function) != (Kind::Ok, Function::Append) {
+        if old != Value::Nil && (event.kind, event.function) != (EventType::Ok, Function::Append) {
             unknown.push("old".to_owned());
         }
         // After a failure, the other fields describe its cause.
@@ -243,31 +242,31 @@ impl<'a> Event<'a> {
     }
 
     /// Reads the columns from `start` on: process, type, function, value, and perhaps an error.
-    fn of_line(line: usize, content: &'a str, start: usize) -> Result<Option<Event<'a>>, String> {
+    fn from_line(line: usize, content: &'a str, start: usize) -> Result<Option<Event<'a>>, String> {
         let mut rest = &content[start..];
         let words = [(); 3].map(|()| {
             let first;
-            (first, rest) = word(rest);
-            if first.is_empty() { Value::Nil } else { Value::of_word(first, false) }
+            (first, rest) = split_word(rest);
+            if first.is_empty() { Value::Nil } else { Value::from_word(first, false) }
         });
         let Some(mut event) = Event::new(line, words)? else { return Ok(None) };
         let (column, error) = rest.split_once('\t').unwrap_or((rest, ""));
-        match (event.kind, notation::first_value(column)) {
-            (Kind::Invoke, Ok((value, ""))) if !error.trim().is_empty() => {
+        match (event.kind, edn::first_value(column)) {
+            (EventType::Invoke, Ok((value, ""))) if !error.trim().is_empty() => {
                 return Err(format!("unexpected `{}` after the value {value}", error.trim()));
             }
-            (Kind::Invoke | Kind::Ok, parsed) => match parsed? {
+            (EventType::Invoke | EventType::Ok, parsed) => match parsed? {
                 (value, "") => event.value = value,
                 (value, more) => {
                     return Err(format!("unexpected `{more}` after the value {value}"));
                 }
             },
-            (Kind::Fail, Ok((value, "")))
+            (EventType::Fail, Ok((value, "")))
                 if event.function == Function::Cas
-                    && content.trim_start().starts_with(OF_2014)
+                    && content.trim_start().starts_with(JEPSEN_2014_PREFIX)
                     && error.trim().is_empty() =>
             {
-                (event.kind, event.value) = (Kind::Mismatch, value);
+                (event.kind, event.value) = (EventType::Mismatch, value);
             }
             _ => {}
         }
@@ -276,7 +275,7 @@ impl<'a> Event<'a> {
 
     /// Returns whether `:value` belongs to the operation. After a failure it may be the cause.
     pub(super) fn has_value(&self) -> bool {
-        matches!(self.kind, Kind::Invoke | Kind::Ok)
+        matches!(self.kind, EventType::Invoke | EventType::Ok)
     }
 
     /// Returns an error in the line of this event.

@@ -1,10 +1,10 @@
-//! Makes operations of the events in a file: finds their clients and keys.
+//! Pairs the events of a history file into operations, and determines their clients and keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::event::{self, Event, Function, Kind};
+use super::event::{self, Event, EventType, Function};
 use super::value::Value;
-use super::{LogError, Outcome, Pairing, times};
+use super::{LogError, Outcome, Pairing, timestamps};
 use crate::Operation;
 
 /// A parsed file: EDN, JSON, or Jepsen's `history.txt` or `jepsen.log`.
@@ -22,14 +22,14 @@ use crate::Operation;
 pub struct History<'a> {
     events: Vec<Event<'a>>,
     skipped: usize,
-    keys: Keys,
+    keys: KeyMode,
     /// The numbers of the processes that have names.
     names: BTreeMap<Value<'a>, usize>,
 }
 
-/// Where the events have their keys.
+/// Where the events store their keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Keys {
+enum KeyMode {
     /// There is one register.
     None,
     /// In the field `:key`.
@@ -40,7 +40,7 @@ enum Keys {
     LikelyPairs,
 }
 
-/// What a client asks for.
+/// An operation's invocation.
 pub(super) struct Call<'h, 'a> {
     pub(super) event: &'h Event<'a>,
     pub(super) key: Option<&'h Value<'a>>,
@@ -48,7 +48,7 @@ pub(super) struct Call<'h, 'a> {
 }
 
 /// The event that ends an operation, and its value without the key. `None` is an unknown outcome.
-pub(super) type End<'h, 'a> = Option<(&'h Event<'a>, &'h Value<'a>)>;
+pub(super) type Completion<'h, 'a> = Option<(&'h Event<'a>, &'h Value<'a>)>;
 
 impl<'a> History<'a> {
     /// Parses a file in any of the notations.
@@ -57,14 +57,14 @@ impl<'a> History<'a> {
     ///
     /// If the notation is wrong, or an event of a client has an unknown type or function.
     pub fn parse(text: &'a str) -> Result<History<'a>, LogError> {
-        let (events, skipped) = event::all(text)?;
-        let highest = events.iter().filter_map(|event| number(&event.process)).max();
+        let (events, skipped) = event::parse_all(text)?;
+        let highest = events.iter().filter_map(|event| process_number(&event.process)).max();
         let mut names = BTreeMap::new();
-        for event in events.iter().filter(|event| number(&event.process).is_none()) {
+        for event in events.iter().filter(|event| process_number(&event.process).is_none()) {
             let next = highest.map_or(0, |highest| highest + 1) + names.len();
             names.entry(event.process.clone()).or_insert(next);
         }
-        Ok(History { keys: Keys::of(&events), events, skipped, names })
+        Ok(History { keys: KeyMode::detect(&events), events, skipped, names })
     }
 
     /// Returns whether the file has no event of a client.
@@ -79,7 +79,7 @@ impl<'a> History<'a> {
 
     /// Returns whether an operation has returned. If none has, every order fits the history.
     pub fn has_returns(&self) -> bool {
-        self.events.iter().any(|event| matches!(event.kind, Kind::Ok | Kind::Mismatch))
+        self.events.iter().any(|event| matches!(event.kind, EventType::Ok | EventType::Mismatch))
     }
 
     /// Returns the processes that have names, each with its number as a client.
@@ -90,26 +90,30 @@ impl<'a> History<'a> {
     /// Returns whether the history is one of a key/value service, and not of registers: it
     /// appends, or it only gets and puts strings.
     pub fn is_kv(&self) -> bool {
-        let is_of_kv = |event: &Event| {
+        let is_kv_event = |event: &Event| {
             let value = self.keys.split(event).1;
             let has_text = matches!(value, Value::Nil | Value::Text(_));
             matches!(event.name, "get" | "put") && (has_text || !event.has_value())
         };
         self.events.iter().any(|event| event.function == Function::Append)
-            || self.events.iter().all(is_of_kv)
+            || self.events.iter().all(is_kv_event)
     }
 
     /// Returns whether the values count as pairs `[key value]` of several keys, although they
     /// could also be the values of one register.
     pub fn has_guessed_keys(&self) -> bool {
         let mut keys = self.events.iter().filter_map(|event| self.keys.split(event).0);
-        self.keys == Keys::LikelyPairs && keys.next().is_some_and(|one| keys.any(|key| key != one))
+        self.keys == KeyMode::LikelyPairs
+            && keys.next().is_some_and(|one| keys.any(|key| key != one))
     }
 
-    /// Takes no value as a pair `[key value]`. The field `:key` still counts.
+    /// Stops interpreting values as `[key value]` pairs. The `:key` field still applies.
     #[must_use]
     pub fn without_keys(self) -> Self {
-        History { keys: if self.keys == Keys::Field { Keys::Field } else { Keys::None }, ..self }
+        History {
+            keys: if self.keys == KeyMode::Field { KeyMode::Field } else { KeyMode::None },
+            ..self
+        }
     }
 
     /// Returns the names of the unknown fields in calls and returns. Such a field may hold a key,
@@ -134,20 +138,20 @@ impl<'a> History<'a> {
         self
     }
 
-    /// Returns the operations that may have happened. `interpret` makes the input and the output
-    /// of a model.
+    /// Returns the operations that may have happened, converted to a model's types by `interpret`.
     pub(super) fn operations<'h, I, O>(
         &'h self,
-        mut interpret: impl FnMut(Call<'h, 'a>, End<'h, 'a>) -> Result<(I, O), LogError>,
+        mut interpret: impl FnMut(Call<'h, 'a>, Completion<'h, 'a>) -> Result<(I, O), LogError>,
     ) -> Result<Vec<Operation<I, O>>, LogError> {
         if self.is_empty() && self.skipped > 0 {
             return Err(LogError::new(1, "no line is an operation".to_owned()));
         }
         let mut pairing = Pairing::default();
-        for (event, time) in self.events.iter().zip(times::of(&self.events)?) {
-            let client = number(&event.process).unwrap_or_else(|| self.names[&event.process]);
+        for (event, time) in self.events.iter().zip(timestamps::assign(&self.events)?) {
+            let client =
+                process_number(&event.process).unwrap_or_else(|| self.names[&event.process]);
             let paired = match event.kind {
-                Kind::Invoke => pairing.invoke(client, event, time),
+                EventType::Invoke => pairing.invoke(client, event, time),
                 _ => pairing.complete(client, time, |call| outcome(client, call, event)),
             };
             paired.map_err(|what| {
@@ -156,7 +160,7 @@ impl<'a> History<'a> {
             })?;
         }
         let operation = |Operation { client, input, call, output, ret }| {
-            let (input, output) = self.join(input, output)?;
+            let (input, output) = self.merge_events(input, output)?;
             let (input, output) = interpret(input, output)?;
             Ok(Operation { client, input, call, output, ret })
         };
@@ -170,12 +174,12 @@ impl<'a> History<'a> {
         }
     }
 
-    /// Joins what the two events of an operation say. One of them may lack the key or the value.
-    fn join<'h>(
+    /// Merges an operation's two events. Either may lack the key or the value.
+    fn merge_events<'h>(
         &self,
         event: &'h Event<'a>,
         end: Option<&'h Event<'a>>,
-    ) -> Result<(Call<'h, 'a>, End<'h, 'a>), LogError> {
+    ) -> Result<(Call<'h, 'a>, Completion<'h, 'a>), LogError> {
         let (mut key, mut value) = self.keys.split(event);
         let (process, name) = (&event.process, event.name);
         let is_read = event.function == Function::Read;
@@ -207,7 +211,7 @@ impl<'a> History<'a> {
             returned = Some((end, end_value));
         }
         // A read without an outcome says nothing about any key.
-        if key.is_none() && self.keys != Keys::None && !(is_read && end.is_none()) {
+        if key.is_none() && self.keys != KeyMode::None && !(is_read && end.is_none()) {
             return Err(event.error(format!("this :{name} has no key, but other operations have")));
         }
         Ok((Call { event, key, value }, returned))
@@ -215,7 +219,7 @@ impl<'a> History<'a> {
 }
 
 /// Returns the number of a process that has no name.
-fn number(process: &Value) -> Option<usize> {
+fn process_number(process: &Value) -> Option<usize> {
     u32::try_from(process.integer()?).ok().map(|number| number as usize)
 }
 
@@ -231,46 +235,48 @@ fn outcome<'h, 'a>(
         ));
     }
     Ok(match end.kind {
-        Kind::Info => Outcome::Unknown,
-        Kind::Fail => Outcome::Never,
-        Kind::Mismatch if call.value != end.value => Outcome::Never,
-        Kind::Invoke | Kind::Ok | Kind::Mismatch => Outcome::Known(Some(end)),
+        EventType::Info => Outcome::Unknown,
+        EventType::Fail => Outcome::Never,
+        EventType::Mismatch if call.value != end.value => Outcome::Never,
+        EventType::Invoke | EventType::Ok | EventType::Mismatch => Outcome::Known(Some(end)),
     })
 }
 
-impl Keys {
-    fn of(events: &[Event]) -> Keys {
+impl KeyMode {
+    fn detect(events: &[Event]) -> KeyMode {
         if events.iter().any(|event| event.key != Value::Nil) {
-            return Keys::Field;
+            return KeyMode::Field;
         }
         let invokes_read =
-            |event: &Event| (event.kind, event.function) == (Kind::Invoke, Function::Read);
+            |event: &Event| (event.kind, event.function) == (EventType::Invoke, Function::Read);
         let reads_key = |event: &Event| matches!(event.value.pair(), Some((_, Value::Nil)));
         if events.iter().any(|event| invokes_read(event) && reads_key(event)) {
-            return Keys::Pairs;
+            return KeyMode::Pairs;
         }
         let has_key = |event: &Event| {
             let is_plain = |key: &Value| !matches!(key, Value::Nil | Value::List(_));
-            Keys::Pairs.split(event).0.is_some_and(is_plain)
+            KeyMode::Pairs.split(event).0.is_some_and(is_plain)
         };
         // These events have a value in every history: a read's return, and other calls.
-        let mut telling = events.iter().filter(|event| match event.function {
-            Function::Read => event.kind == Kind::Ok,
-            _ => event.kind == Kind::Invoke,
+        let mut with_values = events.iter().filter(|event| match event.function {
+            Function::Read => event.kind == EventType::Ok,
+            _ => event.kind == EventType::Invoke,
         });
-        if !telling.all(has_key) {
-            return Keys::None;
+        if !with_values.all(has_key) {
+            return KeyMode::None;
         }
         let reads_without_key = events.iter().any(|event| invokes_read(event) && !has_key(event));
         let has_cas = events.iter().any(|event| event.function == Function::Cas);
-        if reads_without_key && !has_cas { Keys::LikelyPairs } else { Keys::Pairs }
+        if reads_without_key && !has_cas { KeyMode::LikelyPairs } else { KeyMode::Pairs }
     }
 
     /// Returns the key and the value of an event.
     fn split<'h, 'a>(self, event: &'h Event<'a>) -> (Option<&'h Value<'a>>, &'h Value<'a>) {
         match (self, event.value.pair()) {
-            (Keys::Field, _) => (Some(&event.key).filter(|key| **key != Value::Nil), &event.value),
-            (Keys::Pairs | Keys::LikelyPairs, Some((key, value)))
+            (KeyMode::Field, _) => {
+                (Some(&event.key).filter(|key| **key != Value::Nil), &event.value)
+            }
+            (KeyMode::Pairs | KeyMode::LikelyPairs, Some((key, value)))
                 if event.function != Function::Cas || value.pair().is_some() =>
             {
                 (Some(key), value)

@@ -1,4 +1,4 @@
-//! Jepsen's histories of one register with numbers, such as its logs of etcd.
+//! Reads Jepsen histories of a single integer register, such as its etcd logs.
 //!
 //! ```text
 //! INFO  jepsen.util - 0  :invoke  :write  4

@@ -1,4 +1,4 @@
-//! Key/value histories.
+//! Reads and writes key/value histories.
 //!
 //! ```text
 //! {:process 0, :type :invoke, :f :append, :key "4", :value "x 0 1 y"}
@@ -31,7 +31,7 @@ pub fn read(text: &str) -> Result<Vec<Operation<KvInput, KvOutput>>, LogError> {
 }
 
 impl History<'_> {
-    /// Returns the history as one of a key/value service. A get of nil has found the empty value.
+    /// Interprets the history as key/value operations. A get that returns nil read an empty value.
     ///
     /// # Errors
     ///
@@ -43,7 +43,7 @@ impl History<'_> {
                 Some(Value::Text(key)) => key.as_ref().into(),
                 other => other.map(Value::to_string).unwrap_or_default().into(),
             };
-            let value = || string(call.event, call.value).map(Into::into);
+            let value = || expect_string(call.event, call.value).map(Into::into);
             let input = match call.event.function {
                 Function::Read => KvInput::Get { key },
                 Function::Write => KvInput::Put { key, value: value()? },
@@ -54,8 +54,8 @@ impl History<'_> {
             };
             let found = match (&input, end) {
                 (KvInput::Get { .. }, Some((_, Value::Nil))) => "",
-                (KvInput::Get { .. }, Some((end, value))) => string(end, value)?,
-                (_, Some((end, _))) if end.old != Value::Nil => string(end, &end.old)?,
+                (KvInput::Get { .. }, Some((end, value))) => expect_string(end, value)?,
+                (_, Some((end, _))) if end.old != Value::Nil => expect_string(end, &end.old)?,
                 _ => return Ok((input, KvOutput::Nothing)),
             };
             let output = KvOutput::Value(pool.share(input.key(), found));
@@ -64,7 +64,7 @@ impl History<'_> {
     }
 }
 
-fn string<'v>(event: &Event, value: &'v Value) -> Result<&'v str, LogError> {
+fn expect_string<'v>(event: &Event, value: &'v Value) -> Result<&'v str, LogError> {
     match value {
         Value::Text(text) => Ok(text),
         _ => {
@@ -74,7 +74,7 @@ fn string<'v>(event: &Event, value: &'v Value) -> Result<&'v str, LogError> {
     }
 }
 
-fn name(input: &KvInput) -> &'static str {
+fn function_name(input: &KvInput) -> &'static str {
     match input {
         KvInput::Get { .. } => "get",
         KvInput::Put { .. } => "put",
@@ -91,7 +91,7 @@ pub fn write(out: impl Write, history: &[Operation<KvInput, KvOutput>]) -> io::R
     let mut order: Vec<_> = history.iter().collect();
     order.sort_by_key(|operation| (operation.call, operation.ret));
     let mut events = Vec::with_capacity(2 * history.len());
-    for (at, (operation, process)) in order.iter().zip(processes(&order)).enumerate() {
+    for (at, (operation, process)) in order.iter().zip(assign_processes(&order)).enumerate() {
         events.push((operation.call, at, false, process));
         events.push((operation.ret, at, true, process));
     }
@@ -110,7 +110,7 @@ pub fn write(out: impl Write, history: &[Operation<KvInput, KvOutput>]) -> io::R
 /// Returns a process for each operation. A process has only one operation at a
 /// time. So the process of an operation is usually its client. If the client
 /// still has another operation in progress, the operation gets a new process.
-fn processes(order: &[&Operation<KvInput, KvOutput>]) -> Vec<usize> {
+fn assign_processes(order: &[&Operation<KvInput, KvOutput>]) -> Vec<usize> {
     let mut new = order.iter().map(|operation| operation.client + 1).max().unwrap_or(0);
     let mut free_at = BTreeMap::new();
     let process = |operation: &&Operation<KvInput, KvOutput>| {
@@ -136,7 +136,7 @@ fn write_event(
         (true, KvInput::Get { .. }, KvOutput::Nothing) => "info",
         (true, ..) => "ok",
     };
-    let (function, key) = (name(input), input.key());
+    let (function, key) = (function_name(input), input.key());
     write!(out, ":type :{kind}, :f :{function}, :key {key:?}, :value ")?;
     match (input, output) {
         (KvInput::Put { value, .. } | KvInput::Append { value, .. }, _) => {

@@ -1,10 +1,10 @@
-//! Registers with reads, writes and compare-and-set, one for each key.
+//! Interprets a history file as reads, writes and compare-and-sets on one register per key.
 
 use std::collections::BTreeMap;
 
-use super::event::{Function, Kind};
+use super::event::{EventType, Function};
 use super::value::Value;
-use super::{History, LogError, notation};
+use super::{History, LogError, edn};
 use crate::register::{self, RegisterInput, RegisterModel, RegisterOutput};
 use crate::{Model, Operation, partition_by_key};
 
@@ -25,8 +25,7 @@ impl RegisterCall {
     }
 }
 
-/// The model of the registers in one file. A register only compares its values, so the search
-/// works with their numbers.
+/// The model of one file's registers. They only compare values, so values are interned as numbers.
 #[derive(Clone, Debug)]
 pub struct RegistersModel {
     /// The values by their numbers. The first is the initial value.
@@ -47,7 +46,7 @@ impl History<'_> {
         &self,
         initial: &str,
     ) -> Result<(RegistersModel, Vec<Operation<RegisterCall, RegisterOutput>>), LogError> {
-        let Ok((initial, "")) = notation::first_value(initial) else {
+        let Ok((initial, "")) = edn::first_value(initial) else {
             return Err(LogError::new(0, format!("`{initial}` is not one value of EDN")));
         };
         let mut numbers = BTreeMap::from([(&initial, 0)]);
@@ -74,7 +73,7 @@ impl History<'_> {
             let output = end.map_or(RegisterOutput::Unknown, |(end, value)| match input {
                 RegisterInput::Read => RegisterOutput::Value(Some(number(value))),
                 RegisterInput::Write(_) => RegisterOutput::Written,
-                RegisterInput::Cas(..) => RegisterOutput::Swapped(end.kind == Kind::Ok),
+                RegisterInput::Cas(..) => RegisterOutput::Swapped(end.kind == EventType::Ok),
             });
             let key = call.key.map(Value::to_string);
             Ok((RegisterCall { key, input, line: event.line }, output))

@@ -1,4 +1,4 @@
-//! The values of a history, whatever notation its file has.
+//! Represents the EDN and JSON values in a history file.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -8,7 +8,7 @@ use std::fmt;
 pub(super) enum Value<'a> {
     Nil,
     Integer(i64),
-    /// Another number, a keyword with its colon, a symbol, a character or a truth value.
+    /// Any other number, a keyword with its colon, a symbol, a character or a boolean.
     Word(Cow<'a, str>),
     Text(Cow<'a, str>),
     /// A vector or a list.
@@ -22,7 +22,7 @@ pub(super) enum Value<'a> {
 impl<'a> Value<'a> {
     /// Returns the value of a word. Equal numbers get equal values: `12N` is `12`, and `1.50`
     /// is `1.5`. In JSON, `1.0` is `1` too.
-    pub(super) fn of_word(word: &'a str, is_json: bool) -> Value<'a> {
+    pub(super) fn from_word(word: &'a str, is_json: bool) -> Value<'a> {
         if word == if is_json { "null" } else { "nil" } {
             return Value::Nil;
         }

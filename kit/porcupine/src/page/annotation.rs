@@ -1,5 +1,4 @@
-//! Annotations, which show what else happened during the operations of a
-//! history.
+//! Annotations, which show events such as faults on a history's HTML page.
 
 /// An entry of the page that is not an operation, such as a fault, a restart or
 /// a remark.

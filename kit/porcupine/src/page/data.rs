@@ -1,34 +1,32 @@
-//! The data for the page's script. Its names and its structure are those of the
-//! Go program's page. We added verdicts, initial states and the list of omitted
-//! parts.
+//! Builds the JSON data for a history's HTML page. The schema is that of Go's Porcupine, plus
+//! verdicts, initial states and the list of omitted parts.
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 
 use super::{Annotation, Lane, Page};
-use crate::explain::{is_in_nanoseconds, sentence, shortened_of_length};
+use crate::explain::{describe_failure, is_in_nanoseconds, truncated_with_len};
 use crate::{Model, PartitionReport, Verdict};
 
 /// The distance between two successive times on the page's clock. It leaves
 /// room for the script, which moves the ends of some boxes to a point between
 /// two times. It is small enough for JavaScript to represent all times exactly.
-const TICK: usize = 100;
+const TICK_SPACING: usize = 100;
 
-/// When the partial linearizations on the page have this number of operations
-/// in total (about 10 MB), the page leaves out further ones. The page always
-/// shows the longest partial linearization of each partition.
-const MANY_STEPS: usize = 50_000;
+/// Once the partial linearizations total this many operations (about 10 MB), the page omits further
+/// ones. It always shows each partition's longest.
+const MAX_SHOWN_STEPS: usize = 50_000;
 
 /// Everything that the page shows.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-pub(super) struct Data {
+pub(super) struct PageData {
     verdict: &'static str,
     /// Whether times are nanoseconds, which the page shows as seconds.
     seconds: bool,
     partitions: Vec<Partition>,
-    annotations: Vec<Note>,
+    annotations: Vec<AnnotationData>,
     /// Messages about parts that are not shown in full.
     left_out: Vec<String>,
 }
@@ -38,12 +36,12 @@ pub(super) struct Data {
 struct Partition {
     name: Option<String>,
     verdict: &'static str,
-    /// The operation that has no place in any order, if the partition is refuted.
+    /// The first operation that cannot be linearized, if the partition is refuted.
     culprit: Option<usize>,
     /// A sentence about this operation.
     failure: Option<String>,
     /// Indexed by operation number.
-    history: Vec<Element>,
+    history: Vec<OperationData>,
     initial_state: String,
     /// Longest first.
     partial_linearizations: Vec<Vec<Step>>,
@@ -54,7 +52,7 @@ struct Partition {
 
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct Element {
+struct OperationData {
     client_id: usize,
     start: usize,
     /// The time in nanoseconds. This is a string, because JavaScript may not
@@ -76,7 +74,7 @@ struct Step {
 
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct Note {
+struct AnnotationData {
     /// The client, or 0 for a named lane.
     client_id: usize,
     /// The name of the lane, or an empty string for the lane of a client.
@@ -92,20 +90,19 @@ struct Note {
     background_color: String,
 }
 
-impl Data {
-    /// Returns the data of a page.
-    pub(super) fn of<M: Model>(page: &Page<'_, M>) -> Data {
-        let (clock, seconds) = (PageClock::of(page), is_in_nanoseconds(page.history));
-        let mut builder = PageBuilder { page, clock, seconds, steps: 0, dropped: 0, cut: 0 };
+impl PageData {
+    pub(super) fn new<M: Model>(page: &Page<'_, M>) -> PageData {
+        let (clock, seconds) = (PageClock::new(page), is_in_nanoseconds(page.history));
+        let mut builder = PageBuilder { page, clock, seconds, steps: 0, dropped: 0, truncated: 0 };
         let partitions: Vec<_> =
             page.report.partitions.iter().map(|part| builder.partition(part)).collect();
-        let annotations = page.annotations.iter().map(|note| builder.note(note)).collect();
-        let verdict = name(page.report.verdict);
-        Data { verdict, seconds, partitions, annotations, left_out: builder.left_out() }
+        let annotations = page.annotations.iter().map(|note| builder.annotation(note)).collect();
+        let verdict = verdict_name(page.report.verdict);
+        PageData { verdict, seconds, partitions, annotations, left_out: builder.left_out() }
     }
 }
 
-fn name(verdict: Verdict) -> &'static str {
+fn verdict_name(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Ok => "Ok",
         Verdict::Illegal => "Illegal",
@@ -117,17 +114,17 @@ fn name(verdict: Verdict) -> &'static str {
 struct PageClock(Vec<i64>);
 
 impl PageClock {
-    fn of<M: Model>(page: &Page<'_, M>) -> PageClock {
-        let of_operations = page.history.iter().flat_map(|one| [one.call, one.ret]);
-        let of_notes = page.annotations.iter().flat_map(|note| [note.start, note.end]);
-        let mut times: Vec<_> = of_operations.chain(of_notes).collect();
+    fn new<M: Model>(page: &Page<'_, M>) -> PageClock {
+        let op_times = page.history.iter().flat_map(|one| [one.call, one.ret]);
+        let note_times = page.annotations.iter().flat_map(|note| [note.start, note.end]);
+        let mut times: Vec<_> = op_times.chain(note_times).collect();
         times.sort_unstable();
         times.dedup();
         PageClock(times)
     }
 
     fn tick(&self, time: i64) -> usize {
-        TICK * self.0.binary_search(&time).expect("the clock has all times of the page")
+        TICK_SPACING * self.0.binary_search(&time).expect("the clock has all times of the page")
     }
 }
 
@@ -140,13 +137,13 @@ struct PageBuilder<'a, M: Model> {
     steps: usize,
     /// The number of partial linearizations left out.
     dropped: usize,
-    /// The number of shortened texts.
-    cut: usize,
+    /// The number of truncated texts.
+    truncated: usize,
 }
 
 impl<M: Model> PageBuilder<'_, M> {
     fn partition(&mut self, part: &PartitionReport) -> Partition {
-        let history = part.operations.iter().map(|&position| self.element(position)).collect();
+        let history = part.operations.iter().map(|&position| self.operation(position)).collect();
         let numbers: BTreeMap<usize, usize> = part
             .operations
             .iter()
@@ -156,7 +153,7 @@ impl<M: Model> PageBuilder<'_, M> {
         let mut partial_linearizations = Vec::new();
         let mut largest = BTreeMap::new();
         for sequence in &part.partial_linearizations {
-            if self.steps > MANY_STEPS && !partial_linearizations.is_empty() {
+            if self.steps > MAX_SHOWN_STEPS && !partial_linearizations.is_empty() {
                 self.dropped += 1;
                 continue;
             }
@@ -168,15 +165,15 @@ impl<M: Model> PageBuilder<'_, M> {
             partial_linearizations.push(self.replay(sequence, &numbers));
         }
         let initial_state = self.page.model.describe_state(&self.page.model.init());
-        let initial_state = self.shorten(&initial_state);
+        let initial_state = self.truncate(&initial_state);
         let Page { model, history: all, .. } = self.page;
         let first = part.operations.first().map(|&position| &all[position].input);
         let culprit = part.culprit(all);
         Partition {
             name: first.and_then(|input| model.describe_partition(input)),
-            verdict: name(part.verdict),
+            verdict: verdict_name(part.verdict),
             culprit: culprit.map(|position| numbers[&position]),
-            failure: culprit.map(|position| sentence(*model, &all[position], self.seconds)),
+            failure: culprit.map(|position| describe_failure(*model, &all[position], self.seconds)),
             history,
             initial_state,
             partial_linearizations,
@@ -184,16 +181,16 @@ impl<M: Model> PageBuilder<'_, M> {
         }
     }
 
-    fn element(&mut self, position: usize) -> Element {
+    fn operation(&mut self, position: usize) -> OperationData {
         let operation = &self.page.history[position];
         let description = self.page.model.describe_operation(&operation.input, &operation.output);
-        Element {
+        OperationData {
             client_id: operation.client,
             start: self.clock.tick(operation.call),
             original_start: operation.call.to_string(),
             end: self.clock.tick(operation.ret),
             original_end: operation.ret.to_string(),
-            description: self.shorten(&description),
+            description: self.truncate(&description),
         }
     }
 
@@ -215,19 +212,19 @@ impl<M: Model> PageBuilder<'_, M> {
             length += added.chars().count();
             text.push_str(&added);
             state = next;
-            let state_description = self.shorten_of_length(&text, length);
+            let state_description = self.truncate_with_len(&text, length);
             steps.push(Step { index: numbers[position], state_description });
         }
         steps
     }
 
-    fn note(&mut self, note: &Annotation) -> Note {
+    fn annotation(&mut self, note: &Annotation) -> AnnotationData {
         let (client_id, tag) = match &note.lane {
             Lane::Client(client) => (*client, String::new()),
             Lane::Tag(tag) => (0, tag.clone()),
         };
         let end = note.end.max(note.start);
-        Note {
+        AnnotationData {
             client_id,
             tag,
             start: self.clock.tick(note.start),
@@ -242,20 +239,20 @@ impl<M: Model> PageBuilder<'_, M> {
         }
     }
 
-    fn shorten(&mut self, text: &str) -> String {
-        self.shorten_of_length(text, text.chars().count())
+    fn truncate(&mut self, text: &str) -> String {
+        self.truncate_with_len(text, text.chars().count())
     }
 
-    fn shorten_of_length(&mut self, text: &str, length: usize) -> String {
-        let shorter = shortened_of_length(text, length);
-        self.cut += usize::from(shorter.is_some());
+    fn truncate_with_len(&mut self, text: &str, length: usize) -> String {
+        let shorter = truncated_with_len(text, length);
+        self.truncated += usize::from(shorter.is_some());
         shorter.unwrap_or_else(|| text.to_owned())
     }
 
     fn left_out(&self) -> Vec<String> {
         let mut left_out = Vec::new();
-        if self.cut > 0 {
-            left_out.push(format!("long texts shortened in the middle: {}", self.cut));
+        if self.truncated > 0 {
+            left_out.push(format!("long texts shortened in the middle: {}", self.truncated));
         }
         if self.dropped > 0 {
             left_out.push(format!("shorter partial linearizations left out: {}", self.dropped));

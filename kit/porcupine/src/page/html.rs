@@ -1,8 +1,8 @@
-//! Writes the HTML file from the template, the style, the script and the data.
+//! Assembles a history's HTML page from the template, style sheet, script and data.
 
 use std::io::{self, Write};
 
-use super::data::Data;
+use super::data::PageData;
 
 const TEMPLATE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
@@ -15,7 +15,7 @@ const SCRIPT: &str = concat!(
 );
 
 /// Writes the whole file.
-pub(super) fn write(out: &mut impl Write, title: &str, data: &Data) -> io::Result<()> {
+pub(super) fn write(out: &mut impl Write, title: &str, data: &PageData) -> io::Result<()> {
     let json = serde_json::to_string(data).expect("the data has string keys and finite numbers");
     let parts = [
         ("{{title}}", escape_html(title)),
@@ -38,10 +38,8 @@ fn escape_html(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
-/// Escapes JSON for use in a script. Otherwise some characters could end the
-/// script or a line. These characters occur only inside the strings of the JSON
-/// text. In a string, the escape of a character means the same as the
-/// character, so the data stay the same.
+/// Escapes the characters that could end a script element or a line. They occur only inside JSON
+/// strings, where escaping does not change the data.
 fn escape_script(json: &str) -> String {
     let mut escaped = String::with_capacity(json.len());
     for character in json.chars() {

@@ -1,12 +1,11 @@
-//! A model of the service with versions that knows in advance which versions the
-//! history reads.
+//! A versioned key/value model that prunes the search by knowing which versions a history reads.
 
 use std::sync::Arc;
 
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-use super::{VersionedInput, VersionedModel, VersionedOutput, describe, fits};
+use super::{VersionedInput, VersionedModel, VersionedOutput, describe, is_legal};
 use crate::{Limits, Model, Operation, Text, Verdict, check_operations};
 
 /// A faster [`VersionedModel`] for one history. It knows in advance which operations see
@@ -71,13 +70,13 @@ impl ReadAwareVersionedModel {
         check_operations(&Self::of(history), history, limits).verdict
     }
 
-    /// Creates the model for this history. Do not use the model for another history.
+    /// Creates a model that is valid only for this history.
     pub fn of(history: &[Operation<VersionedInput, VersionedOutput>]) -> Self {
         let mut versions: Map<Arc<str>, Map<u64, Facts>> = Map::default();
         for Operation { input, output, .. } in history {
-            let of_key = versions.entry_ref(input.key()).or_default();
+            let by_version = versions.entry_ref(input.key()).or_default();
             if let Some(version) = seen_version(output) {
-                let facts = of_key.entry(version).or_default();
+                let facts = by_version.entry(version).or_default();
                 if let (0, VersionedOutput::Value(value, _)) = (facts.seen, output) {
                     facts.value = value.clone();
                 }
@@ -85,7 +84,7 @@ impl ReadAwareVersionedModel {
             } else if let (VersionedInput::Put { version, .. }, VersionedOutput::Written) =
                 (input, output)
             {
-                of_key.entry(*version).or_default().is_replaced = true;
+                by_version.entry(*version).or_default().is_replaced = true;
             }
         }
         ReadAwareVersionedModel { versions }
@@ -108,15 +107,15 @@ impl Model for ReadAwareVersionedModel {
         output: &VersionedOutput,
     ) -> Option<VersionState> {
         let VersionState { version: current, seen } = *state;
-        let of_key = self.versions.get(input.key())?;
+        let by_version = self.versions.get(input.key())?;
         let unseen = Facts::default();
-        let facts = of_key.get(&current).unwrap_or(&unseen);
-        if !fits(&facts.value, current, input, output) {
+        let facts = by_version.get(&current).unwrap_or(&unseen);
+        if !is_legal(&facts.value, current, input, output) {
             return None;
         }
         match input {
             VersionedInput::Put { value, version, .. } if *version == current => {
-                let next = of_key.get(&(current + 1)).unwrap_or(&unseen);
+                let next = by_version.get(&(current + 1)).unwrap_or(&unseen);
                 let is_in_order = seen == facts.seen
                     && (next.seen == 0 || next.value == *value)
                     && (*output == VersionedOutput::Written || !facts.is_replaced);

@@ -1,14 +1,14 @@
 //! The tests of the checker and of its page, except those that need a browser.
 
-mod cases;
 mod examples;
 mod exhaustive;
-mod files;
+mod history_files;
 mod models;
 mod page;
 mod parallel;
-mod pinned;
+mod pinned_counts;
 mod read_aware;
+mod small_histories;
 #[path = "../support/mod.rs"]
 mod support;
 mod text;

@@ -9,14 +9,14 @@ use porcupine::{
 };
 
 /// The input of a set: a number to add, or `None` to read the whole set.
-type Add = Option<u32>;
+type SetInput = Option<u32>;
 
 /// A set. The output of a read is the content of the set, or `None` if the read
 /// never returned.
 struct SetModel;
 
 impl Model for SetModel {
-    type Input = Add;
+    type Input = SetInput;
     type Output = Option<Vec<u32>>;
     type State = BTreeSet<u32>;
 
@@ -27,7 +27,7 @@ impl Model for SetModel {
     fn step(
         &self,
         state: &BTreeSet<u32>,
-        input: &Add,
+        input: &SetInput,
         output: &Option<Vec<u32>>,
     ) -> Option<BTreeSet<u32>> {
         match (input, output) {
@@ -58,7 +58,7 @@ fn read_of_a_set_may_see_concurrent_additions() {
 
 /// The input of a register that holds several numbers.
 #[derive(Debug)]
-enum SecretiveInput {
+enum SubsetInput {
     /// Store some of these numbers. The register does not report which numbers it
     /// stored.
     PutAny(Vec<u32>),
@@ -70,9 +70,9 @@ enum SecretiveInput {
 
 /// The numbers in the register. If `HASHED` is false, all hashes are equal.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Held<const HASHED: bool>(BTreeSet<u32>);
+struct Contents<const HASHED: bool>(BTreeSet<u32>);
 
-impl<const HASHED: bool> Hash for Held<HASHED> {
+impl<const HASHED: bool> Hash for Contents<HASHED> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         if HASHED {
             self.0.hash(hasher);
@@ -80,34 +80,34 @@ impl<const HASHED: bool> Hash for Held<HASHED> {
     }
 }
 
-struct SecretiveRegister<const HASHED: bool>;
+struct SubsetRegister<const HASHED: bool>;
 
-impl<const HASHED: bool> NondeterministicModel for SecretiveRegister<HASHED> {
-    type Input = SecretiveInput;
+impl<const HASHED: bool> NondeterministicModel for SubsetRegister<HASHED> {
+    type Input = SubsetInput;
     type Output = Vec<u32>;
-    type State = Held<HASHED>;
+    type State = Contents<HASHED>;
 
-    fn init(&self) -> Vec<Held<HASHED>> {
-        vec![Held(BTreeSet::new())]
+    fn init(&self) -> Vec<Contents<HASHED>> {
+        vec![Contents(BTreeSet::new())]
     }
 
     fn step(
         &self,
-        state: &Held<HASHED>,
-        input: &SecretiveInput,
+        state: &Contents<HASHED>,
+        input: &SubsetInput,
         output: &Vec<u32>,
-    ) -> Vec<Held<HASHED>> {
+    ) -> Vec<Contents<HASHED>> {
         let returned: BTreeSet<u32> = output.iter().copied().collect();
         let legal = match input {
-            SecretiveInput::PutAny(numbers) => {
+            SubsetInput::PutAny(numbers) => {
                 let subset = |bits: u32| {
                     let chosen = numbers.iter().enumerate().filter(|&(at, _)| bits >> at & 1 == 1);
-                    Held(chosen.map(|(_, &number)| number).collect())
+                    Contents(chosen.map(|(_, &number)| number).collect())
                 };
                 return (0..1 << numbers.len()).map(subset).collect();
             }
-            SecretiveInput::GetAny => returned.is_subset(&state.0),
-            SecretiveInput::GetAll => returned == state.0,
+            SubsetInput::GetAny => returned.is_subset(&state.0),
+            SubsetInput::GetAll => returned == state.0,
         };
         if legal { vec![state.clone()] } else { Vec::new() }
     }
@@ -122,16 +122,16 @@ fn nondeterministic_model_follows_all_possible_states() {
             Operation { client, input, call, output, ret }
         };
         let history: Vec<_> = [
-            (SecretiveInput::PutAny(vec![1, 2, 3, 4]), vec![]),
-            (SecretiveInput::GetAny, vec![2]),
-            (SecretiveInput::GetAny, vec![1, 4]),
-            (SecretiveInput::GetAll, all.to_vec()),
+            (SubsetInput::PutAny(vec![1, 2, 3, 4]), vec![]),
+            (SubsetInput::GetAny, vec![2]),
+            (SubsetInput::GetAny, vec![1, 4]),
+            (SubsetInput::GetAll, all.to_vec()),
         ]
         .into_iter()
         .enumerate()
         .map(operation)
         .collect();
-        check_operations(&Nondeterministic(SecretiveRegister::<HASHED>), &history, Limits::NONE)
+        check_operations(&Nondeterministic(SubsetRegister::<HASHED>), &history, Limits::NONE)
             .verdict
     }
     assert_eq!(verdict::<true>(&[1, 2, 3]), Verdict::Illegal);

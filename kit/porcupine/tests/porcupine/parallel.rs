@@ -28,9 +28,9 @@ fn verdicts_do_not_depend_on_the_number_of_threads() {
 
 /// A model with a partition for each client. The partition of client 0 is wrong. The steps
 /// of the other partitions are slow, and their searches take years.
-struct OneIsWrong;
+struct OneBadPartition;
 
-impl Model for OneIsWrong {
+impl Model for OneBadPartition {
     type Input = usize;
     type Output = ();
     type State = u64;
@@ -64,11 +64,11 @@ fn a_refutation_and_a_time_limit_end_all_threads() {
     let history: Vec<_> =
         (0..9).flat_map(|client| (0..100_000).map(move |at| operation(client, 2 * at))).collect();
     let start = Instant::now();
-    let report = check_operations_on_all_cores(&OneIsWrong, &history, Limits::NONE, false);
+    let report = check_operations_on_all_cores(&OneBadPartition, &history, Limits::NONE, false);
     assert_eq!(report.verdict, Verdict::Illegal);
     let limits = Limits { time: Some(Duration::from_millis(50)), ..Limits::NONE };
     let right = &history[100_000..];
-    let report = check_operations_on_all_cores(&OneIsWrong, right, limits, false);
+    let report = check_operations_on_all_cores(&OneBadPartition, right, limits, false);
     assert_eq!(report.verdict, Verdict::Unknown);
     assert!(start.elapsed() < Duration::from_secs(30), "the check ignores its limits");
 }

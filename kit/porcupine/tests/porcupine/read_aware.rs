@@ -11,7 +11,7 @@ fn check_read_aware(history: &History) -> Report {
 
 /// Asserts that the read-aware model finds the same verdict as the plain model,
 /// in no more steps. Returns the verdict.
-fn compare(history: &History) -> Verdict {
+fn compare_models(history: &History) -> Verdict {
     let plain = check_operations(&KvModel, history, Limits::NONE);
     let read_aware = check_read_aware(history);
     assert_eq!(read_aware.verdict, plain.verdict, "{history:?}");
@@ -45,13 +45,13 @@ fn random_history(random: &mut Random) -> History {
 fn verdicts_are_those_of_the_plain_model() {
     let mut random = Random::new(1);
     let histories = (0..5_000).map(|_| random_history(&mut random));
-    let linearizable = histories.filter(|history| compare(history) == Verdict::Ok).count();
+    let linearizable = histories.filter(|history| compare_models(history) == Verdict::Ok).count();
     assert!((1_000..4_000).contains(&linearizable), "{linearizable} of 5,000 are linearizable");
 
     for seed in 0..100 {
         for service in [Service::Correct, Service::StaleGet, Service::LostAppend] {
             let plan = Plan { seed, clients: 8, operations: 50, keys: 4, pause: 100, service };
-            compare(&history(plan));
+            compare_models(&history(plan));
         }
     }
 }
@@ -66,7 +66,7 @@ fn unread_state_is_described_as_unread() {
 /// Returns a history in which all clients append at the same time. Then one
 /// client reads the appended pieces in the reverse order, except the pieces of
 /// the first `missing` clients.
-fn crowd(clients: usize, missing: usize) -> History {
+fn contended_history(clients: usize, missing: usize) -> History {
     let append = |client: usize| Operation {
         client,
         input: KvInput::Append { key: "k".into(), value: format!("<{client}>").into() },
@@ -92,7 +92,7 @@ fn crowd(clients: usize, missing: usize) -> History {
 fn overlapping_appends_cost_subsets_instead_of_orders() {
     const CLIENTS: usize = 12;
     for (missing, verdict) in [(0, Verdict::Ok), (1, Verdict::Illegal)] {
-        let history = crowd(CLIENTS, missing);
+        let history = contended_history(CLIENTS, missing);
         let plain = check_operations(&KvModel, &history, Limits::REPLAYABLE);
         assert_eq!(plain.verdict, Verdict::Unknown, "12! orders");
         let read_aware = check_read_aware(&history);

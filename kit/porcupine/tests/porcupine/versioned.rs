@@ -62,7 +62,7 @@ fn verdicts_are_those_of_the_plain_model() {
 /// Returns a history in which all clients put and get at the same time, again and again.
 /// In each round one put succeeds, and each client reads either the version before this
 /// put or the version after it.
-fn crowd(clients: usize, rounds: u64) -> History {
+fn contended_history(clients: usize, rounds: u64) -> History {
     let mut history = Vec::new();
     for round in 0..rounds {
         let value = |version: u64| version.to_string();
@@ -87,11 +87,11 @@ fn crowd(clients: usize, rounds: u64) -> History {
     history
 }
 
-/// Such histories occur when many clients use one key. Most puts fail, and may take
-/// effect at many places in the order.
+/// Such histories occur when many clients use one key. Most puts fail, and can be linearized at
+/// many positions.
 #[test]
 fn overlapping_operations_cost_few_steps() {
-    let history = crowd(20, 100);
+    let history = contended_history(20, 100);
     let plain = check_operations(&VersionedModel, &history, Limits::REPLAYABLE);
     assert_eq!(plain.verdict, Verdict::Unknown);
     let read_aware = check_read_aware(&history);

@@ -1,7 +1,7 @@
-//! Damages files at random, for the property tests of parsers.
+//! Corrupts files at random, for the property tests of parsers.
 
-/// Pieces that mean something to one of the parsers.
-const PIECES: &str = "{ } [ ] ( ) \" \\ \\u # #_ #{ ; : , \n \t \r - . é \u{1b} 0 nil null S \
+/// Tokens that are significant to at least one parser.
+const TOKENS: &str = "{ } [ ] ( ) \" \\ \\u # #_ #{ ; : , \n \t \r - . é \u{1b} 0 nil null S \
                       1e999 4294967296 9223372036854775807 18446744073709551615";
 
 /// A random generator: SplitMix64.
@@ -24,10 +24,10 @@ impl Random {
         &choices[self.below(choices.len() as u64) as usize]
     }
 
-    /// Replaces `count` short parts of a file: by nothing, by a random byte, by a piece, or by
-    /// another part. Or it replaces a number by a piece.
+    /// Applies `count` mutations. Each deletes a short range, replaces it with a random byte, a
+    /// token or a different range, or replaces a number with a token.
     pub(crate) fn damage(&mut self, file: &[u8], count: u64) -> Vec<u8> {
-        let (pieces, mut file) = (Vec::from_iter(PIECES.split(' ')), file.to_vec());
+        let (tokens, mut file) = (Vec::from_iter(TOKENS.split(' ')), file.to_vec());
         for _ in 0..count {
             let [mut part, other] = [4, 60].map(|longest| {
                 let start = self.below(file.len() as u64 + 1) as usize;
@@ -36,13 +36,13 @@ impl Random {
             let new = match self.below(6) {
                 0 => Vec::new(),
                 1 => vec![self.below(256) as u8],
-                2 => self.pick(&pieces).as_bytes().to_vec(),
+                2 => self.pick(&tokens).as_bytes().to_vec(),
                 3 => file[other].to_vec(),
                 _ => {
                     let is_digit = |at: &usize| file[*at].is_ascii_digit();
                     part.start = (part.start..file.len()).find(is_digit).unwrap_or(part.start);
                     part.end = part.start + (part.start..file.len()).take_while(is_digit).count();
-                    self.pick(&pieces[pieces.len() - 9..]).as_bytes().to_vec()
+                    self.pick(&tokens[tokens.len() - 9..]).as_bytes().to_vec()
                 }
             };
             file.splice(part, new);

@@ -41,22 +41,22 @@ pub(crate) enum Service {
 }
 
 /// An operation, and the time at which it takes effect.
-struct Planned {
+struct PlannedOp {
     operation: Operation<KvInput, KvOutput>,
-    effect: i64,
+    effect_time: i64,
 }
 
 /// Returns the history of a plan, in the order of the returns.
 pub(crate) fn history(plan: Plan) -> History {
-    let mut planned = calls(plan);
-    planned.sort_by_key(|one| one.effect);
-    take_effect(&mut planned, plan.service);
+    let mut planned = generate_calls(plan);
+    planned.sort_by_key(|one| one.effect_time);
+    compute_outputs(&mut planned, plan.service);
     let mut history: History = planned.into_iter().map(|one| one.operation).collect();
     history.sort_by_key(|operation| operation.ret);
     history
 }
 
-fn calls(plan: Plan) -> Vec<Planned> {
+fn generate_calls(plan: Plan) -> Vec<PlannedOp> {
     let mut random = Random::new(plan.seed);
     let mut planned = Vec::new();
     for client in 0..plan.clients {
@@ -70,11 +70,11 @@ fn calls(plan: Plan) -> Vec<Planned> {
                 _ => KvInput::Get { key },
             };
             let call = now + 1 + random.below(plan.pause);
-            let effect = call + random.below(50);
-            now = effect + random.below(50);
+            let effect_time = call + random.below(50);
+            now = effect_time + random.below(50);
             let (call, ret) = (call as i64, now as i64);
             let operation = Operation { client, input, call, output: KvOutput::Nothing, ret };
-            planned.push(Planned { operation, effect: effect as i64 });
+            planned.push(PlannedOp { operation, effect_time: effect_time as i64 });
         }
     }
     planned
@@ -84,11 +84,11 @@ fn calls(plan: Plan) -> Vec<Planned> {
 /// service makes one mistake, in the second half of the operations. It makes
 /// the mistake at the first operation where no order of the operations could
 /// explain the wrong output.
-fn take_effect(planned: &mut [Planned], service: Service) {
+fn compute_outputs(planned: &mut [PlannedOp], service: Service) {
     let wrong = (planned.len() / 2..planned.len()).find(|&at| match service {
         Service::Correct => false,
         Service::StaleGet => last_write(planned, at).is_some(),
-        Service::LostAppend => is_missed(planned, at),
+        Service::LostAppend => is_observable_append(planned, at),
     });
     assert_eq!(
         wrong.is_some(),
@@ -98,7 +98,7 @@ fn take_effect(planned: &mut [Planned], service: Service) {
     // The value of each key, and the value before the last write.
     let mut values: BTreeMap<Arc<str>, (String, String)> = BTreeMap::new();
     let mut pool = TextPool::new();
-    for (at, Planned { operation, .. }) in planned.iter_mut().enumerate() {
+    for (at, PlannedOp { operation, .. }) in planned.iter_mut().enumerate() {
         let (value, older) = values.entry(Arc::clone(operation.input.key())).or_default();
         match &operation.input {
             KvInput::Get { key } => {
@@ -118,23 +118,23 @@ fn take_effect(planned: &mut [Planned], service: Service) {
 /// For a get, returns the last write to its key, if the write returned before
 /// the get's call. No value is written twice, so a get that does not see this
 /// write returns a wrong value.
-fn last_write(planned: &[Planned], get: usize) -> Option<&Planned> {
-    let Planned { operation, .. } = &planned[get];
-    let is_write = |one: &&Planned| !matches!(one.operation.input, KvInput::Get { .. });
-    let same_key = |one: &&Planned| one.operation.input.key() == operation.input.key();
+fn last_write(planned: &[PlannedOp], get: usize) -> Option<&PlannedOp> {
+    let PlannedOp { operation, .. } = &planned[get];
+    let is_write = |one: &&PlannedOp| !matches!(one.operation.input, KvInput::Get { .. });
+    let same_key = |one: &&PlannedOp| one.operation.input.key() == operation.input.key();
     let write = planned[..get].iter().filter(same_key).rfind(is_write)?;
     (!is_write(&&planned[get]) && write.operation.ret < operation.call).then_some(write)
 }
 
 /// Returns whether this is an append that a later get must see: no put can have
 /// taken effect between them.
-fn is_missed(planned: &[Planned], append: usize) -> bool {
+fn is_observable_append(planned: &[PlannedOp], append: usize) -> bool {
     let Operation { input, call, ret, .. } = &planned[append].operation;
-    let same_key = |one: &&Planned| one.operation.input.key() == input.key();
+    let same_key = |one: &&PlannedOp| one.operation.input.key() == input.key();
     let get = planned[append..].iter().filter(same_key).find(|one| {
         matches!(one.operation.input, KvInput::Get { .. }) && one.operation.call > *ret
     });
-    let hides = |one: &Planned, get: &Planned| {
+    let hides = |one: &PlannedOp, get: &PlannedOp| {
         matches!(one.operation.input, KvInput::Put { .. })
             && one.operation.ret >= *call
             && one.operation.call <= get.operation.ret

@@ -1,10 +1,9 @@
-//! The list of the calls and returns of one partition, in the order of time.
-//! The search takes operations out of the list and puts them back.
+//! A linked list of one partition's calls and returns, in time order. The linearizability search
+//! removes operations from it, and restores them when it backtracks.
 
 use crate::Operation;
 
-/// The place of the list head. The list is circular, so the head is before the
-/// first entry and after the last entry.
+/// The slot of the sentinel, which precedes the first entry and follows the last.
 const HEAD: u32 = 0;
 
 /// A circular, doubly linked list over an array. An entry that is taken out
@@ -24,7 +23,7 @@ struct Entry {
     next: u32,
     /// For a call, the number of its operation in this partition.
     number: u32,
-    /// For a call, the place of its return; `HEAD` for returns.
+    /// For a call, the slot of its return; `HEAD` for returns.
     ret: u32,
 }
 
@@ -60,15 +59,15 @@ impl Entries {
         let mut entries = vec![Entry::default(); size as usize];
         let mut calls = vec![HEAD; positions.len()];
         let mut order = Vec::with_capacity(positions.len());
-        for (place, &(_, is_return, index)) in (1..size).zip(&times) {
-            let entry = &mut entries[place as usize];
-            entry.previous = place - 1;
-            entry.next = (place + 1) % size;
+        for (slot, &(_, is_return, index)) in (1..size).zip(&times) {
+            let entry = &mut entries[slot as usize];
+            entry.previous = slot - 1;
+            entry.next = (slot + 1) % size;
             if is_return {
-                entries[calls[index] as usize].ret = place;
+                entries[calls[index] as usize].ret = slot;
             } else {
                 entry.number = order.len() as u32;
-                calls[index] = place;
+                calls[index] = slot;
                 order.push(positions[index]);
             }
         }
@@ -82,36 +81,35 @@ impl Entries {
         self.first() == HEAD
     }
 
-    /// Returns the first place.
+    /// Returns the first entry's slot.
     #[inline]
     pub(crate) fn first(&self) -> u32 {
         self.entries[HEAD as usize].next
     }
 
-    /// Returns the place after `place`. There is always an entry after a call,
-    /// because the call's return comes later.
+    /// Returns the next entry's slot. A call always has a successor, because its return follows.
     #[inline]
-    pub(crate) fn after(&self, place: u32) -> u32 {
-        self.entries[place as usize].next
+    pub(crate) fn after(&self, slot: u32) -> u32 {
+        self.entries[slot as usize].next
     }
 
-    /// Returns the place of the return of the operation called at `call`.
+    /// Returns the slot of the return that matches `call`.
     #[inline]
     pub(crate) fn return_of(&self, call: u32) -> u32 {
         self.entries[call as usize].ret
     }
 
-    /// Returns the kind of the entry at `place`.
+    /// Returns the kind of the entry at `slot`.
     #[inline]
-    pub(crate) fn at(&self, place: u32) -> EntryKind {
-        let entry = self.entries[place as usize];
+    pub(crate) fn kind(&self, slot: u32) -> EntryKind {
+        let entry = self.entries[slot as usize];
         if entry.ret == HEAD { EntryKind::Return } else { EntryKind::Call(entry.number as usize) }
     }
 
-    /// Returns the number of the operation called at `place`.
+    /// Returns the number of the operation called at `slot`.
     #[inline]
-    pub(crate) fn number(&self, place: u32) -> usize {
-        self.entries[place as usize].number as usize
+    pub(crate) fn number(&self, slot: u32) -> usize {
+        self.entries[slot as usize].number as usize
     }
 
     /// Returns the position of operation `number` in the history.
@@ -122,7 +120,7 @@ impl Entries {
 
     /// Takes the operation called at `call` out of the list.
     #[inline]
-    pub(crate) fn lift(&mut self, call: u32) {
+    pub(crate) fn remove(&mut self, call: u32) {
         self.unlink(call);
         self.unlink(self.entries[call as usize].ret);
     }
@@ -130,22 +128,22 @@ impl Entries {
     /// Puts the operation called at `call` back. The caller must put operations
     /// back in the reverse order in which it took them out.
     #[inline]
-    pub(crate) fn unlift(&mut self, call: u32) {
+    pub(crate) fn restore(&mut self, call: u32) {
         self.relink(self.entries[call as usize].ret);
         self.relink(call);
     }
 
     #[inline]
-    fn unlink(&mut self, place: u32) {
-        let Entry { previous, next, .. } = self.entries[place as usize];
+    fn unlink(&mut self, slot: u32) {
+        let Entry { previous, next, .. } = self.entries[slot as usize];
         self.entries[previous as usize].next = next;
         self.entries[next as usize].previous = previous;
     }
 
     #[inline]
-    fn relink(&mut self, place: u32) {
-        let Entry { previous, next, .. } = self.entries[place as usize];
-        self.entries[previous as usize].next = place;
-        self.entries[next as usize].previous = place;
+    fn relink(&mut self, slot: u32) {
+        let Entry { previous, next, .. } = self.entries[slot as usize];
+        self.entries[previous as usize].next = slot;
+        self.entries[next as usize].previous = slot;
     }
 }

@@ -1,30 +1,29 @@
-//! Parses EDN and JSON. JSON is nearly a part of EDN, so one parser reads both. It also accepts
-//! what Clojure prints beyond EDN, because Jepsen's errors contain such values.
+//! Parses EDN and JSON. JSON is nearly a subset of EDN, so one parser reads both. It also accepts
+//! Clojure's printed forms beyond EDN, because Jepsen's errors contain them.
 
 use std::borrow::Cow;
 
 use super::LogError;
 use super::value::Value;
 
-/// The deepest nesting of values. Without a limit, a file could overflow the stack.
-const DEEPEST: usize = 100;
+/// Limits the nesting of values, so that a file cannot overflow the stack.
+const MAX_DEPTH: usize = 100;
 
 /// The entries of a map, in the order of the file.
 pub(super) type Entries<'a> = Vec<(Value<'a>, Value<'a>)>;
 
-/// An error, with the position of its cause in bytes.
+/// An error includes the byte offset of its cause.
 type Parsed<T> = Result<T, (usize, String)>;
 
 /// Returns whether a file begins as EDN or JSON does. A log may begin with a bracket too.
-pub(super) fn begins(text: &str) -> bool {
+pub(super) fn is_edn_or_json(text: &str) -> bool {
     let mut parser = Parser::new(text);
     parser.skip_openers();
     matches!(parser.rest().as_bytes(), [] | [b'{' | b']' | b')', ..] | [b'#', b'A'..=b'z', ..])
 }
 
-/// Calls `each` with the line and the entries of every map at the top of a file, or in a list
-/// at the top.
-pub(super) fn maps<'a>(
+/// Calls `each` with the line and entries of every top-level map, or map in a top-level list.
+pub(super) fn for_each_map<'a>(
     text: &'a str,
     mut each: impl FnMut(usize, Entries<'a>) -> Result<(), String>,
 ) -> Result<(), LogError> {
@@ -34,30 +33,31 @@ pub(super) fn maps<'a>(
         parser.rest().strip_prefix('{').is_some_and(|map| map.trim_start().starts_with('"'));
     let mut parser = Parser { is_json, ..Parser::new(text) };
     let (mut line, mut counted) = (1, 0);
-    let parsed = parser.top(&mut |start, entries| {
-        line += line_ends(&text[counted..start]);
+    let parsed = parser.parse_file(&mut |start, entries| {
+        line += count_newlines(&text[counted..start]);
         counted = start;
         each(line, entries).map_err(|what| (start, what))
     });
     parsed.map_err(|error| {
-        // A string that lacks its quote ends at the next string, and then the trouble begins.
-        let (at, what) = parser.long_string.map_or(error, |start| (start, NO_QUOTE.to_owned()));
-        LogError::new(1 + line_ends(&text[..at]), what)
+        // An unterminated string runs into the next one, so the error surfaces only after it.
+        let (at, what) =
+            parser.multiline.map_or(error, |start| (start, UNCLOSED_STRING.to_owned()));
+        LogError::new(1 + count_newlines(&text[..at]), what)
     })
 }
 
-/// Parses the value of EDN with which a text begins. Also returns the rest of the text.
+/// Parses the EDN value at the start of a text, and returns it with the rest.
 pub(super) fn first_value(text: &str) -> Result<(Value<'_>, &str), String> {
     let mut parser = Parser::new(text);
     let value = parser.value().map_err(|(_, what)| what)?;
     Ok((value, parser.rest().trim()))
 }
 
-fn line_ends(text: &str) -> usize {
+fn count_newlines(text: &str) -> usize {
     text.bytes().filter(|&byte| byte == b'\n').count()
 }
 
-const NO_QUOTE: &str = "a string has no closing quote";
+const UNCLOSED_STRING: &str = "a string has no closing quote";
 
 struct Parser<'a> {
     text: &'a str,
@@ -66,12 +66,12 @@ struct Parser<'a> {
     is_json: bool,
     depth: usize,
     /// The start of the first string in the current map that contains a line end.
-    long_string: Option<usize>,
+    multiline: Option<usize>,
 }
 
 impl<'a> Parser<'a> {
     fn new(text: &'a str) -> Self {
-        Parser { text, at: 0, is_json: false, depth: 0, long_string: None }
+        Parser { text, at: 0, is_json: false, depth: 0, multiline: None }
     }
 
     fn rest(&self) -> &'a str {
@@ -101,7 +101,7 @@ impl<'a> Parser<'a> {
 
     /// Skips the tags in front of a value, and the values that `#_` discards. Returns the next
     /// byte.
-    fn next(&mut self) -> Parsed<Option<u8>> {
+    fn skip_tags(&mut self) -> Parsed<Option<u8>> {
         while self.peek() == Some(b'#') {
             match self.rest().as_bytes().get(1) {
                 Some(b'_') => {
@@ -116,15 +116,15 @@ impl<'a> Parser<'a> {
     }
 
     /// Reads the whole file. It keeps only one map at a time, because errors can be large.
-    fn top(&mut self, each: &mut dyn FnMut(usize, Entries<'a>) -> Parsed<()>) -> Parsed<()> {
+    fn parse_file(&mut self, each: &mut dyn FnMut(usize, Entries<'a>) -> Parsed<()>) -> Parsed<()> {
         let mut list = None;
-        while let Some(byte) = self.next()? {
+        while let Some(byte) = self.skip_tags()? {
             let start = self.at;
             match (byte, list) {
                 (b'{', _) => {
                     let entries = self.entries()?;
-                    let long_string = self.long_string.take();
-                    each(start, entries).inspect_err(|_| self.long_string = long_string)?;
+                    let multiline = self.multiline.take();
+                    each(start, entries).inspect_err(|_| self.multiline = multiline)?;
                 }
                 (b'[' | b'(', None) => (list, self.at) = (Some(start), start + 1),
                 (_, Some(open)) if byte == self.closer(open) => (list, self.at) = (None, start + 1),
@@ -149,11 +149,11 @@ impl<'a> Parser<'a> {
     }
 
     fn value(&mut self) -> Parsed<Value<'a>> {
-        if self.depth == DEEPEST {
-            return Err((self.at, format!("values are nested more than {DEEPEST} deep")));
+        if self.depth == MAX_DEPTH {
+            return Err((self.at, format!("values are nested more than {MAX_DEPTH} deep")));
         }
         self.depth += 1;
-        self.next()?;
+        self.skip_tags()?;
         let value = match self.rest().as_bytes() {
             [] => return Err((self.text.trim_end().len(), "a value is missing".to_owned())),
             [closer @ (b']' | b')' | b'}'), ..] => {
@@ -169,9 +169,9 @@ impl<'a> Parser<'a> {
                 self.at += 1;
                 Value::Set(sorted(self.elements()?))
             }
-            [b'#', b'"', ..] => Value::Word(self.up_to(b'"')?.into()),
-            [b'#', b'<', ..] => Value::Word(self.up_to(b'>')?.into()),
-            _ => Value::of_word(self.word(), self.is_json),
+            [b'#', b'"', ..] => Value::Word(self.read_until(b'"')?.into()),
+            [b'#', b'<', ..] => Value::Word(self.read_until(b'>')?.into()),
+            _ => Value::from_word(self.word(), self.is_json),
         };
         self.depth -= 1;
         Ok(value)
@@ -182,7 +182,7 @@ impl<'a> Parser<'a> {
         let (open, mut elements) = (self.at, Vec::new());
         self.at += 1;
         loop {
-            match self.next()? {
+            match self.skip_tags()? {
                 Some(byte) if byte == self.closer(open) => break,
                 None | Some(b']' | b')' | b'}') => return Err(self.unclosed(open)),
                 Some(_) => elements.push(self.value()?),
@@ -214,8 +214,8 @@ impl<'a> Parser<'a> {
         &rest[..length]
     }
 
-    /// Reads a regular expression or an object of Java, which have two bytes in front.
-    fn up_to(&mut self, last: u8) -> Parsed<&'a str> {
+    /// Reads a regular expression or Java object, which has a two-byte prefix.
+    fn read_until(&mut self, last: u8) -> Parsed<&'a str> {
         let (rest, mut end) = (self.rest(), 2);
         loop {
             match rest.as_bytes().get(end) {
@@ -234,14 +234,14 @@ impl<'a> Parser<'a> {
         loop {
             let rest = self.rest();
             let end = rest.bytes().position(|byte| matches!(byte, b'"' | b'\\' | b'\n'));
-            let end = end.ok_or_else(|| (start, NO_QUOTE.to_owned()))?;
+            let end = end.ok_or_else(|| (start, UNCLOSED_STRING.to_owned()))?;
             self.at += end + 1;
             let next = match rest.as_bytes()[end] {
                 b'"' if text.is_empty() => return Ok(rest[..end].into()),
                 b'"' => return Ok((text + &rest[..end]).into()),
-                b'\\' => self.escaped().map_err(|what| (self.at, what))?,
+                b'\\' => self.escape_sequence().map_err(|what| (self.at, what))?,
                 _ => {
-                    self.long_string.get_or_insert(start);
+                    self.multiline.get_or_insert(start);
                     '\n'
                 }
             };
@@ -251,8 +251,8 @@ impl<'a> Parser<'a> {
     }
 
     /// Reads an escape of Clojure, of JSON or of Rust's `{:?}`, after its backslash.
-    fn escaped(&mut self) -> Result<char, String> {
-        let escape = self.rest().chars().next().ok_or(NO_QUOTE)?;
+    fn escape_sequence(&mut self) -> Result<char, String> {
+        let escape = self.rest().chars().next().ok_or(UNCLOSED_STRING)?;
         self.at += escape.len_utf8();
         Ok(match escape {
             'n' => '\n',
@@ -262,13 +262,13 @@ impl<'a> Parser<'a> {
             'f' => '\x0c',
             '0' => '\0',
             '"' | '\\' | '\'' | '/' => escape,
-            'u' => self.character().ok_or("an escape with `\\u` is not a character")?,
+            'u' => self.unicode_escape().ok_or("an escape with `\\u` is not a character")?,
             _ => return Err(format!("unknown escape `\\{escape}`")),
         })
     }
 
-    /// Reads `{e9}`, `00e9`, or both halves of a character in UTF-16.
-    fn character(&mut self) -> Option<char> {
+    /// Reads `{e9}`, `00e9`, or a UTF-16 surrogate pair.
+    fn unicode_escape(&mut self) -> Option<char> {
         let rest = self.rest();
         if let Some(braced) = rest.strip_prefix('{') {
             let (digits, _) = braced.split_once('}')?;

@@ -1,23 +1,23 @@
-//! Keeps the order of a client's operations if one returns at the time of the next one's call.
+//! Preserves each client's operation order when a return and the next call have the same timestamp.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{Model, Operation};
 
-/// A model for one history, which keeps the order of each client.
+/// Wraps a model to enforce each client's program order in one history.
 ///
-/// The checker takes two operations as concurrent if one returns at the time of the other's call.
-/// For the operations of one client, this hides violations in a log with a coarse clock. Other times
-/// cannot always express the order: if two clients each return and call at one time, any times
-/// would also order two operations of different clients. So this model refuses an operation before
-/// its predecessor in the same partition. The list must have each client's operations in order.
+/// The checker treats two operations as concurrent if one returns at the time of the other's call.
+/// Within one client, this hides violations in a log with a coarse clock. Adjusting timestamps is
+/// not enough: if two clients each return and call at the same time, it would also order operations
+/// across clients. So this model rejects an operation until its predecessor in the same partition
+/// has taken effect. The history must list each client's operations in order.
 ///
 /// The inputs are the positions of the operations, so a report also fits the original history.
 #[derive(Debug)]
 pub struct InOrder<'a, M: Model> {
     model: &'a M,
     history: &'a [Operation<M::Input, M::Output>],
-    /// For an operation, the one of its client that returns at the time of its call.
+    /// Maps an operation to the same client's operation that returns at the time of its call.
     predecessors: BTreeMap<usize, usize>,
     /// The operations that are predecessors.
     awaited: BTreeSet<usize>,

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 ///
 /// No step copies the stack. All stacks form a tree, in which a stack is a node. A level learns
 /// of the stacks above it when these are popped.
-pub(crate) struct Longest {
+pub(crate) struct LongestTracker {
     /// Each pushed operation, and the node below it. Node 0 is the empty stack.
     nodes: Vec<(u32, u32)>,
     /// For each level, its node and the longest stack that is known to begin with it.
@@ -33,10 +33,10 @@ impl Stack {
     }
 }
 
-impl Longest {
+impl LongestTracker {
     /// Creates an empty record for operations 0 to `operations` - 1.
-    pub(crate) fn new(operations: usize) -> Longest {
-        Longest { nodes: vec![(0, 0)], stack: Vec::new(), best: vec![Stack::default(); operations] }
+    pub(crate) fn new(operations: usize) -> Self {
+        Self { nodes: vec![(0, 0)], stack: Vec::new(), best: vec![Stack::default(); operations] }
     }
 
     /// Pushes an operation.

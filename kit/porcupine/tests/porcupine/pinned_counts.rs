@@ -19,13 +19,13 @@ fn counts(plan: Plan) -> (Verdict, u64, u64, usize) {
 
 /// A plan with many clients and few keys, so that the search has to backtrack
 /// often.
-const CROWD: Plan = Plan { clients: 18, operations: 20, keys: 3, pause: 10, ..PLAN };
+const CONTENDED: Plan = Plan { clients: 18, operations: 20, keys: 3, pause: 10, ..PLAN };
 
 #[test]
 fn counts_of_correct_services_are_pinned() {
     assert_eq!(counts(Plan { clients: 1, ..PLAN }), (Verdict::Ok, 50, 50, 17));
     assert_eq!(counts(PLAN), (Verdict::Ok, 548, 469, 106));
-    assert_eq!(counts(CROWD), (Verdict::Ok, 133694, 30053, 135));
+    assert_eq!(counts(CONTENDED), (Verdict::Ok, 133694, 30053, 135));
 }
 
 #[test]
@@ -33,8 +33,8 @@ fn counts_of_broken_services_are_pinned() {
     let broken = |service, plan| counts(Plan { service, ..plan });
     assert_eq!(broken(Service::StaleGet, PLAN), (Verdict::Illegal, 673, 489, 101));
     assert_eq!(broken(Service::LostAppend, PLAN), (Verdict::Illegal, 617, 462, 101));
-    assert_eq!(broken(Service::StaleGet, CROWD), (Verdict::Illegal, 162890, 37850, 135));
-    assert_eq!(broken(Service::LostAppend, CROWD), (Verdict::Illegal, 152506, 33303, 116));
+    assert_eq!(broken(Service::StaleGet, CONTENDED), (Verdict::Illegal, 162890, 37850, 135));
+    assert_eq!(broken(Service::LostAppend, CONTENDED), (Verdict::Illegal, 152506, 33303, 116));
 }
 
 /// Partitions are only an optimization. Without partitions the verdict is the

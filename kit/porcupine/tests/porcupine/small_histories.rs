@@ -1,4 +1,4 @@
-//! Small histories with a known verdict.
+//! Tests the checker's verdicts and limits on small histories.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Tests of the reader of histories.
+//! Tests the parsing of history files.
 
 use porcupine::log::{self, History, LogError};
 use porcupine::register::{RegisterInput, RegisterOutput};
@@ -153,7 +153,7 @@ fn only_the_operations_of_one_client_keep_their_order_at_equal_times() {
     }
 }
 
-/// Only the lines of 2014 say that a failed compare-and-set has found another value.
+/// Only in Jepsen's 2014 logs does a failed compare-and-set imply a different value.
 #[test]
 fn a_failed_operation_never_happened() {
     for (prefix, error, expected) in [
@@ -168,7 +168,7 @@ fn a_failed_operation_never_happened() {
 }
 
 #[test]
-fn the_reader_of_numbers_returns_the_numbers_of_the_file() {
+fn jepsen_reader_preserves_integer_values() {
     let (operations, _) = log::jepsen::read(&edn("read nil; cas [7 0]; read nil -> 0")).unwrap();
     let found = operations.iter().map(|operation| (operation.input, operation.output));
     assert!(found.eq([

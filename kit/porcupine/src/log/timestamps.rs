@@ -1,38 +1,38 @@
-//! Finds the time of each event.
+//! Assigns a timestamp to each event of a history file.
 
 use super::LogError;
 use super::event::Event;
 use super::value::Value;
 
-/// Returns the time of each event: its `:time` if all have a whole number there, otherwise
-/// its line. Events in one line get the next numbers.
-pub(super) fn of(events: &[Event]) -> Result<Vec<i64>, LogError> {
+/// Returns each event's `:time` if all are integers, and otherwise its line number. Events on the
+/// same line get consecutive numbers.
+pub(super) fn assign(events: &[Event]) -> Result<Vec<i64>, LogError> {
     if let Some(times) = events.iter().map(|event| event.time.integer()).collect() {
         return Ok(times);
     }
     let is_unknown = |event: &&Event| {
-        event.time != Value::Nil && number(event).is_none() && date(event).is_none()
+        event.time != Value::Nil && numeric_time(event).is_none() && date(event).is_none()
     };
     if let Some(event) = events.iter().find(is_unknown) {
         return Err(event.error(format!("the :time {} is not a number or a date", event.time)));
     }
-    let backwards = first_step_back(events, number).or_else(|| first_step_back(events, date));
+    let backwards = first_decrease(events, numeric_time).or_else(|| first_decrease(events, date));
     if let Some(event) = backwards {
         let what = "the :time goes backwards: sort the events, or give each a whole number";
         return Err(event.error(what.to_owned()));
     }
-    if let Some(event) = first_step_back(events, |event| event.index) {
+    if let Some(event) = first_decrease(events, |event| event.index) {
         return Err(event.error("the :index goes backwards: sort the events".to_owned()));
     }
-    let mut place = 0;
+    let mut time = 0;
     let next = |event: &Event| {
-        place = i64::max(place + 1, event.line as i64);
-        place
+        time = i64::max(time + 1, event.line as i64);
+        time
     };
     Ok(events.iter().map(next).collect())
 }
 
-fn number(event: &Event) -> Option<f64> {
+fn numeric_time(event: &Event) -> Option<f64> {
     let whole = event.time.integer().map(|time| time as f64);
     whole.or_else(|| event.time.name()?.parse().ok()).filter(|time| time.is_finite())
 }
@@ -46,7 +46,7 @@ fn date<'e>(event: &'e Event) -> Option<&'e str> {
 }
 
 /// Returns the first event whose measure is less than the measure before it.
-fn first_step_back<'e, 'a, T: PartialOrd>(
+fn first_decrease<'e, 'a, T: PartialOrd>(
     events: &'e [Event<'a>],
     measure: impl Fn(&'e Event<'a>) -> Option<T>,
 ) -> Option<&'e Event<'a>> {
