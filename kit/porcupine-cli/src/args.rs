@@ -1,4 +1,4 @@
-//! The command line.
+//! Parses and validates the command line of `porcupine`.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -41,7 +41,7 @@ pub(crate) struct Args {
 
     /// Model of the histories: register or kv [default: detected from the operations
     /// of each file]
-    #[arg(long, value_parser = model)]
+    #[arg(long, value_parser = parse_model)]
     pub(crate) model: Option<ModelName>,
 
     /// The value of every register before the first write, in EDN: 0, or '"text"'
@@ -50,7 +50,7 @@ pub(crate) struct Args {
 
     /// Fields of the events that do not matter, such as zone,attempt. An unknown field is an
     /// error, because it may hold a key or a result
-    #[arg(long, value_name = "FIELDS", value_delimiter = ',', value_parser = field)]
+    #[arg(long, value_name = "FIELDS", value_delimiter = ',', value_parser = parse_field)]
     pub(crate) ignore: Vec<String>,
 
     /// Take all operations as those of one register, even if its values look like [key value]
@@ -94,14 +94,13 @@ pub(crate) struct Args {
 }
 
 impl Args {
-    /// Returns the arguments of the process. Invalid arguments end the process
-    /// with one line on the standard error and status 2.
-    pub(crate) fn of_process() -> Args {
-        arguments::parse_checked(std::env::args_os(), 2, Args::checked)
+    /// Parses the process's arguments. If they are invalid, prints one line and exits with 2.
+    pub(crate) fn from_env() -> Args {
+        arguments::parse_checked(std::env::args_os(), 2, Args::validate)
     }
 
     /// Rejects arguments that contradict each other.
-    fn checked(self) -> Result<Args, clap::Error> {
+    fn validate(self) -> Result<Args, clap::Error> {
         if self.page.is_some() && self.files.len() > 1 {
             let message = "--page shows one history: name one file";
             return Err(Args::command().error(ErrorKind::ArgumentConflict, message));
@@ -113,9 +112,8 @@ impl Args {
             let message = "--page is a symbolic link: name the file itself";
             return Err(Args::command().error(ErrorKind::ArgumentConflict, message));
         }
-        // Compare the files, not the paths, because two paths may lead to the
-        // same file. If the file of the page does not exist yet, it cannot be
-        // the history, so an error here means false.
+        // Compare files, because two paths may name the same one. An error counts as false: a page
+        // that does not exist yet cannot be the history.
         if let ([file], Some(page)) = (self.files.as_slice(), &self.page)
             && same_file::is_same_file(file, page).unwrap_or(false)
         {
@@ -125,9 +123,8 @@ impl Args {
         Ok(self)
     }
 
-    /// Returns whether the check continues after it finds a partition that is
-    /// not linearizable. A page shows all partitions, so its check has to
-    /// continue.
+    /// Returns whether to continue after a partition that is not linearizable. A page needs this,
+    /// because it shows all partitions.
     pub(crate) fn is_full(&self) -> bool {
         self.full || self.page.is_some()
     }
@@ -144,14 +141,14 @@ impl Args {
     }
 }
 
-fn field(text: &str) -> Result<String, String> {
+fn parse_field(text: &str) -> Result<String, String> {
     match text.trim_start_matches(':') {
         "process" | "type" | "f" | "key" | "value" => Err("this field always matters".into()),
         name => Ok(name.to_owned()),
     }
 }
 
-fn model(text: &str) -> Result<ModelName, String> {
+fn parse_model(text: &str) -> Result<ModelName, String> {
     match text {
         "register" => Ok(ModelName::Register),
         "kv" => Ok(ModelName::Kv),

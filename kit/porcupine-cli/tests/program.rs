@@ -1,5 +1,4 @@
-//! Tests of the program's output, its exit status, and its messages about
-//! invalid input.
+//! Tests the `porcupine` binary's output, exit status and error messages.
 
 #[path = "../../porcupine/tests/support/mod.rs"]
 mod support;
@@ -55,8 +54,7 @@ impl TestDir {
         command.current_dir(self.dir.path()).args(arguments).output().expect("the program starts")
     }
 
-    /// Returns the standard output of a run that ends with `status` and prints
-    /// nothing to the standard error.
+    /// Returns stdout, after asserting the exit status and that stderr is empty.
     fn stdout(&self, arguments: &[&str], status: i32) -> String {
         let output = self.run(arguments);
         assert_eq!(text(output.stderr), "");
@@ -64,8 +62,7 @@ impl TestDir {
         text(output.stdout)
     }
 
-    /// Runs the program with the given outputs. Returns the exit status, and
-    /// the standard error if it is piped.
+    /// Runs the binary with the given outputs. Returns its exit status, and stderr if piped.
     #[cfg(target_os = "linux")]
     fn run_to(&self, stdout: Stdio, stderr: Stdio, arguments: &[&str]) -> (Option<i32>, String) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_porcupine"));
@@ -75,8 +72,7 @@ impl TestDir {
         (output.status.code(), text(output.stderr))
     }
 
-    /// Runs the program on input that it rejects. Returns the line that it
-    /// prints, without the line end.
+    /// Runs the binary on invalid input, and returns its one-line error message.
     fn error(&self, arguments: &[&str]) -> String {
         let output = self.run(arguments);
         assert_eq!(output.status.code(), Some(2));
@@ -258,7 +254,7 @@ INFO  jepsen.util - 0 :ok :read FOUND
 }
 
 /// Two registers in Jepsen's own format. `FOUND` is what the last read of register 7 returns.
-const EDN: &str = "\
+const EDN_HISTORY: &str = "\
 {:type :invoke, :f :write, :value [7 1], :process 0, :time 10, :index 0}
 {:type :invoke, :f :write, :value [8 2], :process 1, :time 11, :index 1}
 {:type :info, :f :start, :value nil, :process :nemesis, :time 12, :index 2}
@@ -273,7 +269,7 @@ const EDN: &str = "\
 #[test]
 fn histories_of_jepsen_are_checked() {
     for (found, status) in [("1", 0), ("5", 0), ("2", 1), ("nil", 1)] {
-        let lines = EDN.replace("FOUND", found);
+        let lines = EDN_HISTORY.replace("FOUND", found);
         let tagged = lines.replace('{', "#jepsen.history.Op{");
         for history in [format!("[{lines}]"), tagged, lines] {
             let output = TestDir::new(&history).run(&["history"]);
@@ -319,7 +315,7 @@ fn invalid_history_of_jepsen_is_reported() {
 
 #[test]
 fn unknown_field_is_an_error_unless_it_is_ignored() {
-    let dir = TestDir::new(&EDN.replace("FOUND", "2").replace(":index", ":zone 1 :try"));
+    let dir = TestDir::new(&EDN_HISTORY.replace("FOUND", "2").replace(":index", ":zone 1 :try"));
     let error = dir.error(&["history"]);
     assert!(error.contains("; unknown fields: :try :zone; "), "{error}");
     assert!(dir.error(&["--ignore", "try", "history"]).contains("fields: :zone; "));
@@ -371,8 +367,8 @@ fn equal_times_order_only_the_operations_of_one_client() {
 }
 
 #[test]
-fn history_is_read_as_people_save_it() {
-    let history = EDN.replace("FOUND", "2").replace(":ok", "\x1b[32m:ok\x1b[0m");
+fn utf16_colours_and_log_prefixes_are_accepted() {
+    let history = EDN_HISTORY.replace("FOUND", "2").replace(":ok", "\x1b[32m:ok\x1b[0m");
     let lines = history.lines().map(|line| format!("jepsen-1  | 2024-01-31T23:59:59Z {line}\r\n"));
     let bytes = Vec::from_iter(String::from_iter(lines).encode_utf16().flat_map(u16::to_le_bytes));
     let dir = TestDir::new("");
@@ -420,8 +416,7 @@ fn message_about_a_long_line_is_short() {
     assert!(TestDir::new(&line).error(&["history"]).len() < 300);
 }
 
-/// The program accepts the line ends and byte order marks of all editors. For a
-/// file without operations it does not write a page.
+/// Also checks that a file without operations produces no page.
 #[test]
 fn line_ends_and_byte_order_marks_are_accepted() {
     let windows = TestDir::new(&format!("\u{feff}{}", STALE_READ.replace('\n', "\r\n")));

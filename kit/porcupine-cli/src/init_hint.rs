@@ -1,4 +1,4 @@
-//! Finds signs that a history which is not linearizable has begun with another value.
+//! Suggests `--init` when a wrong initial value may explain why a history is not linearizable.
 
 use std::collections::BTreeMap;
 
@@ -12,8 +12,8 @@ pub(crate) fn for_registers(
     model: &RegistersModel,
     history: &[Operation<RegisterCall, RegisterOutput>],
 ) -> Option<String> {
-    let value =
-        unwritten(model, history, model.init(), |call, output| match (call.input(), *output) {
+    let value = find_unwritten(model, history, model.init(), |call, output| {
+        match (call.input(), *output) {
             (RegisterInput::Read, RegisterOutput::Value(value)) => (value, None),
             (RegisterInput::Cas(from, to), RegisterOutput::Swapped(true)) => (Some(from), Some(to)),
             (
@@ -22,8 +22,9 @@ pub(crate) fn for_registers(
             )
             | (RegisterInput::Write(value), _) => (None, Some(value)),
             _ => (None, None),
-        })?;
-    Some(advice(model.value(value)?, "--init"))
+        }
+    })?;
+    Some(format_hint(model.value(value)?, "--init"))
 }
 
 pub(crate) fn for_kv(history: &[Operation<KvInput, KvOutput>]) -> Option<String> {
@@ -31,16 +32,17 @@ pub(crate) fn for_kv(history: &[Operation<KvInput, KvOutput>]) -> Option<String>
     if history.iter().any(|operation| matches!(operation.input, KvInput::Append { .. })) {
         return None;
     }
-    let value =
-        unwritten(&KvModel, history, Some(String::new()), |input, output| match (input, output) {
+    let value = find_unwritten(&KvModel, history, Some(String::new()), |input, output| {
+        match (input, output) {
             (KvInput::Put { value, .. }, _) => (None, Some(value.to_string())),
             (_, KvOutput::Value(value)) => (Some(value.to_string()), None),
             _ => (None, None),
-        })?;
-    Some(advice(&format!("{value:?}"), "--model register --init"))
+        }
+    })?;
+    Some(format_hint(&format!("{value:?}"), "--model register --init"))
 }
 
-fn advice(value: &str, options: &str) -> String {
+fn format_hint(value: &str, options: &str) -> String {
     format!(
         "{} was found before anybody wrote it; if it is the initial value, pass {options} {}",
         escaped(value),
@@ -48,9 +50,9 @@ fn advice(value: &str, options: &str) -> String {
     )
 }
 
-/// Returns a value that was found before any write to its key had returned, and before any write
-/// of this value had begun. `effect` returns what an operation has found and what it has written.
-fn unwritten<M: Model, V: Ord>(
+/// Returns a value that was read before any write to its key returned, and before any write of that
+/// value began. `effect` returns what an operation read and what it wrote.
+fn find_unwritten<M: Model, V: Ord>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
     initial: Option<V>,
@@ -59,7 +61,7 @@ fn unwritten<M: Model, V: Ord>(
     model.partition(history).into_iter().find_map(|partition| {
         let mut first_writes = BTreeMap::new();
         let mut first_return = i64::MAX;
-        let mut findings = Vec::new();
+        let mut reads = Vec::new();
         for operation in partition.into_iter().map(|at| &history[at]) {
             let (found, written) = effect(&operation.input, &operation.output);
             if let Some(value) = written {
@@ -68,13 +70,13 @@ fn unwritten<M: Model, V: Ord>(
                 first_return = first_return.min(operation.ret);
             }
             if found != initial {
-                findings.extend(found.map(|value| (value, operation)));
+                reads.extend(found.map(|value| (value, operation)));
             }
         }
         let is_unwritten = |(value, operation): &(V, &Operation<_, _>)| {
             operation.call <= first_return
                 && first_writes.get(value).is_none_or(|&call| call > operation.ret)
         };
-        findings.into_iter().find(is_unwritten).map(|(value, _)| value)
+        reads.into_iter().find(is_unwritten).map(|(value, _)| value)
     })
 }

@@ -1,4 +1,4 @@
-//! Reads the text of a history.
+//! Reads and decodes a history file or the standard input.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -7,15 +7,13 @@ use std::path::Path;
 use printing::escaped_name;
 use reading::Text;
 
-/// The size of the largest file that the program reads, in bytes. Such a file
-/// has about five million operations.
+/// In bytes. A file of this size holds about five million operations.
 const MAX_FILE_SIZE: u64 = 1_000_000_000;
 
-/// Reads the text of a file, without the decorations of its lines. The error is a message of one
-/// line.
-pub(crate) fn of(file: &Path) -> Result<String, String> {
+/// Reads a file, stripping colour codes and log prefixes. The error is a one-line message.
+pub(crate) fn read_text(file: &Path) -> Result<String, String> {
     let name = escaped_name(file);
-    let bytes = bytes_of(file).map_err(|error| format!("{name}: cannot be read: {error}"))?;
+    let bytes = read_bytes(file).map_err(|error| format!("{name}: cannot be read: {error}"))?;
     let line_end = if bytes.contains(&b'\n') { b'\n' } else { b'\r' };
     let mut text = String::with_capacity(bytes.len());
     for (number, line) in (1..).zip(bytes.split(|&byte| byte == line_end)) {
@@ -30,7 +28,7 @@ pub(crate) fn of(file: &Path) -> Result<String, String> {
 
 /// Reads the content of a file, of a device, or of the standard input for `-`. The content of a
 /// device may never end, so there is a limit.
-fn bytes_of(file: &Path) -> io::Result<Vec<u8>> {
+fn read_bytes(file: &Path) -> io::Result<Vec<u8>> {
     let (size, source) = if file.as_os_str() == "-" {
         (0, Text::new(io::stdin().lock()))
     } else {
@@ -38,8 +36,7 @@ fn bytes_of(file: &Path) -> io::Result<Vec<u8>> {
         (file.metadata()?.len(), Text::new(file))
     };
     if size <= MAX_FILE_SIZE {
-        // Read one byte more than the limit, to see whether the input is
-        // longer.
+        // Read one extra byte to detect input that exceeds the limit.
         let mut bytes = Vec::with_capacity(size as usize + 1);
         source.take(MAX_FILE_SIZE + 1).read_to_end(&mut bytes)?;
         if bytes.len() as u64 <= MAX_FILE_SIZE {

@@ -1,4 +1,4 @@
-//! A history from a file, with the model that it is checked against.
+//! Loads a history from a file, selects its model, and checks it.
 
 use std::io;
 use std::path::Path;
@@ -12,12 +12,12 @@ use porcupine::{
 use printing::escaped_name;
 
 use crate::args::{Args, ModelName};
-use crate::{advice, text};
+use crate::{init_hint, input};
 
 type Operations<M> = Vec<Operation<<M as Model>::Input, <M as Model>::Output>>;
 
 /// A history and its model.
-pub(crate) enum Subject {
+pub(crate) enum HistoryFile {
     /// A history of registers.
     Register(RegistersModel, Operations<RegistersModel>),
     /// A history of a key/value service, to be checked key by key.
@@ -26,11 +26,11 @@ pub(crate) enum Subject {
     WholeKv(Operations<WholeKvModel>),
 }
 
-impl Subject {
+impl HistoryFile {
     /// Reads the history in a file. The error is a message of one line.
-    pub(crate) fn read(file: &Path, args: &Args) -> Result<Subject, String> {
+    pub(crate) fn read(file: &Path, args: &Args) -> Result<HistoryFile, String> {
         let name = escaped_name(file);
-        let text = text::of(file)?;
+        let text = input::read_text(file)?;
         let message = |LogError { line, what }| match line {
             0 => format!("--init: {what}"),
             _ => format!("{name}:{line}: {what}"),
@@ -49,19 +49,19 @@ impl Subject {
         for field in &args.ignore {
             history = history.without_field(field);
         }
-        let subject = if !args.model.map_or_else(|| history.is_kv(), |it| it == ModelName::Kv) {
+        let loaded = if !args.model.map_or_else(|| history.is_kv(), |it| it == ModelName::Kv) {
             let registers = history.registers(&args.init);
-            registers.map(|(model, operations)| Subject::Register(model, operations))
+            registers.map(|(model, operations)| HistoryFile::Register(model, operations))
         } else if !matches!(args.init.as_str(), "nil" | "\"\"") {
             return Err(format!(
                 "{name}: --init is for registers, and the keys of a key/value service begin \
                  empty: pass --model register, or put the first values in the history"
             ));
         } else {
-            history.kv().map(if args.no_partition { Subject::WholeKv } else { Subject::Kv })
+            history.kv().map(if args.no_partition { HistoryFile::WholeKv } else { HistoryFile::Kv })
         };
-        let subject = subject.map_err(|error| message(error) + &about_unknown_fields(&history))?;
-        if subject.operations() == 0 {
+        let loaded = loaded.map_err(|error| message(error) + &unknown_fields_hint(&history))?;
+        if loaded.operation_count() == 0 {
             return Err(format!("{name}: all operations failed, so there is nothing to check"));
         }
         if !history.has_returns() {
@@ -70,31 +70,29 @@ impl Subject {
             ));
         }
         print_notes(&name, &history, args);
-        Ok(subject)
+        Ok(loaded)
     }
 
-    /// Returns the model.
     pub(crate) fn model(&self) -> ModelName {
         match self {
-            Subject::Register(..) => ModelName::Register,
-            Subject::Kv(_) | Subject::WholeKv(_) => ModelName::Kv,
+            HistoryFile::Register(..) => ModelName::Register,
+            HistoryFile::Kv(_) | HistoryFile::WholeKv(_) => ModelName::Kv,
         }
     }
 
-    /// Returns the number of operations.
-    pub(crate) fn operations(&self) -> usize {
+    pub(crate) fn operation_count(&self) -> usize {
         match self {
-            Subject::Register(_, history) => history.len(),
-            Subject::Kv(history) | Subject::WholeKv(history) => history.len(),
+            HistoryFile::Register(_, history) => history.len(),
+            HistoryFile::Kv(history) | HistoryFile::WholeKv(history) => history.len(),
         }
     }
 
     /// Checks the history as the arguments say.
     pub(crate) fn check(&self, args: &Args) -> Report {
         match self {
-            Subject::Register(model, history) => check(model, history, args),
-            Subject::Kv(history) => check(&KvModel, history, args),
-            Subject::WholeKv(history) => check(&WholeKvModel, history, args),
+            HistoryFile::Register(model, history) => check(model, history, args),
+            HistoryFile::Kv(history) => check(&KvModel, history, args),
+            HistoryFile::WholeKv(history) => check(&WholeKvModel, history, args),
         }
     }
 
@@ -102,17 +100,17 @@ impl Subject {
     /// come from a check of all partitions.
     pub(crate) fn explain(&self, report: &Report) -> Option<String> {
         match self {
-            Subject::Register(model, history) => explain(model, history, report),
-            Subject::Kv(history) => explain(&KvModel, history, report),
-            Subject::WholeKv(history) => explain(&WholeKvModel, history, report),
+            HistoryFile::Register(model, history) => explain(model, history, report),
+            HistoryFile::Kv(history) => explain(&KvModel, history, report),
+            HistoryFile::WholeKv(history) => explain(&WholeKvModel, history, report),
         }
     }
 
-    /// Returns what the user may have forgotten, for a history that is not linearizable.
-    pub(crate) fn advice(&self) -> Option<String> {
+    /// Suggests a missing `--init` option, for a history that is not linearizable.
+    pub(crate) fn init_hint(&self) -> Option<String> {
         match self {
-            Subject::Register(model, history) => advice::for_registers(model, history),
-            Subject::Kv(history) | Subject::WholeKv(history) => advice::for_kv(history),
+            HistoryFile::Register(model, history) => init_hint::for_registers(model, history),
+            HistoryFile::Kv(history) | HistoryFile::WholeKv(history) => init_hint::for_kv(history),
         }
     }
 
@@ -120,21 +118,23 @@ impl Subject {
     /// check of all partitions.
     pub(crate) fn save_page(&self, title: &str, report: &Report, path: &Path) -> io::Result<()> {
         match self {
-            Subject::Register(model, history) => {
+            HistoryFile::Register(model, history) => {
                 Page::new(model, history, report).title(title).save(path)
             }
-            Subject::Kv(history) => Page::new(&KvModel, history, report).title(title).save(path),
-            Subject::WholeKv(history) => {
+            HistoryFile::Kv(history) => {
+                Page::new(&KvModel, history, report).title(title).save(path)
+            }
+            HistoryFile::WholeKv(history) => {
                 Page::new(&WholeKvModel, history, report).title(title).save(path)
             }
         }
     }
 }
 
-/// Returns the end of an error message, if the history has unknown fields.
-fn about_unknown_fields(history: &History) -> String {
-    const MOST: usize = 10;
-    let fields = Vec::from_iter(history.unknown_fields().into_iter().take(MOST));
+/// Returns a suffix for an error message that lists the history's unknown fields, if any.
+fn unknown_fields_hint(history: &History) -> String {
+    const MAX_LISTED_FIELDS: usize = 10;
+    let fields = Vec::from_iter(history.unknown_fields().into_iter().take(MAX_LISTED_FIELDS));
     if fields.is_empty() {
         return String::new();
     }
@@ -145,7 +145,7 @@ fn about_unknown_fields(history: &History) -> String {
     )
 }
 
-/// Prints what the user may not expect of the way in which a file was read.
+/// Prints notes about skipped lines, guessed keys and renumbered clients.
 fn print_notes(name: &str, history: &History, args: &Args) {
     match history.skipped() {
         0 => {}

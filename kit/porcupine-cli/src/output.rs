@@ -1,4 +1,4 @@
-//! The output: a line for one history, a table for several, or JSON.
+//! Formats check results: a line for one history, a table for several, or JSON.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -8,18 +8,18 @@ use porcupine::{Counts, Verdict};
 use printing::escaped_name;
 use serde_json::json;
 
-use crate::Checked;
+use crate::CheckResult;
 
-/// Returns the output for people, with or without the counts of the search.
-pub(crate) fn text(checked: &[Checked], counts: bool) -> String {
-    match checked {
-        [one] => line(one, counts),
-        several => table(several, counts),
+/// Returns human-readable output, optionally with the search's statistics.
+pub(crate) fn text(results: &[CheckResult], counts: bool) -> String {
+    match results {
+        [result] => format_line(result, counts),
+        several => format_table(several, counts),
     }
 }
 
-fn line(one: &Checked, counts: bool) -> String {
-    let Checked { file, operations, report, reason, time, .. } = one;
+fn format_line(result: &CheckResult, counts: bool) -> String {
+    let CheckResult { file, operations, report, reason, time, .. } = result;
     let Counts { steps, insertions, depth } = report.counts;
     let plural = if *operations == 1 { "" } else { "s" };
     let partitions = match report.partitions.len() {
@@ -43,10 +43,10 @@ fn line(one: &Checked, counts: bool) -> String {
 }
 
 /// The number of columns without counts.
-const PLAIN_COLUMNS: usize = 5;
+const BASE_COLUMNS: usize = 5;
 
-fn table(checked: &[Checked], counts: bool) -> String {
-    let width = if counts { PLAIN_COLUMNS + 3 } else { PLAIN_COLUMNS };
+fn format_table(results: &[CheckResult], counts: bool) -> String {
+    let width = if counts { BASE_COLUMNS + 3 } else { BASE_COLUMNS };
     let mut table = Table::new();
     table.load_preset(presets::NOTHING);
     table.set_header(
@@ -57,7 +57,7 @@ fn table(checked: &[Checked], counts: bool) -> String {
     for column in table.column_iter_mut().skip(2) {
         column.set_cell_alignment(CellAlignment::Right);
     }
-    for Checked { file, operations, report, time, .. } in checked {
+    for CheckResult { file, operations, report, time, .. } in results {
         let Counts { steps, insertions, depth } = report.counts;
         table.add_row(
             [
@@ -74,13 +74,13 @@ fn table(checked: &[Checked], counts: bool) -> String {
             .take(width),
         );
     }
-    format!("{}\n{}", table.trim_fmt(), total(checked))
+    format!("{}\n{}", table.trim_fmt(), format_totals(results))
 }
 
-fn total(checked: &[Checked]) -> String {
-    let count = |verdict| checked.iter().filter(|one| one.report.verdict == verdict).count();
-    let time: Duration = checked.iter().map(|one| one.time).sum();
-    let mut text = format!("{} histories in {} ms:", checked.len(), milliseconds(time));
+fn format_totals(results: &[CheckResult]) -> String {
+    let count = |verdict| results.iter().filter(|result| result.report.verdict == verdict).count();
+    let time: Duration = results.iter().map(|result| result.time).sum();
+    let mut text = format!("{} histories in {} ms:", results.len(), milliseconds(time));
     for verdict in [Verdict::Ok, Verdict::Illegal, Verdict::Unknown] {
         if count(verdict) > 0 {
             let comma = if text.ends_with(':') { "" } else { "," };
@@ -103,24 +103,24 @@ fn milliseconds(time: Duration) -> String {
     format!("{:.2}", time.as_secs_f64() * 1e3)
 }
 
-/// Returns the output for programs: an array with an object for each history.
-pub(crate) fn json(checked: &[Checked]) -> String {
-    let one = |one: &Checked| {
-        let partitions: Vec<_> = (one.report.partitions.iter())
-            .map(|part| counted(part.verdict, part.operations.len(), part.counts))
+/// Returns a JSON array with an object for each history.
+pub(crate) fn json(results: &[CheckResult]) -> String {
+    let result = |result: &CheckResult| {
+        let partitions: Vec<_> = (result.report.partitions.iter())
+            .map(|part| counts_json(part.verdict, part.operations.len(), part.counts))
             .collect();
-        let mut all = counted(one.report.verdict, one.operations, one.report.counts);
-        all["file"] = json!(one.file.display().to_string());
-        all["model"] = json!(one.model.to_string());
-        all["ms"] = json!(one.time.as_secs_f64() * 1e3);
+        let mut all = counts_json(result.report.verdict, result.operations, result.report.counts);
+        all["file"] = json!(result.file.display().to_string());
+        all["model"] = json!(result.model.to_string());
+        all["ms"] = json!(result.time.as_secs_f64() * 1e3);
         all["partitions"] = json!(partitions);
         all
     };
-    let all: Vec<_> = checked.iter().map(one).collect();
+    let all: Vec<_> = results.iter().map(result).collect();
     format!("{:#}\n", json!(all))
 }
 
-fn counted(verdict: Verdict, operations: usize, counts: Counts) -> serde_json::Value {
+fn counts_json(verdict: Verdict, operations: usize, counts: Counts) -> serde_json::Value {
     let verdict = match verdict {
         Verdict::Ok => "ok",
         Verdict::Illegal => "illegal",
