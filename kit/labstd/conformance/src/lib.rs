@@ -1,4 +1,4 @@
-//! The tests of labstd. The files in `tests/cases` are ordinary Rust, and run three times:
+//! Conformance tests for labstd. The files in `tests/cases` are ordinary Rust, and run three times:
 //!
 //! | test binary | crates | clock |
 //! |---|---|---|
@@ -6,8 +6,8 @@
 //! | `in_real_time` | those of labstd | real |
 //! | `in_simulator` | those of labstd | virtual, with many seeds and both engines |
 //!
-//! So the real crates check the expected values. `in_simulator` also has the tests of what
-//! only a simulation does. `with_real_crates` omits `recent.rs`, which needs a newer std.
+//! The real crates thus validate the expected values. `in_simulator` also tests behaviour that is
+//! specific to simulation. `with_real_crates` omits `newer_std.rs`, which needs a recent Rust.
 //!
 //! An item that would bypass the simulator does not compile:
 //!

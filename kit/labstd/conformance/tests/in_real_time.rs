@@ -1,20 +1,20 @@
-//! The cases with labstd, outside any run: as in a server of `lab cluster`.
+//! Runs the conformance tests against labstd outside a simulation, as in a `lab cluster` server.
 
 #[macro_use]
 extern crate labstd as std;
 extern crate rand as rand08;
 
 mod cases;
+#[path = "cases/newer_std.rs"]
+mod newer_std;
 #[path = "cases/panics.rs"]
 mod panics;
-#[path = "cases/recent.rs"]
-mod recent;
 
 fn check(case: fn()) {
     case();
 }
 
-/// No test of this program switches logging on.
+/// No test in this binary enables logging.
 #[test]
 fn log_evaluates_only_its_level_while_logging_is_off() {
     let mut levels = [log::Level::Info].into_iter();

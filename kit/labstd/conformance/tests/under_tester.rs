@@ -1,4 +1,4 @@
-//! Views and sweeps on a server that keeps its term and its role in two atomics.
+//! Tests invariant checks and systematic fault injection on a server whose state is in two atomics.
 
 #![allow(non_snake_case, reason = "a broken rule fails only a test that ends in _X")]
 
@@ -11,7 +11,7 @@ use tester::faults::{Class, Crashes, Faults, Walk};
 use tester::rules::Rules;
 use tester::{ChildTest, Cluster, Context, Net, ms};
 
-/// It leads term 1, until a call makes it a follower in term 2.
+/// Leads term 1, until an RPC makes it a follower in term 2.
 struct Leader {
     term: AtomicU64,
     leads: AtomicBool,
@@ -70,12 +70,12 @@ fn a_wrong_change_breaks_its_rule_X() {
     output.assert_caught(&[&["it leads term 2"]]);
 }
 
-/// Looks at the server long after a thread has begun to change it.
-fn look_late(ctx: &Context) {
+/// Checks the server's state long after a thread started to change it.
+fn check_torn(ctx: &Context) {
     Faults::new(ctx);
     let cluster = cluster(ctx);
     let server = cluster.node(0).expect("the server runs");
-    Walk::new(ctx).over(&cluster, Crashes::Never).without(Class::Losses).sweep(50, |scene| {
+    Walk::new(ctx).over(&cluster, Crashes::Never).without(Class::Losses).sweep(50, |workload| {
         let leader = Arc::clone(&server.0);
         thread::on_behalf_of(Some(0), || {
             thread::go("deposer", move || {
@@ -83,13 +83,15 @@ fn look_late(ctx: &Context) {
                 leader.leads.store(false, SeqCst);
             });
         });
-        scene.run(ms(50));
+        workload.run(ms(50));
         assert_ne!(server.0.state(), (2, true), "the state is torn");
     });
 }
 
 #[test]
 fn a_sweep_stalls_between_two_atomics_X() {
-    let Some(output) = ChildTest::new().run(|| tester::test("Test", look_late)) else { return };
+    let Some(output) = ChildTest::new().run(|| tester::test("Test", check_torn)) else {
+        return;
+    };
     output.assert_caught(&[&["the state is torn"], &["a thread of S0 stalls before "]]);
 }

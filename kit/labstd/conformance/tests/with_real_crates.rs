@@ -1,4 +1,4 @@
-//! The cases with the real crates.
+//! Runs the conformance tests against the real crates, to validate their expectations.
 
 extern crate real_crossbeam_channel as crossbeam_channel;
 extern crate real_lazy_static as lazy_static;

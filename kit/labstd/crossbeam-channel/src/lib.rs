@@ -1,5 +1,5 @@
-//! What a lab gets under the name `crossbeam_channel`: the channels of labrt, which wait in the
-//! simulator. They are the same types, so code may mix both names.
+//! A drop-in replacement for `crossbeam_channel` that blocks in the simulator. It re-exports
+//! labrt's channel types, so code may use either path.
 
 pub use labrt::channel::{
     IntoIter, Iter, ReadyTimeoutError, Receiver, RecvError, RecvTimeoutError, Select,

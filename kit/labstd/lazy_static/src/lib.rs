@@ -1,10 +1,10 @@
-//! What a lab gets under the name `lazy_static`. As with labstd's `LazyLock`, every simulation
-//! makes values of its own. A static has no type of its own, so `derive` on it does not compile.
+//! A drop-in replacement for `lazy_static`. As with labstd's `LazyLock`, each simulation gets its
+//! own values. A static has no type of its own, so `derive` on it does not compile.
 
 #[doc(hidden)]
 pub use labrt::sync::LazyLock;
 
-/// Declares statics that are made when a run first uses them.
+/// Declares statics that are initialized on first use in each run.
 #[macro_export]
 macro_rules! lazy_static {
     ($($(#[$attribute:meta])* $visibility:vis static ref $name:ident: $type:ty = $init:expr;)*) => {
@@ -16,7 +16,7 @@ macro_rules! lazy_static {
     };
 }
 
-/// Makes the value now.
+/// Initializes the value now.
 #[track_caller]
 pub fn initialize<T>(lazy: &LazyLock<T>) {
     LazyLock::force(lazy);

@@ -1,4 +1,4 @@
-//! The module [`distr`] as it was in 0.8.
+//! Provides [`distr`] with the API of rand 0.8.
 
 use std::fmt;
 use std::ops::{Range, RangeInclusive};
@@ -12,23 +12,22 @@ pub use distr::{
     SampleString as DistString, StandardUniform as Standard, uniform,
 };
 
-const NOT_EMPTY: &str = "a uniform distribution needs a range that is finite and not empty";
+const INVALID_RANGE: &str = "a uniform distribution needs a range that is finite and not empty";
 
-/// The values of a range, all with the same chance. Its constructors panic where those of 0.10
-/// return an error.
+/// A uniform distribution over a range. Its constructors panic where 0.10's return an error.
 pub struct Uniform<X: SampleUniform>(distr::Uniform<X>);
 
 impl<X: SampleUniform> Uniform<X> {
     /// Returns the distribution of `low..high`.
     #[track_caller]
     pub fn new(low: impl SampleBorrow<X>, high: impl SampleBorrow<X>) -> Self {
-        Uniform(distr::Uniform::new(low, high).expect(NOT_EMPTY))
+        Uniform(distr::Uniform::new(low, high).expect(INVALID_RANGE))
     }
 
     /// Returns the distribution of `low..=high`.
     #[track_caller]
     pub fn new_inclusive(low: impl SampleBorrow<X>, high: impl SampleBorrow<X>) -> Self {
-        Uniform(distr::Uniform::new_inclusive(low, high).expect(NOT_EMPTY))
+        Uniform(distr::Uniform::new_inclusive(low, high).expect(INVALID_RANGE))
     }
 }
 

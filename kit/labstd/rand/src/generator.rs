@@ -1,4 +1,4 @@
-//! The generator of the run, and the traits of all generators.
+//! Defines the run's random number generator, and traits that cover the APIs of rand 0.8 to 0.10.
 
 use std::convert::Infallible;
 
@@ -6,8 +6,8 @@ use real_rand::distr::uniform::{SampleRange, SampleUniform};
 use real_rand::distr::{Distribution, Iter, StandardUniform};
 use real_rand::{Fill, TryRng};
 
-/// A handle to the random numbers of the run. They come from the seed in a simulation, and from
-/// the operating system in real time. They are not meant for secrets.
+/// A handle to the run's generator, which uses the seed in a simulation and the operating system in
+/// real time. It is not cryptographically secure.
 #[derive(Clone, Debug, Default)]
 pub struct ThreadRng(labrt::Rng);
 

@@ -1,5 +1,5 @@
-//! What a lab gets under the name `rand`: the crate rand 0.10, whose [`rng()`] is seeded by the
-//! run. It also has the names of the versions 0.8 and 0.9.
+//! A drop-in replacement for `rand` 0.10 whose [`rng()`] is seeded by the run. It also provides the
+//! names from versions 0.8 and 0.9.
 //!
 //! These versions give one name to different traits. So here [`Rng`], [`RngExt`] and [`RngCore`]
 //! are one trait with all their methods, and so are the traits for slices in [`seq`]. Where one

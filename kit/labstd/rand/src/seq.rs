@@ -1,4 +1,4 @@
-//! Random items of slices and iterators.
+//! Samples and shuffles the items of slices and iterators.
 
 use real_rand::distr::uniform::{SampleBorrow, SampleUniform};
 use real_rand::distr::weighted::Weight;

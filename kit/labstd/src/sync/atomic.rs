@@ -15,7 +15,7 @@ use labrt::preemption::{self, Access};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// Defines methods that may change the value.
-macro_rules! writes {
+macro_rules! write_methods {
     ($($method:ident($($argument:ident: $type:ty),*) -> $result:ty;)+) => {$(
         #[doc = concat!("Like std's `", stringify!($method), "`.")]
         #[inline]
@@ -65,7 +65,7 @@ macro_rules! atomic {
                 self.0.load(order)
             }
 
-            writes! {
+            write_methods! {
                 store(value: $value) -> ();
                 swap(value: $value) -> $value;
                 compare_exchange(current: $value, new: $value, success: Ordering)
@@ -173,10 +173,10 @@ macro_rules! atomic {
 }
 
 /// Adds what flags and integers have in common.
-macro_rules! bits {
+macro_rules! bit_ops_and_serde {
     ($name:ident, $value:ty) => {
         impl $name {
-            writes! {
+            write_methods! {
                 fetch_and(value: $value) -> $value;
                 fetch_nand(value: $value) -> $value;
                 fetch_or(value: $value) -> $value;
@@ -198,13 +198,13 @@ macro_rules! bits {
     };
 }
 
-macro_rules! integers {
+macro_rules! atomic_integers {
     ($($name:ident($value:ty)),+) => {$(
         atomic!($name, $value);
-        bits!($name, $value);
+        bit_ops_and_serde!($name, $value);
 
         impl $name {
-            writes! {
+            write_methods! {
                 fetch_add(value: $value) -> $value;
                 fetch_sub(value: $value) -> $value;
                 fetch_max(value: $value) -> $value;
@@ -214,14 +214,14 @@ macro_rules! integers {
     )+};
 }
 
-integers!(AtomicI8(i8), AtomicI16(i16), AtomicI32(i32), AtomicI64(i64), AtomicIsize(isize));
-integers!(AtomicU8(u8), AtomicU16(u16), AtomicU32(u32), AtomicU64(u64), AtomicUsize(usize));
+atomic_integers!(AtomicI8(i8), AtomicI16(i16), AtomicI32(i32), AtomicI64(i64), AtomicIsize(isize));
+atomic_integers!(AtomicU8(u8), AtomicU16(u16), AtomicU32(u32), AtomicU64(u64), AtomicUsize(usize));
 atomic!(AtomicPtr<T>, *mut T);
 atomic!(AtomicBool, bool, unset = false);
-bits!(AtomicBool, bool);
+bit_ops_and_serde!(AtomicBool, bool);
 
 impl AtomicBool {
-    writes! {
+    write_methods! {
         fetch_not() -> bool;
     }
 }

@@ -1,4 +1,4 @@
-//! std's mutex and reader-writer lock.
+//! Implements std's `Mutex` and `RwLock` on top of labrt's locks, adding poisoning.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -7,7 +7,7 @@ use std::sync::{LockResult, TryLockError, TryLockResult};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, ser};
 
-use super::poison::{Poison, Watch};
+use super::poison::{Poison, PoisonGuard};
 
 /// Defines what both locks have in common. `$read` is the method that gives shared access.
 macro_rules! lock {
@@ -20,7 +20,7 @@ macro_rules! lock {
         }
 
         impl<T> $lock<T> {
-            /// Creates a free lock.
+            /// Creates an unlocked lock.
             pub const fn new(value: T) -> Self {
                 $lock { poison: Poison::new(), inner: labrt::sync::$lock::new(value) }
             }
@@ -42,7 +42,7 @@ macro_rules! lock {
                 self.poison.is_set()
             }
 
-            /// Forgets such a panic.
+            /// Clears the poisoned state.
             pub fn clear_poison(&self) {
                 self.poison.clear();
             }
@@ -101,7 +101,7 @@ impl<T: ?Sized> Mutex<T> {
     }
 
     fn guard<'a>(&'a self, inner: labrt::sync::MutexGuard<'a, T>) -> LockResult<MutexGuard<'a, T>> {
-        self.poison.check(MutexGuard { watch: self.poison.watch(), inner })
+        self.poison.check(MutexGuard { poison: self.poison.guard(), inner })
     }
 }
 
@@ -112,7 +112,7 @@ impl<T: ?Sized> RwLock<T> {
         self.poison.check(RwLockReadGuard::new(self.inner.read()))
     }
 
-    /// Takes the lock as a reader if that needs no wait.
+    /// Tries to take a read lock without blocking.
     #[track_caller]
     pub fn try_read(&self) -> TryLockResult<RwLockReadGuard<'_, T>> {
         let inner = self.inner.try_read().ok_or(TryLockError::WouldBlock)?;
@@ -123,24 +123,24 @@ impl<T: ?Sized> RwLock<T> {
     #[track_caller]
     pub fn write(&self) -> LockResult<RwLockWriteGuard<'_, T>> {
         let inner = self.inner.write();
-        self.poison.check(RwLockWriteGuard { _watch: self.poison.watch(), inner })
+        self.poison.check(RwLockWriteGuard { _poison: self.poison.guard(), inner })
     }
 
-    /// Takes the lock exclusively if that needs no wait.
+    /// Tries to take the write lock without blocking.
     #[track_caller]
     pub fn try_write(&self) -> TryLockResult<RwLockWriteGuard<'_, T>> {
         let inner = self.inner.try_write().ok_or(TryLockError::WouldBlock)?;
-        Ok(self.poison.check(RwLockWriteGuard { _watch: self.poison.watch(), inner })?)
+        Ok(self.poison.check(RwLockWriteGuard { _poison: self.poison.guard(), inner })?)
     }
 }
 
-/// Defines a guard. Its `$watch` is dropped first, so the next holder sees the poison.
+/// Defines a guard. Its `$poison` is dropped first, so the next holder sees the poison.
 macro_rules! guard {
-    ($(#[$doc:meta])* $guard:ident($inner:ident) $(, $watch:ident)?) => {
+    ($(#[$doc:meta])* $guard:ident($inner:ident) $(, $poison:ident)?) => {
         $(#[$doc])*
         #[must_use = "the lock is released immediately if the guard is not kept"]
         pub struct $guard<'a, T: ?Sized> {
-            $(pub(super) $watch: Watch<'a>,)?
+            $(pub(super) $poison: PoisonGuard<'a>,)?
             pub(super) inner: labrt::sync::$inner<'a, T>,
         }
 
@@ -168,7 +168,7 @@ macro_rules! guard {
 
 guard! {
     /// Access to the value of a [`Mutex`]. Dropping the guard releases the lock.
-    MutexGuard(MutexGuard), watch
+    MutexGuard(MutexGuard), poison
 }
 
 guard! {
@@ -178,7 +178,7 @@ guard! {
 
 guard! {
     /// Exclusive access to the value of a [`RwLock`]. Dropping the guard releases the lock.
-    RwLockWriteGuard(RwLockWriteGuard), _watch
+    RwLockWriteGuard(RwLockWriteGuard), _poison
 }
 
 impl<'a, T: ?Sized> RwLockReadGuard<'a, T> {

@@ -1,4 +1,4 @@
-//! Remembers that a thread has panicked while it held a lock.
+//! Implements lock poisoning, which records that a thread panicked while holding a lock.
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{LockResult, PoisonError};
@@ -26,25 +26,24 @@ impl Poison {
         if self.is_set() { Err(PoisonError::new(value)) } else { Ok(value) }
     }
 
-    /// Returns the part of a guard that poisons the lock.
     #[inline]
-    pub(super) fn watch(&self) -> Watch<'_> {
-        Watch { poison: self, was_unwinding: labrt::sync::poisons() }
+    pub(super) fn guard(&self) -> PoisonGuard<'_> {
+        PoisonGuard { flag: self, was_unwinding: labrt::sync::poisons() }
     }
 }
 
 /// Poisons a lock if a panic drops it.
-pub(super) struct Watch<'a> {
-    pub(super) poison: &'a Poison,
-    /// A destructor that takes the lock after the panic leaves the value whole.
+pub(super) struct PoisonGuard<'a> {
+    pub(super) flag: &'a Poison,
+    /// A lock taken during unwinding is not poisoned, because the panic did not interrupt its use.
     was_unwinding: bool,
 }
 
-impl Drop for Watch<'_> {
+impl Drop for PoisonGuard<'_> {
     #[inline]
     fn drop(&mut self) {
         if !self.was_unwinding && labrt::sync::poisons() {
-            self.poison.0.store(true, Relaxed);
+            self.flag.0.store(true, Relaxed);
         }
     }
 }

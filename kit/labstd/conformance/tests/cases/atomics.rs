@@ -1,4 +1,4 @@
-//! Atomics.
+//! Conformance tests for `std::sync::atomic`.
 
 use std::sync::atomic::{AtomicBool, AtomicI8, AtomicPtr, Ordering::SeqCst};
 

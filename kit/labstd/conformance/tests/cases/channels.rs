@@ -1,4 +1,4 @@
-//! The channels of std and of crossbeam-channel.
+//! Conformance tests for `std::sync::mpsc` and crossbeam-channel.
 
 use std::sync::mpsc;
 use std::thread;
@@ -65,7 +65,7 @@ fn deadlines_end_a_send_and_a_receive() {
 }
 
 #[test]
-fn a_channel_knows_its_capacity_and_its_ends() {
+fn a_channel_reports_its_capacity_and_identity() {
     check(|| {
         let ((tx, rx), (other_tx, other_rx)) = (bounded(1), unbounded());
         assert_eq!((tx.capacity(), other_rx.capacity(), tx.is_full()), (Some(1), None, false));

@@ -1,4 +1,4 @@
-//! Hash maps and sets.
+//! Conformance tests for `HashMap` and `HashSet`.
 
 use std::collections::hash_map::{Entry, RandomState};
 use std::collections::{BTreeMap, HashMap, HashSet};

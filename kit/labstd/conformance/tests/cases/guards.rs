@@ -1,4 +1,4 @@
-//! The less common guards and locks of parking_lot.
+//! Conformance tests for parking_lot's less common guards and locks.
 
 use std::cell::Cell;
 use std::thread;

@@ -1,4 +1,4 @@
-//! The locks of `std::sync`.
+//! Conformance tests for the locks and condition variable in `std::sync`.
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, RwLock, TryLockError};
 use std::thread;
@@ -83,7 +83,7 @@ fn a_timed_wait_ends_by_itself() {
     check(|| {
         let (mutex, never, start) = (Mutex::new(()), Condvar::new(), Instant::now());
         never.notify_one();
-        // A wait may end without a reason, but not every time.
+        // A wakeup may be spurious, but not every time.
         let mut waits = (0..10).map(|_| never.wait_timeout(mutex.lock().unwrap(), SHORT).unwrap());
         let (guard, _) = waits.find(|(_, result)| result.timed_out()).unwrap();
         assert!(never.wait_timeout_while(guard, SHORT, |_| true).unwrap().1.timed_out());
@@ -92,7 +92,7 @@ fn a_timed_wait_ends_by_itself() {
 }
 
 #[test]
-fn a_condition_that_ends_without_a_notification_is_no_timeout() {
+fn a_condition_met_without_a_notification_is_not_a_timeout() {
     check(|| {
         let (mutex, never) = (Mutex::new(0), Condvar::new());
         let only_once = |checks: &mut u32| {
@@ -107,7 +107,7 @@ fn a_condition_that_ends_without_a_notification_is_no_timeout() {
 }
 
 #[test]
-fn types_have_the_variance_the_traits_and_the_texts_of_std() {
+fn variance_traits_and_debug_output_match_std() {
     use std::sync::{Barrier, Once, RwLockReadGuard};
 
     fn shorten<'a>(guard: RwLockReadGuard<'a, &'static str>) -> RwLockReadGuard<'a, &'a str> {

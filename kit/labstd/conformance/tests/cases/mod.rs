@@ -1,4 +1,5 @@
-//! Ordinary Rust. A busy machine may delay every thread, so no case sets an upper limit on a time.
+//! Tests that must pass with both the real crates and labstd's replacements. A busy machine may
+//! delay any thread, so none asserts an upper bound on elapsed time.
 
 use std::time::Duration;
 
@@ -8,14 +9,14 @@ mod collections;
 mod guards;
 mod locks;
 mod once;
-mod parking;
+mod parking_lot_locks;
 mod random;
 mod selects;
 mod threads;
 mod time;
 mod timeouts;
 
-/// A time for which a case really waits.
+/// A delay that tests actually wait out.
 const SHORT: Duration = Duration::from_millis(5);
 
 /// A timeout that must not expire.

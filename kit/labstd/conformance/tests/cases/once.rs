@@ -1,4 +1,4 @@
-//! Values that are made once.
+//! Conformance tests for `Once`, `OnceLock`, `LazyLock` and `lazy_static!`.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};

@@ -1,10 +1,10 @@
-//! Programs that survive a panic.
+//! Conformance tests for panic propagation and lock poisoning.
 
 use std::panic::catch_unwind;
 use std::sync::{Condvar, Mutex, Once, OnceLock, RwLock, TryLockError};
 use std::thread;
 
-fn panic_while(work: impl FnOnce() + Send) {
+fn assert_panics(work: impl FnOnce() + Send) {
     assert!(thread::scope(|scope| scope.spawn(work).join()).is_err());
 }
 
@@ -22,7 +22,7 @@ fn a_scope_passes_on_a_panic_that_nobody_has_joined() {
 #[test]
 fn a_scope_that_panics_still_waits() {
     let has_ended = Mutex::new(false);
-    panic_while(|| {
+    assert_panics(|| {
         thread::scope(|scope| {
             scope.spawn(|| {
                 thread::sleep(std::time::Duration::from_millis(20));
@@ -40,7 +40,7 @@ fn a_panic_poisons_a_mutex() {
     thread::scope(|scope| {
         let guard = mutex.lock().unwrap();
         scope.spawn(|| {
-            panic_while(|| {
+            assert_panics(|| {
                 let mut value = mutex.lock().unwrap();
                 *value = 1;
                 changed.notify_one();
@@ -57,43 +57,43 @@ fn a_panic_poisons_a_mutex() {
 #[test]
 fn only_a_writer_poisons_a_reader_writer_lock() {
     let lock = RwLock::new(0);
-    panic_while(|| panic!("{}", lock.read().unwrap()));
+    assert_panics(|| panic!("{}", lock.read().unwrap()));
     assert!(!lock.is_poisoned());
-    panic_while(|| panic!("{}", lock.write().unwrap()));
+    assert_panics(|| panic!("{}", lock.write().unwrap()));
     assert!(lock.read().is_err() && lock.into_inner().is_err());
 }
 
 #[test]
 fn a_destructor_that_locks_poisons_nothing() {
-    struct Counted<'a>(&'a Mutex<u8>);
+    struct DropCounter<'a>(&'a Mutex<u8>);
 
-    impl Drop for Counted<'_> {
+    impl Drop for DropCounter<'_> {
         fn drop(&mut self) {
             *self.0.lock().unwrap() += 1;
         }
     }
 
     let drops = Mutex::new(0);
-    panic_while(|| {
-        let _counted = Counted(&drops);
+    assert_panics(|| {
+        let _counted = DropCounter(&drops);
         panic!();
     });
     assert_eq!(drops.into_inner().unwrap(), 1);
 }
 
 #[test]
-fn a_panic_spoils_a_once_but_not_a_cell() {
+fn a_panic_poisons_a_once_but_not_a_once_lock() {
     let (once, cell) = (Once::new(), OnceLock::new());
-    panic_while(|| once.call_once(|| panic!()));
-    panic_while(|| once.call_once(|| ()));
-    panic_while(|| once.wait());
+    assert_panics(|| once.call_once(|| panic!()));
+    assert_panics(|| once.call_once(|| ()));
+    assert_panics(|| once.wait());
     once.call_once_force(|state| assert!(state.is_poisoned()));
     assert!(once.is_completed());
-    panic_while(|| _ = cell.get_or_init(|| panic!()));
+    assert_panics(|| _ = cell.get_or_init(|| panic!()));
     assert_eq!(*cell.get_or_init(|| 1), 1);
 }
 
 #[test]
 fn the_name_of_a_thread_has_no_null() {
-    panic_while(|| _ = thread::Builder::new().name("a\0b".into()).spawn(|| ()));
+    assert_panics(|| _ = thread::Builder::new().name("a\0b".into()).spawn(|| ()));
 }

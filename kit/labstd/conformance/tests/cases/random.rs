@@ -1,4 +1,4 @@
-//! rand, with the names of 0.10 and of 0.8.
+//! Conformance tests for the APIs of rand 0.10 and 0.8.
 
 use crate::check;
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! Waits for several channels of crossbeam-channel.
+//! Conformance tests for crossbeam-channel's `select!` and `Select`.
 
 use std::sync::Arc;
 use std::thread;
@@ -93,7 +93,7 @@ fn a_selected_message_is_kept_while_other_threads_run() {
 }
 
 #[test]
-fn a_list_can_send() {
+fn a_select_can_send() {
     check(|| {
         let ((tx, rx), timer) = (bounded(0), after(LONG));
         let receiver = thread::spawn(move || rx.recv());
@@ -181,7 +181,7 @@ fn the_body_of_an_arm_can_change_its_channels() {
 }
 
 #[test]
-fn other_threads_can_use_a_list() {
+fn other_threads_can_use_a_select() {
     check(|| {
         let timer = after(SHORT);
         let mut list = Select::new();

@@ -1,4 +1,4 @@
-//! `std::thread`.
+//! Conformance tests for `std::thread`.
 
 use std::cell::{Cell, RefCell};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
@@ -164,22 +164,22 @@ fn a_spinning_thread_lets_others_run() {
 #[test]
 fn every_thread_has_its_own_locals_and_drops_them() {
     check(|| {
-        thread_local!(static BARE: Cell<u8> = const { Cell::new(0) });
+        thread_local!(static NUMBER: Cell<u8> = const { Cell::new(0) });
         std::thread_local! {
-            static KEPT: RefCell<Vec<Arc<()>>> = RefCell::default();
+            static ARCS: RefCell<Vec<Arc<()>>> = RefCell::default();
         }
         let shared = Arc::new(());
-        BARE.set(1);
+        NUMBER.set(1);
         for _ in 0..2 {
             let own = Arc::clone(&shared);
             let worker = thread::spawn(|| {
-                KEPT.with_borrow_mut(|kept| kept.push(own));
-                (BARE.replace(2), KEPT.with_borrow(Vec::len))
+                ARCS.with_borrow_mut(|kept| kept.push(own));
+                (NUMBER.replace(2), ARCS.with_borrow(Vec::len))
             });
             assert_eq!(worker.join().unwrap(), (0, 1));
             assert_eq!(Arc::strong_count(&shared), 1);
         }
-        assert_eq!(BARE.get(), 1);
+        assert_eq!(NUMBER.get(), 1);
     });
 }
 
@@ -202,9 +202,9 @@ fn a_default_stack_has_room_for_a_large_message() {
 
 #[test]
 fn join_waits_for_the_destructors_of_locals() {
-    struct SendsName(mpsc::Sender<Option<String>>);
+    struct SendOnDrop(mpsc::Sender<Option<String>>);
 
-    impl Drop for SendsName {
+    impl Drop for SendOnDrop {
         fn drop(&mut self) {
             thread::sleep(SHORT);
             self.0.send(thread::current().name().map(String::from)).unwrap();
@@ -212,9 +212,9 @@ fn join_waits_for_the_destructors_of_locals() {
     }
 
     check(|| {
-        thread_local!(static LAST: Cell<Option<SendsName>> = Cell::default());
+        thread_local!(static GUARD: Cell<Option<SendOnDrop>> = Cell::default());
         let (tx, rx) = mpsc::channel();
-        let worker = Builder::new().name("worker".into()).spawn(|| LAST.set(Some(SendsName(tx))));
+        let worker = Builder::new().name("worker".into()).spawn(|| GUARD.set(Some(SendOnDrop(tx))));
         worker.unwrap().join().unwrap();
         assert_eq!(rx.try_recv(), Ok(Some("worker".into())));
     });

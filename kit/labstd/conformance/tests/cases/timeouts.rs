@@ -1,4 +1,4 @@
-//! Each timed wait, crossed with each usual way to ask whether its time is up.
+//! Checks that after any timed wait expires, every common deadline check agrees that it has.
 
 use std::cell::{Cell, RefCell};
 use std::sync::mpsc;
@@ -13,13 +13,13 @@ use crate::check;
 /// The timeouts in nanoseconds. A simulation rounds to microseconds.
 const TIMEOUTS: [u64; 7] = [0, 1, 499, 500, 1_499, 200_000, 200_499];
 
-/// Gets the timeout, and returns a function that says whether it has expired.
-type Idiom = fn(Duration) -> Box<dyn Fn() -> bool>;
+/// Takes a timeout, and returns a function that checks whether it has expired.
+type ExpiryCheck = fn(Duration) -> Box<dyn Fn() -> bool>;
 
-/// Gets the timeout, and returns whether it has ended the wait.
-type Wait<'a> = &'a dyn Fn(Duration) -> bool;
+/// Waits with a timeout, and returns whether it timed out.
+type TimedWait<'a> = &'a dyn Fn(Duration) -> bool;
 
-macro_rules! idiom {
+macro_rules! expiry {
     ($clock:ident, |$start:ident, $timeout:ident| $has_expired:expr) => {
         (stringify!($clock: $has_expired), |$timeout| {
             let $start = $clock::now();
@@ -28,29 +28,29 @@ macro_rules! idiom {
     };
 }
 
-const IDIOMS: [(&str, Idiom); 9] = [
-    idiom!(Instant, |start, time| start.elapsed() > time),
-    idiom!(Instant, |start, time| start.elapsed() >= time),
-    idiom!(Instant, |start, time| Instant::now() > start + time),
-    idiom!(Instant, |start, time| Instant::now() >= start + time),
-    idiom!(Instant, |start, time| (start + time).checked_duration_since(Instant::now()).is_none()),
-    idiom!(Instant, |start, time| time.saturating_sub(Instant::now() - start).is_zero()),
-    idiom!(SystemTime, |start, time| start.elapsed().unwrap() > time),
-    idiom!(SystemTime, |start, time| SystemTime::now() > start + time),
-    idiom!(SystemTime, |start, time| SystemTime::now() >= start + time),
+const EXPIRY_CHECKS: [(&str, ExpiryCheck); 9] = [
+    expiry!(Instant, |start, time| start.elapsed() > time),
+    expiry!(Instant, |start, time| start.elapsed() >= time),
+    expiry!(Instant, |start, time| Instant::now() > start + time),
+    expiry!(Instant, |start, time| Instant::now() >= start + time),
+    expiry!(Instant, |start, time| (start + time).checked_duration_since(Instant::now()).is_none()),
+    expiry!(Instant, |start, time| time.saturating_sub(Instant::now() - start).is_zero()),
+    expiry!(SystemTime, |start, time| start.elapsed().unwrap() > time),
+    expiry!(SystemTime, |start, time| SystemTime::now() > start + time),
+    expiry!(SystemTime, |start, time| SystemTime::now() >= start + time),
 ];
 
-fn cross(waits: &[Wait<'_>]) {
+fn assert_all_expire(waits: &[TimedWait<'_>]) {
     // A real clock may be too coarse for the shortest timeouts.
     let shortest = if labrt::clock() == labrt::Clock::Real { 200_000 } else { 0 };
     for (index, wait) in waits.iter().enumerate() {
-        for (name, idiom) in IDIOMS {
+        for (name, expiry) in EXPIRY_CHECKS {
             for nanos in TIMEOUTS.into_iter().filter(|&nanos| nanos >= shortest) {
                 let timeout = Duration::from_nanos(nanos);
-                let mut has_expired = idiom(timeout);
+                let mut has_expired = expiry(timeout);
                 // A wakeup may be spurious.
                 while !wait(timeout) {
-                    has_expired = idiom(timeout);
+                    has_expired = expiry(timeout);
                 }
                 assert!(has_expired(), "wait {index} of {timeout:?}: {name}");
             }
@@ -61,7 +61,7 @@ fn cross(waits: &[Wait<'_>]) {
 #[test]
 fn a_thread_wakes_after_its_deadline() {
     check(|| {
-        cross(&[
+        assert_all_expire(&[
             &|time| {
                 thread::sleep(time);
                 true
@@ -87,7 +87,7 @@ fn a_channel_times_out_after_its_deadline() {
             list.recv(&rx);
             list
         };
-        cross(&[
+        assert_all_expire(&[
             &|time| std_rx.recv_timeout(time).is_err(),
             &|time| rx.recv_timeout(time).is_err(),
             &|time| rx.recv_deadline(Instant::now() + time).is_err(),
@@ -113,7 +113,7 @@ fn a_lock_times_out_after_its_deadline() {
         let mutex = Mutex::new(());
         let rwlock = RwLock::new(());
         let _guards = (mutex.lock(), rwlock.write());
-        cross(&[
+        assert_all_expire(&[
             &|time| mutex.try_lock_for(time).is_none(),
             &|time| mutex.try_lock_until(Instant::now() + time).is_none(),
             &|time| rwlock.try_read_for(time).is_none(),
@@ -141,7 +141,7 @@ fn a_condition_variable_times_out_after_its_deadline() {
             result.timed_out()
         };
         let end = |time| Instant::now() + time;
-        cross(&[
+        assert_all_expire(&[
             &|time| signal.wait_for(&mut guard(), time).timed_out(),
             &|time| signal.wait_until(&mut guard(), end(time)).timed_out(),
             &|time| signal.wait_while_for(&mut guard(), |_| true, time).timed_out(),

@@ -12,10 +12,10 @@ use labrt::{Config, Engine};
 use real_rand::SeedableRng;
 use real_rand::rngs::StdRng;
 
-use interpreter::World;
+use interpreter::SharedState;
 use syntax::{Block, Statement};
 
-const FAILURE: &str = "the program fails on purpose";
+const FAILURE_MESSAGE: &str = "the program fails on purpose";
 
 fn seeds() -> Range<u64> {
     let Ok(range) = std::env::var("PROGRAM_SEEDS") else { return 0..2000 };
@@ -24,18 +24,18 @@ fn seeds() -> Range<u64> {
 }
 
 /// Runs a program, checks how it ends, and returns the hash of its trace.
-fn trace(program: &Block, seed: u64, engine: Engine) -> u64 {
+fn trace_hash(program: &Block, seed: u64, engine: Engine) -> u64 {
     // The simulator treats the remaining threads differently after a failure.
     let fails = seed.is_multiple_of(7);
     let preempt = [0, 1, 4][seed as usize % 3];
     let block = program.clone();
     let run = labrt::run(&Config { seed, engine, preempt, ..Config::default() }, move || {
-        let world = World::new();
-        world.run(&block);
-        assert!(!fails, "{FAILURE}");
+        let state = SharedState::new();
+        state.run(&block);
+        assert!(!fails, "{FAILURE_MESSAGE}");
     });
     let failure = run.result.err().map(|failure| failure.message);
-    assert_eq!(failure.as_deref(), fails.then_some(FAILURE), "seed {seed}: {program:?}");
+    assert_eq!(failure.as_deref(), fails.then_some(FAILURE_MESSAGE), "seed {seed}: {program:?}");
     run.stats.hash
 }
 
@@ -44,10 +44,10 @@ fn trace(program: &Block, seed: u64, engine: Engine) -> u64 {
 fn a_program_without_deadlocks_ends_and_has_one_trace() {
     for seed in seeds() {
         println!("seed {seed}");
-        let program = syntax::block(&mut StdRng::seed_from_u64(seed), syntax::LEVELS);
+        let program = syntax::block(&mut StdRng::seed_from_u64(seed), syntax::MAX_DEPTH);
         let engine = if seed.is_multiple_of(20) { Engine::Os } else { Engine::Coro };
-        let first = trace(&program, seed, Engine::Coro);
-        assert_eq!(trace(&program, seed, engine), first, "seed {seed}: {program:?}");
+        let first = trace_hash(&program, seed, Engine::Coro);
+        assert_eq!(trace_hash(&program, seed, engine), first, "seed {seed}: {program:?}");
     }
 }
 
@@ -63,9 +63,9 @@ fn a_destructor_may_need_a_thread_that_was_shut_down_or_sleep_for_long() {
             is_server: false,
             crash_after: None,
         };
-        trace(&[process, sleep(1)].into(), 1, Engine::Coro);
+        trace_hash(&[process, sleep(1)].into(), 1, Engine::Coro);
     }
     let detach = |statement| Statement::Detach([statement].into(), 0, 3);
     let sleeper = detach(Statement::Local([sleep(60)].into()));
-    trace(&[sleeper, detach(Statement::Notify), sleep(1)].into(), 1, Engine::Coro);
+    trace_hash(&[sleeper, detach(Statement::Notify), sleep(1)].into(), 1, Engine::Coro);
 }

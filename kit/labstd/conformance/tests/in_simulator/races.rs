@@ -1,4 +1,4 @@
-//! Small programs with well-known races. Each takes whether its bug is fixed.
+//! Checks that the simulator finds well-known races. Each program takes a flag that fixes its bug.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Condvar, Mutex, RwLock, mpsc};
@@ -12,7 +12,7 @@ use crate::simulate;
 const MS: Duration = Duration::from_millis(1);
 
 /// Checks that a seed finds the bug, with the same run on both engines, and that the fix passes.
-fn hunt(program: fn(bool)) {
+fn assert_finds_bug(program: fn(bool)) {
     let mut runs = (0..1000).map(|seed| (seed, simulate(seed, move || program(false))));
     let (seed, failed) = runs.find(|(_, run)| run.result.is_err()).expect("a seed finds the bug");
     let config = Config { seed, engine: Engine::Os, ..Config::default() };
@@ -28,7 +28,7 @@ fn check_fix(program: fn(bool)) {
     }
 }
 
-pub(crate) fn both(one: impl FnOnce() + Send, other: impl FnOnce() + Send) {
+pub(crate) fn join2(one: impl FnOnce() + Send, other: impl FnOnce() + Send) {
     thread::scope(|scope| {
         scope.spawn(one);
         scope.spawn(other);
@@ -42,9 +42,9 @@ fn stall_at_random() {
 
 #[test]
 fn a_wait_without_a_predicate() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let (ready, changed) = (Mutex::new(false), Condvar::new());
-        both(
+        join2(
             || match fixed {
                 true => drop(changed.wait_while(ready.lock().unwrap(), |ready| !*ready)),
                 false => drop(changed.wait(ready.lock().unwrap())),
@@ -59,21 +59,21 @@ fn a_wait_without_a_predicate() {
 
 #[test]
 fn notify_one_in_a_bounded_buffer() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let (full, changed) = (Mutex::new(false), Condvar::new());
         let set = |to| {
             *changed.wait_while(full.lock().unwrap(), |full| *full == to).unwrap() = to;
             if fixed { changed.notify_all() } else { changed.notify_one() }
         };
-        both(|| both(|| set(true), || set(true)), || both(|| set(false), || set(false)));
+        join2(|| join2(|| set(true), || set(true)), || join2(|| set(false), || set(false)));
     });
 }
 
 #[test]
 fn a_counter_is_lowered_before_the_push() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let (pending, results) = (AtomicU64::new(1), Mutex::new(Vec::new()));
-        both(
+        join2(
             || {
                 pending.fetch_sub((!fixed).into(), SeqCst);
                 results.lock().unwrap().push(7);
@@ -86,7 +86,7 @@ fn a_counter_is_lowered_before_the_push() {
 
 #[test]
 fn a_stolen_wakeup() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let (items, added) = (parking_lot::Mutex::new(Vec::new()), parking_lot::Condvar::new());
         let take = || {
             let mut items = items.lock();
@@ -100,14 +100,14 @@ fn a_stolen_wakeup() {
             items.lock().push(7);
             added.notify_one();
         };
-        both(|| both(take, take), || both(add, add));
+        join2(|| join2(take, take), || join2(add, add));
     });
 }
 
 /// One thread waits for a flag that is not under the mutex of the wait.
 fn wait_for_flag(fixed: bool, get: impl Fn() -> bool + Sync, set: impl Fn() + Sync) {
     let (gate, changed) = (Mutex::new(()), Condvar::new());
-    both(
+    join2(
         || drop(changed.wait_while(gate.lock().unwrap(), |()| !get())),
         || {
             let _guard = fixed.then(|| gate.lock());
@@ -119,7 +119,7 @@ fn wait_for_flag(fixed: bool, get: impl Fn() -> bool + Sync, set: impl Fn() + Sy
 
 #[test]
 fn an_atomic_flag_and_a_notification_without_the_lock() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let flag = AtomicBool::new(false);
         wait_for_flag(fixed, || flag.load(SeqCst), || flag.store(true, SeqCst));
     });
@@ -127,7 +127,7 @@ fn an_atomic_flag_and_a_notification_without_the_lock() {
 
 #[test]
 fn a_flag_under_another_mutex() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let flag = Mutex::new(false);
         wait_for_flag(fixed, || *flag.lock().unwrap(), || *flag.lock().unwrap() = true);
     });
@@ -135,7 +135,7 @@ fn a_flag_under_another_mutex() {
 
 #[test]
 fn a_spurious_wakeup_of_a_condvar() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let (ready, changed) = (Mutex::new(false), Condvar::new());
         thread::scope(|scope| {
             let guard = ready.lock().unwrap();
@@ -151,7 +151,7 @@ fn a_spurious_wakeup_of_a_condvar() {
 
 #[test]
 fn only_the_condvar_of_std_ends_a_timed_wait_early() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         assert!(match fixed {
             true => parking_lot::Condvar::new()
                 .wait_for(&mut parking_lot::Mutex::new(0).lock(), MS)
@@ -167,7 +167,7 @@ fn only_the_condvar_of_std_ends_a_timed_wait_early() {
 
 #[test]
 fn a_spurious_wakeup_of_park() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let (ready, waiter) = (AtomicBool::new(false), thread::current());
         thread::scope(|scope| {
             scope.spawn(|| {
@@ -185,7 +185,7 @@ fn a_spurious_wakeup_of_park() {
 
 #[test]
 fn a_weak_exchange_fails() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let value = AtomicU64::new(0);
         while value.compare_exchange_weak(0, 1, SeqCst, SeqCst).is_err() {
             assert!(fixed);
@@ -195,9 +195,9 @@ fn a_weak_exchange_fails() {
 
 #[test]
 fn try_lock_fails() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let count = Mutex::new(0);
-        both(
+        join2(
             || *count.lock().unwrap() += 1,
             || *if fixed { count.lock().unwrap() } else { count.try_lock().unwrap() } += 1,
         );
@@ -206,9 +206,9 @@ fn try_lock_fails() {
 
 #[test]
 fn term_and_role_in_two_atomics() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let (term, leads) = (AtomicU64::new(1), AtomicBool::new(true));
-        both(
+        join2(
             || {
                 if fixed {
                     leads.store(false, SeqCst);
@@ -223,7 +223,7 @@ fn term_and_role_in_two_atomics() {
 
 #[test]
 fn order_by_sleeps_with_stalls() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         stall_at_random();
         let (sender, receiver) = mpsc::channel();
         let worker = thread::spawn(move || sender.send(()).unwrap());
@@ -238,7 +238,7 @@ fn order_by_sleeps_with_stalls() {
 
 #[test]
 fn period_minus_elapsed_with_stalls() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         stall_at_random();
         let ticker = thread::spawn(move || {
             let (start, period) = (Instant::now(), 10 * MS);
@@ -252,24 +252,24 @@ fn period_minus_elapsed_with_stalls() {
 
 #[test]
 fn lock_order() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let (a, b) = (Mutex::new(()), Mutex::new(()));
         let (first, second) = if fixed { (&a, &b) } else { (&b, &a) };
-        both(|| drop((a.lock(), b.lock())), || drop((first.lock(), second.lock())));
+        join2(|| drop((a.lock(), b.lock())), || drop((first.lock(), second.lock())));
     });
 }
 
 #[test]
 fn a_read_lock_twice() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let lock = RwLock::new(());
-        both(|| drop((lock.read(), (!fixed).then(|| lock.read()))), || drop(lock.write()));
+        join2(|| drop((lock.read(), (!fixed).then(|| lock.read()))), || drop(lock.write()));
     });
 }
 
 #[test]
 fn a_load_and_then_a_store() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let count = AtomicU64::new(0);
         let add = || {
             thread::sleep(MS);
@@ -278,14 +278,14 @@ fn a_load_and_then_a_store() {
                 false => count.store(count.load(SeqCst) + 1, SeqCst),
             }
         };
-        both(add, add);
+        join2(add, add);
         assert_eq!(count.into_inner(), 2);
     });
 }
 
 #[test]
 fn a_flag_is_set_after_the_spawn() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let runs = core::sync::atomic::AtomicBool::new(fixed);
         thread::scope(|scope| {
             scope.spawn(|| assert!(runs.load(SeqCst)));
@@ -296,7 +296,7 @@ fn a_flag_is_set_after_the_spawn() {
 
 #[test]
 fn a_sender_is_assumed_to_be_dropped() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let (sender, receiver) = mpsc::channel();
         let worker = thread::spawn(move || sender.send(()).unwrap());
         receiver.recv().unwrap();
@@ -309,7 +309,7 @@ fn a_sender_is_assumed_to_be_dropped() {
 
 #[test]
 fn an_arc_is_assumed_to_be_unique() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let done = Arc::new(Mutex::new(false));
         let shared = Arc::clone(&done);
         let worker = thread::spawn(move || *shared.lock().unwrap() = true);
@@ -323,7 +323,7 @@ fn an_arc_is_assumed_to_be_unique() {
 
 #[test]
 fn two_try_recv_in_a_row() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let ((data, results), (done, ends)) = (mpsc::channel(), mpsc::channel());
         thread::spawn(move || (data.send(7), done.send(())));
         let result = results.try_recv();
@@ -335,7 +335,7 @@ fn two_try_recv_in_a_row() {
 
 #[test]
 fn try_send_before_the_receiver_waits() {
-    hunt(|fixed| {
+    assert_finds_bug(|fixed| {
         let ((ask, asked), (reply, replied)) = (mpsc::channel(), mpsc::sync_channel(fixed.into()));
         thread::spawn(move || asked.recv().map(|()| reply.try_send(())));
         ask.send(()).unwrap();
@@ -343,7 +343,7 @@ fn try_send_before_the_receiver_waits() {
     });
 }
 
-/// A limit that the handbook names: each reading of the clock takes a microsecond.
+/// The handbook documents this limitation: each clock read takes a microsecond.
 #[test]
 fn the_date_as_an_id_never_collides() {
     check_fix(|_| {

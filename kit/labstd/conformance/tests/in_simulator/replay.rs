@@ -1,4 +1,4 @@
-//! A run depends only on its seed.
+//! Checks that a simulated run depends only on its seed.
 
 use std::collections::HashSet;
 use std::sync::{LazyLock, Mutex, OnceLock};
@@ -10,7 +10,7 @@ use rand::prelude::*;
 use crate::simulate;
 
 #[test]
-fn every_source_of_chance_follows_the_seed() {
+fn the_seed_determines_all_randomness() {
     let sources: [fn() -> String; 4] = [
         || format!("{:?}", (0..50).collect::<HashSet<u32>>()),
         || rand::random::<u64>().to_string(),
@@ -24,7 +24,7 @@ fn every_source_of_chance_follows_the_seed() {
 }
 
 #[test]
-fn no_run_sees_the_machine() {
+fn date_thread_ids_and_core_count_are_host_independent() {
     let facts = || {
         let date = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
         let id = thread::spawn(|| thread::current().id()).join().unwrap();

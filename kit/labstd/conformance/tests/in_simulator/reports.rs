@@ -1,4 +1,4 @@
-//! A report names the line of the program, and the item that is written there.
+//! Checks that failure reports name the user's call site and the API called there.
 
 use std::sync::{Barrier, Condvar, LazyLock, Mutex, Once, OnceLock, RwLock, mpsc};
 use std::thread;
@@ -17,14 +17,14 @@ macro_rules! assert_waits_in {
     };
 }
 
-fn list(receiver: &crossbeam_channel::Receiver<()>) -> Select<'_> {
-    let mut list = Select::new();
-    list.recv(receiver);
-    list
+fn select_on(receiver: &crossbeam_channel::Receiver<()>) -> Select<'_> {
+    let mut select_on = Select::new();
+    select_on.recv(receiver);
+    select_on
 }
 
 #[test]
-fn a_wait_has_the_name_of_its_item() {
+fn a_deadlock_report_names_the_blocking_call() {
     static ONCE: Once = Once::new();
     static CELL: OnceLock<()> = OnceLock::new();
     let (mutex, lock) = (|| Mutex::new(()), || RwLock::new(()));
@@ -40,8 +40,8 @@ fn a_wait_has_the_name_of_its_item() {
     assert_waits_in!("Receiver::recv", mpsc::channel::<()>().1.iter().next());
     assert_waits_in!("Sender::send", mpsc::sync_channel(0).0.send(()));
     assert_waits_in!("select!", select! { recv(never::<()>()) -> _ => () });
-    assert_waits_in!("Select::select", list(&never()).select().index());
-    assert_waits_in!("Select::ready", list(&never()).ready());
+    assert_waits_in!("Select::select", select_on(&never()).select().index());
+    assert_waits_in!("Select::ready", select_on(&never()).ready());
 }
 
 #[test]
@@ -65,9 +65,9 @@ fn a_lock_is_reported_where_the_program_took_it() {
 }
 
 #[test]
-fn a_thread_without_a_name_is_called_after_its_spawn() {
+fn an_unnamed_thread_is_labelled_with_its_spawn_site() {
     let label = || thread::spawn(labrt::thread::label).join().unwrap();
-    let place = format!("reports.rs:{}", line!() - 1);
-    assert_eq!(simulate(0, label).result.unwrap(), format!("'{place}' #1"));
-    assert_eq!(label(), place);
+    let call_site = format!("reports.rs:{}", line!() - 1);
+    assert_eq!(simulate(0, label).result.unwrap(), format!("'{call_site}' #1"));
+    assert_eq!(label(), call_site);
 }

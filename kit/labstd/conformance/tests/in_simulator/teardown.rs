@@ -1,17 +1,17 @@
-//! The end of a run unwinds threads in the middle of their work.
+//! Tests how the end of a run unwinds the threads that are still running.
 
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
-use crate::{SEEDS, simulate};
+use crate::{SEED_COUNT, simulate};
 
-type Order = Arc<Mutex<Vec<&'static str>>>;
+type DropLog = Arc<Mutex<Vec<&'static str>>>;
 
 /// Adds its name to the list when it is dropped.
-struct Noted(Order, &'static str);
+struct LogOnDrop(DropLog, &'static str);
 
-impl Drop for Noted {
+impl Drop for LogOnDrop {
     fn drop(&mut self) {
         self.0.lock().unwrap().push(self.1);
     }
@@ -19,11 +19,11 @@ impl Drop for Noted {
 
 /// Ends a run while one thread owns a value, and a scoped thread borrows it.
 fn order_of_drops(seed: u64, owner: fn(), body: fn()) -> Vec<&'static str> {
-    let order = Order::default();
-    let owned = Noted(Arc::clone(&order), "owner");
+    let order = DropLog::default();
+    let owned = LogOnDrop(Arc::clone(&order), "owner");
     let run = simulate(seed, move || {
         thread::spawn(move || {
-            let borrower = Noted(Arc::clone(&owned.0), "borrower");
+            let borrower = LogOnDrop(Arc::clone(&owned.0), "borrower");
             thread::scope(|scope| {
                 scope.spawn(|| {
                     let _kept = (borrower, &owned);
@@ -41,7 +41,7 @@ fn order_of_drops(seed: u64, owner: fn(), body: fn()) -> Vec<&'static str> {
 #[test]
 fn a_scope_outlives_its_threads() {
     let sleep = || thread::sleep(Duration::from_secs(1));
-    for seed in 0..SEEDS {
+    for seed in 0..SEED_COUNT {
         // The owner waits for the scope, is still in its body, or has exited.
         for owner in [|| (), thread::park, || labrt::thread::exit()] {
             assert_eq!(order_of_drops(seed, owner, sleep), ["borrower", "owner"]);
@@ -54,21 +54,21 @@ fn a_scope_outlives_its_threads() {
 
 #[test]
 fn a_scope_is_leaked_with_a_thread_that_cannot_end() {
-    struct Stuck;
+    struct ParkOnDrop;
 
-    impl Drop for Stuck {
+    impl Drop for ParkOnDrop {
         fn drop(&mut self) {
             thread::park();
         }
     }
 
-    let order = Order::default();
-    let owned = Noted(Arc::clone(&order), "owner");
+    let order = DropLog::default();
+    let owned = LogOnDrop(Arc::clone(&order), "owner");
     let run = simulate(0, || {
         thread::spawn(move || {
             thread::scope(|scope| {
                 scope.spawn(|| {
-                    let _kept = (Stuck, &owned);
+                    let _kept = (ParkOnDrop, &owned);
                     thread::park();
                 });
             });
@@ -80,16 +80,16 @@ fn a_scope_is_leaked_with_a_thread_that_cannot_end() {
 
 #[test]
 fn an_unwound_thread_no_longer_binds_a_condition_variable_to_its_mutex() {
-    struct Waits(parking_lot::Condvar);
+    struct WaitOnDrop(parking_lot::Condvar);
 
-    impl Drop for Waits {
+    impl Drop for WaitOnDrop {
         fn drop(&mut self) {
             self.0.wait_for(&mut parking_lot::Mutex::new(()).lock(), Duration::from_millis(1));
         }
     }
 
     crate::check(|| {
-        let waits = Waits(parking_lot::Condvar::new());
+        let waits = WaitOnDrop(parking_lot::Condvar::new());
         thread::spawn(move || waits.0.wait(&mut parking_lot::Mutex::new(()).lock()));
         thread::sleep(Duration::from_secs(1));
     });

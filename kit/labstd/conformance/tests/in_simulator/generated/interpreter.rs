@@ -1,4 +1,4 @@
-//! Runs a generated program.
+//! Interprets the random concurrent programs of the simulator's property test.
 
 use std::cell::RefCell;
 use std::panic::Location;
@@ -9,34 +9,34 @@ use std::time::Instant;
 use crossbeam_channel::{Receiver, Sender, bounded, select, unbounded};
 use labrt::thread::{Process, Program, on_behalf_of, program, shut_down};
 
-use super::syntax::{Block, CAPACITIES, LEVELS, Statement};
+use super::syntax::{Block, CAPACITIES, MAX_DEPTH, Statement};
 
 thread_local! {
-    static LOCALS: RefCell<Vec<Deferred>> = RefCell::default();
+    static LOCALS: RefCell<Vec<RunOnDrop>> = RefCell::default();
 }
 
-/// What the threads of one process share.
-pub(super) struct World {
-    mutexes: [Mutex<()>; LEVELS],
-    rwlocks: [parking_lot::RwLock<()>; LEVELS],
+/// The state that one process's threads share.
+pub(super) struct SharedState {
+    mutexes: [Mutex<()>; MAX_DEPTH],
+    rwlocks: [parking_lot::RwLock<()>; MAX_DEPTH],
     monitor: parking_lot::Mutex<()>,
     changed: parking_lot::Condvar,
     channels: [(Sender<Message>, Receiver<Message>); CAPACITIES.len()],
 }
 
-type Message = Option<Deferred>;
+type Message = Option<RunOnDrop>;
 
 /// A value whose destructor runs a block.
-struct Deferred(Arc<World>, Block);
+struct RunOnDrop(Arc<SharedState>, Block);
 
-impl Drop for Deferred {
+impl Drop for RunOnDrop {
     fn drop(&mut self) {
         self.0.run(&self.1);
     }
 }
 
 /// A process owns its state, as the process of a MapReduce coordinator does.
-impl Program for Deferred {
+impl Program for RunOnDrop {
     fn id(&self) -> u32 {
         1
     }
@@ -65,9 +65,9 @@ fn channel<T>(capacity: Option<usize>) -> (Sender<T>, Receiver<T>) {
     capacity.map_or_else(unbounded, bounded)
 }
 
-impl World {
-    pub(super) fn new() -> Arc<World> {
-        Arc::new(World {
+impl SharedState {
+    pub(super) fn new() -> Arc<SharedState> {
+        Arc::new(SharedState {
             mutexes: Default::default(),
             rwlocks: Default::default(),
             monitor: Default::default(),
@@ -86,14 +86,14 @@ impl World {
         self.run(block);
     }
 
-    fn defer(self: &Arc<Self>, block: &Block) -> Deferred {
-        Deferred(Arc::clone(self), block.clone())
+    fn defer(self: &Arc<Self>, block: &Block) -> RunOnDrop {
+        RunOnDrop(Arc::clone(self), block.clone())
     }
 
     fn job(self: &Arc<Self>, block: &Block) -> impl FnOnce() + use<> {
-        let world = Arc::clone(self);
+        let state = Arc::clone(self);
         let block = block.clone();
-        move || world.run(&block)
+        move || state.run(&block)
     }
 
     fn execute(self: &Arc<Self>, statement: &Statement) {
@@ -156,9 +156,9 @@ impl World {
             Statement::Pipeline(kind, body) => self.pipeline(CAPACITIES[*kind], body),
             Statement::Detach(body, channel, wait) => self.detach(body, *channel, *wait),
             Statement::Process { main, destructor, is_server, crash_after } => {
-                let world = World::new();
-                let process = Process::of(Arc::new(world.defer(destructor)));
-                let main = world.job(main);
+                let state = SharedState::new();
+                let process = Process::of(Arc::new(state.defer(destructor)));
+                let main = state.job(main);
                 if *is_server {
                     process.host(0);
                     on_behalf_of(Some(0), || thread::spawn(main));

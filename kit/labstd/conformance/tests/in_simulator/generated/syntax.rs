@@ -1,4 +1,4 @@
-//! Generates programs whose main thread cannot deadlock.
+//! Generates random concurrent programs whose main thread cannot deadlock.
 //!
 //! Each level of nesting has its own locks, so all threads lock in one order. A wait has a timeout
 //! or a partner, except at the end of a detached thread. Processes share nothing.
@@ -9,7 +9,7 @@ use std::time::Duration;
 use real_rand::RngExt;
 use real_rand::rngs::StdRng;
 
-pub(super) const LEVELS: usize = 4;
+pub(super) const MAX_DEPTH: usize = 4;
 pub(super) const CAPACITIES: [Option<usize>; 4] = [Some(0), Some(1), Some(2), None];
 
 pub(super) type Block = Arc<[Statement]>;

@@ -1,4 +1,4 @@
-//! Items that the std of the oldest supported Rust lacks.
+//! Conformance tests for std APIs that the minimum supported Rust version lacks.
 
 use std::sync::{LazyLock, RwLock, RwLockWriteGuard};
 

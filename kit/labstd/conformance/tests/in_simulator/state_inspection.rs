@@ -1,4 +1,4 @@
-//! A report may read a server with ordinary code, and the run does not notice.
+//! Checks that inspecting a server's state for a report has no side effects on the simulation.
 
 use std::collections::HashSet;
 use std::sync::{Arc, Condvar, Mutex, RwLock};
@@ -63,7 +63,7 @@ fn describing_between_all_steps_changes_nothing() {
 }
 
 #[test]
-fn the_clock_stands_and_no_lock_is_awaited() {
+fn peeking_freezes_the_clock_and_never_blocks() {
     let run = simulate(0, || {
         let (start, free, held) = (Instant::now(), Mutex::new(1), Mutex::new(2));
         let _guard = held.lock().unwrap();
@@ -82,8 +82,8 @@ fn the_clock_stands_and_no_lock_is_awaited() {
 fn a_view_sees_the_lazy_value_of_its_run() {
     static ID: std::sync::LazyLock<u64> = std::sync::LazyLock::new(rand::random);
     let view = || peek_at(Duration::ZERO, || *ID).unwrap();
-    let (of_server, of_view) = simulate(1, move || (*ID, view())).result.unwrap();
-    assert_eq!([of_view, view()], [of_server; 2], "during the run, and after it");
+    let (in_server, in_view) = simulate(1, move || (*ID, view())).result.unwrap();
+    assert_eq!([in_view, view()], [in_server; 2], "during the run, and after it");
     let after_view = simulate(1, move || (view(), *ID)).result.unwrap().1;
-    assert_eq!(after_view, of_server, "a view does not make the value");
+    assert_eq!(after_view, in_server, "a view does not make the value");
 }

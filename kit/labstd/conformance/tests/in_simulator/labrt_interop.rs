@@ -1,11 +1,11 @@
-//! Code that names labrt can pass its values to code that names the usual crates.
+//! Checks that code using labrt directly can exchange values with code using the facades.
 
 use std::collections::HashMap;
 
 use crate::check;
 
 #[test]
-fn both_names_mean_one_type() {
+fn labrt_and_the_facades_share_their_types() {
     check(|| {
         let (tx, rx): (labrt::channel::Sender<_>, _) = crossbeam_channel::unbounded();
         let mutex: labrt::sync::Mutex<labrt::time::Instant> =

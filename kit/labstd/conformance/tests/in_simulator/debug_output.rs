@@ -1,4 +1,4 @@
-//! Debug lines that only read do not change a run, and the others are named.
+//! Checks that read-only debug output leaves a run unchanged, and that other output is reported.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "these macros are under test")]
 
@@ -17,16 +17,16 @@ use crate::simulate;
 
 #[derive(Debug, Default)]
 struct Shared {
-    busy: Mutex<Vec<u32>>,
+    contended: Mutex<Vec<u32>>,
     free: RwLock<u64>,
     reentrant: parking_lot::ReentrantMutex<u64>,
     count: AtomicU64,
 }
 
-type Code = fn(&Shared);
+type DebugLine = fn(&Shared);
 
-/// Returns what three threads have done with the hash of their run, and the line that is named.
-fn outcome(seed: u64, line: fn(&Shared)) -> ((Vec<u32>, u64), Option<String>) {
+/// Runs `line` on three threads. Returns their result and trace hash, and any warning about it.
+fn run_with(seed: u64, line: fn(&Shared)) -> ((Vec<u32>, u64), Option<String>) {
     let engine = if seed < 2 { Engine::Os } else { Engine::Coro };
     let run = labrt::run(&Config { seed, engine, ..Config::default() }, move || {
         let shared = Shared::default();
@@ -34,8 +34,8 @@ fn outcome(seed: u64, line: fn(&Shared)) -> ((Vec<u32>, u64), Option<String>) {
             for _ in 0..5 {
                 line(&shared);
                 let keys = HashSet::<u32>::from_iter(0..5);
-                let mut busy = shared.busy.lock().unwrap();
-                busy.extend(keys);
+                let mut contended = shared.contended.lock().unwrap();
+                contended.extend(keys);
                 thread::yield_now();
             }
         };
@@ -44,33 +44,33 @@ fn outcome(seed: u64, line: fn(&Shared)) -> ((Vec<u32>, u64), Option<String>) {
                 scope.spawn(work);
             }
         });
-        (shared.busy.into_inner().unwrap(), labrt::beside::first_change().get().cloned())
+        (shared.contended.into_inner().unwrap(), labrt::beside::first_change().get().cloned())
     });
-    let (done, named) = run.result.unwrap();
-    ((done, run.stats.hash), named)
+    let (done, warning) = run.result.unwrap();
+    ((done, run.stats.hash), warning)
 }
 
 #[test]
-fn a_line_that_reads_does_not_change_a_run() {
+fn read_only_debug_output_does_not_change_a_run() {
     log::set_max_level(log::LevelFilter::Debug);
     let line = |shared: &Shared| {
         let begin = Instant::now();
         println!("{shared:?} {:?} {:?}", begin.elapsed(), SystemTime::now());
         eprintln!("{} {:?}", shared.count.load(SeqCst), HashSet::from([1, 2]));
-        print!("{} {}", *shared.free.read().unwrap(), shared.busy.try_lock().is_ok());
+        print!("{} {}", *shared.free.read().unwrap(), shared.contended.try_lock().is_ok());
         eprint!("{} {}", *shared.free.write().unwrap(), *shared.reentrant.lock());
-        log::debug!(target: "VOTE", "{:?}", shared.busy.try_lock().map(|busy| busy.len()).ok());
+        log::debug!(target: "VOTE", "{:?}", shared.contended.try_lock().map(|it| it.len()).ok());
         log::log!(log::Level::Info, "{}", *shared.free.read().unwrap());
     };
     for seed in 0..100 {
-        assert_eq!(outcome(seed, line), outcome(seed, |_| ()), "seed {seed}");
+        assert_eq!(run_with(seed, line), run_with(seed, |_| ()), "seed {seed}");
     }
 }
 
 #[test]
-fn a_line_that_waits_or_changes_something_is_named() {
-    let lines: [(&str, Code); 5] = [
-        ("has to wait", |it| println!("{}", it.busy.lock().unwrap().len())),
+fn debug_output_that_blocks_or_writes_is_reported() {
+    let lines: [(&str, DebugLine); 5] = [
+        ("has to wait", |it| println!("{}", it.contended.lock().unwrap().len())),
         ("does more than read", |it| println!("{}", it.count.fetch_add(1, SeqCst))),
         ("does more than read", |it| println!("{:?}", *it.free.write().unwrap() += 1)),
         ("does more than read", |_| println!("{}", rand::random::<u8>())),
@@ -79,13 +79,13 @@ fn a_line_that_waits_or_changes_something_is_named() {
     for (reason, line) in lines {
         let mut count = 0;
         for seed in 0..20 {
-            let (run, named) = outcome(seed, line);
-            match named {
+            let (run, warning) = run_with(seed, line);
+            match warning {
                 Some(text) => {
-                    assert!(text.contains("lines.rs:") && text.contains(reason), "{text}");
+                    assert!(text.contains("debug_output.rs:") && text.contains(reason), "{text}");
                     count += 1;
                 }
-                None => assert_eq!(run, outcome(seed, |_| ()).0, "seed {seed}"),
+                None => assert_eq!(run, run_with(seed, |_| ()).0, "seed {seed}"),
             }
         }
         assert!(count > 0, "no line {reason}");
@@ -101,7 +101,7 @@ fn loops_that_only_read_end() {
             while begin.elapsed() < MS {}
         },
         |shared| print!("{:?}", while shared.count.load(SeqCst) == 0 {}),
-        |shared| print!("{:?}", while shared.busy.lock().unwrap().is_empty() {}),
+        |shared| print!("{:?}", while shared.contended.lock().unwrap().is_empty() {}),
         |shared| {
             let mut count = 0;
             while count == 0 {
@@ -118,7 +118,7 @@ fn loops_that_only_read_end() {
             thread::scope(|scope| {
                 scope.spawn(|| wait(&shared));
                 thread::sleep(MS);
-                shared.busy.lock().unwrap().push(1);
+                shared.contended.lock().unwrap().push(1);
                 shared.count.store(1, SeqCst);
             });
         });
@@ -160,7 +160,7 @@ impl fmt::Display for Peer {
 }
 
 /// Lets `line` wait for a peer that is never unlocked, and then prints from this thread.
-fn assert_ends(engine: Engine, line: fn(&Peer), next: fn()) {
+fn assert_deadlock(engine: Engine, line: fn(&Peer), next: fn()) {
     let run = labrt::run(&Config { engine, ..Config::default() }, move || {
         let peer = Peer(Mutex::new(1));
         let _term = peer.0.lock().unwrap();
@@ -183,7 +183,7 @@ fn others_print_while_a_line_waits() {
         |peer| eprintln!("{peer}"),
     ];
     for line in lines {
-        assert_ends(Engine::Os, line, || {
+        assert_deadlock(Engine::Os, line, || {
             println!();
             eprintln!();
         });
@@ -193,13 +193,13 @@ fn others_print_while_a_line_waits() {
 #[test]
 fn a_failed_run_does_not_leak_a_thread_that_holds_the_output() {
     let body = || {
-        // A held output would stop the process for ever.
+        // A leaked stdout lock would hang the process.
         thread::spawn(|| {
             thread::sleep(Duration::from_secs(60));
             std::process::abort();
         });
-        assert_ends(Engine::Coro, |peer| real::println!("{peer}"), || ());
-        assert_ends(Engine::Os, |peer| _ = write!(io::stdout(), "{peer}"), || ());
+        assert_deadlock(Engine::Coro, |peer| real::println!("{peer}"), || ());
+        assert_deadlock(Engine::Os, |peer| _ = write!(io::stdout(), "{peer}"), || ());
     };
     let Some(output) = tester::ChildTest::new().run(body) else { return };
     assert!(output.passed(), "{output:?}");

@@ -1,4 +1,5 @@
-//! What switches at atomics and other reads must not break: spinning, logging, views and sweeps.
+//! Checks that preemption at atomics and other reads does not break spin loops, logging, state
+//! inspection or stall injection.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, OnceLock};
@@ -8,13 +9,13 @@ use std::time::Duration;
 use labrt::sync::peek_at;
 use labrt::{Config, stall, steps};
 
-use crate::races::both;
+use crate::races::join2;
 use crate::simulate;
 
 const MS: Duration = Duration::from_millis(1);
 
 fn spin_until(is_set: impl Fn() -> bool + Sync, set: impl Fn() + Sync) {
-    both(
+    join2(
         || while !is_set() {},
         || {
             thread::sleep(MS);
@@ -51,7 +52,7 @@ fn skipped_reads_do_not_change_a_run() {
                     logs.then(|| count.load(SeqCst));
                 }
             };
-            both(work, work);
+            join2(work, work);
         });
         run.stats.hash
     };
@@ -96,7 +97,7 @@ fn a_view_shows_an_update_of_two_atomics_only_as_a_whole() {
                 thread::sleep(MS);
             };
             labrt::thread::on_behalf_of(Some(0), || {
-                both(update, || *Mutex::new(0).lock().unwrap() = 1);
+                join2(update, || *Mutex::new(0).lock().unwrap() = 1);
             });
             Vec::from_iter(views.try_iter().flatten())
         });

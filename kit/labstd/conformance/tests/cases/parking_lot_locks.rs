@@ -1,4 +1,4 @@
-//! parking_lot.
+//! Conformance tests for parking_lot's `Mutex`, `RwLock`, `Condvar` and `Once`.
 
 use std::thread;
 use std::time::Instant;
@@ -74,7 +74,7 @@ fn a_timed_reader_waits_for_the_writer() {
 }
 
 #[test]
-fn a_notification_says_whom_it_has_woken() {
+fn notify_returns_how_many_threads_woke() {
     check(|| {
         let (waiting, changed) = (Mutex::new(0), Condvar::new());
         assert_eq!((changed.notify_one(), changed.notify_all()), (false, 0));

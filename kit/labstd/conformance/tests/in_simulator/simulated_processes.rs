@@ -1,4 +1,4 @@
-//! In a simulated program, `exit`, `abort`, `id` and printing mean only that program.
+//! Checks that `exit`, `abort`, `id` and printing apply to the calling simulated process only.
 
 // Under Clippy, labstd has the macros of std.
 #![allow(clippy::print_stdout)]
@@ -11,9 +11,9 @@ use labrt::thread::{self, Process, Program};
 use tester::programs::Shared;
 
 #[derive(Default)]
-struct Noted(Shared<Vec<String>>);
+struct OutputRecorder(Shared<Vec<String>>);
 
-impl Program for Noted {
+impl Program for OutputRecorder {
     fn id(&self) -> u32 {
         4711
     }
@@ -30,11 +30,11 @@ impl Program for Noted {
 }
 
 #[test]
-fn an_end_stops_all_threads_of_the_program_and_no_others() {
+fn exit_and_abort_stop_only_the_threads_of_their_process() {
     for (end, status) in
         [((|| labstd::process::exit(3)) as fn(), "Some(3)"), (|| labstd::process::abort(), "None")]
     {
-        let program = Arc::new(Noted::default());
+        let program = Arc::new(OutputRecorder::default());
         let process = Process::of(Arc::clone(&program) as _);
         let run = labrt::run(&labrt::Config::default(), move || {
             process.host(7);

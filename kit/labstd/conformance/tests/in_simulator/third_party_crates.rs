@@ -1,4 +1,4 @@
-//! Other crates in a simulation. The real std stands for them.
+//! Tests how third-party crates behave in a simulation. The real std stands in for them.
 
 extern crate std as real;
 
@@ -48,8 +48,8 @@ mod hooks {
 
     use super::*;
 
-    /// Each takes its bytes in a different way.
-    const SOURCES: [fn() -> u64; 3] = [
+    /// Each obtains random bytes in a different way.
+    const RANDOM_SOURCES: [fn() -> u64; 3] = [
         || real::hash::BuildHasher::hash_one(&real::hash::RandomState::new(), 0),
         real_rand::random,
         real_rand08::random,
@@ -57,8 +57,8 @@ mod hooks {
 
     #[test]
     fn the_seed_decides_random_bytes() {
-        for source in SOURCES {
-            let draw = |seed, engine| {
+        for source in RANDOM_SOURCES {
+            let sample = |seed, engine| {
                 let body = move || {
                     // A view is the first to need random keys.
                     peek_at(Duration::ZERO, HashSet::<u8>::new).unwrap();
@@ -67,9 +67,9 @@ mod hooks {
                 };
                 labrt::run(&Config { seed, engine, ..Config::default() }, body).result.unwrap()
             };
-            assert_eq!(draw(1, Engine::Coro), draw(1, Engine::Coro));
-            assert_eq!(draw(1, Engine::Coro), draw(1, Engine::Os));
-            assert_ne!(draw(1, Engine::Coro), draw(2, Engine::Coro));
+            assert_eq!(sample(1, Engine::Coro), sample(1, Engine::Coro));
+            assert_eq!(sample(1, Engine::Coro), sample(1, Engine::Os));
+            assert_ne!(sample(1, Engine::Coro), sample(2, Engine::Coro));
         }
     }
 
@@ -108,13 +108,13 @@ mod hooks {
             });
             (run.result.unwrap(), run.stats.hash)
         };
-        assert_eq!(after(|| ()), after(|| _ = (real::time::Instant::now(), SOURCES[1]())));
+        assert_eq!(after(|| ()), after(|| _ = (real::time::Instant::now(), RANDOM_SOURCES[1]())));
     }
 
     #[test]
-    fn real_waits_and_calls_outside_keep_the_machine() {
-        let draw = || simulate(1, || labrt::outside(SOURCES[1])).result.unwrap();
-        assert_ne!(draw(), draw());
+    fn real_waits_and_outside_calls_bypass_the_hooks() {
+        let sample = || simulate(1, || labrt::outside(RANDOM_SOURCES[1])).result.unwrap();
+        assert_ne!(sample(), sample());
 
         let timeout = Duration::from_millis(20);
         let start = real::time::Instant::now();
