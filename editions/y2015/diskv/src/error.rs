@@ -9,7 +9,7 @@ use std::io;
 pub enum DiskError {
     /// The disk has failed.
     Io(io::Error),
-    /// The disk has the files of another server.
+    /// The disk holds the files of a different server.
     OtherServer {
         /// The server that has written the files.
         found: String,

@@ -1,12 +1,12 @@
 //! The journal of a server: the file with everything that the server must remember.
 //!
-//! The file begins with a checkpoint, a copy of the group's state. Then follow the votes of
-//! Paxos, in the order in which they were made. A server that restarts takes the state of the
-//! checkpoint, and executes again the instances that were decided later.
+//! The file begins with a checkpoint, a copy of the group's state. The Paxos votes follow, in the
+//! order in which they were cast. A restarted server loads the checkpoint, and replays the
+//! instances that were decided later.
 //!
-//! From time to time, the server writes a new file with a new checkpoint, which needs fewer
-//! votes. It writes this file under another name, and then renames it. So a crash leaves the
-//! old file or the new one.
+//! From time to time, the server compacts the journal into a new file with a new checkpoint and
+//! fewer votes. It writes this file under a temporary name and then renames it, so a crash leaves
+//! either the old file or the new one.
 
 use std::io;
 use std::sync::Arc;
@@ -255,7 +255,7 @@ mod tests {
         assert_eq!((saved.limits.min, saved.instances), (1, [(1, accepted(2, "second"))].into()));
     }
 
-    /// A crash can cut the last record off. The server then has all records before it.
+    /// A crash can truncate the last record. The server then recovers all earlier ones.
     #[test]
     fn a_journal_may_end_in_the_middle_of_a_record() {
         let (_directory, disk) = disk();

@@ -1,4 +1,4 @@
-//! The thread that keeps the journal short, and that replaces a lost disk.
+//! The background thread that compacts the journal, and copies a peer's state after a disk loss.
 
 use std::io;
 use std::sync::Arc;

@@ -27,10 +27,9 @@
 //!  journal:  checkpoint (the state before instance 40) | votes in 40 | votes in 41 | ...
 //! ```
 //!
-//! The journal grows with each vote. So the server replaces it by a new one, with a new
-//! checkpoint, when the votes need more space than the state, or when there is nothing else to
-//! do. The crash of a server can cut the last record off, but can damage nothing else. If the
-//! file is damaged in another way, the server notices this, and refuses to start.
+//! The journal grows with each vote. So the server compacts it into a new checkpoint when the votes
+//! need more space than the state, or when it is idle. A crash can truncate the last record, but
+//! can damage nothing else. The server detects any other corruption, and refuses to start.
 //!
 //! # A lost disk
 //!

@@ -1,13 +1,13 @@
-//! The records of a journal, and how they look as bytes.
+//! The records of a server's journal, and their on-disk format.
 //!
 //! ```text
 //! length: 4 bytes | its complement: 4 bytes | checksum: 4 bytes | the record: `length` bytes
 //! ```
 //!
-//! A crash can cut the last record off at any byte. The reader ignores such a record: nobody
-//! has relied on it. All other changes of the bytes are damage. The complement protects the
-//! length. Without it, a wrong length could look like a record that a crash has cut off, and
-//! the reader would silently ignore all records from there.
+//! A crash can truncate the last record at any byte. The reader ignores such a record, because
+//! nothing depends on it yet. Any other change is corruption. The complement protects the length:
+//! without it, a corrupt length could look like a truncated record, and the reader would silently
+//! ignore all later records.
 
 use labrpc::codec;
 use paxos::{Acceptor, Limits};

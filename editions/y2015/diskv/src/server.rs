@@ -23,7 +23,7 @@ labrpc::service! {
     }
 }
 
-/// A server of a group. See the [crate's front page](crate).
+/// A server of a group. See the [crate documentation](crate).
 pub struct DiskKv {
     server: Arc<ShardKv>,
     replica: Arc<Replica<Group>>,

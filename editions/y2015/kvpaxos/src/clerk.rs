@@ -1,4 +1,4 @@
-//! The client's side of the service.
+//! The key/value client, which tries the servers in turn until one executes its request.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};

@@ -1,4 +1,4 @@
-//! The server, which lets Paxos agree on every call.
+//! The key/value server, which orders every request through Paxos.
 
 use std::fmt;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use paxos::Replica;
 use crate::messages::{GetArgs, KvError, KvPaxosService, PutAppendArgs, Value, kv_paxos_service};
 use crate::store::{Op, Store};
 
-/// A key/value server. See the [crate's front page](crate).
+/// A key/value server. See the [crate documentation](crate).
 pub struct KvPaxos {
     replica: Arc<Replica<Store>>,
 }

@@ -1,4 +1,4 @@
-//! The client's side of the service.
+//! The lock service's client, which calls the primary and falls back to the backup.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

@@ -1,4 +1,4 @@
-//! The locks, and what is needed to execute each request once.
+//! The lock table, with each clerk's last request for duplicate detection.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! The client's side of the service.
+//! The key/value client, which routes each request to the group that owns the key's shard.
 
 use std::fmt;
 use std::sync::Arc;
@@ -70,7 +70,7 @@ impl Clerk {
 
     /// Sets the value of a key to the 32-bit FNV-1a hash of its old value followed by `value`,
     /// as a decimal number, and returns the old value. Only the lab of 2014 has this call.
-    /// Servers that [`ShardKv::on`](crate::ShardKv::on) has started use another hash.
+    /// Servers started by [`ShardKv::on`](crate::ShardKv::on) use a different hash.
     pub fn put_hash(&self, key: &str, value: &str) -> String {
         Arc::unwrap_or_clone(self.change(key, Change::PutHash(value.to_owned())))
     }

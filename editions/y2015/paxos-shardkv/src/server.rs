@@ -1,4 +1,4 @@
-//! A server of a group: its handlers.
+//! A server of a replica group, with the RPC handlers for clerks and other groups.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::messages::{
 };
 use crate::mover::Mover;
 
-/// A server of a group. See the [crate's front page](crate).
+/// A server of a group. See the [crate documentation](crate).
 pub struct ShardKv {
     replica: Arc<Replica<Group>>,
 }

@@ -1,4 +1,4 @@
-//! The client's side of the service.
+//! The shard master's client, which tries the servers in turn until one executes its request.
 
 use std::thread;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The server, which lets Paxos agree on every call.
+//! The shard master's server, which orders requests through Paxos.
 
 use std::fmt;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::messages::{
     JoinArgs, LeaveArgs, MoveArgs, QueryArgs, ShardMasterService, shard_master_service,
 };
 
-/// A server of the shard master. See the [crate's front page](crate).
+/// A server of the shard master. See the [crate documentation](crate).
 pub struct ShardMaster {
     replica: Arc<Replica<History>>,
 }

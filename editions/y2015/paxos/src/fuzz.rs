@@ -1,7 +1,6 @@
-//! Tests the rules of [`State`] under a hostile network, without threads and
-//! locks. Messages are lost, repeated and delivered in any order. Peers crash
-//! between any two steps, and continue from what they have saved. In some runs
-//! they also lose their disks.
+//! Fuzzes the Paxos state machine ([`State`]) without threads or locks. Messages are lost,
+//! duplicated and reordered. Peers crash between any two steps, and restart from their saved state.
+//! In some runs they also lose their disks.
 //!
 //! Every run checks three properties:
 //!

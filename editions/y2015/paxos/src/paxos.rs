@@ -1,4 +1,4 @@
-//! One peer: its methods, its handler and its threads.
+//! A Paxos peer: its public API, its RPC handlers and its threads.
 
 use std::sync::{Arc, Weak};
 use std::thread;
@@ -41,7 +41,7 @@ impl Paxos {
     ///
     /// Never start a peer a second time with this method. The new peer would not
     /// know the votes of the old one, and the group could decide an instance
-    /// twice. Use [`restore`](Self::restore) instead: it also has an answer for a
+    /// twice. Use [`restore`](Self::restore) instead: it also supports a
     /// peer that has saved nothing, [`Saved::lost`].
     ///
     /// # Panics

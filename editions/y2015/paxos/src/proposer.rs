@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use crate::messages::{Answer, Ballot, Proposal, Step};
 
-/// A peer's effort to get an instance decided, round by round.
+/// Runs rounds for one instance until it is decided.
 #[derive(Debug)]
 pub(crate) struct Proposer {
     /// The value to propose if the acceptors have not accepted another one.

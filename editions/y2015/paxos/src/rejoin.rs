@@ -2,7 +2,7 @@
 //!
 //! An acceptor that forgets its votes is dangerous. Assume that peers A, B and C
 //! have decided an instance with the votes of A and B. Then B loses its disk. If
-//! B votes in this instance again, B and C can decide another value.
+//! B votes in this instance again, B and C can decide a different value.
 //!
 //! So the peer must abstain from all instances in which it may have voted. It
 //! cannot know them, but the others can: **the peer waits until a majority of

@@ -123,7 +123,7 @@ impl State {
         self.learn_needs(self.me, seq.saturating_add(1).min(self.end));
     }
 
-    /// Whether the service of this peer needs an instance no longer.
+    /// Whether this peer's service no longer needs an instance.
     pub(crate) fn is_done(&self, seq: u64) -> bool {
         seq < self.needs[self.me]
     }

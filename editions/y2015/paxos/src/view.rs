@@ -1,11 +1,11 @@
-//! What a peer shows to the tests.
+//! The state that a Paxos peer exposes to the tests' invariant checks.
 
 use bytes::Bytes;
 
 use crate::acceptor::Acceptor;
 use crate::messages::Ballot;
 
-/// What a peer shows of one instance, so that the tests can check the rules at each step.
+/// A peer's state in one instance. The tests check invariants on it at each step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct View {
     /// The number of the instance.

@@ -1,4 +1,4 @@
-//! The client's side of the service.
+//! The key/value client, which finds the primary through the view service and retries requests.
 
 use std::thread;
 

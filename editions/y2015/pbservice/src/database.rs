@@ -1,4 +1,4 @@
-//! The data: the values, and what is needed to execute each write once.
+//! The key/value map, with each clerk's last write for duplicate detection.
 
 use std::collections::BTreeMap;
 

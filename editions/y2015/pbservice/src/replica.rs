@@ -1,7 +1,7 @@
-//! The state of one server: its view, its data, and the rules of both roles.
+//! One server's view and data, and the logic of the primary and backup roles.
 //!
-//! No function of this file waits. So a server can hold the lock of its replica while it
-//! calls these functions, and never while it calls another server.
+//! No function here blocks. A server holds the replica's lock while it calls them, but never during
+//! an RPC.
 
 use viewservice::View;
 

@@ -1,4 +1,4 @@
-//! The side of the view service that runs in servers and clients.
+//! The view service's client, which key/value servers and their clerks use.
 
 use labrpc::ClientEnd;
 

@@ -1,4 +1,4 @@
-//! The view server: it passes the pings and the time to the rules of succession.
+//! The view server, which feeds pings and timer ticks to the view change logic.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

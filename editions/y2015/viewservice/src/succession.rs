@@ -1,4 +1,4 @@
-//! The rules that lead from one view to the next, without threads or clocks.
+//! Decides when the view changes and picks the next primary and backup, without threads or clocks.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The client's side of the service.
+//! The key/value client, which finds the leader and retries each request until it is executed.
 
 use std::cell::Cell;
 

@@ -11,7 +11,7 @@ use rsm::Rsm;
 
 use crate::map::{Map, Op};
 
-/// A key/value server. See the [crate's front page](crate).
+/// A key/value server. See the [crate documentation](crate).
 #[derive(Debug)]
 pub struct KvServer(Rsm<Map>);
 

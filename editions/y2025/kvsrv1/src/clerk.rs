@@ -1,4 +1,4 @@
-//! The client's side of the service.
+//! The key/value client, which retries each request until the server replies.
 
 use labrpc::ClientEnd;
 

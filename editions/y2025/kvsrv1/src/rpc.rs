@@ -35,9 +35,9 @@ pub struct PutArgs {
 pub enum KvError {
     /// There is no such key.
     NoKey,
-    /// The key has another version. The put has changed nothing.
+    /// The key has a different version. The put has changed nothing.
     WrongVersion,
-    /// The key has another version, but the clerk has sent the put more than once. So
+    /// The key has a different version, but the clerk has sent the put more than once. So
     /// the put may have changed the key. Only clerks return this error.
     Maybe,
     /// This server is not the leader (`kvraft1`, `shardkv1`).

@@ -1,4 +1,4 @@
-//! The server.
+//! The key/value server, which executes each request under one lock.
 
 use std::sync::Arc;
 

@@ -27,7 +27,7 @@ impl Store {
     /// # Errors
     ///
     /// [`KvError::NoKey`] if the key does not exist and the expected version is not 0;
-    /// [`KvError::WrongVersion`] if the key has another version. Then nothing changes.
+    /// [`KvError::WrongVersion`] if the key has a different version. Then nothing changes.
     pub fn put(&mut self, args: PutArgs) -> Result<(), KvError> {
         let PutArgs { key, value, version } = args;
         match self.0.get_mut(&key) {

@@ -1,4 +1,4 @@
-//! The client's side of the service.
+//! The key/value client, which routes each request to the group that owns the key's shard.
 
 use std::cell::Cell;
 use std::thread;
@@ -70,8 +70,8 @@ impl KvClerk for Clerk {
         self.ask(key, |group| group.get(key))
     }
 
-    /// The versions move with the shards. So if another group receives a put again, it
-    /// refuses the put, as the first group would.
+    /// Versions move with their shards, so the new owner rejects a duplicate put as the old one
+    /// would.
     fn put(&self, key: &str, value: &str, version: Version) -> Result<(), KvError> {
         let args = PutArgs { key: key.to_owned(), value: value.to_owned(), version };
         let is_repeated = Cell::new(false);

@@ -1,4 +1,4 @@
-//! The clerks of the groups, which controllers and clients use.
+//! A cache of one clerk per replica group, for controllers and clients.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

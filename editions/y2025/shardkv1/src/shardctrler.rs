@@ -1,4 +1,4 @@
-//! The controller: the administrator's access to the configurations and the groups.
+//! The controller, which changes the configuration and moves shards between groups.
 
 use std::fmt;
 use std::thread;
@@ -22,17 +22,17 @@ pub struct ShardCtrler {
     groups: Groups,
 }
 
-/// Why a controller has refused a configuration.
+/// Why a controller rejected a configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigError {
     /// A shard belongs to this group, but the configuration has no servers for the group. So
-    /// a configuration without groups is refused: its shards would have no place.
+    /// a configuration without groups is rejected: its shards would have no owner.
     UnknownGroup(Gid),
-    /// The next configuration has this number. If the refused configuration has the same
-    /// number, another controller was faster.
+    /// The next configuration has this number. If the rejected configuration has the same number,
+    /// another controller was faster.
     ///
-    /// If the network loses messages and the configuration changes several times during the
-    /// call, the controller cannot know whether the refused configuration was one of them.
+    /// If the network loses messages and the configuration changes several times during the call,
+    /// the controller cannot know whether the rejected configuration was one of them.
     NotNext(Num),
 }
 
@@ -146,7 +146,7 @@ impl ShardCtrler {
         }
     }
 
-    /// Moves all shards that have another group in the next configuration.
+    /// Moves all shards whose owner changes in the next configuration.
     fn move_shards(&self, change: &Stored, next: &ShardConfig) -> Result<(), Superseded> {
         let current = &change.current;
         assert_eq!(next.num, current.num + 1, "a configuration is missing");

@@ -1,5 +1,4 @@
-//! A server crashes during any change of its disk, or after any reply, while clients append to a
-//! key.
+//! Tests that crash a server during a disk write or after a reply, while clients append to a key.
 
 use labrt::thread::sleep;
 use tester::Context;
@@ -27,7 +26,7 @@ const APPEND_CHANGES: usize = 16;
 /// first ones may replace its files.
 const RECOVERY: [u64; 2] = [2, 30];
 
-/// Starts a server that has crashed. Perhaps the server crashes again before it has recovered.
+/// Restarts a crashed server, and sometimes crashes it again during recovery.
 fn recover(servers: &Servers<'_>, victim: usize) {
     let loss = if labrt::rng().chance(1, 2) { Loss::Kept } else { Loss::Lost };
     servers.kill(victim, loss);

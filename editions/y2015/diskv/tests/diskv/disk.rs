@@ -1,4 +1,4 @@
-//! The disks of the servers. A server's machine can fail during any change of its disk.
+//! Simulated disks, which can crash their server in the middle of any write.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -65,7 +65,7 @@ pub(crate) struct Mounted {
 }
 
 impl Mounted {
-    /// Puts the disk of an earlier machine into a machine.
+    /// Mounts a disk on the machine of a new incarnation.
     pub(crate) fn new(machine: Arc<Machine>, disk: Arc<dyn Disk>) -> Arc<Self> {
         let started = labrt::time::peek().as_secs_f64();
         let was_empty = disk.list().is_ok_and(|files| files.is_empty());
@@ -124,12 +124,12 @@ impl Mounted {
     }
 }
 
-/// The first part of these bytes, or all of them.
+/// Returns a random prefix of `bytes`, possibly all of them.
 fn part(bytes: &[u8]) -> &[u8] {
     &bytes[..labrt::rng().below(bytes.len() as u64 + 1) as usize]
 }
 
-/// Either makes a change or does nothing.
+/// Applies the change with probability 1/2.
 fn perhaps(change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
     if labrt::rng().chance(1, 2) { change() } else { Ok(()) }
 }

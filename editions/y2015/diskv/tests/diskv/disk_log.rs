@@ -1,4 +1,4 @@
-//! Tells failure reports what restarted servers have found on their disks.
+//! Records what restarted servers found on their disks, for failure reports.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Requests that never pause.
+//! Tests that shards move while clients send requests without a pause.
 
 use tester::clients::check_change_under_load;
 use tester::sharded::y2015::SERVERS;

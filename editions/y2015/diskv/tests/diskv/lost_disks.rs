@@ -1,4 +1,4 @@
-//! Servers lose their disks.
+//! Tests of recovery after servers lose their disks.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -39,7 +39,7 @@ pub(crate) fn one_lost_disk(ctx: &Context, make: MakeServer, storage: Storage) {
     lose_in_turn(&servers, &mut pair, 0..SERVERS);
 }
 
-/// The same in a larger group, in which one server is dead all the time.
+/// Like `one_lost_disk`, but in a larger group with one server down throughout.
 pub(crate) fn one_lost_one_down(ctx: &Context, make: MakeServer, storage: Storage) {
     let h = Harness::one_group(ctx, make, MANY, storage);
     let servers = h.group(0);
@@ -86,7 +86,7 @@ impl Appenders {
     }
 }
 
-/// The text that a client appends as its `count`th one.
+/// Returns the text of a client's append number `count`.
 pub(crate) fn element(client: usize, count: usize) -> String {
     format!("x {client} {count} y")
 }

@@ -1,4 +1,4 @@
-//! A server starts from the disk that a release has written.
+//! Tests that a server can read the journals that earlier releases wrote.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Servers restart with their disks.
+//! Tests of persistence and disk usage, in which servers restart with their disks intact.
 
 use labrt::thread::sleep;
 use tester::sharded::gid;

@@ -1,5 +1,5 @@
-//! A restarted server may wait for its peers in its constructor. In Go it has a process of its own,
-//! so the test goes on meanwhile.
+//! Runs a restarted server's constructor in the background, because it may wait for its peers. In
+//! Go the server has its own process, so the test continues there too.
 
 use std::sync::Arc;
 

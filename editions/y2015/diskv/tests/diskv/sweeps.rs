@@ -1,4 +1,4 @@
-//! Short scenes, which [`tester::faults::sweep`] repeats with one fault after the other.
+//! Systematic fault injection ([`tester::faults::sweep`]) during a handover and a disk loss.
 
 use tester::clients::cast::{Cast, NEW, keep_busy};
 use tester::faults::{Class, Crashes, Kind, Parties, Walk};

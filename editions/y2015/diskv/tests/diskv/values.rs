@@ -1,4 +1,4 @@
-//! The values that the tests expect.
+//! Test helpers that track the expected values of keys, and run client calls in the background.
 
 use labrt::channel::{Receiver, unbounded};
 use labrt::thread::sleep;

@@ -1,5 +1,5 @@
-//! Clients use the same few keys while shards move, servers crash and disks get lost. The
-//! history of all calls must be linearizable.
+//! Randomized fault tests: clients share a few keys while shards move, servers crash and disks are
+//! lost. The history of all calls must be linearizable.
 
 use labrt::thread::sleep;
 use tester::faults::Crashes;
@@ -14,7 +14,7 @@ const GROUPS: usize = 3;
 /// The number of rounds of faults.
 const ROUNDS: u64 = 3;
 
-/// Crashes one server of a group during a change of its disk, and takes the disk away.
+/// Crashes a random server of a group during a disk write, and restarts it with an empty disk.
 fn lose_disk(servers: &Servers<'_>) {
     let victim = labrt::rng().below(SERVERS as u64) as usize;
     servers.fail_after(victim, labrt::rng().below(40));

@@ -1,4 +1,4 @@
-//! The majority makes progress, and the minority waits.
+//! Tests of network partitions: the majority makes progress, and the minority waits.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

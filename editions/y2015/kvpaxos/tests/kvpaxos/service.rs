@@ -1,4 +1,4 @@
-//! Clerks use all servers, with and without lost messages.
+//! Tests of the basic key/value operations, on reliable and unreliable networks.
 //!
 //! Ported from `kvpaxos/test_test.go` of MIT 6.824, 2015, as are `partition.rs`
 //! and the binary `memory`. What differs:
@@ -8,7 +8,7 @@
 //! 2. Before it measures, the test of memory waits for another 500 ms, so that
 //!    the threads of finished calls can end.
 //! 3. In virtual time, the messages of `hole_3B` take 2 to 6 ms. Its clients never pause.
-//! 4. The tests of 2014 accept another hash than FNV-1a, with a warning.
+//! 4. The tests of 2014 accept a hash other than FNV-1a, with a warning.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
+//! Systematic fault injection ([`tester::faults::sweep`]) while servers compete for instances.
 
 use tester::clients::cast::{BUSY, Cast, NEW, keep_busy, reader_of};
 use tester::faults::{Crashes, Faults, Walk};

@@ -1,4 +1,4 @@
-//! Two clients make random calls, and the primary fails in between.
+//! Tests in which the primary fails while two clients lock and unlock at random.
 
 use std::array::from_fn;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! One or two clients, and a server that fails. All results are known in advance.
+//! Tests of server failures, with fixed sequences of calls from one or two clients.
 
 use labrt::thread::sleep;
 use tester::Context;

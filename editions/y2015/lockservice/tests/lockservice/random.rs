@@ -13,7 +13,7 @@ use crate::harness::{Call, Client, Harness, MakeServer, reference};
 
 const CLIENTS: usize = 4;
 
-/// The number of services. Each has only one failure, and few mistakes show at every moment.
+/// The number of services to test. Each has only one failure, and most bugs depend on its timing.
 const SERVICES: usize = 30;
 
 /// The number of calls of each client.
@@ -82,7 +82,7 @@ fn random_failure_X() {
         for _ in (0..SERVICES).take_while(|_| !ctx.ends_early()) {
             let history = fail_once(ctx, &faults, reference());
             let (result, finding) = check(ctx, &history);
-            // The report tells the end of the run, so the run ends with the first wrong history.
+            // The report shows the end of the run, so stop at the first history that fails.
             if !matches!(result, CheckResult::Passed) {
                 return ctx.post_run_check_with(move || (result, finding));
             }
@@ -93,7 +93,7 @@ fn random_failure_X() {
 /// Starts a service, and lets one of its servers fail while the clients make calls. Returns the
 /// history of the calls.
 fn fail_once(ctx: &Context, faults: &Faults, make: MakeServer) -> Vec<Operation<Input, bool>> {
-    // The lab allows no other failure than one crash, but threads may be slow.
+    // The lab's only permitted failure is one crash, but threads may be slow.
     let stalls = Kind::Stall.per_mille(300).up_to(Duration::from_millis(5));
     faults.set(labrt::rng().chance(1, 2).then_some(stalls));
     let h = Harness::new(ctx, make);

@@ -16,7 +16,7 @@ type Texts = BTreeMap<String, String>;
 /// The number of texts.
 const TEXTS: usize = 8;
 
-/// What stands between two words.
+/// The separators between words.
 const GAPS: [&str; 6] = [" ", ", ", ".\n", "-", "'", " 42 "];
 
 /// Returns the crate's word count and inverted index. An older skeleton has neither.
@@ -57,8 +57,8 @@ fn file(text: usize) -> String {
     format!("text-{text}.txt")
 }
 
-/// Chooses words, and how often each text has them. Then writes the texts, and checks that
-/// the application finds `expected` from these numbers.
+/// Generates random texts, and checks the application's output. `expected` computes a word's result
+/// from its number of occurrences in each text.
 fn check_application(ctx: &Context, app: Option<Application>, expected: fn(&[usize]) -> String) {
     let Some(app) = app else {
         ctx.warn(

@@ -1,4 +1,4 @@
-//! Makes a job's file operations steps that a search can find.
+//! Records a job's file operations in the trace, so that `LAB_GREP` can find them.
 //!
 //! The code under test uses `std::fs`, so this module replaces functions of glibc at link time. They
 //! only observe, and a run is the same on platforms without them.

@@ -1,4 +1,4 @@
-//! A job whose inputs are numbers, with its master and its workers.
+//! The test harness: runs a MapReduce job over files of numbers, and checks its output.
 
 use std::fs;
 use std::path::Path;
@@ -15,7 +15,7 @@ use tester::{Columns, Context, Net, RunOptions, TestNetwork, ensure, ensure_eq, 
 /// The inputs of the course's tests contain all numbers from 0 to `NUMBERS - 1`.
 const NUMBERS: usize = 100_000;
 
-/// The name of a job's folder begins with this, which tells its files from the tester's own.
+/// The name prefix of a job's folder, which distinguishes the job's files from the tester's.
 pub(crate) const FOLDER_PREFIX: &str = ".mr-library-job-";
 
 /// Creates the folder of a job.

@@ -49,7 +49,7 @@ fn finish(ctx: &Context, h: &Harness, master: &Master, worker: usize) {
     h.check();
 }
 
-/// Workers come and fail, while messages and threads have faults of all kinds.
+/// Workers register and fail, under random network and thread faults.
 #[test]
 fn random_faults_X() {
     tester::test("Test: random faults", |ctx| {
@@ -72,7 +72,7 @@ fn random_faults_X() {
     });
 }
 
-/// Workers finish their tasks, but the master does not hear of it. So these tasks run again.
+/// Workers finish their tasks, but their replies are lost, so the tasks run again.
 #[test]
 fn lost_replies_X() {
     tester::test("Test: finished tasks run again", |ctx| {
@@ -139,7 +139,7 @@ fn new_workers_X() {
     });
 }
 
-/// There are more tasks than a channel of a usual size has places.
+/// The number of tasks exceeds the capacity of a typical bounded channel.
 #[test]
 fn many_tasks_X() {
     tester::test("Test: a thousand tasks", |ctx| {

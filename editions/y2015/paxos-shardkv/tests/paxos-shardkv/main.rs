@@ -2,7 +2,7 @@
 //!
 //! Ported from `shardkv/test_test.go` of MIT 6.824, 2015. The bodies of the course's tests
 //! are in `tester::sharded::y2015::moves`, because the tests of diskv run them too. What
-//! differs: the tests of 2014 accept another hash than FNV-1a, with a warning.
+//! differs: the tests of 2014 accept a hash other than FNV-1a, with a warning.
 
 // A test's name ends in the tag of its part, in capitals.
 #![allow(non_snake_case)]

@@ -1,4 +1,4 @@
-//! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
+//! Systematic fault injection ([`tester::faults::sweep`]) during a shard handover.
 
 use tester::faults::{Crashes, Faults};
 use tester::sharded::y2015::SERVERS;

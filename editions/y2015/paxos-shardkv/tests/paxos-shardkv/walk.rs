@@ -1,5 +1,5 @@
-//! Clients use the same few keys while shards move and all kinds of faults happen. The
-//! history of all calls must be linearizable.
+//! Tests of shard moves under randomized and targeted faults. The history of all calls must be
+//! linearizable.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
@@ -55,9 +55,9 @@ fn sizes_X() {
     });
 }
 
-/// A shard goes back and forth, while the groups get slow replies from each other. So a message
-/// of one handover meets a later one. Each client writes at the first owner and at a later one,
-/// and all its requests arrive again.
+/// A shard moves back and forth while replies between the groups are delayed, so messages of one
+/// handover arrive during a later one. Each client writes to the first owner and to a later one,
+/// and all its requests are duplicated.
 #[test]
 fn back_and_forth_X() {
     tester::test("Test: a shard goes back and forth", |ctx| {

@@ -1,4 +1,4 @@
-//! Groups join and leave, and shards move. All servers are healthy.
+//! Tests of Join, Leave, Move and Query without faults.
 
 use std::sync::Arc;
 

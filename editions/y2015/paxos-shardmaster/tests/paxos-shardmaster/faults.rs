@@ -1,4 +1,4 @@
-//! One server cannot hear the others.
+//! Tests in which one shard master server receives no requests from its peers.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Checks that the test's own calls are steps.
+//! Checks that the test's calls to the shard master are traced, so that `LAB_GREP` finds them.
 
 use paxos_shardmaster::{Clerk, ShardMaster};
 use tester::{ChildTest, Context};

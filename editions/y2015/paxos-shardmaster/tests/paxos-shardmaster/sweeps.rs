@@ -1,4 +1,4 @@
-//! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
+//! Systematic fault injection ([`tester::faults::sweep`]) during concurrent joins.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use tester::{Helper, ensure_eq, ms};
 
 use crate::harness::{check, check_agreement, clerk_of, join, masters, query, reference};
 
-/// How long the scene waits for its clients. Then it goes on without them.
+/// How long the workload waits for its clients before it continues without them.
 const PATIENCE: Duration = ms(1000);
 
 /// Two servers compete for instances, while the third is cut off. Then a client asks the third

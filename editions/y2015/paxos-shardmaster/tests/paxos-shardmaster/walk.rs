@@ -1,4 +1,4 @@
-//! Random changes, without and with faults.
+//! Randomized tests of configuration changes, with and without faults.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -95,8 +95,8 @@ fn small_cases(clerk: &Clerk) {
     shares::try_all(3, make);
 }
 
-/// One client makes random changes. Some of them make no sense: a group joins that is
-/// present, or a group leaves that is not. These must change nothing. The small cases follow.
+/// One client makes random changes. Invalid ones (a present group joins, or an absent one leaves)
+/// must change nothing. Then the test runs `small_cases`.
 #[test]
 fn balance_X() {
     tester::test("Test: random changes", |ctx| {
@@ -153,7 +153,7 @@ fn balance_X() {
                     WrongResult { index: next.num, shard, found: moves },
                     "Move moves {moves:?}"
                 );
-                // The shares may be uneven now, so it shows if the server balances them.
+                // The shares may be uneven now, which exposes a server that rebalances here.
                 join(&clerk, gid, ["a", "b", "c"]);
                 leave(&clerk, GIDS + 1);
                 ensure_eq!(

@@ -1,4 +1,4 @@
-//! Peers agree on values, with and without faults.
+//! Tests that Paxos peers agree on values, with and without faults.
 //!
 //! Ported from `paxos/test_test.go` of MIT 6.824, 2015, as are `partition.rs`,
 //! `forgetting.rs` and the binary `memory`. What differs:

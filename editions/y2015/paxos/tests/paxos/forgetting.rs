@@ -1,4 +1,4 @@
-//! Peers forget instances, but only those that no peer needs.
+//! Tests that peers forget Paxos instances, but only those that no peer needs.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

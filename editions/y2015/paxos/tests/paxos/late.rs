@@ -1,4 +1,4 @@
-//! Requests that arrive after their instance is decided or forgotten.
+//! Tests of requests that arrive after their Paxos instance is decided or forgotten.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -12,7 +12,7 @@ use tester::{Context, LateRequests, ms};
 use crate::harness::{Group, reference};
 use crate::services::Services;
 
-/// How long a test waits for a proposer. Then it goes on without it.
+/// How long a test waits for a proposer before it continues without it.
 const PATIENCE: Duration = ms(3000);
 
 /// How long a proposer gets to announce a decision.

@@ -1,5 +1,4 @@
-//! What this crate does with calls that a correct service never makes. The course
-//! leaves this open.
+//! Tests of calls that a correct service never makes. The course leaves their effect unspecified.
 
 use bytes::Bytes;
 use labrt::thread::sleep;

@@ -1,4 +1,4 @@
-//! Only a majority can decide, and the others learn the decision later.
+//! Tests of network partitions: only a majority can decide, and the rest learn the decision later.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -1,4 +1,4 @@
-//! Peers that lose their disks take part again, and no decision changes.
+//! Tests that peers rejoin after losing their disks, and that no decision changes.
 
 use std::collections::BTreeMap;
 

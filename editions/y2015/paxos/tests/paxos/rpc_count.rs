@@ -1,4 +1,4 @@
-//! Agreement needs few messages.
+//! Tests that Paxos agreement stays within the course's limits on the number of RPCs.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;

@@ -1,4 +1,4 @@
-//! Each rule names the step that breaks it, and leaves unusual but safe steps alone.
+//! Tests that each invariant check reports the violating step, and accepts unusual but safe steps.
 //!
 //! A script has steps of three peers in one instance. A step is the peer and its new view: `p2` has
 //! promised 2, `a2x` has accepted `x` with the number 2, and `dx` has decided `x`.

@@ -1,5 +1,4 @@
-//! The services of a torture test. They check that the peers keep their
-//! promises.
+//! Mock services on top of the Paxos peers, which check the API's guarantees in torture tests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -162,7 +161,7 @@ impl Services {
         }
         wait_for("all peers to learn all decisions", TIMEOUT, || {
             let all_known = self.unknown().is_empty();
-            // Check after this question, so that the services learn all decisions.
+            // Check after `unknown`, so that the services learn all decisions.
             self.check();
             all_known.then_some(())
         });

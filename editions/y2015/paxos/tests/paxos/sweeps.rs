@@ -1,4 +1,4 @@
-//! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
+//! Systematic fault injection ([`tester::faults::sweep`]) while Paxos proposers compete.
 
 use std::sync::Arc;
 
@@ -11,11 +11,11 @@ use tester::ms;
 use crate::harness::{Group, reference};
 use crate::services::Services;
 
-/// How long the scene waits for a decision. Then it goes on without it.
+/// How long the workload waits for a decision before it continues without it.
 const PATIENCE: Duration = ms(500);
 
-/// Lets the living ones of these peers propose at once, and waits until they know the decision.
-/// Returns whether all of them live and know it.
+/// Proposes concurrently at those of `peers` that are alive, and waits for the decision. Returns
+/// whether all of `peers` are alive and know it.
 fn propose(services: &mut Services, scene: &Scene<'_>, peers: &[usize], seq: u64) -> bool {
     let living = |services: &Services| services.living().into_iter().filter(|i| peers.contains(i));
     living(services).for_each(|i| services.start(i, seq));

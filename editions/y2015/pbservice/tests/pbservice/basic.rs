@@ -1,4 +1,4 @@
-//! One client, while servers start and fail.
+//! Tests of the primary/backup service with one client, while servers start and fail.
 
 use labrt::thread::sleep;
 use labrt::time::Instant;

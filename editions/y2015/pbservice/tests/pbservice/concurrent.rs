@@ -1,5 +1,4 @@
-//! Several clients write the same keys. Afterwards, primary and backup must have the same
-//! values.
+//! Tests that the primary and the backup agree after concurrent writes to the same keys.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,4 @@
-//! Servers crash and restart again and again, while clients use the service.
+//! Tests that repeatedly crash and restart servers while clients use the service.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! A primary loses the view service, and does not notice that it has been replaced.
+//! Tests of a primary that is cut off from the view service and replaced without knowing it.
 
 use labrt::thread::sleep;
 use tester::{Context, ensure};

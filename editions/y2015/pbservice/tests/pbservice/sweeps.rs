@@ -1,7 +1,7 @@
-//! Short scenes, which [`tester::faults::sweep`] repeats with one fault after the other.
+//! Systematic fault injection ([`tester::faults::sweep`]) during view changes.
 //!
-//! The service survives only one failure at a time, and each scene has its own. So no fault
-//! crashes a server.
+//! The service survives only one failure at a time, and each workload already has one. So no
+//! injected fault crashes a server.
 
 use tester::clients::cast::{BUSY, Cast, NEW, keep_busy, reader_of};
 use tester::faults::{Crashes, Faults, Kind, Parties, Walk};
@@ -11,8 +11,8 @@ use crate::faults::replace_primary;
 use crate::harness::{Harness, SECOND, ms, name, reference};
 
 /// The primary cannot reach the view service. Its successor executes a write, and then a client
-/// asks the old primary for this key. With some seeds, its successor is silent then. After the
-/// scene, the old primary becomes the backup.
+/// reads the key from the old primary. With some seeds, the two servers are partitioned during the
+/// read. After the workload, the old primary becomes the backup.
 #[test]
 fn sweep_new_primary_X() {
     tester::test("Test: systematic faults, a read during a change of the view", |ctx| {
@@ -35,7 +35,7 @@ fn sweep_new_primary_X() {
                 h.view().primary == name(new)
             });
             scene.run(2 * PING_INTERVAL);
-            // A refusal of this write would warn the old primary.
+            // Keep this write from the old primary, which a rejection would alert.
             faults.set([cut.against(Parties::CLIENTS)]);
             cast.run(scene, views(), |client| client.put(NEW, "x"));
             faults.set(labrt::rng().chance(1, 2).then(|| cut.against(h.servers().server_id(new))));
@@ -50,8 +50,8 @@ fn sweep_new_primary_X() {
     });
 }
 
-/// A new backup gets the data while clients write. The scene is so short that no fault makes the
-/// primary look dead.
+/// A new backup gets the data while clients write. The workload is too short for a fault to make
+/// the primary look dead.
 #[test]
 fn sweep_new_backup_X() {
     tester::test("Test: systematic faults, a transfer to a new backup", |ctx| {

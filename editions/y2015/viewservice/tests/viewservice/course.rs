@@ -1,4 +1,4 @@
-//! The nine parts of the course's test.
+//! The nine parts of the course's test of the view service.
 
 use tester::{Context, ensure, ensure_eq};
 

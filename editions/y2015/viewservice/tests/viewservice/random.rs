@@ -93,8 +93,7 @@ fn random_servers_X() {
         let server = |pinger| Server { pinger, viewnum: 0, is_silent: false };
         let mut servers = h.servers.each_ref().map(server);
         let mut checker = Checker::default();
-        // How many of 1000 pings are the first after a restart, and how many end or begin a
-        // silence.
+        // The rates per 1000 steps at which a server restarts, and stops or resumes its pings.
         let [restarts, changes] = [5, 20].map(|most| labrt::rng().below(most));
         for _ in 0..STEPS {
             let server = &mut servers[labrt::rng().below(3) as usize];
@@ -150,7 +149,7 @@ fn flapping_X() {
     tester::test("Test: the backup's link comes and goes", |ctx| {
         ctx.checks_rules("viewservice:1,5,8");
         let h = Harness::new(ctx, reference());
-        // The first server that pings does not have the first name.
+        // The first server to ping is not the first in alphabetical order.
         let [backup, primary, _] = &h.servers;
         let confirm = |server: &Pinger| drop(server.ping(h.view().viewnum));
         confirm(primary);

@@ -1,4 +1,4 @@
-//! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
+//! Systematic fault injection ([`tester::faults::sweep`]) during two view changes.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -33,7 +33,7 @@ fn ping(name: &str, clerk: &Clerk, viewnum: u64, checker: &Mutex<Checker>) -> Op
 }
 
 /// The primary fails, and then its successor does. All servers ping at the same moments, so
-/// that their handlers and the view server's timer meet.
+/// that their handlers race with the view server's timer.
 #[test]
 fn sweep_new_view_X() {
     tester::test("Test: systematic faults, two changes of the view", |ctx| {

@@ -1,4 +1,4 @@
-//! Sequential puts are fast enough.
+//! Tests the latency of sequential puts.
 //!
 //! Ported from `kvraft1/test.go` of MIT 6.5840, 2025 and 2026. What differs: in 2025
 //! there is no limit for a single put. In 2026 a put of 500 ms ends the process, because

@@ -1,4 +1,4 @@
-//! Short scenes, which [`tester::faults::sweep`] repeats with one fault after the other.
+//! Systematic fault injection ([`tester::faults::sweep`]) during leader changes and snapshots.
 
 use tester::faults::Faults;
 use tester::{Context, Net};

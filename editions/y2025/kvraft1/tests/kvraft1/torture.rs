@@ -40,7 +40,7 @@ fn walk(ctx: &Context, make: MakeServer, limits: &[Option<usize>]) {
     random_walk(ctx, ROUNDS, move |setup, _| make.make(setup, limit), clerk);
 }
 
-/// Few of the walks above have a single server.
+/// The randomized fault tests above rarely have a single server.
 #[test]
 fn one_server_X() {
     tester::test("Test: one server", |ctx| {

@@ -1,4 +1,4 @@
-//! The lock on the key/value server.
+//! Tests of the lock that is built on the key/value server.
 //!
 //! Ported from `kvsrv1/lock/lock_test.go` of MIT 6.5840, 2025 and 2026. What differs:
 //!
@@ -24,7 +24,7 @@ const HOLDING_TIME: Duration = Duration::from_millis(10);
 /// The length of a lock's name.
 const NAME_LENGTH: usize = 12;
 
-/// A client as the lock needs it. Its calls are counted and recorded.
+/// Adapts a test client to the lock's clerk trait. Its calls are counted and recorded.
 pub(crate) struct Recorded<'a>(pub(crate) &'a Client<Clerk>);
 
 impl kvsrv1::KvClerk for Recorded<'_> {
@@ -152,7 +152,7 @@ struct Holders {
     have_overlapped: AtomicBool,
 }
 
-/// Marks the key "l0" for some time. The error describes a result that its only user cannot get.
+/// Marks the key "l0" for some time. Fails on any result that exclusive access rules out.
 fn use_alone(client: &Client<Clerk>, number: usize) -> Result<(), String> {
     let version = match client.get("l0") {
         Ok((holder, version)) if holder.is_empty() => version,

@@ -1,4 +1,4 @@
-//! The key/value server.
+//! Tests of the versioned key/value server.
 //!
 //! Ported from `kvsrv1/kvsrv_test.go` of MIT 6.5840, 2025 and 2026.
 //! [`tester::versioned`] has the parts that other labs use too, and lists the
@@ -44,8 +44,8 @@ fn put_concurrent_reliable_2() {
     });
 }
 
-/// One client repeats each put until the result is clear. The network loses enough
-/// messages that some results must be unclear.
+/// One client repeats each put until the result is not `Maybe`. The network loses enough messages
+/// that some puts must return `Maybe`.
 #[test]
 fn unreliable_net_2() {
     tester::test("One client", |ctx| {
@@ -54,7 +54,7 @@ fn unreliable_net_2() {
         client.record_as(0);
         let mut is_any_unclear = false;
         for version in 0..4 * TRIES {
-            // The test needs one put that is unclear. After `TRIES` versions there usually is one.
+            // The test needs one `Maybe`. After `TRIES` versions there usually is one.
             if version >= TRIES && is_any_unclear {
                 break;
             }
@@ -65,7 +65,7 @@ fn unreliable_net_2() {
                     result => break result,
                 }
             };
-            // If the first put was unclear, it took effect, because nobody else writes the key.
+            // A first put that returned `Maybe` took effect, because there is no other writer.
             let expected = if repeats > 0 { Err(KvError::WrongVersion) } else { Ok(()) };
             ensure_eq!(
                 result,

@@ -21,7 +21,7 @@ const LOCK_CLIENTS: usize = 5;
 /// How often each client acquires a lock.
 const ROUNDS: usize = 20;
 
-/// How long a slow client holds its locks, and how long a cut lasts.
+/// How long a slow client holds its locks, and how long a partition lasts.
 const SLOW: Duration = Duration::from_secs(35);
 
 /// Clients use the same few keys, and their requests can arrive again much later.
@@ -59,10 +59,9 @@ fn races_X() {
     });
 }
 
-/// Clients acquire one of two locks or both, and hold them only for a short time. So the
-/// locks often get another holder while messages about them are lost. The test does not
-/// ask the key/value server who holds a lock, so it notices a second holder at once. In half
-/// of the runs, one holder is very slow.
+/// Clients briefly hold one or both of two locks, so the locks often change hands while messages
+/// are lost. The test counts the holders itself instead of asking the server, so it detects a
+/// second holder at once. In half of the runs, one holder is very slow.
 #[test]
 fn locks_X() {
     tester::test("Test: locks that often get another holder", |ctx| {

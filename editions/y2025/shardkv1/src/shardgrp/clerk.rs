@@ -1,4 +1,4 @@
-//! The client's side of one group.
+//! The client of one replica group, which sends requests to the group's leader.
 
 use std::cell::Cell;
 use std::sync::Arc;

@@ -6,11 +6,11 @@
 //!
 //! | request | N < M | N = M | N > M |
 //! |---|---|---|---|
-//! | freeze | refused | returns the same contents again; refused if they are deleted | stops serving, returns the contents |
-//! | install | refused | accepted, without a change: clients may have put since | starts to serve |
-//! | delete | refused | deletes the contents, if they are still there | never sent |
+//! | freeze | rejected | returns the same contents again; rejected if they are deleted | stops serving, returns the contents |
+//! | install | rejected | accepted, without a change: clients may have put since | starts to serve |
+//! | delete | rejected | deletes the contents, if they are still there | never sent |
 //!
-//! A refused request changes nothing.
+//! A rejected request changes nothing.
 
 use std::sync::Arc;
 

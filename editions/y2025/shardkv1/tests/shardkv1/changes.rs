@@ -1,4 +1,4 @@
-//! Groups join and leave while no client writes.
+//! Tests in which groups join and leave while no client writes.
 //!
 //! What differs from Go:
 //!

@@ -1,4 +1,4 @@
-//! Clients write while groups join and leave.
+//! Tests in which clients write while groups join and leave.
 
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! Configurations: how the shards are spread over the groups.
+//! Tests how configurations balance the shards across the groups.
 
 use labrt::Generator;
 use shardkv1::shardcfg::{N_SHARDS, ShardConfig, key2shard};

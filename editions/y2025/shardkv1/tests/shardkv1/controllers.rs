@@ -1,4 +1,4 @@
-//! Controllers wait for groups, fail, and compete with each other (parts 5B and 5C).
+//! Tests of controllers that wait for groups, fail, and compete (parts 5B and 5C).
 //!
 //! What differs from Go:
 //!

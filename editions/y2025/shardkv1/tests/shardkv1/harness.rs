@@ -1,4 +1,4 @@
-//! Groups of servers, the server with the configurations, and clerks, on one network.
+//! The test harness: replica groups, the configuration store and clerks on one network.
 //!
 //! Ported from `shardkv1/test.go` of MIT 6.5840, 2025 and 2026.
 //!
@@ -102,7 +102,7 @@ pub(crate) struct World {
     last_gid: AtomicU64,
     /// The number of controllers so far.
     controllers: AtomicU64,
-    /// The configurations whose newest group a controller has called, with a sentence about it.
+    /// The configurations whose newest group a controller has called, with evidence for reports.
     carried_out: Shared<Vec<(String, ShardConfig)>>,
 }
 

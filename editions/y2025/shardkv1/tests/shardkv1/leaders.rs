@@ -1,4 +1,4 @@
-//! Leaders that are cut off from their group or from their clients.
+//! Tests of leaders that are cut off from their group or from their clients.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ const ROUNDS: usize = 10;
 
 /// A leader is cut off just after a server has saved an operation. The leader cannot reply,
 /// but the next leader may complete the operation. When the old leader is connected again, it
-/// refuses the request, and the clerk must know that its put may have taken effect.
+/// rejects the request, and the clerk must know that its put may have taken effect.
 #[test]
 fn deposed_leaders_X() {
     tester::test("Test: leaders are cut off from their group", |ctx| {

@@ -1,4 +1,4 @@
-//! The size of the logs while faults last.
+//! Tests that Raft logs stay short during long-lasting faults.
 
 use shardkv1::shardcfg::GID_1;
 use tester::Net;
@@ -9,8 +9,8 @@ use crate::harness::{Harness, reference};
 
 const MAX_RAFT_STATE: usize = 1000;
 
-/// At first one server is down. Then the next owner of some shards is, so the group must refuse
-/// the requests for a shard that it has frozen.
+/// First one server is down. Then the next owner of some shards is down, so the group must reject
+/// requests for a shard that it has frozen.
 #[test]
 fn short_logs_X() {
     tester::test("Test: logs stay short while faults last", |ctx| {

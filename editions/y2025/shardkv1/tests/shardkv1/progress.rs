@@ -1,4 +1,4 @@
-//! Groups that are down, and changes in progress, do not disturb the other shards.
+//! Tests that unaffected shards stay available while groups are down or other shards move.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};

@@ -1,4 +1,4 @@
-//! Configurations that this crate's controller refuses, and groups that never answer.
+//! Tests how the reference controller handles invalid configurations and unresponsive groups.
 
 use shardkv1::ConfigError;
 use shardkv1::shardcfg::{GID_1, ShardConfig};

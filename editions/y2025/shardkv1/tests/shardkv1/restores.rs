@@ -1,4 +1,4 @@
-//! Groups that know a put, or a step of a move, only from a snapshot.
+//! Tests that snapshots preserve puts and each step of a shard move.
 
 use labrt::thread::sleep;
 use shardkv1::shardcfg::{GID_1, ShardConfig, key2shard};
@@ -12,8 +12,8 @@ use crate::harness::{Gid, Harness, Stopped, ms, reference};
 /// The key whose shard moves.
 const KEY: &str = "k";
 
-/// How often a controller turns to another group in a move: to freeze, to install and to delete.
-/// Twice more are for a controller that first looks whether the groups are up.
+/// How often a controller switches groups during a move: to freeze, to install and to delete, and
+/// twice more if it first checks that both groups are up.
 pub(crate) const VISITS: usize = 5;
 
 #[test]
@@ -60,7 +60,7 @@ pub(crate) fn complete(h: &Harness, next: &ShardConfig) {
 }
 
 /// Restores a group after each request of a move. Clients still get the old configuration, so the
-/// old owner must refuse them.
+/// old owner must reject their requests.
 fn each_step(h: &Harness, restore: Restore, other: Gid) {
     let num = h.controller().query().num;
     let keys = (0..).map(|i| format!("k{num}-{i}")).filter(|key| key2shard(key) == key2shard(KEY));
@@ -89,7 +89,7 @@ fn each_step(h: &Harness, restore: Restore, other: Gid) {
 }
 
 /// One controller stops before each request of a move, in each direction, and others complete
-/// these moves. The restored groups must then refuse all old requests.
+/// these moves. The restored groups must then reject all stale requests.
 fn old_controllers(h: &Harness, restore: Restore, other: Gid) {
     let client = h.client(0);
     let mut version = client.put_at_least_once(KEY, "old", 1);

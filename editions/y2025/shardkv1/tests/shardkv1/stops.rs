@@ -1,4 +1,4 @@
-//! Controllers that stop in the middle of a change.
+//! Tests of controllers that pause or crash in the middle of a configuration change.
 //!
 //! A controller makes dozens of calls during a change. These tests stop a controller before
 //! each of its calls in turn, while clients read and write.

@@ -1,4 +1,4 @@
-//! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
+//! Systematic fault injection ([`tester::faults::sweep`]) during a shard handover.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::harness::{Gid, Harness, KvClerk, World, ms, names, reference};
 /// The key that the clients use. Only its shard moves, so each message of a change matters.
 pub(crate) const KEY: &str = "a";
 
-/// How long the scene waits for a change or a client. Then it goes on without them.
+/// How long the workload waits for a change or a client before it continues without them.
 const PATIENCE: Duration = ms(1000);
 
 /// Gives the shard to a group. The change has a controller of its own, which supersedes one that

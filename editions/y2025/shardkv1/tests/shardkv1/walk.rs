@@ -1,5 +1,5 @@
-//! A random walk: controllers make changes, stop and crash, while servers crash and clients
-//! read and write.
+//! Randomized fault tests: controllers make changes, pause and crash, while servers crash and
+//! clients read and write.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};

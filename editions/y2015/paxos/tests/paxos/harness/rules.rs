@@ -1,6 +1,6 @@
-//! The rules of Paxos that the tester checks at each step, if the peers show their views.
+//! The Paxos invariants that the tester checks at each step, if the peers implement `view`.
 //!
-//! Each rule holds for every safe design, so it may ask for less than the chapter. For example, a
+//! Each holds for every safe design, so it may be weaker than the handbook's rule. For example, a
 //! peer may drop its votes when it knows the decision.
 
 use std::collections::BTreeMap;
@@ -27,7 +27,7 @@ type Step = rules::Step<Views>;
 type Servers<'a> = rules::Servers<'a, Views>;
 type Verdict = Result<(), Broken>;
 
-/// The past of each instance.
+/// The history of each instance.
 pub(crate) type Memory = BTreeMap<u64, Past>;
 
 #[derive(Default)]
@@ -44,10 +44,10 @@ struct Vote {
     step: Step,
 }
 
-/// The number of instances in all views of a run. Only tests with more than fifty reach it.
+/// The maximum total of instances in a run's views. Only tests with over fifty instances reach it.
 const BUDGET: usize = 100_000;
 
-/// Returns the rules. A cause comes before its consequences.
+/// Returns the invariants, ordered so that a cause comes before its consequences.
 pub(crate) fn all() -> Rules<Views, Memory> {
     Rules::new(Memory::new())
         .within(BUDGET, Vec::len)
@@ -195,7 +195,7 @@ fn find(views: &Views, seq: u64) -> Option<&View> {
     views.binary_search_by_key(&seq, |view| view.seq).ok().map(|at| &views[at])
 }
 
-/// A peer may keep the decision in the place of its vote, so such a change is not a vote.
+/// A peer may overwrite its vote with the decision, so such a change is not a vote.
 fn new_vote(step: &Step, before: Option<&View>, after: &View) -> Option<Vote> {
     let is_new = before.is_none_or(|before| before.accepted != after.accepted);
     let (number, value) = after.accepted.clone().filter(|_| is_new && after.decided.is_none())?;
@@ -213,7 +213,7 @@ fn new_decisions(step: &Step) -> impl Iterator<Item = (u64, &Bytes)> {
     changes(step).filter(is_new).filter_map(|(_, after)| Some((after.seq, after.decided.as_ref()?)))
 }
 
-/// Blames a step, and shows only this instance.
+/// Reports a violation at this step, and shows only this instance.
 fn broke(step: &Step, seq: u64, text: &str) -> Broken {
     let show = |views: &Views| find(views, seq).map_or("no votes".to_owned(), View::to_string);
     step.broke_in(format!("in instance {seq}, {text}"), show)

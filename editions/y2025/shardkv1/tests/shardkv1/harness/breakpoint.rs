@@ -92,7 +92,7 @@ impl Breakpoint {
         self.calls.lock().get(&gid).copied().unwrap_or(0)
     }
 
-    /// Decides about a call to the group `gid`.
+    /// Counts a call to group `gid`, and blocks it while the controller is stopped.
     fn pass(&self, gid: Gid) {
         *self.calls.lock().entry(gid).or_default() += 1;
         let mut state = self.state.lock();

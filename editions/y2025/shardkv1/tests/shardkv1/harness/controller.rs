@@ -129,7 +129,7 @@ impl Controller {
     }
 
     /// Starts groups, and lets them join, one after the other. Stops and returns `false` if a
-    /// group is no member afterwards.
+    /// group is not a member afterwards.
     #[track_caller]
     pub(crate) fn join_groups(&self, gids: impl IntoIterator<Item = Gid>) -> bool {
         gids.into_iter().all(|gid| {

@@ -24,7 +24,7 @@ pub(crate) struct Load {
     clients: usize,
     stop: Arc<AtomicBool>,
     stopped: Receiver<()>,
-    /// A client for the time after the others.
+    /// The client that reads all keys after the others have stopped.
     last: Client<KvClerk>,
 }
 

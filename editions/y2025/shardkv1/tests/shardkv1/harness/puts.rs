@@ -1,4 +1,4 @@
-//! Finds the put whose result a controller could not know when it called a group.
+//! Detects a controller that calls a group after its put to the store returned `Maybe`.
 
 use kvsrv1::{KvError, Version};
 use labrpc::Payload;

@@ -1,4 +1,4 @@
-//! The keys of most tests, and their values.
+//! A set of test keys that covers every shard, with their expected values.
 
 use labrt::channel::unbounded;
 use tester::versioned::Client;
@@ -28,7 +28,7 @@ impl Table {
     pub(crate) fn put_long(client: &Client<KvClerk>, length: usize) -> Self {
         let table = Table((0..KEYS).map(|i| (format!("k{i}"), rand_value(length))).collect());
         for (key, value) in &table.0 {
-            // On an unreliable network, the result can be unclear. The check below shows it.
+            // On an unreliable network, the result can be `Maybe`. The check below verifies it.
             let _ = client.put(key, value, 0);
         }
         table.check(client);
