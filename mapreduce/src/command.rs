@@ -1,4 +1,4 @@
-//! The programs: their command lines, messages and exit statuses.
+//! Implements the MapReduce binaries: their command lines, messages and exit statuses.
 //!
 //! Each `main` in `src/bin` only calls a function of this module. A program that
 //! fails prints one line to the standard error and exits with status 1. The status

@@ -45,8 +45,7 @@ pub struct Corpus {
     rng: Generator,
     /// The words in the order of their ranks.
     words: Vec<String>,
-    /// For each rank, the sum of the weights of all ranks up to this one. The weight of
-    /// a rank says how often its word is drawn.
+    /// The cumulative weights, by rank. A word is sampled in proportion to its weight.
     weights: Vec<u64>,
 }
 

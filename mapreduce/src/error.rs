@@ -126,7 +126,7 @@ impl fmt::Display for TaskError {
 
 impl std::error::Error for TaskError {}
 
-/// Why a coordinator refuses a worker's call.
+/// Why a coordinator rejects a worker's call.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Refusal {
     /// The caller is a worker of another job, or has not registered.
@@ -155,8 +155,7 @@ impl fmt::Display for Refusal {
 pub enum WorkerError {
     /// The coordinator no longer answers.
     CoordinatorGone,
-    /// The coordinator refuses this worker, or the worker refuses this
-    /// coordinator.
+    /// The coordinator rejects this worker, or the worker rejects this coordinator.
     Refused(String),
     /// The job has failed.
     JobFailed(String),

@@ -84,9 +84,8 @@ pub struct JobFolder {
 }
 
 impl JobFolder {
-    /// Creates the state for a new job, and draws the job's id. Does not lock a
-    /// folder yet. Other jobs print `address` when they find that the folder is in
-    /// use.
+    /// Creates the state for a new job with a random id. Does not lock a folder yet. Other jobs
+    /// print `address` when they find that the folder is in use.
     pub fn new(address: impl Into<String>) -> Self {
         JobFolder { job: JobId::draw(), address: address.into(), held: None, settled: false }
     }
@@ -137,7 +136,7 @@ impl JobFolder {
     pub(crate) fn publish(&self, reduce: u64, attempt: u64) -> Result<(), TaskError> {
         self.rename(reduce, attempt)?;
         match self.held.as_ref().and_then(|held| held.names.as_ref()).map(File::sync_all) {
-            // Some shared folders cannot sync their names.
+            // Some shared file systems cannot sync a directory.
             Some(Err(error)) if error.kind() != io::ErrorKind::InvalidInput => {
                 Err(TaskError::Output {
                     file: files::output_name(reduce),

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::{fs, io};
 
-/// Refuses pipes, devices and sockets: reading them may block or never end.
+/// Rejects pipes, devices and sockets: reading them may block or never end.
 ///
 /// # Errors
 ///

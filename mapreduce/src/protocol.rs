@@ -43,14 +43,13 @@ labrpc::service! {
     }
 }
 
-/// The id of a job, which is drawn at random when the job starts. The id is part of
-/// every call after the registration. It is also part of the names of the job's
-/// temporary files.
+/// The id of a job, generated at random when the job starts. It is part of every call after the
+/// registration, and of the names of the job's temporary files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct JobId(pub u64);
 
 impl JobId {
-    /// Draws the id of a new job.
+    /// Generates a random id for a new job.
     pub(crate) fn draw() -> Self {
         JobId(rand::random())
     }
@@ -80,8 +79,8 @@ pub(crate) fn assert_job(inputs: &[String], n_reduce: usize) {
     );
 }
 
-/// The id of a worker, which is drawn at random when the worker starts. So a worker
-/// that was restarted counts as a new worker.
+/// The id of a worker, generated at random when the worker starts. A restarted worker therefore
+/// counts as a new worker.
 pub type WorkerId = u64;
 
 /// A worker of a job. Every call after the registration carries a `Member`, which

@@ -9,12 +9,12 @@ use mrapps::Records;
 /// not text.
 pub(crate) const LIMIT: usize = 16 << 20;
 
-/// A record and its place in the file.
+/// A record and its position in the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Record<'a> {
     /// The text of the record, as [`text`] decodes it.
     pub(crate) contents: Cow<'a, str>,
-    /// The place of the record.
+    /// The position of the record.
     pub(crate) place: Place,
 }
 
@@ -43,7 +43,7 @@ impl Place {
     }
 }
 
-/// Writes the place as text that follows the name of a file.
+/// Formats the position as a suffix for the file name.
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -53,8 +53,7 @@ impl fmt::Display for Place {
     }
 }
 
-/// Returns the records of a file. The error is the place of a record that is too
-/// long.
+/// Returns the records of a file. The error is the position of a record that is too long.
 pub(crate) fn records(
     kind: Records,
     bytes: &[u8],

@@ -1,4 +1,4 @@
-//! The status of a job, for people who watch it.
+//! Tracks the progress of a job, and serves it as a status page.
 //!
 //! ```text
 //! Coordinator ── events ──> Ledger ── Status ──> page, /status.json

@@ -20,8 +20,7 @@ pub(crate) struct WorkerTable {
     app: Option<String>,
     /// How many workers have registered so far.
     count: u64,
-    /// How many requests have entered the line so far. In this line, requests wait
-    /// for a task.
+    /// How many task requests have been queued so far.
     requests: u64,
 }
 
@@ -37,13 +36,12 @@ struct WorkerRecord {
     /// Whether the connection of the last request was closed, so that nobody waits
     /// for the reply.
     is_void: bool,
-    /// The place of the last request in the line. `None` if the request does not
-    /// wait.
+    /// The queue position of the last request. `None` if the request is not waiting.
     turn: Option<Turn>,
     presence: Presence,
 }
 
-/// A place in the line of requests that wait for a task.
+/// A position in the queue of requests that wait for a task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Turn {
     /// The number of the request among all requests of the job, from 1.
@@ -131,8 +129,8 @@ impl WorkerTable {
         self.workers.contains_key(&worker)
     }
 
-    /// Puts the request of a known worker at the end of the line. Returns false if
-    /// the request is not newer than the worker's last request.
+    /// Queues the request of a known worker. Returns false if the request is not newer than the
+    /// worker's last request.
     pub(crate) fn request(&mut self, args: &RequestArgs, session: u64) -> bool {
         let known = self.workers.get_mut(&args.member.worker).expect("the worker is known");
         if args.sequence <= known.sequence {
@@ -157,7 +155,7 @@ impl WorkerTable {
         turns.filter(|(turn, _)| turn.backups || !backups).min().map(|(_, worker)| *worker)
     }
 
-    /// Removes a worker's request from the line.
+    /// Removes a worker's request from the queue.
     pub(crate) fn leave_line(&mut self, worker: WorkerId) {
         self.workers.get_mut(&worker).into_iter().for_each(|known| known.turn = None);
     }

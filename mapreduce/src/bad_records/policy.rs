@@ -1,4 +1,4 @@
-//! The coordinator's side of skipping: decides which records are bad.
+//! Decides in the coordinator which input records are bad, so that workers skip them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,4 @@
-//! The worker's side of skipping: reports crashes of other workers, and skips bad
-//! records.
+//! Skips bad records in a worker, and reports the records at which other workers crashed.
 
 use std::fmt::Display;
 use std::io;

@@ -1,4 +1,4 @@
-//! `mrworker`: see [`mapreduce::command::worker`].
+//! `mrworker`: runs map and reduce tasks for a coordinator, see [`mapreduce::command::worker`].
 
 fn main() -> std::process::ExitCode {
     mapreduce::command::worker()

@@ -1,4 +1,4 @@
-//! The program `mrapp`.
+//! The `mrapp` binary, which runs an application's Map or Reduce under Hadoop Streaming.
 
 use std::env::VarError;
 use std::io;
@@ -43,7 +43,7 @@ enum Half {
     },
 }
 
-/// The program `mrapp`.
+/// The entry point of `mrapp`.
 pub fn app() -> ExitCode {
     let options: AppOptions = start();
     finish("mrapp", run(&options.half))

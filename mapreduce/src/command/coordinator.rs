@@ -1,4 +1,4 @@
-//! The program `mrcoordinator`.
+//! The `mrcoordinator` binary, which serves a job to workers and shows its progress.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -74,7 +74,7 @@ struct CoordinatorOptions {
     inputs: Vec<String>,
 }
 
-/// The program `mrcoordinator`.
+/// The entry point of `mrcoordinator`.
 pub fn coordinator() -> ExitCode {
     finish("mrcoordinator", run(start()))
 }

@@ -1,4 +1,4 @@
-//! The program `mrgen`.
+//! The `mrgen` binary, which generates input texts for tests and benchmarks.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
@@ -30,7 +30,7 @@ struct GenerateOptions {
     folder: PathBuf,
 }
 
-/// The program `mrgen`.
+/// The entry point of `mrgen`.
 pub fn generate() -> ExitCode {
     let options: GenerateOptions = start();
     finish("mrgen", write_files(&options))

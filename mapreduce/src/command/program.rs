@@ -1,5 +1,4 @@
-//! Functions that all programs share: they parse command lines, set exit statuses
-//! and find applications.
+//! Helpers that all binaries share: argument parsing, exit statuses and application lookup.
 
 use std::fmt;
 use std::path::Path;

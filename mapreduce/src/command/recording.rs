@@ -91,7 +91,7 @@ impl Recording {
         Ok(())
     }
 
-    /// Creates the files. They are a bundle from the start, in case the coordinator is
+    /// Creates the files. They form a valid bundle from the start, in case the coordinator is
     /// killed.
     fn begin(&mut self, start: Instant) -> io::Result<()> {
         fs::create_dir_all(&self.folder)?;
@@ -114,7 +114,7 @@ impl Recording {
         Ok(())
     }
 
-    /// Adds how the job ended, and the page.
+    /// Records how the job ended, and writes the timeline page.
     fn end(&self, time: Duration, end: &End) -> io::Result<()> {
         match end {
             Ok(()) => self.write_facts("passed", "the job succeeded", None)?,
@@ -127,7 +127,7 @@ impl Recording {
             file.flush()
         });
         if written.is_err() {
-            // Half a page would show a wrong job. The message names the first error.
+            // A partial page would be misleading. Only the first error is reported.
             let _ = fs::remove_file(page);
         }
         written

@@ -1,4 +1,4 @@
-//! The program `mrsequential`.
+//! The `mrsequential` binary, which runs a whole job in one thread.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -32,7 +32,7 @@ struct SequentialOptions {
     inputs: Vec<String>,
 }
 
-/// The program `mrsequential`.
+/// The entry point of `mrsequential`.
 pub fn sequential() -> ExitCode {
     let options: SequentialOptions = start();
     let run = || {

@@ -1,5 +1,4 @@
-//! The program `mrworker`, and the `main` of workers that have their own
-//! application.
+//! The `mrworker` binary, and the `main` of workers that have their own application.
 
 use std::io;
 use std::path::Path;
@@ -55,7 +54,7 @@ struct OwnWorkerOptions {
     surplus: Vec<String>,
 }
 
-/// The program `mrworker`.
+/// The entry point of `mrworker`.
 pub fn worker() -> ExitCode {
     let WorkerOptions { mut connection, app, mut surplus } = start();
     let mut run = || {

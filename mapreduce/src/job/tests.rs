@@ -1,4 +1,4 @@
-//! Tests of a job, call by call.
+//! Unit tests that drive the `Job` state machine one worker call at a time.
 
 use std::time::Duration;
 

@@ -19,7 +19,7 @@ use mrapps::Sink;
 /// Stored instead of the index of a value if there is no such value.
 const NONE: u32 = u32::MAX;
 
-/// The place of some bytes in the arena.
+/// A byte range in the arena.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Span {
     start: u32,
@@ -88,8 +88,8 @@ impl Sink for Grouping {
 }
 
 impl Grouping {
-    /// Returns a value's place in the arena. Stores the value first, unless it equals
-    /// the previous pair's value.
+    /// Returns a value's span in the arena. Stores the value first, unless it equals the previous
+    /// pair's value.
     #[inline]
     fn keep_value(&mut self, value: &[u8]) -> Span {
         if self.arena[self.last_value.range()] != *value {

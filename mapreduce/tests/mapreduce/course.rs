@@ -13,7 +13,7 @@
 //! 4. Workers start as soon as the socket exists. In the course they start one
 //!    second later.
 //!
-//! Where the years differ in a limit or in the files that count, the tests take the milder form.
+//! Where the years differ in a limit or in the files that count, the tests take the lenient form.
 //! They add only these checks, which code that follows the handout cannot fail:
 //!
 //! 1. No worker fails before the job is done, except in the crash test. After the job, its exit
@@ -28,7 +28,7 @@ use tester::{Finding, fail, finding};
 use crate::outputs::{assert_same, assert_unchanged};
 use crate::processes::{JOB_LIMIT, LIMIT, Place, Process};
 
-/// What is wrong with the lines of an output, if anything. The twins make the same checks.
+/// What is wrong with the lines of an output, if anything. The simulated tests share these checks.
 pub(crate) type Verdict = Option<(Finding, String)>;
 
 pub(crate) fn has_parallel_maps(output: &[String]) -> Verdict {

@@ -1,4 +1,4 @@
-//! What a failed test leaves of its job: the last lines of the processes, and a copy of the folder.
+//! Preserves a failed job for debugging: each process's last output, and a copy of the folder.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,10 +17,10 @@ const PROCESSES: usize = 8;
 /// The number of failed jobs whose folders stay: enough for one failure of each test.
 const FOLDERS: usize = 12;
 
-/// The largest size of a kept folder, in bytes.
+/// The maximum size of a kept folder, in bytes.
 const ROOM: u64 = 50_000_000;
 
-/// The room that even an empty file takes, in bytes. This limits the number of files.
+/// The disk space charged even for an empty file, in bytes. This limits the number of files.
 const BLOCK: u64 = 4096;
 
 /// What one process has printed.
@@ -68,7 +68,7 @@ impl Evidence {
         Evidence { root, logs: Vec::new(), started: 0 }
     }
 
-    /// Adds a process. If there are too many, the oldest worker without a panic makes room.
+    /// Adds a process. If there are too many, evicts the oldest worker that has not panicked.
     pub(crate) fn add(&mut self, log: Log) {
         if self.logs.len() == PROCESSES {
             // The first process is the coordinator.
@@ -116,7 +116,7 @@ impl Evidence {
     }
 }
 
-/// Returns the folder that has the folders of failed jobs.
+/// Returns the directory in which the folders of failed jobs are kept.
 pub(crate) fn shelf() -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join("mr-jobs")
 }

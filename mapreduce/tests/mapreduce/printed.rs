@@ -8,7 +8,7 @@ use labrt::sync::Mutex;
 use labrt::thread;
 use labrt::time::{Duration, Instant};
 
-/// The number of bytes that are kept of the end of a stream.
+/// The number of trailing bytes that are kept per stream.
 const KEPT: usize = 256_000;
 
 /// A longer line is read in pieces of this number of bytes.
@@ -17,7 +17,7 @@ const PIECE: u64 = 16_000;
 /// The number of bytes of a stream that `--nocapture` shows.
 const SHOWN: usize = 10_000_000;
 
-/// How long a stream may stay open after the end of its process, whose children may still have it.
+/// How long a stream may stay open after its process exits. Child processes may have inherited it.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The standard output or the standard error of a process. Clones refer to the same stream.
@@ -30,8 +30,8 @@ struct Tail {
     lines: VecDeque<String>,
     /// The total length of `lines`.
     bytes: usize,
-    /// The two lines with the place and the message of the first panic. A backtrace or the lines of
-    /// other threads may follow them.
+    /// The two lines with the source location and the message of the first panic. A backtrace or
+    /// the output of other threads may follow them.
     panic: Vec<String>,
     is_open: bool,
 }
@@ -113,7 +113,7 @@ impl Printed {
     }
 }
 
-/// Returns the last lines of a text for a report: shortened, and each after a line end and a bar.
+/// Formats the last `count` lines for a report. Each is truncated, and follows a newline and `|`.
 pub(crate) fn last_lines(text: &str, count: usize) -> String {
     let mut lines = Vec::new();
     // A backtrace would hide what the program has printed before its panic.

@@ -36,7 +36,7 @@ pub(crate) enum OldWorkers {
 }
 
 impl OldWorkers {
-    /// Says what the workers did, for the report of a failure.
+    /// Describes what the workers did, for the failure report.
     fn story(self) -> &'static str {
         match self {
             OldWorkers::Alive => "the workers of a killed job continued during the next job",

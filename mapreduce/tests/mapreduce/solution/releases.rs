@@ -1,4 +1,4 @@
-//! The command lines and hidden tests of a release keep working. Add to them, but never change one.
+//! Tests that released command lines and hidden tests still work. Add cases, but never change one.
 
 use std::fs;
 use std::process::{Command, Stdio};
@@ -31,7 +31,7 @@ mrworker wc --socket missing/s --token-file missing
 mrsequential wc missing other
 mrsequential --reduces 3 --counters ../mrapps/indexer.so missing";
 
-/// These lines do their work.
+/// Command lines that run successfully.
 const WORKING_LINES: &str = "\
 mrapp map wc
 mrapp reduce ../mrapps/wc.so

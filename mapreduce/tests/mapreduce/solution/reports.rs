@@ -1,4 +1,4 @@
-//! Tests of programs that print, and of what a failed test shows and keeps.
+//! Tests how process output is captured, and what a failed test reports and keeps.
 
 use std::fs::{self, File};
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! The status of a job, and its page.
+//! Tests the status of a job, and the page that serves it.
 
 use std::fs;
 use std::io::{self, Read, Write};

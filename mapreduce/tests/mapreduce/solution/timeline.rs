@@ -1,4 +1,4 @@
-//! The timeline of a job: `mrcoordinator --timeline`, and in the bundle of a failed test.
+//! Tests a job's timeline, both from `mrcoordinator --timeline` and in a failure bundle.
 
 use std::fs;
 use std::path::Path;
