@@ -1,4 +1,4 @@
-//! The values of one key.
+//! The iterator from which Reduce reads the values of one key.
 
 use std::fmt;
 
