@@ -1,4 +1,4 @@
-//! The client's side of the service.
+//! The client of the sharded key/value service, which routes each call to the key's group.
 
 use std::collections::BTreeMap;
 use std::fmt;

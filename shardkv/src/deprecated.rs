@@ -1,4 +1,4 @@
-//! The names of earlier releases. `docs/upgrading.md` explains why they stay.
+//! Deprecated names from earlier releases. `docs/upgrading.md` explains why they stay.
 
 use std::sync::Arc;
 

@@ -229,7 +229,7 @@ impl StateMachine for Group {
     type Op = Op;
 
     /// The value that a client reads, or an empty value for other operations.
-    /// The error is the reason for a refusal.
+    /// The error says why the operation was rejected.
     type Reply = Result<Value, KvError>;
 
     fn apply(&mut self, op: Op) -> Result<Value, KvError> {

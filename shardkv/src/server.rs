@@ -15,7 +15,7 @@ use crate::mover::Mover;
 use crate::replica::Replica;
 use crate::service::{self, MakeEnd, ShardBatch, ShardKvService};
 
-/// A server of a replica group. See the [crate's front page](crate).
+/// A server of a replica group. See the [crate documentation](crate).
 pub struct ShardKv<M: Machine = Group> {
     replica: Arc<Replica<M>>,
 }

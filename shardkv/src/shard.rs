@@ -49,8 +49,7 @@ impl Contents {
     }
 }
 
-/// The state of a shard in a group. The [crate's front page](crate) has the
-/// table of transitions.
+/// The state of a shard in a group. The [crate documentation](crate) lists the transitions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Shard {
     /// The shard belongs to another group or to none. This group has no
@@ -77,8 +76,8 @@ impl Shard {
         }
     }
 
-    /// Writes a key. A refused write does not change the sessions, so that the
-    /// current owner can still execute the write.
+    /// Writes a key. A rejected write does not change the sessions, so that the current owner can
+    /// still execute the write.
     pub(crate) fn write(&mut self, args: PutAppendArgs) -> Result<Value, KvError> {
         match self {
             Shard::Serving(contents) => {
@@ -150,8 +149,8 @@ mod tests {
         assert_eq!(shards, [0, 8, 9, 0, 7, 9, 0, 7]);
     }
 
-    /// Checks that the transitions in the table on the crate's front page are
-    /// the only ones. `None` means that the event panics in that state.
+    /// Checks that only the transitions in the crate documentation are allowed. `None` means that
+    /// the event panics in that state.
     #[test]
     fn every_event_panics_in_other_states() {
         let states = || {

@@ -1,4 +1,4 @@
-//! Groups with a planted mistake, to check that the tests catch them.
+//! Replica groups with a seeded bug, to check that the tests catch them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use shardkv::{
 use crate::groups::{groups_of, with_service};
 use crate::harness::{MakeServer, gid, ms};
 
-/// The mistake in a broken group.
+/// The seeded bug of a broken group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mistake {
     /// The group serves a shard that it has handed over.
@@ -30,7 +30,7 @@ pub(crate) enum Mistake {
     NeverDeletes,
 }
 
-/// The state machine of this crate, with a mistake.
+/// The state machine of this crate, with a seeded bug.
 struct Broken {
     mistake: Mistake,
     group: Group,
@@ -38,7 +38,7 @@ struct Broken {
     stale: BTreeMap<usize, Contents>,
 }
 
-/// Returns a factory of groups with this mistake in the state machine.
+/// Returns a factory of groups with this bug in the state machine.
 pub(crate) fn broken(mistake: Mistake) -> MakeServer {
     groups_of(move |gid| Broken { mistake, group: Group::new(gid), stale: BTreeMap::new() })
 }
@@ -57,7 +57,7 @@ impl Broken {
         }
     }
 
-    /// Executes an operation that the group has refused.
+    /// Executes an operation that the group has rejected.
     fn serve_anyway(&mut self, op: Op) -> Result<Value, KvError> {
         let (Op::Get { key } | Op::Write(PutAppendArgs { key, .. })) = &op else {
             panic!("{op:?} is not an operation of a client");

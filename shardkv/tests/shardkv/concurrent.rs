@@ -1,4 +1,4 @@
-//! Shards move, and groups restart, while clients write.
+//! Tests in which shards move and groups restart while clients write.
 
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};

@@ -1,7 +1,6 @@
 //! Checks that the tests catch broken groups.
 //!
-//! Each test here runs another test on groups with one mistake. The other test
-//! runs in its own process.
+//! Each test here runs one of the lab's tests in a child process, on groups with one seeded bug.
 
 use tester::{ChildTest, Net, caught};
 
@@ -14,7 +13,7 @@ use crate::moves::join_leave;
 use crate::unreliable::unreliable_3;
 use crate::walk::random_walk;
 
-/// The test must catch the mistake within this many seeds.
+/// The test must catch the bug within this many seeds.
 const SEEDS: u64 = 20;
 
 caught!(
@@ -77,7 +76,7 @@ fn a_search_finds_the_calls_to_the_controller() {
     output.assert_contains(&["join([100]) ⇒ ()", "query(None) ⇒ Config { num: 1"]);
 }
 
-// The random walk catches all these mistakes.
+// The randomized fault test catches all these bugs.
 caught!(
     walk_catches_serves_what_it_gave_away,
     random_walk,

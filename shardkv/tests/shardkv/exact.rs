@@ -1,6 +1,5 @@
-//! After a random walk, every server of this crate has exactly the state that
-//! it should have. The server saves only this state, and makes no unnecessary
-//! calls.
+//! Checks that after a randomized fault test every server has exactly the expected state, persists
+//! nothing else, and sends no unnecessary RPCs.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;

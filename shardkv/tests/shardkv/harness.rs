@@ -1,4 +1,4 @@
-//! A controller, groups of servers, and clerks, on one network.
+//! The test harness: a shard controller, replica groups and clerks on one network.
 //!
 //! Ported from `shardkv/config.go` of MIT 6.824 and 6.5840, 2021 to 2024. What
 //! differs:
@@ -217,7 +217,7 @@ impl Harness {
         self.check_logs_within(8);
     }
 
-    /// Does the same as `check_logs`, with another factor than eight.
+    /// Like `check_logs`, but with `factor` instead of eight.
     #[track_caller]
     pub(crate) fn check_logs_within(&self, factor: usize) {
         let limit = *self.max_raft_state.lock();

@@ -1,4 +1,4 @@
-//! The size of the logs while faults last.
+//! Tests that Raft logs stay short during long outages.
 
 use tester::Net;
 use tester::clients::ShortLogs;
@@ -8,8 +8,8 @@ use crate::harness::{Harness, reference};
 
 const MAX_RAFT_STATE: usize = 1000;
 
-/// At first one server is down. Then its whole group is, so the next owner of its shards must
-/// refuse all requests.
+/// First one server is down, then its whole group, so the next owner of its shards must reject all
+/// requests.
 #[test]
 fn short_logs_X() {
     tester::test("Test: logs stay short while faults last", |ctx| {

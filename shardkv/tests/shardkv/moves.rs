@@ -1,4 +1,4 @@
-//! Shards move while no client writes.
+//! Tests in which shards move while no client writes.
 
 use labrt::channel::unbounded;
 use labrt::thread::sleep;

@@ -1,4 +1,4 @@
-//! Groups that know a write, or a step of a handover, only from a snapshot.
+//! Tests groups that must recover a write or a step of a shard handover from a snapshot alone.
 
 use tester::Net;
 use tester::clients::Restore;

@@ -1,4 +1,4 @@
-//! Servers that still have old values must not return them.
+//! Tests that deposed leaders and former shard owners never return stale values.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;

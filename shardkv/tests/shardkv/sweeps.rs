@@ -1,4 +1,4 @@
-//! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
+//! Systematic fault injection: [`tester::faults::sweep`] repeats a shard handover for each fault.
 
 use tester::clients::cast::reader_of;
 use tester::faults::{Crashes, Faults, Walk, one_of};
@@ -30,7 +30,7 @@ fn sweep_handover_X() {
             Walk::new(ctx).over(h.group(0), Crashes::Restart).over(h.group(1), Crashes::Restart);
         let mut readers = Vec::new();
         let read = reader_of(h.ctrler().clerks(), &KEYS);
-        // The test's own thread calls the controller, which no fault of this walk can delay.
+        // The test's own thread calls the controller, which none of these faults can delay.
         walk.sweep_with_readers(35, read, |scene| {
             for (old, new) in [(0, 1), (1, 0)] {
                 h.ctrler().join(&[new]);

@@ -1,4 +1,4 @@
-//! Shards move on an unreliable network.
+//! Tests in which shards move on an unreliable network.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;

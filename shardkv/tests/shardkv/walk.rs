@@ -1,4 +1,4 @@
-//! A long random walk: changes and faults of all kinds happen in random order
+//! A long randomized fault test: reconfigurations and faults of all kinds happen in random order
 //! while clients read and write. The history of all calls must be linearizable.
 
 use tester::faults::{Faults, one_of};
@@ -30,7 +30,7 @@ pub(crate) fn repetitive_call(client: &Client<KvClerk>, key: &str) {
     }
 }
 
-/// Walks, ends all faults, and waits for the clients.
+/// Injects random faults and reconfigurations, heals all faults, and waits for the clients.
 pub(crate) fn walk(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>) -> Harness {
     Faults::new(ctx);
     let h = Harness::with(ctx, make, Net::Reliable, max_raft_state, GROUPS);

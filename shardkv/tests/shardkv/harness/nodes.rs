@@ -1,4 +1,4 @@
-//! Servers and clerks in the form that the tester needs.
+//! Adapts the servers and clerks under test to the tester's traits.
 
 use std::sync::Arc;
 
