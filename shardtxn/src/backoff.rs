@@ -1,19 +1,19 @@
-//! Random pauses between retries.
+//! Randomized exponential backoff between retries.
 
 use std::thread;
 use std::time::Duration;
 
-/// The longest pause before the first retry.
+/// The maximum pause before the first retry.
 const FIRST: Duration = Duration::from_millis(4);
 
-/// The longest pause of all.
+/// The maximum pause before any retry.
 const LONGEST: Duration = Duration::from_millis(64);
 
 /// Pauses before the retries of one call.
 ///
-/// Two transactions that need the same keys can refuse each other's locks, and
-/// both have to retry. If both waited for the same time, this could happen again
-/// and again. So the pauses are random, and their limit doubles with each retry.
+/// Two transactions that need the same keys can abort each other, and both have to retry. With
+/// equal pauses, this could repeat forever. So the pauses are random, and their limit doubles with
+/// each retry.
 pub(crate) struct Backoff(Duration);
 
 impl Backoff {

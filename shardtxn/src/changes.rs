@@ -1,4 +1,4 @@
-//! The latest changes of a group's keys.
+//! Tracks a group's recently changed keys, to validate reads that take no locks.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt;

@@ -1,4 +1,4 @@
-//! The client's side of the service.
+//! The client of the transactional key/value service.
 
 use std::fmt;
 

@@ -1,5 +1,4 @@
-//! The part of a coordinator: the transactions that a group takes through the
-//! two phases.
+//! The coordinator role in two-phase commit: begins transactions, and commits or aborts them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -64,8 +63,8 @@ impl Coordinator {
     ///
     /// # Errors
     ///
-    /// `WrongGroup` if the group does not serve the home shard, and `NotReady` if
-    /// a lock or an earlier attempt is in the way. Then nothing has changed.
+    /// `WrongGroup` if the group does not serve the home shard, and `NotReady` if a lock or an
+    /// earlier attempt conflicts with the transaction. In both cases nothing changes.
     pub(crate) fn begin(
         &mut self,
         store: &mut Store,

@@ -1,4 +1,4 @@
-//! The threads that take a group's transactions through the two phases.
+//! The threads that drive a group's transactions through two-phase commit.
 //!
 //! They make no decisions: they read the state machine, make the calls that are
 //! due, and submit the results to the log. So if a leader crashes in the middle
@@ -24,17 +24,15 @@ use crate::transaction::Outcome;
 /// How often a leader looks for transactions that an earlier leader has left.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Takes the transactions of one server's group to their end, as long as this
-/// server leads.
+/// Drives the group's transactions to completion while this server is the leader.
 pub(crate) struct Driver<M: Machine> {
     kv: Arc<ShardKv<M>>,
     links: Arc<Links>,
-    /// The attempts whose votes a thread collects now.
+    /// The attempts whose votes are being collected.
     voting: Mutex<BTreeSet<u64>>,
-    /// The participants that a thread tells a decision now, by attempt.
+    /// The participants to which a decision is being sent, by attempt.
     telling: Mutex<BTreeSet<(u64, Gid)>>,
-    /// The participants that have executed a decision, by attempt. The log does
-    /// not know it yet.
+    /// The participants that have executed a decision, by attempt. Not yet recorded in the log.
     executed: Mutex<BTreeSet<(u64, Gid)>>,
     is_killed: AtomicBool,
 }
@@ -71,7 +69,7 @@ impl<M: Machine> Driver<M> {
     ///
     /// # Errors
     ///
-    /// `NotReady` if another transaction was in the way.
+    /// `NotReady` after a conflict with another transaction.
     pub(crate) fn execute(self: &Arc<Self>, args: ExecuteArgs) -> Result<Outcome, KvError> {
         let ExecuteArgs { request, transaction } = args;
         let executed = std::mem::take(&mut *self.executed.lock());
@@ -98,8 +96,8 @@ impl<M: Machine> Driver<M> {
         decided
     }
 
-    /// Tells the participants the decision on an attempt. Each participant has its
-    /// own thread, because one that is down must not delay the others.
+    /// Sends the decision on an attempt to its participants. Each participant has its own thread,
+    /// because one that is down must not delay the others.
     fn tell(self: &Arc<Self>, number: u64) {
         for (gid, peer) in self.query(|group| group.coordinator().uninformed(number)) {
             if self.telling.lock().insert((number, gid)) {

@@ -1,4 +1,4 @@
-//! The events that a bundle's timeline shows as locks and phases.
+//! Trace events that show locks and two-phase commit steps on a failure bundle's timeline.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! The keys of a transaction.
+//! The read set and the write set of a transaction.
 
 use std::collections::BTreeSet;
 

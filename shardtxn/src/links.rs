@@ -1,4 +1,4 @@
-//! Calls to other groups.
+//! Sends RPCs to other replica groups, with retries.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -39,8 +39,8 @@ impl Links {
         Arc::new(Links { make_end, groups: Mutex::default() })
     }
 
-    /// Makes a call to a group, again and again until the group has executed it.
-    /// Returns `None` when `is_useful` no longer holds.
+    /// Retries a call until the group has executed it. Returns `None` when `is_useful` no longer
+    /// holds.
     pub(crate) fn call<A, R>(
         &self,
         peer: &Peer<A>,

@@ -9,9 +9,8 @@ use shardctrler::Gid;
 use crate::events;
 use crate::keys::Keys;
 
-/// Identifies an attempt to execute a transaction. If the attempt fails, the
-/// next attempt for the same transaction has another id. So a late message
-/// cannot change a later attempt.
+/// Identifies an attempt to execute a transaction. Each retry has a different id, so a late message
+/// cannot affect a later attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct AttemptId {
     /// The group that coordinates the attempt.
@@ -30,8 +29,8 @@ impl fmt::Display for AttemptId {
 /// The keys that each attempt has locked. Several attempts may read the same
 /// key. An attempt that writes a key excludes all others from this key.
 ///
-/// Nobody ever waits for a lock inside the state machine: an operation that
-/// needs a locked key is refused. So there can be no deadlock.
+/// The state machine never waits for a lock: it rejects an operation that needs a locked key. So
+/// there can be no deadlock.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Locks(BTreeMap<AttemptId, Keys>);
 

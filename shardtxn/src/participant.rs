@@ -1,5 +1,4 @@
-//! The part of a participant: a group that takes part in transactions which
-//! other groups coordinate.
+//! The participant role in two-phase commit: locks keys, votes, and executes the decision.
 
 use std::collections::{BTreeMap, BTreeSet};
 

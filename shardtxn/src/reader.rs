@@ -23,7 +23,7 @@ use crate::peers::{Peers, with_messages};
 use crate::service::{ReadArgs, Reading, ShardTxnClient};
 use crate::transaction::Values;
 
-/// Reads keys at one instant. Returns `None` if another transaction is in the way.
+/// Reads keys atomically. Returns `None` after a conflict with another transaction.
 pub(crate) fn read(links: &Arc<Links>, owners: Peers<Keys>) -> Option<Values> {
     let first = read_once(links, owners.clone(), |_| None)?;
     read_once(links, owners, |gid| Some(first[&gid].number))?;

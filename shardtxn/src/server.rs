@@ -28,7 +28,7 @@ use crate::transaction::{Functions, Outcome, Transaction, Values};
 /// has to retry.
 const TRIES: usize = 8;
 
-/// A server of a replica group. See the [crate's front page](crate).
+/// A server of a replica group. See the [crate documentation](crate).
 pub struct ShardTxn<M: Machine = TxnGroup> {
     kv: Arc<ShardKv<M>>,
     links: Arc<Links>,

@@ -2,7 +2,7 @@
 //!
 //! This is shardkv's state machine with two additional rules:
 //!
-//! * An operation on a locked key is refused with `ErrNotReady`.
+//! * An operation on a locked key is rejected with `ErrNotReady`.
 //! * A shard does not leave the group while one of its keys is locked.
 
 use std::sync::Arc;
@@ -95,7 +95,7 @@ impl Store {
         self.locks.allow(keys).then_some(()).ok_or(KvError::NotReady)
     }
 
-    /// Locks keys for an attempt, or refuses to.
+    /// Tries to lock keys for an attempt.
     pub(crate) fn lock(&mut self, attempt: AttemptId, keys: Keys) -> Result<(), KvError> {
         self.check(&keys)?;
         if let Some(next) = &self.next

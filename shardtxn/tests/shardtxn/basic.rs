@@ -1,4 +1,4 @@
-//! Tests 1 to 4 of part 3: results, isolation, and the limits of two-phase commit.
+//! Tests results, isolation and the limits of two-phase commit (dslabs lab 4, part 3, tests 1-4).
 
 use labrt::thread::sleep;
 use labrt::time::Duration;

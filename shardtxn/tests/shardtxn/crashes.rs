@@ -1,4 +1,4 @@
-//! Servers and whole groups crash in each step of a transaction.
+//! Tests that crash servers and whole groups at each step of a transaction.
 
 use labrt::thread::sleep;
 use tester::{Context, Net, SaveAlarm};

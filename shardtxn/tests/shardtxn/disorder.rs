@@ -1,4 +1,4 @@
-//! Late messages, moving shards and groups that are cut off.
+//! Tests transactions with delayed messages, moving shards and partitioned groups.
 
 use labrpc::Latency;
 use labrt::thread::sleep;
@@ -9,8 +9,7 @@ use tester::{Amount, Helper, Net, ensure, ensure_eq};
 use crate::bank::Bank;
 use crate::harness::{Call, Calls, Harness, Shape, gid, key, ms, reference};
 
-/// Many messages between clients and groups are lost, arrive twice, late or in another
-/// order.
+/// Many messages between clients and groups are lost, duplicated, delayed or reordered.
 #[test]
 fn late_messages_X() {
     tester::test("Test: late and repeated messages", |ctx| {

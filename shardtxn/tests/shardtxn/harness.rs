@@ -1,4 +1,4 @@
-//! A controller, groups of servers, and clerks, on one network.
+//! The test harness: a shard controller, replica groups and clerks on one network.
 //!
 //! These tests need two crates of a student. From the crate `shardctrler`, they
 //! need the same items as the tests of that crate. From the crate `shardtxn`, they

@@ -1,4 +1,4 @@
-//! Servers lose the leadership without a crash, and win it again.
+//! Tests in which servers lose the leadership without a crash, and win it again.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;

@@ -1,4 +1,4 @@
-//! Transactions that can never be executed: each has a clear error and no effect, and
+//! Tests that a transaction that can never be executed returns a clear error, has no effect and
 //! leaves no lock.
 
 use labrt::time::Duration;
@@ -7,7 +7,7 @@ use tester::{Net, ensure_eq};
 
 use crate::harness::{Calls, Harness, Shape, key, reference};
 
-/// Makes a call of each kind that is refused. The first two keys exist.
+/// Makes each kind of call that must be rejected. The first two keys exist.
 fn refused(clerk: &Clerk, [a, b]: [&str; 2]) -> Vec<(Result<Values, TxnError>, TxnError)> {
     let keys: Vec<String> = (0..=MAX_KEYS).map(|i| key(i % 10, &i.to_string())).collect();
     let too_many: Vec<&str> = keys.iter().map(String::as_str).collect();

@@ -1,4 +1,4 @@
-//! Tests 5 to 7 of part 3: many transactions, also with losses and moving shards.
+//! Tests many transactions, also with losses and moving shards (dslabs lab 4, part 3, tests 5-7).
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};

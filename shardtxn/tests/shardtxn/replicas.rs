@@ -1,5 +1,4 @@
-//! What each replicated service must do while faults last: keep its logs short, and return no
-//! old values.
+//! Tests that groups keep their logs short and return no stale values during faults.
 
 use tester::Net;
 use tester::clients::{ShortLogs, Store, check_reads_at_old_leaders};
@@ -29,8 +28,8 @@ impl Store for SingleKeys {
     }
 }
 
-/// At first one server is down. Then its whole group is, so the next owner of its shards must
-/// refuse all requests.
+/// First one server is down, then its whole group, so the next owner of its shards must reject all
+/// requests.
 #[test]
 fn short_logs_X() {
     tester::test("Test: logs stay short while faults last", |ctx| {

@@ -1,4 +1,4 @@
-//! Groups that know a write, a handover or a step of a transaction only from a snapshot.
+//! Tests groups that must recover a write, a handover or a transaction step from a snapshot alone.
 
 use labrpc::Latency;
 use labrt::thread::sleep;

@@ -1,5 +1,5 @@
-//! Tests 8 to 12 of part 3: the same few steps, many times, with random schedules,
-//! delays, losses and repeated requests.
+//! Tests that repeat a short workload with random schedules, delays, losses and duplicated requests
+//! (dslabs lab 4, part 3, tests 8-12).
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ const ROUNDS: usize = 10;
 /// The shape of most searches: one server per group.
 const SMALL: Shape = Shape { groups: 2, servers: 1, max_raft_state: None };
 
-/// Runs `steps` on new systems. Each system has another kind of network.
+/// Runs `steps` on new systems, each with random network settings.
 fn search(ctx: &Context, make: &MakeServer, shape: Shape, steps: impl Fn(&Context, &Harness)) {
     for _ in 0..ROUNDS {
         let h = Harness::new(ctx, make.clone(), Net::Reliable, shape);

@@ -1,4 +1,4 @@
-//! A short scene, which [`tester::faults::sweep`] repeats with one fault after the other.
+//! Systematic fault injection: [`tester::faults::sweep`] repeats two transfers for each fault.
 
 use std::cell::Cell;
 
@@ -8,7 +8,7 @@ use tester::{Helper, Net};
 
 use crate::harness::{Call, Calls, Harness, Shape, key, ms, reference};
 
-/// How long the scene waits for its clients. Then it goes on without them.
+/// How long the workload waits for its clients before it continues without them.
 const PATIENCE: Duration = ms(1000);
 
 /// A transfer between two groups competes with a reader. Then the next transfer competes with a

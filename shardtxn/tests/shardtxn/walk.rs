@@ -1,4 +1,4 @@
-//! Random changes and faults of all kinds, while clients execute transactions.
+//! Randomized fault tests: clients execute transactions during random reconfigurations and faults.
 
 use labrpc::Latency;
 use labrt::thread::sleep;
@@ -29,13 +29,13 @@ fn system(ctx: &Context, make: MakeServer) -> Harness {
     h
 }
 
-/// Makes rounds of changes and faults. At the end no fault is left.
+/// Runs rounds of random reconfigurations and faults, then heals all faults.
 fn walk(h: &Harness, rounds: u64) {
     h.walk(h.ctrler(), (0..GROUPS).collect(), rounds, h.changer());
 }
 
-/// Clients transfer money during the walk. Afterwards all balances are right, and no lock
-/// is left.
+/// Clients transfer money during random faults. Afterwards all balances are correct, and no lock is
+/// left.
 #[test]
 fn bank_walk_X() {
     tester::test("Test: a bank, random changes and faults", |ctx| {
@@ -74,8 +74,8 @@ fn random_call(client: &Client, number: usize, count: usize) {
     });
 }
 
-/// Clients make a few calls of all kinds during a short walk. The history of the whole
-/// store must be linearizable.
+/// Clients make a few calls of all kinds during a short period of random faults. The history of the
+/// whole store must be linearizable.
 #[test]
 fn whole_store_walk_X() {
     tester::test("Test: all kinds of calls, random changes and faults", |ctx| {

@@ -1,4 +1,4 @@
-//! The calls of a client, and the model of the whole store that they must fit.
+//! The operations of test clients, and the model of the whole store for the linearizability check.
 
 use std::collections::BTreeMap;
 use std::fmt;

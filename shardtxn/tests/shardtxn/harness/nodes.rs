@@ -1,4 +1,4 @@
-//! Servers in the form that the tester needs.
+//! Adapts the servers under test to the tester's traits.
 
 use std::sync::Arc;
 
