@@ -1,4 +1,4 @@
-//! Writes the files of results, and keeps a copy of each one that loses something.
+//! Writes result files, and keeps a backup when overwriting one would lose data.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,16 +10,16 @@ use serde_json::Value;
 
 use crate::files::{self, cannot};
 
-/// Returns whose values the old text of a file has and the new one lacks, or `None` if the old
-/// text has a different format.
+/// Returns the names (of tests or students) whose data the old text has and the new text lacks, or
+/// `None` if the old text has a different format.
 pub(crate) type Losses = fn(old: &str, new: &str) -> Option<Vec<String>>;
 
-/// Writes the results of one call, which may save a file many times. Only the end of the call
-/// shows what is lost, so the copies are judged when this is dropped. They outlive a crash.
+/// Writes the results of one command, which may save a file many times. Only the final contents
+/// show what is lost, so needless backups are removed on drop. After a crash, they all remain.
 pub(crate) struct Writer {
     put: fn(&Path, &[u8]) -> Result<()>,
     keeps_copies: bool,
-    /// What this call has written last. Somebody may edit a file between two saves.
+    /// The last contents written to each file, to detect a user's edit between two saves.
     written: BTreeMap<PathBuf, Vec<u8>>,
     backups: Vec<Backup>,
 }
@@ -42,7 +42,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Leaves only the copy of a file that is out of date.
+    /// Removes an outdated file, after backing it up.
     #[cfg(feature = "grade")]
     pub(crate) fn retire(&mut self, path: &Path) -> Result<()> {
         if !files::is_ordinary(path) {
@@ -90,8 +90,8 @@ impl Drop for Backup {
     }
 }
 
-/// Returns whether somebody has added a field to a JSON file. `known` is what reading the file and
-/// writing it again gives.
+/// Returns whether a user added a field to a JSON file. `known` is the file after a round trip
+/// through our types.
 pub(crate) fn has_added_field(stored: &Value, known: &Value) -> bool {
     match stored {
         Value::Null => false,

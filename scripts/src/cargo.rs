@@ -1,4 +1,4 @@
-//! Calls Cargo.
+//! Runs Cargo subcommands and parses their output.
 
 use std::ffi::OsString;
 use std::io::IsTerminal;
@@ -9,8 +9,8 @@ use anyhow::{Context, Result, bail};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-/// The first words of the variables in which `cargo run` describes this program. Cargo would
-/// run a build script again that watches one of them, because a shell does not have them.
+/// The prefixes of the variables that `cargo run` sets for this package. A shell lacks them, so
+/// passing them on would rerun every build script that watches one.
 const OF_CARGO_RUN: [&str; 2] = ["CARGO_MANIFEST_", "CARGO_PKG_"];
 
 /// The folders in which Cargo builds a workspace.
@@ -31,7 +31,7 @@ pub(crate) fn command(subcommand: &str) -> Command {
     command
 }
 
-/// Removes the variables in which `cargo run` describes this program.
+/// Removes the variables that `cargo run` sets for this package.
 pub(crate) fn hide_own_package(command: &mut Command) {
     for (name, _) in std::env::vars_os() {
         if OF_CARGO_RUN.iter().any(|start| name.as_encoded_bytes().starts_with(start.as_bytes())) {
@@ -40,10 +40,10 @@ pub(crate) fn hide_own_package(command: &mut Command) {
     }
 }
 
-/// Makes the Cargo of a command keep all that it builds in one folder, whatever the user has set.
+/// Makes Cargo put all build output in `target`, overriding the user's settings.
 pub(crate) fn build_in(command: &mut Command, target: &Path) {
     command.env("CARGO_TARGET_DIR", target);
-    // In this setting, Cargo takes braces for a template.
+    // Cargo would treat braces in this setting as a template.
     if !target.to_string_lossy().contains(['{', '}']) {
         command.env("CARGO_BUILD_BUILD_DIR", target);
     }

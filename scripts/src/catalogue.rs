@@ -1,5 +1,5 @@
-//! The catalogue: patches of the solutions, in `course/bugs/<folder>/<name>.patch`. The folder of
-//! a planted bug is its package.
+//! Reads the catalogue of patches that check the tests: `course/bugs/<folder>/<name>.patch`. For a
+//! seeded bug, the folder is the name of its package.
 
 mod cases;
 mod cause;
@@ -21,7 +21,6 @@ pub(crate) const FOLDER: &str = "course/bugs";
 /// All files and folders of a workspace that describe the bugs.
 pub(crate) const SPOILERS: [&str; 2] = [FOLDER, "docs/bugs.md"];
 
-/// The number of names that the error for an unknown name suggests.
 const SUGGESTED: usize = 3;
 
 /// A patch of the catalogue.
@@ -29,11 +28,10 @@ const SUGGESTED: usize = 3;
 pub(crate) struct Patch {
     /// Folder and file name: `raft/forgets-vote`.
     pub(crate) name: String,
-    /// The file.
     pub(crate) path: PathBuf,
     /// The text of the patch, with its header.
     pub(crate) text: String,
-    /// What the tests must find.
+    /// The expected outcome of the tests.
     pub(crate) expect: Expect,
 }
 
@@ -47,12 +45,12 @@ impl Patch {
         Ok(patch)
     }
 
-    /// Returns the bug, if the patch plants one.
+    /// Returns the seeded bug, if the patch is one.
     pub(crate) fn bug(&self) -> Option<&Bug> {
         if let Expect::Caught(bug) = &self.expect { Some(bug) } else { None }
     }
 
-    /// Returns the test program and the cases, if the header states facts.
+    /// Returns the test binary and the report cases, if the header has `Facts:` lines.
     pub(crate) fn cases(&self) -> Option<(&str, &Cases)> {
         match &self.expect {
             Expect::AsLabelled { tests, cases: Some(cases), .. } => {
@@ -165,8 +163,7 @@ fn nearest(patches: &[Patch], unknown: &str) -> String {
 /// gives the same order.
 pub(crate) fn shuffle(bugs: &mut [Bug], salt: &str) {
     bugs.sort_by_key(|bug| {
-        // Use FNV-1a, because a new compiler may change std's hashes and thus the
-        // order.
+        // Use FNV-1a, because std's hashes, and thus the order, may change between releases.
         let bytes = salt.bytes().chain(bug.name.bytes());
         bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)

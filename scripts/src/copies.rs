@@ -1,4 +1,4 @@
-//! Copies working trees, and what Cargo has built for them.
+//! Copies a working tree and its build artifacts, so that the copy builds quickly.
 
 use std::ffi::OsStr;
 use std::fs::{self, File, FileTimes};
@@ -15,8 +15,7 @@ use handout::git;
 /// are not copied, because they are large.
 const BUILT: [&str; 3] = [".fingerprint", "build", "deps"];
 
-/// The file extensions of libraries in `deps`, and of the files in which Cargo lists
-/// their sources (`d`).
+/// The extensions of libraries in `deps`, and of Cargo's dependency files (`d`).
 const LIBRARIES: [&str; 4] = ["rlib", "rmeta", std::env::consts::DLL_EXTENSION, "d"];
 
 /// Copies the libraries that Cargo has built for a workspace to a copy of the workspace.
@@ -95,8 +94,7 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
     }
 }
 
-/// Copies the files that Cargo has built to another folder. Does nothing if `from` does
-/// not exist.
+/// Copies build artifacts recursively. Does nothing if `from` does not exist.
 fn copy_built(from: &Path, to: &Path, only_libraries: bool) -> io::Result<()> {
     let entries = match fs::read_dir(from) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),

@@ -47,19 +47,17 @@
 //!
 //! # Source files
 //!
-//! A line passes through these files: `input.rs` reads it, `line.rs` parses it with
-//! `topic.rs` and `moment.rs`, `filter.rs` decides whether to show it, and
-//! `page.rs` prints it. For `page.rs`, `printing::escape` escapes the text,
-//! `layout.rs` chooses the column, and `wrap.rs` breaks the text into rows. `args.rs`
-//! is the command line, and `bundle.rs` reads the folder of a failed run.
+//! A line passes through these modules: `input` reads it, `line` parses it with `topic` and
+//! `timestamp`, `filter` decides whether to show it, and `printer` prints it. `layout` chooses its
+//! column, and `wrap` breaks it into rows. `args` is the command line, and `bundle` reads the
+//! folder of a failed run.
 //!
-//! For `--command`, `step.rs` reads steps of entries from debug lines, `trace.rs` reads
-//! them from a bundle's trace, and `events.rs` combines both into a list of
-//! `event.rs`'s events. `groups.rs` separates the steps of different groups of servers,
-//! `timeline.rs` collects the steps of one entry, `findings.rs` draws conclusions from
-//! these steps, and `chart.rs` prints steps and conclusions.
+//! For `--command`, `step` parses the steps of entries from debug lines, `trace` reads them from a
+//! bundle's trace, and `collector` merges both into a list of events (`event`). `groups` separates
+//! them by replica group, `timeline` keeps those of one entry, `findings` draws conclusions, and
+//! `chart` prints the result.
 //!
-//! For `--export`, `export.rs` writes the trace in the formats of other viewers.
+//! For `--export`, `export` writes the trace in the formats of other viewers.
 
 mod args;
 mod bundle;
@@ -157,7 +155,7 @@ fn export(args: &Args, format: export::Format, bundle: Option<&Bundle>) -> Resul
     out.flush().map_err(Error::Output)
 }
 
-/// Creates an empty page on the standard output.
+/// Creates a printer for the standard output.
 fn page(columns: Option<Columns>, style: Style) -> Page<impl Write> {
     Page::new(BufWriter::with_capacity(1 << 16, io::stdout().lock()), columns, style)
 }

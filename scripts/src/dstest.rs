@@ -158,7 +158,7 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode> {
     }
 }
 
-/// Leaves out the tests that `cargo test` would not run either, and says so.
+/// Removes the tests that `cargo test` would skip too, and prints their names.
 fn without_ignored(options: &Options, years: Years, tests: Vec<Test>) -> Result<Vec<Test>> {
     // Only a name that asks for the tests of other years selects them.
     let is_asked_for = |test: &Test| years.has_lab(&test.package) && is_of_other_years(test.name());
@@ -177,8 +177,7 @@ fn without_ignored(options: &Options, years: Years, tests: Vec<Test>) -> Result<
 
 /// Returns the first seed of each test.
 fn starts(options: &Options, tests: &[Test]) -> Vec<u64> {
-    // Std's hash maps use random keys, so the hash of an empty input is already a
-    // random number.
+    // `RandomState` has random keys, so the hash of an empty input is a random number.
     let random = || RandomState::new().build_hasher().finish();
     tests.iter().map(|_| options.seed_start.unwrap_or_else(random)).collect()
 }
@@ -195,7 +194,7 @@ fn announce(options: &Options, tests: &[Test]) {
     );
 }
 
-/// Says with which clock and which servers the tests run, as far as this is known beforehand.
+/// Describes the tests' clock and kind of servers, as far as they are known before the run.
 fn clocks(options: &Options, tests: &[Test]) -> String {
     let always_real = tests.iter().filter(|test| names::is_always_real(test)).count();
     match options.clock() {
@@ -271,8 +270,7 @@ impl Files {
         files::check(self.junit.as_deref())
     }
 
-    /// Writes both files. Returns the error of the first file that could not be
-    /// written.
+    /// Writes both files, and returns the first error.
     fn write(&self, results: &Results) -> Result<()> {
         let mut writer = Writer::new(files::put, true);
         let json = self
@@ -287,7 +285,7 @@ impl Files {
     }
 }
 
-/// Returns the tests that have fewer runs now. A file with added fields is no longer dstest's.
+/// Returns the tests that have fewer runs now, or `None` if the old file has unknown fields.
 fn lost_in_json(old: &str, new: &str) -> Option<Vec<String>> {
     let before = Results::parse(old).ok()?;
     let after = Results::parse(new).ok()?;
@@ -305,7 +303,7 @@ fn lost_in_json(old: &str, new: &str) -> Option<Vec<String>> {
     Some(lost)
 }
 
-/// Returns the tests that have no case now.
+/// Returns the tests that only the old file has.
 fn lost_in_junit(old: &str, new: &str) -> Option<Vec<String>> {
     let mut lost = Vec::new();
     for case in old.split("<testcase name=\"").skip(1) {

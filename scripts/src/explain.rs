@@ -1,4 +1,4 @@
-//! `lab explain` searches for a short run with the same failure, and tells it step by step.
+//! `lab explain` shrinks a failed run to a short one with the same failure, and prints its steps.
 //!
 //! ```console
 //! $ scripts/lab explain figure_8_2C --seed 0x2a
@@ -6,14 +6,14 @@
 //!
 //! `dstest explain` and `bughunt --explain` call this module too, so it is not a part of `lab`.
 //!
-//! `docs/explain.md` is the guide. Each try is a process of its own, so a try that hangs or
+//! `docs/explain.md` is the guide. Each trial runs in its own process, so a trial that hangs or
 //! aborts does not end the search.
 //!
 //! Two failures are the same if both are wrong results or histories, or if their findings have the
-//! same kind and the same line of the check or panic. A broken rule, the line of its step and a
-//! proved cause must match too. A failure without progress never shrinks to a single server. Any
-//! other run with single servers counts only if a client completes an operation, since many Rafts
-//! do nothing without peers.
+//! same kind and the same source line of the check or panic. A violated invariant, the source line
+//! that violated it, and a proved cause must match too. A liveness failure never shrinks to a
+//! single server. Any other single-server run counts only if a client completes an operation, since
+//! many Rafts do nothing without peers.
 //!
 //! | file | contents |
 //! |---|---|
@@ -42,15 +42,15 @@ use crate::stdout;
 use story::Told;
 use tries::{Extent, Found, Tries};
 
-/// The shares of the search's time after which its phases end. Each of the first looks for a
-/// shorter run, and the next one for the deciding moment. The rest is for the risk of the failure.
+/// When each phase ends, as a fraction of the search time: three rounds of shrinking, then the
+/// bisection for the critical interval. The rest of the time measures the failure's probability.
 const SHRINKING: [f64; 3] = [0.15, 0.35, 0.7];
 const DECIDING: f64 = 0.92;
 
-/// The search shows a new story when it has divided the number of calls by this factor.
+/// The search prints an interim report when the number of RPCs has dropped by this factor.
 const BETTER: u64 = 4;
 
-/// Even after the end of its time, the first story may take this many times as long as its run.
+/// The first report may take this many times as long as its run, even past the deadline.
 const FIRST_STORY: u32 = 30;
 
 /// The time to write the last bundle and its page, after the run has ended.
@@ -67,7 +67,7 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
     let metadata = workspace.metadata()?;
     let years = Years::new(metadata.year(), None);
     let names = std::slice::from_ref(&options.test);
-    // The sources mostly show this before a build of several labs.
+    // The sources usually reveal an ambiguous name, which saves building several labs.
     let written = names::select(names, years, &packages::written(&metadata.labs()));
     refuse_ambiguous(&options.test, &written.unwrap_or_default())?;
     let all = packages::build(names, years, &mut workspace, &metadata, |_| options.release)?;
@@ -85,7 +85,7 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
     stdout::print(printing::escaped_lines(&text).as_bytes())
 }
 
-/// A word such as `X` or `2A` means many tests. But the name of one test must not mean several labs.
+/// Rejects a test name that exists in several labs. A tag such as `X` or `2A` may match many tests.
 fn refuse_ambiguous(name: &str, named: &[Test]) -> Result<()> {
     let packages = BTreeSet::from_iter(named.iter().map(|test| test.package.as_str()));
     if packages.len() > 1 && named.iter().all(|test| test.name() == named[0].name()) {
@@ -120,7 +120,7 @@ pub(crate) fn explain(
     let package = &original.recipe.test.package;
     let others = names::select(&[format!("{package}:everything")], years, all).unwrap_or_default();
     let tell = |run, extent| Told::record(run, &options.output, extent, end);
-    // The run of a sweep has only the faults that it needs, so it gets no search.
+    // A run from systematic fault injection has only the faults that it needs: skip shrinking.
     let is_swept = original.recipe.swept.is_some();
     let extent = if is_swept { Extent::Whole } else { Extent::Story };
     let first = Told::record(original.clone(), &options.output, extent, end_of_first)?;
@@ -136,7 +136,7 @@ pub(crate) fn explain(
         told.keep(&options.output)?;
         return Ok(explanation(&original, &told, tries.finish(), replay));
     }
-    // The whole bundle takes about twice as long as the story.
+    // A full bundle takes about twice as long as the trace summary alone.
     let begin = Instant::now();
     let time = end.saturating_duration_since(begin + 2 * told.run.wall + LAST_STEPS);
     tries.expect(&original, begin + time);

@@ -12,7 +12,7 @@ pub(crate) fn check(path: Option<&Path>) -> Result<()> {
     opened.map(drop).with_context(|| unwritable(path))
 }
 
-/// Returns whether a path names a file that keeps its contents, unlike a pipe or `/dev/stdout`.
+/// Returns whether a path is a regular file, unlike a pipe or `/dev/stdout`.
 pub(crate) fn is_ordinary(path: &Path) -> bool {
     path.is_file() && (!path.starts_with("/dev") || path.starts_with("/dev/shm"))
 }
@@ -33,7 +33,7 @@ pub(crate) fn cannot(action: &str, path: &Path) -> String {
     format!("cannot {action} {}", escaped_name(path))
 }
 
-/// Returns the context for an error of a file with results.
+/// Returns the error context for an output file that cannot be written.
 pub(crate) fn unwritable(path: &Path) -> String {
     format!("{} cannot be written", escaped_name(path))
 }

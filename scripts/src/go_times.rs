@@ -1,4 +1,4 @@
-//! How long the tests take in Go, and how many requests they send.
+//! Looks up the measured duration and RPC count of each test in MIT's Go version of the labs.
 
 use handout::course::{InGo, Lab};
 

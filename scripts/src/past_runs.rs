@@ -1,4 +1,4 @@
-//! The results that `cargo test` and dstest have kept, and their sum for each test.
+//! Reads the results that `cargo test` and dstest have stored, and totals them for each test.
 
 pub(crate) mod latest;
 
@@ -14,17 +14,17 @@ use crate::cargo::Folders;
 use crate::runner::names::is_always_real;
 use crate::runner::workspace::Test;
 
-/// Tests in real time take seconds, so a few runs must do.
+/// The number of runs that confirm a fix in real time, where each run takes seconds.
 pub(crate) const REAL_RUNS: u64 = 3;
 
-/// The runs of a test with the student's present code. If there are none, those of its latest code.
+/// The totals of a test's runs with the current code, or else with the most recently tested code.
 #[derive(Debug, Default)]
 pub(crate) struct Total {
     /// The name of the test's function.
     pub(crate) name: String,
     pub(crate) runs: u64,
     pub(crate) failed: u64,
-    /// Checks without a result.
+    /// The number of inconclusive checks.
     pub(crate) unknown: u64,
     /// The mean lab time of a run.
     pub(crate) virtual_s: f64,
@@ -43,7 +43,7 @@ pub(crate) struct Total {
 pub(crate) struct Suspicion {
     /// The rarest one.
     pub(crate) failure: Failure,
-    /// The number of seeds that rules it out, unless the test shares them with others.
+    /// The number of passing seeds that rules it out, unless the test shares them with others.
     pub(crate) seeds: u64,
     /// Each version of the code that failed. Empty if a failure was intermittent or in real time.
     always_failed_with: Vec<Code>,
@@ -61,8 +61,8 @@ impl Suspicion {
     }
 }
 
-/// Returns the batches of the workspace at `root`, the oldest first. Leaves out what is damaged,
-/// such as half a line of a killed test.
+/// Returns the batches of the workspace at `root`, oldest first. Skips corrupt data, such as a
+/// partial line from a killed test.
 pub(crate) fn read(root: &Path, folders: &Folders) -> Vec<Batch> {
     let text = fs::read(folders.target_directory.join(OF_DSTEST)).unwrap_or_default();
     let mut batches: Vec<Batch> = serde_json::from_slice(&text).unwrap_or_default();

@@ -20,7 +20,7 @@ pub(crate) use unix::*;
 #[cfg(windows)]
 pub(crate) use windows::*;
 
-/// What some processes use.
+/// The combined resource usage of some processes.
 #[derive(Debug, Default)]
 pub(crate) struct Consumption {
     /// The number of processes.
@@ -31,7 +31,7 @@ pub(crate) struct Consumption {
     pub(crate) cpu: Duration,
 }
 
-/// With what the system has ended a process.
+/// Why the OS killed a process.
 #[derive(Debug)]
 #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux has a sandbox"))]
 pub(crate) enum Limit {
@@ -41,18 +41,18 @@ pub(crate) enum Limit {
     System,
 }
 
-/// Refuses a program on Windows.
+/// Returns an error on Windows, saying that `program` needs Unix.
 pub(crate) fn need_unix(program: &str) -> Result<()> {
     if cfg!(unix) { Ok(()) } else { bail!(printing::needs_unix(program)) }
 }
 
-/// Refuses a sandbox on a system that cannot enforce its limits.
+/// Returns an error if this OS cannot enforce the sandbox's limits.
 pub(crate) fn need_limits() -> Result<()> {
     let line = "lab grade needs Linux to limit a submission: use WSL or a virtual machine";
     if cfg!(target_os = "linux") { Ok(()) } else { bail!(line) }
 }
 
-/// What a sandbox would need. [`need_limits`] keeps the programs from getting here.
+/// Stubs of the sandbox's functions. [`need_limits`] makes them unreachable.
 #[cfg(not(target_os = "linux"))]
 mod elsewhere {
     use std::process::{Command, ExitStatus};

@@ -1,4 +1,4 @@
-//! Chooses the workspace on which a program works.
+//! Finds the root of the workspace that a tool works on.
 //!
 //! A launcher such as `scripts/dstest` works on the workspace that contains it. A program
 //! without a launcher, for example from `cargo install`, works on the workspace around the
@@ -14,11 +14,11 @@ use crate::cargo;
 /// reject unknown names that begin with `LAB_`.
 pub(crate) const OF_LAUNCHER: &str = "SCRIPTS_WORKSPACE";
 
-/// The error for a task of instructors in a student's workspace.
+/// The error for an instructor's command in a student's workspace.
 pub(crate) const FOR_STUDENTS: &str = "this workspace is for students: grade with the repository \
                                        from which scripts/handout has made it";
 
-/// The top of a workspace.
+/// The root folder of a workspace.
 #[derive(Debug)]
 pub(crate) struct Root {
     pub(crate) folder: PathBuf,

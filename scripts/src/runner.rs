@@ -64,11 +64,10 @@ use workspace::{Harness, Test};
 /// end of a process immediately.
 const TICK: Duration = Duration::from_millis(50);
 
-/// The number of bytes at the end of the output in which the runner looks for the result
-/// of a test.
+/// How much of the end of the output the runner searches for a test's result.
 const END_BYTES: u64 = 64 << 10;
 
-/// The variable of all runs in a sandbox. A grade rests only on what a client can see.
+/// Disables checks of server state. Every sandboxed run sets it: grades rest on what clients see.
 pub(crate) const FOR_GRADES: (&str, &str) = ("LAB_VIEWS", "0");
 
 /// The settings and the state that all runs of a batch share.
@@ -82,20 +81,19 @@ pub(crate) struct Runner {
     pub(crate) end: Option<Instant>,
     /// The time limit for a run in virtual seconds. `None` keeps the user's `LAB_LIMIT`.
     pub(crate) virtual_limit: Option<u64>,
-    /// Whether the report of a failure has its story, which costs time.
+    /// Whether failure reports include a trace summary, which costs time.
     pub(crate) has_stories: bool,
-    /// Whether the tests may check rules on the servers' views. A sandbox never has them.
+    /// Whether the tests may check invariants on server state. They never do in a sandbox.
     pub(crate) has_views: bool,
     /// Whether each server is a process. This needs the real clock.
     pub(crate) has_processes: bool,
-    /// The sandbox for code that nobody trusts.
+    /// The sandbox for untrusted code.
     pub(crate) sandbox: Option<Sandbox>,
     /// The flags that stop the runner early.
     pub(crate) stop: Stop,
     /// The folder for reports and output of running processes.
     scratch: TempDir,
-    /// The number of processes so far. The names of a process's files contain this
-    /// number.
+    /// The number of processes started so far, which makes their file names unique.
     processes: AtomicU64,
 }
 
@@ -143,11 +141,11 @@ pub(crate) struct Measured {
     pub(crate) rpcs: u64,
     /// Faults of servers.
     pub(crate) faults: u64,
-    /// Checks without a result.
+    /// The number of inconclusive checks.
     pub(crate) unknown: u64,
     /// The hash of the trace.
     pub(crate) hash: String,
-    /// The faults that a sweep has given to this run, as a value of `LAB_EDITS`.
+    /// The run's faults from systematic fault injection, as a value of `LAB_EDITS`.
     pub(crate) edits: Option<String>,
     /// Which faults and situations have happened.
     pub(crate) coverage: Coverage<bool>,

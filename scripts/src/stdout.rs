@@ -1,4 +1,4 @@
-//! Prints the data of a command.
+//! Writes a command's output to the standard output, returning errors instead of panicking.
 
 use anyhow::{Error, Result};
 

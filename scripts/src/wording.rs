@@ -1,4 +1,4 @@
-//! Phrases that several commands print.
+//! Formats a count with the singular or plural of its noun.
 
 use indicatif::HumanCount;
 

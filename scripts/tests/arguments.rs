@@ -1,5 +1,5 @@
-//! If an argument is wrong, a program prints one line to the standard error and
-//! ends with status 2. The commands in the documentation have no wrong options.
+//! Checks that the tools report a bad argument in one line with exit status 2, and that they accept
+//! the command lines in the documentation and of earlier releases.
 
 #![cfg(unix)]
 
@@ -63,8 +63,8 @@ fn commands_in_the_pages_have_valid_options() {
     assert!(checked > 50, "the pages have more than {checked} commands");
 }
 
-/// Returns the error message of a program for these options, without doing its work. Returns
-/// `None` if the text is no command with options, or has a placeholder such as `BUNDLE`.
+/// Returns a tool's error output for these options, without doing its work. Returns `None` if the
+/// text is not a command with options, or has a placeholder such as `BUNDLE`.
 fn wrong_option(command: &str) -> Option<String> {
     let words = command.split_whitespace();
     let words: Vec<&str> =

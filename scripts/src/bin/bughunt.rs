@@ -1,4 +1,4 @@
-//! `bughunt`: checks that the tests catch planted bugs, see [`scripts::bughunt`].
+//! `bughunt`: checks that the tests catch seeded bugs, see [`scripts::bughunt`].
 
 fn main() -> std::process::ExitCode {
     scripts::bughunt::main()

@@ -1,5 +1,4 @@
-//! `lab`: helps students to find the next step, and grades their code, see
-//! [`scripts::lab`].
+//! `lab`: shows students their next step and grades their code, see [`scripts::lab`].
 
 fn main() -> std::process::ExitCode {
     scripts::lab::main()

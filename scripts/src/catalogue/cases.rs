@@ -1,8 +1,8 @@
-//! The facts that the report of a bug must have. `docs/bugs.md` explains how they are written.
+//! Parses the facts that a seeded bug's failure report must contain (see `docs/bugs.md`).
 
 use anyhow::{Context, Result, ensure};
 
-/// The bugs of a patch whose reports get a score.
+/// The bugs of a patch whose failure reports are scored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Cases {
     /// The switch that makes threads outlive `kill`.
@@ -28,21 +28,21 @@ pub(crate) struct Case {
 /// Something that a report must say, or must not say.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Fact {
-    /// The fact as the header has it.
+    /// The fact as written in the header.
     pub(crate) text: String,
     pub(crate) times: Times,
-    /// A line counts if it has all terms of one of these lists.
+    /// A line matches if it contains all patterns of one of these lists.
     pub(crate) choices: Vec<Vec<Term>>,
 }
 
-/// How many lines must have a fact.
+/// How many lines of the report must match a fact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Times {
     Never,
     AtLeast(usize),
 }
 
-/// A part of a line.
+/// Something to find in a line of the report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Term {
     /// A file and a line inside the function with this name.

@@ -1,6 +1,6 @@
-//! The causes of planted bugs.
+//! Lists the root causes that a seeded bug's patch may declare.
 
-/// The names for the line `Cause:` of a patch: the part of a solution that is wrong.
+/// The valid values of the `Cause:` header: the part of a solution that is wrong.
 pub(super) const NAMES: [&str; 25] = [
     "acceptors",
     "apply",

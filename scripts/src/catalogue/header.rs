@@ -1,5 +1,4 @@
-//! The header of a patch, which says what the tests must find. `course/bugs/README.md` lists
-//! its lines.
+//! Parses a patch's header, which states the expected test outcome (see `course/bugs/README.md`).
 
 use std::fmt;
 use std::iter::Peekable;
@@ -10,7 +9,7 @@ use anyhow::{Context, Result, bail};
 use super::cases::{Case, Cases};
 use super::cause;
 
-/// What the tests must find after a patch.
+/// The expected outcome of the tests with a patch applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Expect {
     /// A test of its package catches the bug.
@@ -27,14 +26,14 @@ pub(crate) enum Expect {
     AsLabelled { tests: Vec<Filter>, splits: Vec<Split>, cases: Option<Cases> },
 }
 
-/// The tests of a program of `plain-tests` whose paths contain a text.
+/// Selects the tests whose paths contain `text`, in one test binary of `plain-tests`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Filter {
     pub(crate) program: String,
     pub(crate) text: String,
 }
 
-/// A change that a patch switches on at run time.
+/// A change that is enabled at run time, such as splitting a critical section in two.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Split {
     pub(crate) name: String,
@@ -45,18 +44,18 @@ pub(crate) struct Split {
     pub(crate) test: Option<String>,
 }
 
-/// What a split does.
+/// The declared effect of a split.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Label {
-    /// A server releases its lock and takes it again. This breaks no promise, so no test may fail.
+    /// A server releases and reacquires its lock where that is safe, so no test may fail.
     Harmless,
-    /// The same at a place where it breaks a promise, or a further bug for one test.
+    /// A server does so where it breaks a guarantee. Also used for a bug aimed at one test.
     Breaks,
-    /// It breaks the rule that is its name, such as `paxos:3`.
+    /// The split breaks the handbook rule that it is named after, such as `paxos:3`.
     BreaksRule,
 }
 
-/// A planted bug.
+/// A seeded bug.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Bug {
     /// The package that contains the bug.
@@ -65,15 +64,14 @@ pub(crate) struct Bug {
     pub(crate) name: String,
     /// The text of the patch, with its header.
     pub(crate) text: String,
-    /// The promise that the bug breaks.
+    /// The guarantee that the bug breaks.
     pub(crate) breaks: String,
-    /// What kind of promise this is.
     pub(crate) kind: Kind,
     /// The only cause that a failure report may name. Without it, a report may name any.
     pub(crate) cause: Option<String>,
 }
 
-/// The kind of promise that a bug breaks.
+/// The kind of guarantee that a bug breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     /// Something wrong happens.
@@ -132,10 +130,9 @@ impl Expect {
     }
 }
 
-/// The lines of a header that are not read yet.
+/// Parses the fields of a header in order.
 struct Fields<'a> {
     lines: Peekable<Lines<'a>>,
-    /// The name of the latest field.
     last: &'static str,
 }
 
@@ -169,7 +166,7 @@ impl<'a> Fields<'a> {
         Ok(Bug { package, name: name.to_owned(), text: text.to_owned(), breaks, kind, cause })
     }
 
-    /// Reads the lines for the score of the reports, if there are any.
+    /// Parses the `Facts:` lines and the fields that go with them, if any.
     fn cases(&mut self) -> Result<Option<Cases>> {
         let mut list: Vec<Case> = Vec::new();
         while let Some(line) = self.optional("Facts") {
@@ -195,7 +192,7 @@ impl<'a> Fields<'a> {
         Ok(Some(Cases { leak, second, list, incomplete }))
     }
 
-    /// Reads the lines that all other patches have.
+    /// Parses the fields shared by all patches that are not plain bugs.
     fn tests(&mut self) -> Result<Vec<Filter>> {
         self.required("Varies")?;
         let filter = |word: &str| {

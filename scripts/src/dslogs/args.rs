@@ -1,4 +1,4 @@
-//! The command line.
+//! Parses the command line of dslogs.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -84,8 +84,7 @@ pub(crate) struct Args {
 }
 
 impl Args {
-    /// Reads the arguments of the process. If they are wrong, prints a message and
-    /// ends the process with status 2.
+    /// Parses the process's arguments. On an error, prints it and exits with status 2.
     pub(crate) fn from_process() -> Args {
         arguments::parse_checked(std::env::args_os(), 2, Args::checked)
     }
@@ -120,9 +119,8 @@ impl Args {
         self.columns.unwrap_or(1)
     }
 
-    /// Returns whether to count the lines of timers, heartbeats and details instead of
-    /// showing them. A log has so many of them that a person does not see the rest. A file
-    /// or a program gets the whole log.
+    /// Returns whether to hide the lines of timers, heartbeats and details. On a terminal, they
+    /// would drown out the rest. A file or a pipe gets the whole log.
     pub(crate) fn hides_details(&self, is_terminal: bool) -> bool {
         is_terminal && !self.all && !self.follow && self.just.is_empty()
     }

@@ -12,17 +12,14 @@ use super::input::{Source, named};
 use super::line::leading_peer;
 use super::moment::Moment;
 
-/// The largest number of other bundles that the header lists.
 const MAX_OTHERS: usize = 5;
 
-/// A bundle.
+/// The saved log, trace and metadata of a run.
 #[derive(Debug)]
 pub(crate) struct Bundle {
-    /// The folder of the bundle.
     folder: PathBuf,
     about: Facts,
-    /// The other bundles in the same folder, the newest first. Empty if the user named
-    /// this bundle.
+    /// The sibling bundles, newest first. Empty if the user named this bundle.
     others: Vec<Dated>,
 }
 
@@ -32,9 +29,7 @@ type Dated = (SystemTime, PathBuf);
 /// What dslogs found at a path from the command line.
 #[derive(Debug)]
 pub(crate) enum Found {
-    /// A log.
     Log(PathBuf),
-    /// A bundle.
     Bundle(Box<Bundle>),
 }
 
@@ -78,7 +73,7 @@ fn behind_link(folder: PathBuf) -> (PathBuf, Vec<Dated>) {
     (shown, others)
 }
 
-/// Returns the time when a bundle was written. Returns `None` if the folder is no bundle.
+/// Returns when a bundle was written, or `None` if the folder is not a bundle.
 fn written(folder: &Path) -> Option<SystemTime> {
     std::fs::metadata(folder.join(FACTS)).and_then(|data| data.modified()).ok()
 }
@@ -108,8 +103,7 @@ impl Bundle {
         self.folder.join(LOG)
     }
 
-    /// Opens the trace. Returns `None` if the bundle has no trace, because the test ran
-    /// in real time.
+    /// Opens the trace. Returns `None` if there is none, because the test ran in real time.
     pub(crate) fn trace(&self) -> io::Result<Option<BufReader<Source>>> {
         match Source::open(&self.folder.join(TRACE)) {
             Ok(file) => Ok(Some(BufReader::with_capacity(1 << 16, file))),
@@ -153,8 +147,7 @@ impl Bundle {
         self.about.servers.unwrap_or(0).min(super::groups::MAX_SERVERS)
     }
 
-    /// Reads the names of the servers from `servers.txt`. Leaves out servers without a
-    /// name.
+    /// Reads the names of the servers from `servers.txt`, skipping unnamed servers.
     pub(crate) fn names(&self) -> io::Result<Vec<(usize, String)>> {
         let path = self.folder.join(SERVERS);
         let text = match std::fs::read(&path) {
@@ -213,8 +206,8 @@ impl Bundle {
     }
 }
 
-/// Shortens a long line in the middle. The values of a key/value lab can have thousands of
-/// characters, and `failure.txt` contains them all.
+/// Truncates the middle of a long line. The values of a key/value lab can have thousands of
+/// characters, and `failure.txt` has them in full.
 fn shortened(line: &str) -> String {
     const KEPT: usize = 100;
     let length = line.chars().count();

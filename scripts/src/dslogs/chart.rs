@@ -58,8 +58,7 @@ impl Resolution {
     }
 }
 
-/// Prints the timeline of a group: the rows that pass the filter, and the findings
-/// from all rows.
+/// Prints a group's timeline: the rows that pass the filter, and the findings from all rows.
 pub(crate) fn print<W: Write>(
     group: &str,
     timeline: &Timeline,

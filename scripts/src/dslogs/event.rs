@@ -1,9 +1,9 @@
-//! What can happen to an entry.
+//! Defines the events that `dslogs --command` shows for an entry of a replicated log.
 
 use super::step::Step;
 use super::topic::Topic;
 
-/// Something that happened.
+/// An event in the history of a log entry.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Event {
     /// A step of a server.

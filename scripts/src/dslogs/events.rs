@@ -80,8 +80,8 @@ impl Events {
     }
 }
 
-/// Returns the note in a debug line, if the line mentions the entry. Heartbeats mention the
-/// last entry again and again, so lines about details are no notes.
+/// Returns a note if the debug line mentions the entry. Skips detail topics, because heartbeats
+/// keep mentioning the last entry.
 fn note(line: &DebugLine<'_>, index: u64) -> Option<Note> {
     let text = std::str::from_utf8(line.message).ok()?;
     let is_note = !line.topic.is_detail() && step::mentions(text, index);

@@ -1,11 +1,10 @@
-//! Decides which lines are shown.
+//! Filters debug lines by topic and time.
 
 use super::line::Line;
 use super::moment::Moment;
 use super::topic::Topic;
 
-/// Topics and a time span. The filter applies only to debug lines; all other lines are
-/// shown.
+/// The topics and the time span to show. Lines other than debug lines always pass.
 #[derive(Debug)]
 pub(crate) struct Filter {
     /// The topics to show; all, if the list is empty.
@@ -38,10 +37,10 @@ impl Filter {
     }
 }
 
-/// Watches the lines of a log, to tell the user about a filter that does not apply to them.
+/// Tracks what a filter matches, to warn about a filter that does not fit the log.
 pub(crate) struct Watch<'a> {
     filter: &'a Filter,
-    /// These topics may be typing errors, until a line has them.
+    /// The filter's custom topics that no line has had yet. They may be typos.
     unseen: Vec<Topic>,
     has_debug_lines: bool,
     shows_debug_lines: bool,
@@ -61,7 +60,7 @@ impl<'a> Watch<'a> {
         self.shows_debug_lines |= self.filter.wants(line.topic, line.time);
     }
 
-    /// Returns the warnings for the end of the log. A bundle has all lines that there are.
+    /// Returns the warnings for the end of the log. A bundle gets no hint to enable logging.
     pub(crate) fn warnings(&self, is_of_bundle: bool) -> Vec<String> {
         if !self.has_debug_lines {
             let what = "no line has the form `012345 VOTE S1 text`; run the test with VERBOSE=1 \

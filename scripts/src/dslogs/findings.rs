@@ -20,8 +20,7 @@ pub(crate) fn findings(timeline: &Timeline) -> Vec<String> {
     sentences
 }
 
-/// Reports the error that state machines applied entries of different terms at this
-/// index.
+/// Reports that state machines applied entries of different terms at this index.
 fn diverged(timeline: &Timeline) -> Option<String> {
     let terms = applied(timeline);
     let entries: Vec<String> = terms
@@ -78,8 +77,7 @@ fn missing(timeline: &Timeline) -> Vec<String> {
         done.map(|(_, step)| step.server).collect()
     };
     let index = timeline.index;
-    // A leader that starts an entry also has the entry, because it adds the entry to its
-    // own log.
+    // A leader that starts an entry appends it to its own log.
     let applies = [StepKind::Apply, StepKind::Install, StepKind::Restore];
     let applied = servers_with(&applies);
     let has = &servers_with(&[StepKind::Start, StepKind::Save]) | &applied;
@@ -88,7 +86,7 @@ fn missing(timeline: &Timeline) -> Vec<String> {
     let waits: BTreeSet<usize> = has.difference(&applied).copied().collect();
     let mut sentences = Vec::new();
     if !lacks.is_empty() {
-        // If no server logs its saves, a server may have had the entry without a word.
+        // If no server logs its saves, we cannot tell whether this one had the entry.
         let verb = if timeline.knows(StepKind::Save) { "had" } else { "applied" };
         sentences.push(format!("{} never {verb} #{index}.", names(&lacks)));
     }

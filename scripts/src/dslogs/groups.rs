@@ -13,8 +13,8 @@ use super::line;
 use super::step::Step;
 use super::timeline::Timeline;
 
-/// A larger number is no server's, but comes from a damaged line. The chart lists all servers up
-/// to the highest, so it would never end.
+/// A larger server number comes from a corrupt line. The chart lists all servers up to the highest,
+/// so it would never end.
 pub(crate) const MAX_SERVERS: usize = 10_000;
 
 /// For each group, the timeline of its entry at one index.

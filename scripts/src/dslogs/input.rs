@@ -15,7 +15,7 @@ const POLL: Duration = Duration::from_millis(50);
 /// are shorter. Without this limit, a file that is not a log could fill the memory.
 const MAX_LINE: u64 = 1 << 20;
 
-/// Returns the error of a read with the name of the file.
+/// Adds the file's name to a read error.
 pub(crate) fn named(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: cannot be read: {error}", escaped_name(path)))
 }
@@ -68,8 +68,7 @@ impl Input {
         Ok(Input { reader: BufReader::with_capacity(1 << 16, source), followed })
     }
 
-    /// Returns whether the next read may wait for input, because no whole line is
-    /// buffered.
+    /// Returns whether the next read may block, because no complete line is buffered.
     pub(crate) fn is_about_to_wait(&self) -> bool {
         !self.reader.buffer().contains(&b'\n')
     }
@@ -103,8 +102,7 @@ struct Follow {
 }
 
 impl Follow {
-    /// Returns whether the file was truncated. Returns `false` for a pipe, because a pipe has
-    /// no length.
+    /// Returns whether the file was truncated. A pipe has no length, so it never is.
     fn was_truncated(&self) -> io::Result<bool> {
         let metadata = self.file.metadata()?;
         Ok(metadata.is_file() && metadata.len() < self.position)

@@ -1,4 +1,4 @@
-//! Parses a line.
+//! Parses a line of test output into a debug line, a seed line or other text.
 
 use super::moment::Moment;
 use super::topic::Topic;
@@ -10,8 +10,7 @@ pub(crate) enum Line<'a> {
     Debug(DebugLine<'a>),
     /// The line in which a test process prints its seed, including the line end.
     Seed(&'a [u8]),
-    /// Any other line, such as a line of the test, of Cargo or of a panic, including
-    /// the line end.
+    /// Any other line, with its line end: output of the test, of Cargo or of a panic.
     Foreign(&'a [u8]),
 }
 
@@ -41,8 +40,7 @@ impl Line<'_> {
     }
 }
 
-/// Returns a line without its line feed, and without a carriage return before the line
-/// feed.
+/// Strips a trailing `\n` or `\r\n`.
 pub(crate) fn without_end(text: &[u8]) -> &[u8] {
     let text = text.strip_suffix(b"\n").unwrap_or(text);
     text.strip_suffix(b"\r").unwrap_or(text)
@@ -72,7 +70,7 @@ impl DebugLine<'_> {
             None => (None, &message[1..]),
             peer => (peer, message.trim_ascii_start()),
         };
-        // A line such as `100000 runs failed` is no debug line, so no filter may hide it.
+        // `100000 runs failed` is not a debug line, so no filter may hide it.
         let is_debug = peer.is_some() || word.iter().any(u8::is_ascii_uppercase);
         is_debug.then_some(DebugLine { time, topic, peer, message })
     }

@@ -1,4 +1,4 @@
-//! The time of a debug line.
+//! Parses and formats the timestamps of debug lines.
 
 use std::fmt;
 
@@ -12,12 +12,12 @@ impl Moment {
     /// Later than any line.
     pub(crate) const END: Moment = Moment(u64::MAX);
 
-    /// Returns the moment after this many microseconds.
+    /// Converts microseconds, rounding down.
     pub(crate) fn of_micros(micros: u64) -> Moment {
         Moment(micros / 100)
     }
 
-    /// Returns the number of microseconds before this moment.
+    /// Returns the microseconds since the start of the run.
     pub(crate) fn as_micros(self) -> u64 {
         self.0.saturating_mul(100)
     }

@@ -1,4 +1,4 @@
-//! Prints lines, in columns or without.
+//! Prints log lines, optionally with colours and a column for each server.
 
 use std::fmt::Write as _;
 use std::io::{self, Write};
@@ -11,7 +11,7 @@ use super::topic::{self, Topic};
 use super::wrap::Wrap;
 use printing::escape;
 
-/// The style of the page.
+/// The output settings.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Style {
     /// Whether debug lines are coloured by topic. Without colours, the topic is a word in
@@ -46,7 +46,7 @@ impl Style {
     }
 }
 
-/// Writes lines, and remembers the facts about earlier lines that affect later lines.
+/// Prints lines, and tracks the state that earlier lines leave for later ones.
 #[derive(Debug)]
 pub(crate) struct Page<W> {
     out: W,
@@ -89,7 +89,7 @@ const COLOUR_OFF: &str = "\x1b[0m\n";
 const SPACES: &str = "                                                                ";
 
 impl<W: Write> Page<W> {
-    /// Creates an empty page, with columns or without.
+    /// Creates a printer, with or without columns.
     pub(crate) fn new(out: W, columns: Option<Columns>, style: Style) -> Self {
         let (in_foreign_block, panicked) = (false, false);
         let codes = ColourCodes::new(style.colour);
@@ -187,8 +187,7 @@ impl<W: Write> Page<W> {
         Ok(())
     }
 
-    /// Prints a label and a message in one line, which takes the whole width of the
-    /// page.
+    /// Prints a label and a message in one line that spans all columns.
     pub(crate) fn print_full_width(
         &mut self,
         label: &str,

@@ -1,5 +1,4 @@
-//! The steps of servers, such as a save or a commit. Each step is about one or several
-//! entries of a replicated log.
+//! Parses the steps that servers take on entries of a replicated log, such as a save or a commit.
 //!
 //! A debug line describes a step in words; `#5..#7` are the entries from 5 to 7:
 //!
@@ -26,7 +25,7 @@ pub(crate) enum StepKind {
     Snapshot,
     /// A server installs a snapshot that another server sent.
     Install,
-    /// A server's state machine takes over the state in a snapshot.
+    /// A server's state machine restores its state from a snapshot.
     Restore,
 }
 
@@ -79,7 +78,7 @@ impl StepKind {
     }
 }
 
-/// A step.
+/// An action of one server on a range of entries.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Step {
     /// The server that takes the step.

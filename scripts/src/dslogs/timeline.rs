@@ -1,5 +1,4 @@
-//! The history of one entry on all servers, collected from the steps of a log or a
-//! trace.
+//! Collects the history of one log entry across all servers, and groups it into chart rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -101,10 +100,9 @@ impl Timeline {
         self.reached.keys().any(|&(_, known)| known == kind)
     }
 
-    /// Returns whether a step covers the entry and is not a repetition. For example, a
-    /// commit of #8 also commits entry #7, so a later commit of #9 is a repetition for
-    /// #7. But after a restart the server may begin again with a commit of #3. Then the
-    /// next commit of #9 is no repetition for #7.
+    /// Returns whether a step covers the entry and is not a repetition. For example, a commit of #8
+    /// also commits #7, so a later commit of #9 is a repetition for #7. But a restarted server may
+    /// begin again with a commit of #3. Then its next commit of #9 is new for #7.
     fn is_new(&mut self, step: &Step) -> bool {
         let reached = self.reached.insert((step.server, step.kind), step.last).unwrap_or(0);
         step.is_about(self.index) && !(step.kind.is_cumulative() && reached >= self.index)

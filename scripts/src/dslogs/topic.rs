@@ -8,7 +8,7 @@ const LONGEST: usize = 40;
 /// A topic. Its name is in capitals, because the case does not matter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Topic {
-    /// Zeros fill the rest.
+    /// The name, padded with zeros.
     bytes: [u8; LONGEST],
     length: u8,
     /// The index of its colour in the table.
@@ -85,8 +85,7 @@ impl Topic {
         DETAILS.contains(&self.name())
     }
 
-    /// Returns whether this is the topic of the test's own lines, which belong to no
-    /// server.
+    /// Returns whether this is the topic of the test's own lines, which have no server.
     pub(crate) fn is_test(self) -> bool {
         self.name() == "TEST"
     }

@@ -18,7 +18,7 @@ pub(crate) fn read(trace: impl BufRead) -> impl Iterator<Item = io::Result<(u64,
         .filter_map(|event| event.map(|event| Some((event.t, shown(&event)?))).transpose())
 }
 
-/// Returns what an event shows. Returns `None` for a message without entries.
+/// Converts a trace event. Returns `None` for a message without entries.
 fn shown(event: &record::trace::Event) -> Option<Event> {
     let server = |field| event.number(field).map(|server| server as usize);
     let Some(kind) = StepKind::of_event(&event.kind) else {

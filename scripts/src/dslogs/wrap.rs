@@ -1,5 +1,4 @@
-//! Breaks text into lines of a given width. The unit of the width is a cell of the
-//! terminal.
+//! Wraps text to a width that is measured in terminal cells.
 
 use unicode_width::UnicodeWidthChar;
 

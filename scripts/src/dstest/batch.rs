@@ -1,5 +1,5 @@
-//! A batch: workers take chunks from the plan until none are left or the batch
-//! is stopped.
+//! Runs a batch of tests: worker threads take chunks of seeds until none are left or they are
+//! stopped.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,8 +20,7 @@ use crate::runner::results::{Failed, Results, Signature};
 use crate::runner::workspace::Test;
 use crate::runner::{Clock, Outcome, Purpose, Run, Runner, Seeds, replay};
 
-/// The interval at which an idle worker checks for a signal. A signal does not wake the
-/// worker.
+/// How often an idle worker checks for a signal, which does not wake it.
 const POLL: Duration = Duration::from_millis(100);
 
 /// The state that the workers share.
@@ -41,7 +40,6 @@ pub(crate) struct Batch<'a> {
     pub(crate) folder: Folder,
     /// Shows progress and failures.
     pub(crate) screen: Screen,
-    /// The colours.
     pub(crate) paint: Paint,
     state: Mutex<State>,
     /// Wakes waiting workers when a worker hands a chunk back.
@@ -52,7 +50,6 @@ pub(crate) struct Batch<'a> {
 struct State {
     plan: Plan,
     results: Results,
-    /// The number of runs left.
     left: u64,
     /// The number of failures of each kind so far. dstest keeps the logs of the first
     /// failures of a kind.
@@ -203,7 +200,8 @@ impl<'a> Batch<'a> {
         outcome.discard();
     }
 
-    /// Hands a whole chunk back, because a damaged report does not tell which seed has damaged it.
+    /// Requeues a chunk to run one seed per process: a corrupt report does not show the guilty
+    /// seed.
     fn repeat_singly(&self, chunk: Chunk, outcome: &Outcome) {
         let mut state = self.state();
         state.plan.set_regular(chunk.test, false);
@@ -262,8 +260,7 @@ impl<'a> Batch<'a> {
         self.state().results.tests[test].failure(failed);
     }
 
-    /// Counts the failures of each kind. Returns whether to keep the log of this
-    /// failure.
+    /// Counts a failure by its signature, and returns whether to keep its log.
     fn is_kept(&self, failed: &Failed) -> bool {
         let mut state = self.state();
         let kept = state.kept.entry(failed.signature()).or_default();

@@ -1,4 +1,4 @@
-//! Colours, if the output supports them.
+//! Colours dstest's output, if the terminal supports it.
 
 use std::io::IsTerminal;
 
@@ -11,8 +11,7 @@ pub(crate) struct Paint {
 }
 
 impl Paint {
-    /// Turns colours on if the standard output is a terminal and `NO_COLOR` is not
-    /// set.
+    /// Enables colours if the standard output is a terminal and `NO_COLOR` is not set.
     pub(crate) fn for_stdout() -> Self {
         let unwanted = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
         Paint { on: std::io::stdout().is_terminal() && !unwanted }

@@ -1,11 +1,11 @@
-//! Decides which runs come next.
+//! Schedules the seeds of a dstest batch on its workers.
 //!
-//! Every test has a queue of seeds. A worker takes a chunk of one test's seeds and
-//! runs them in one process. A process stops at its first failure, so the worker hands
-//! back the seeds that did not run. A chunk takes about half a second. With longer
-//! chunks, the progress bars would rarely move, and some workers would end much later
-//! than others. With shorter chunks, the start of the processes would take too much of
-//! the time. Until a run has shown that its test is regular, a chunk has one seed.
+//! Every test has a queue of seeds. A worker takes a chunk of one test's seeds and runs them in one
+//! process. A process stops at its first failure, so the worker hands back the seeds that did not
+//! run. A chunk takes about half a second. With longer chunks, the progress bars would rarely move,
+//! and some workers would end much later than others. With shorter chunks, starting processes would
+//! take too much of the time. A chunk has one seed until a run has shown that the test can run many
+//! seeds per process.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -139,7 +139,7 @@ impl Plan {
         size.min(queue.waiting().div_ceil(self.rules.workers)).max(1)
     }
 
-    /// Notes whether a test [is regular](crate::runner::Outcome::is_regular).
+    /// Records whether a test [is batchable](crate::runner::Outcome::is_batchable).
     pub(crate) fn set_regular(&mut self, test: usize, is_regular: bool) {
         self.queues[test].is_regular = is_regular;
     }
@@ -155,7 +155,7 @@ impl Plan {
             queue.waiting.push_front(rest);
         }
         queue.ended += ran;
-        // If no run has ended, the time belongs to none.
+        // Time without a finished run would distort the mean.
         queue.seconds += if ran > 0 { took.as_secs_f64() } else { 0.0 };
     }
 
@@ -188,7 +188,7 @@ mod tests {
         }
     }
 
-    /// Makes the first run of the next test, which is regular.
+    /// Completes the first run of the next test, and marks the test as batchable.
     fn probe(plan: &mut Plan, milliseconds: u64) {
         let first = take(plan);
         assert_eq!(first.seeds, Seeds { start: 100, count: 1 });

@@ -1,4 +1,4 @@
-//! The output while a batch runs.
+//! Shows the progress and the failures of a running batch.
 //!
 //! A terminal shows a bar for all runs, and below it one row per test. The bars are
 //! removed at the end. A file, a pipe or a CI log gets a line every few seconds instead.
@@ -32,7 +32,7 @@ pub(crate) struct Left {
     pub(crate) time: Option<Duration>,
 }
 
-/// The screen of a batch.
+/// The progress display of a batch.
 #[derive(Debug)]
 pub(crate) enum Screen {
     /// Bars that are redrawn in place.
@@ -42,8 +42,7 @@ pub(crate) enum Screen {
 }
 
 impl Screen {
-    /// Creates bars if the standard output and the standard error are terminals, otherwise
-    /// lines.
+    /// Uses bars if both output streams are terminals, otherwise lines.
     pub(crate) fn new(tests: &[&str], paint: Paint) -> Self {
         if io::stdout().is_terminal() && io::stderr().is_terminal() {
             Screen::Bars(Bars::new(tests, paint))
@@ -81,8 +80,7 @@ impl Screen {
     /// Removes the bars.
     pub(crate) fn clear(&self) {
         if let Screen::Bars(bars) = self {
-            // Finish the bars, because an unfinished bar would appear again after its
-            // next update.
+            // An unfinished bar would reappear after its next update.
             bars.rows.iter().chain([&bars.total]).for_each(ProgressBar::finish_and_clear);
             // Ignore an error: `clear` fails only if the terminal is closed, and then
             // there are no bars to remove.
@@ -161,7 +159,7 @@ impl Bars {
         self.total.inc(ended);
     }
 
-    /// Returns the text behind the bar for all runs.
+    /// Returns the text to the right of the total bar.
     fn summary(&self, left: Option<Duration>, failed: u64) -> String {
         let left = left.map_or(String::new(), |time| format!(", {:#} left", HumanDuration(time)));
         if failed == 0 { left } else { format!("{left} {}", self.failures(failed)) }

@@ -1,4 +1,4 @@
-//! The table at the end, and the groups of failures.
+//! Formats dstest's final report: the table of results, a summary, and the failures by kind.
 
 use comfy_table::{Cell, CellAlignment, Color, Table, presets};
 use indicatif::HumanCount;

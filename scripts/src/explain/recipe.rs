@@ -1,4 +1,4 @@
-//! A seed with edits, and random changes of it. The tester's `edits.rs` reads the edits.
+//! Specifies a run as a seed plus edits (`LAB_EDITS`), and mutates it randomly for shrinking.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hasher, RandomState};
@@ -10,7 +10,7 @@ use crate::runner::workspace::Test;
 /// Tests have fewer clients than this, or too many to remove them one by one.
 const CLIENTS: u64 = 20;
 
-/// The edits that lower a number of a test, each with the limits that the search tries.
+/// The edits that cap a test's parameters, each with the values that the search samples.
 const LIMITS: [(&str, &[u64]); 3] = [
     ("servers", &[1, 1, 1, 1, 2, 3]),
     ("clients", &[1, 1, 2, 2, 3, 4]),
@@ -22,11 +22,11 @@ const LIMITS: [(&str, &[u64]); 3] = [
 pub(super) struct Recipe<'a> {
     pub(super) test: &'a Test,
     pub(super) seed: u64,
-    /// The times from which the run takes its random numbers from other seeds.
+    /// The times at which the run is reseeded, each with its new seed.
     forks: Vec<(Duration, u64)>,
-    /// The numbers of the faults that a walk leaves out.
+    /// The indexes of the faults that a randomized fault test skips.
     skipped: Vec<u64>,
-    /// The faults that a sweep has injected, as edits.
+    /// The faults from systematic fault injection, as edits.
     pub(super) swept: Option<String>,
     /// Whether the network loses no messages.
     is_lossless: bool,
@@ -70,12 +70,12 @@ impl<'a> Recipe<'a> {
         }
     }
 
-    /// Returns the recipe of the one run of a sweep that has these faults.
+    /// Returns the spec of the one run of systematic fault injection that has these faults.
     pub(super) fn with_swept(&self, swept: Option<String>) -> Self {
         Recipe { swept, ..self.clone() }
     }
 
-    /// Returns a recipe whose run is the same until this time.
+    /// Returns a spec whose run is identical until `at`, and is then reseeded.
     pub(super) fn forked(&self, at: Duration) -> Self {
         let mut recipe = self.clone();
         recipe.forks.retain(|&(earlier, _)| earlier < at);
@@ -83,7 +83,7 @@ impl<'a> Recipe<'a> {
         recipe
     }
 
-    /// Returns a recipe whose clients stop at this time.
+    /// Returns a spec whose clients stop at this time.
     pub(super) fn ended(&self, at: Duration) -> Self {
         Recipe { end: Some(at), ..self.clone() }
     }
@@ -93,8 +93,8 @@ impl<'a> Recipe<'a> {
         self.end.map_or(length, |end| end.min(length))
     }
 
-    /// Returns a recipe with other limits, whose run had this length. A smaller system may need
-    /// more time for the failure, so its clients may stop later.
+    /// Returns a spec with different limits; `length` is the duration of this spec's run. A smaller
+    /// system may need more time to fail, so its clients may stop later.
     pub(super) fn resized(&self, length: Duration) -> Self {
         let mut recipe = match below(2) {
             0 => self.moved_to(self.test, length),
@@ -106,7 +106,7 @@ impl<'a> Recipe<'a> {
         recipe
     }
 
-    /// Draws most of the limits again. A limit can also go away.
+    /// Resamples most of the limits, which may also remove some.
     fn draw_limits(&mut self) {
         for (name, values) in LIMITS.into_iter().filter(|_| below(3) > 0) {
             match values.get(below(values.len() as u64 + 1) as usize) {
@@ -116,8 +116,8 @@ impl<'a> Recipe<'a> {
         }
     }
 
-    /// Returns a random neighbour of a recipe whose run has this many faults. Its failure is meant
-    /// to happen before the time `goal`.
+    /// Returns a random mutation that aims to fail before `goal`. This spec's run has `faults`
+    /// faults.
     pub(super) fn changed(&self, goal: Duration, faults: u64) -> Self {
         let mut recipe = self.clone();
         recipe.end = self.end.map(|_| goal);
@@ -136,7 +136,8 @@ impl<'a> Recipe<'a> {
         recipe
     }
 
-    /// Returns a recipe with a new seed, whose clients stop at `goal` if those of this one stop.
+    /// Returns a spec for `test` with a new seed. If this spec stops its clients, they stop at
+    /// `goal`.
     pub(super) fn moved_to(&self, test: &'a Test, goal: Duration) -> Self {
         let (end, is_lossless) = (self.end.map(|_| goal), below(3) == 0);
         let limits = self.limits.clone();

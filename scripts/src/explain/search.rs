@@ -1,4 +1,4 @@
-//! Finds a failure, a shorter run with the same failure, and the moment that decides it.
+//! Finds a failure, shrinks its run, and bisects for the time at which it becomes inevitable.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
@@ -11,35 +11,35 @@ use super::recipe::{Recipe, any_seed, below};
 use super::tries::{Found, NEVER, Tried, Tries};
 use crate::runner::workspace::Test;
 
-/// One in this many tries uses another test of the lab.
+/// One in this many trials uses a different test of the lab.
 const ELSEWHERE: u64 = 4;
 
-/// The other tries get this many times the time of those with other limits.
+/// Mutation trials get this many times as much time as trials with different limits.
 const RESIZING: u64 = 2;
 
-/// How much longer than a multiple of the best run a try may be.
+/// Added to a trial's virtual time limit, which is a multiple of the best run's duration.
 const SPARE: Duration = Duration::from_secs(2);
 
-/// The start of a process costs about as much as this many calls.
+/// Starting a process costs about as much as this many RPCs.
 const START: u64 = 60;
 
-/// A failure counts as certain at a time if this many forks at that time all fail.
+/// A failure counts as inevitable at a time if this many forks at that time all fail.
 const FORKS: u64 = 20;
 
-/// The number of times at which the risk of the failure is measured.
+/// The number of points in time at which the failure's probability is measured.
 const POINTS: u32 = 8;
 
-/// The deciding moment is not narrowed down further than this.
+/// The bisection stops at an interval of this length.
 pub(super) const RESOLUTION: Duration = Duration::from_micros(500);
 
 const UNPOISONED: &str = "no thread panics with this lock";
 
-/// The interval in which a failure has become certain.
+/// The interval in which a failure becomes inevitable.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Decision {
-    /// With other random numbers from this time on, some run does not fail in this way.
+    /// Some run that is reseeded at this time avoids the failure.
     pub(super) open: Duration,
-    /// With other random numbers from this time on, all runs fail in this way.
+    /// All sampled runs that are reseeded at this time have the failure.
     pub(super) certain: Duration,
 }
 
@@ -49,8 +49,7 @@ impl Decision {
         Decision { open: Duration::ZERO, certain: run.time }
     }
 
-    /// Returns the beginning and the end of the moment in nanoseconds, if it is less than a tenth
-    /// of a run of this length.
+    /// Returns the bounds in nanoseconds, if the interval is at most a tenth of the run's `length`.
     pub(super) fn narrow(&self, length: Duration) -> Option<(u64, u64)> {
         let Decision { open, certain } = *self;
         let is_narrow = !open.is_zero() && certain - open <= (length / 10).max(RESOLUTION);
@@ -97,8 +96,8 @@ pub(super) fn failure<'a>(
     })
 }
 
-/// Returns the same run with the earliest end of the clients after which its history is wrong.
-/// A test may notice a wrong value only much later, or with a check of its own.
+/// Finds the earliest time at which the clients can stop and still leave a wrong history. A test
+/// may notice a wrong value only much later, or with a check of its own.
 fn earliest_end<'a>(tries: &Tries, original: &Found<'a>, deadline: Instant) -> Option<Found<'a>> {
     if !original.has_wrong_result() {
         return None;
@@ -106,7 +105,7 @@ fn earliest_end<'a>(tries: &Tries, original: &Found<'a>, deadline: Instant) -> O
     let (mut right, mut wrong, mut best) =
         (Duration::ZERO, original.recipe.end_or(original.time), None);
     while wrong - right > RESOLUTION.max(wrong / 50) && tries.has_time(deadline) {
-        // Short tries are cheap, so approach a late end from below.
+        // Short trials are cheap, so approach a late end from below.
         let at = Duration::from_micros((right + wrong).as_micros() as u64 / 2);
         let at = at.min(4 * right + Duration::from_millis(500));
         match tries.run(&original.recipe.ended(at), NEVER) {
@@ -118,14 +117,14 @@ fn earliest_end<'a>(tries: &Tries, original: &Found<'a>, deadline: Instant) -> O
             _ => right = at,
         }
     }
-    // With an end, the tries of other tests check their histories early too.
+    // An end time makes the trials of other tests check their histories early too.
     let mut whole = original.clone();
     whole.recipe = original.recipe.ended(original.recipe.end_or(original.time + RESOLUTION));
     best.or(Some(whole))
 }
 
-/// Draws the share of the best run's length that a try may have: 1, 1/2, 1/4 and so on. Each share
-/// gets about the same time, so there are many short tries and few long ones.
+/// Samples the number by which a trial divides the best run's duration: 1, 2, 4 and so on. Each
+/// divisor gets about the same total time, so there are many short trials and few long ones.
 fn share(rpcs: u64) -> u32 {
     let parts =
         (0..20).map(|k| 1 << k).take_while(|&parts| parts == 1 || rpcs / parts >= START / 2);
@@ -139,7 +138,7 @@ fn share(rpcs: u64) -> u32 {
     chosen.map_or(1, |&(parts, _)| parts as u32)
 }
 
-/// Tries random changes of the best run so far, and returns the best run.
+/// Tries random mutations of the best run so far, and returns the best run.
 pub(super) fn shrink<'a>(
     tries: &Tries,
     original: &Found<'a>,
@@ -148,7 +147,7 @@ pub(super) fn shrink<'a>(
 ) -> Found<'a> {
     let first = earliest_end(tries, original, deadline).unwrap_or_else(|| original.clone());
     let (shared, others) = (Mutex::new(first.clone()), Mutex::new(Vec::from_iter(others)));
-    // A try with other limits is longer than most, so these tries get a share of the time.
+    // Trials with different limits take longer than most, so budget them by time.
     let [resizing, changing] = [(); 2].map(|()| AtomicU64::new(0));
     tries.repeat(deadline, || {
         let (best, begin) = (shared.lock().expect(UNPOISONED).clone(), Instant::now());
@@ -167,7 +166,7 @@ pub(super) fn shrink<'a>(
     shared.into_inner().expect(UNPOISONED)
 }
 
-/// Tries a run with other numbers of servers, clients and operations, and returns its failure.
+/// Tries different numbers of servers, clients and operations, and returns the run if it fails.
 fn try_limits<'a>(tries: &Tries, best: &Found<'a>, deadline: Instant) -> Option<Found<'a>> {
     let recipe = best.recipe.resized(best.time);
     let Tried::Failed(found) = tries.run_short(&recipe, 4 * best.time + SPARE, 2 * best.rpcs)
@@ -178,8 +177,8 @@ fn try_limits<'a>(tries: &Tries, best: &Found<'a>, deadline: Instant) -> Option<
     Some(earlier.flatten().unwrap_or(*found))
 }
 
-/// Tries a neighbour of the best run or another test, and returns its failure. Removes a test
-/// that is of no use.
+/// Tries a mutation of the best run or a different test, and returns the run if it fails. Removes
+/// an unusable test from `others`.
 fn try_change<'a>(
     tries: &Tries,
     best: &Found<'a>,
@@ -205,11 +204,11 @@ fn try_change<'a>(
     None
 }
 
-/// Narrows the deciding moment down by bisection.
+/// Finds the critical interval by bisection.
 pub(super) fn decision(tries: &Tries, best: &Found<'_>, deadline: Instant) -> Decision {
     tries.progress.set_message("finding when the failure becomes inevitable");
     let mut decision = Decision::unknown(best);
-    // Many failures need no luck at all, so ask about the beginning first.
+    // Many failures are inevitable from the start, so check that first.
     let mut at = Duration::ZERO;
     while decision.certain - decision.open > RESOLUTION {
         let (failed, escaped) = (AtomicU64::new(0), AtomicBool::new(false));
@@ -231,7 +230,7 @@ pub(super) fn decision(tries: &Tries, best: &Found<'_>, deadline: Instant) -> De
     decision
 }
 
-/// Measures how the risk of the failure rises. The times get closer towards the deciding moment.
+/// Measures how the failure's probability rises, sampling more densely near the critical interval.
 pub(super) fn risks(
     tries: &Tries,
     best: &Found<'_>,
@@ -240,14 +239,14 @@ pub(super) fn risks(
 ) -> Vec<Risk> {
     tries.progress.set_message("measuring the probability of the failure");
     let Decision { open, certain } = *decision;
-    // Without a narrow moment, the rise may be anywhere.
+    // If the interval is wide, the rise may be anywhere.
     let last = if open > certain / 2 { open } else { certain };
     let before = (0..POINTS - 1).map(|k| last - last / 3_u32.pow(k));
     let times = before.chain([last, certain]).map(|t| t.as_micros() as u64);
     let mut risks = Vec::from_iter(times.map(|t| Risk { t: t * 1000, failed: 0, tries: 0 }));
     risks.dedup_by_key(|risk| risk.t);
     let (count, next, risks) = (risks.len(), AtomicU64::new(0), Mutex::new(risks));
-    // The times take turns, so that all have about the same number of tries at the deadline.
+    // Go round-robin, so that all points have about the same number of trials at the deadline.
     tries.repeat(deadline, || {
         let next = next.fetch_add(1, Relaxed) as usize;
         let at = Duration::from_nanos(risks.lock().expect(UNPOISONED)[next % count].t);
@@ -261,8 +260,7 @@ pub(super) fn risks(
     risks.into_inner().expect(UNPOISONED).into_iter().filter(|risk| risk.tries > 0).collect()
 }
 
-/// Returns whether a run still fails with other random numbers from this time on. Returns `None`
-/// if the try hangs or aborts.
+/// Returns whether the run still fails if it is reseeded at `at`, or `None` if it hangs or aborts.
 fn fails_after_fork(tries: &Tries, best: &Found<'_>, at: Duration) -> Option<bool> {
     match tries.run(&best.recipe.forked(at), 2 * best.time + Duration::from_secs(1)) {
         Tried::Failed(found) => Some(found.is_like(best)),

@@ -1,4 +1,4 @@
-//! The printed text: the story that the tester has left in a bundle, and what the search adds.
+//! Records a failed run's bundle, and formats its trace summary with the results of the search.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,6 @@ use super::tries::{Extent, Found, Tries};
 use crate::files::{self, cannot};
 use crate::wording::counted;
 
-/// The largest number of lines of a failure's message.
 const MESSAGE: usize = 12;
 
 /// A failed run with its bundle.
@@ -40,7 +39,7 @@ impl<'a> Told<'a> {
         end: Instant,
     ) -> Result<Option<Self>> {
         let draft = DraftFolder::new(output).with_context(|| cannot("write", output))?;
-        // Ctrl-C has ended only the search, so this needs tries of its own.
+        // Ctrl-C ends only the search, so use a new runner that it has not interrupted.
         let again = Tries::new(end)?.record(&run, draft.path(), extent)?;
         again.map(|run| Self::read(run, draft, extent)).transpose()
     }
@@ -50,7 +49,7 @@ impl<'a> Told<'a> {
         let path = bundle.join(FACTS);
         let facts = fs::read(&path).and_then(|text| Facts::parse(&text));
         let facts = facts.with_context(|| cannot("read", &path))?;
-        // A run without servers has no story.
+        // A run without servers has no trace summary.
         let story = fs::read(bundle.join(STORY)).ok();
         let story = story.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
         let decision = Decision::unknown(&run);
@@ -63,7 +62,7 @@ impl<'a> Told<'a> {
         let _ = fs::remove_dir_all(&kept);
         fs::rename(&self.bundle, &kept).with_context(|| cannot("write", &kept))?;
         self.bundle = kept;
-        // The tester's link moves too, unless something else has its name.
+        // Move the `latest` link too, unless a different kind of file has that name.
         let [new, old] = [self.draft.path(), output].map(|folder| folder.join(LATEST));
         let kind = |path| fs::symlink_metadata(path).map(|it| it.file_type()).ok();
         if kind(&new).is_some_and(|new| kind(&old).is_none_or(|old| old == new)) {
@@ -72,8 +71,8 @@ impl<'a> Told<'a> {
         Ok(())
     }
 
-    /// Adds what the search has found out to the bundle, and makes its page again. The deciding
-    /// moment counts only if a step of the story lies in it.
+    /// Adds the search's results to the bundle, and regenerates its timeline page. The critical
+    /// interval is shown only if it contains a step of the trace summary.
     pub(super) fn add(&mut self, decision: Decision, risks: Vec<Risk>) -> Result<()> {
         let has_step = |&(from, to): &(u64, u64)| {
             self.story.steps.iter().any(|step| (from..=to).contains(&step.t))
@@ -87,7 +86,7 @@ impl<'a> Told<'a> {
         files::write(Some(&self.bundle.join(PAGE)), || String::from_utf8_lossy(&page).into_owned())
     }
 
-    /// Returns the size of the run in a line.
+    /// Describes the size of a run in one line.
     pub(super) fn size(run: &Found<'_>) -> String {
         let (rpcs, faults) = (counted(run.rpcs, "RPC"), counted(run.faults, "fault"));
         let (test, time) = (run.recipe.test.name(), run.time.as_secs_f64());

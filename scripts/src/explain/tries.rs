@@ -1,4 +1,4 @@
-//! Runs recipes on all cores, each in a process of its own.
+//! Runs the trials of `lab explain` on all cores, each in its own process.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -12,10 +12,10 @@ use super::recipe::Recipe;
 use crate::runner::stop::Stop;
 use crate::runner::{Clock, Failure, Purpose, Run, Runner, Seeds, logs};
 
-/// The time limit of a process whose usual time is unknown.
+/// The timeout of a trial until the typical duration of a run is known.
 const PATIENCE: Duration = Duration::from_secs(180);
 
-/// A stop that no test reaches.
+/// A virtual time limit that no test reaches.
 pub(super) const NEVER: Duration = Duration::from_secs(1_000_000);
 
 /// A run that has failed.
@@ -29,12 +29,12 @@ pub(super) struct Found<'a> {
     /// The length of the run in virtual time.
     pub(super) time: Duration,
     pub(super) hash: String,
-    /// The time of its process.
+    /// The wall-clock time of its process.
     pub(super) wall: Duration,
 }
 
 impl Found<'_> {
-    /// Returns what the search makes small.
+    /// Returns the cost that the search minimizes.
     pub(super) fn cost(&self) -> (u64, u64, Duration) {
         (self.rpcs, self.faults, self.time)
     }
@@ -60,7 +60,7 @@ impl Found<'_> {
         if self.has_wrong_result() {
             return other.has_wrong_result();
         }
-        // Very different bugs run into the same deadline, so the scene must be the same too.
+        // Very different bugs miss the same deadline, so the workload must match too.
         if self.failure.finding.kind.may_be_due_to_waits()
             && (self.recipe.test != other.recipe.test || (self.peers == 1) != (other.peers == 1))
         {
@@ -69,7 +69,7 @@ impl Found<'_> {
         self.check() == other.check()
     }
 
-    /// Returns the broken rule with the place of its step.
+    /// Returns the violated invariant, and the source location of the step that violated it.
     fn breach(&self) -> Option<(&str, Option<&str>)> {
         let breach = self.failure.finding.breach.as_ref()?;
         Some((&breach.rule, breach.place.as_deref()))
@@ -81,26 +81,26 @@ impl Found<'_> {
     }
 }
 
-/// What a bundle must have.
+/// How much of a bundle to record.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Extent {
-    /// Only the story, which takes half the time.
+    /// Only the trace summary, which takes half the time.
     Story,
     Whole,
 }
 
-/// How a try has ended.
+/// The outcome of a trial.
 pub(super) enum Tried<'a> {
     Failed(Box<Found<'a>>),
-    /// The run has passed, or has reached its stop.
+    /// The run passed, or reached its limit.
     Passed,
-    /// Ctrl-C or the end of the time has stopped the try.
+    /// Ctrl-C or the deadline stopped the trial.
     Stopped,
-    /// The test is no simulation, or its process has hung or aborted. The text says which.
+    /// The test is not simulated, or its process hung or aborted. The text says which.
     Useless(String),
 }
 
-/// Makes tries, counts them and shows the progress.
+/// Runs trials, counts them and shows the progress.
 pub(super) struct Tries {
     runner: Runner,
     count: AtomicU64,
@@ -108,7 +108,7 @@ pub(super) struct Tries {
 }
 
 impl Tries {
-    /// Prepares tries that are stopped at `end`.
+    /// Creates a runner that stops all trials at `end`.
     pub(super) fn new(end: Instant) -> Result<Self> {
         let mut runner = Runner::new(Clock::Virtual, Some(PATIENCE), Stop::on_signals()?)
             .context("cannot prepare the runs")?;
@@ -118,18 +118,18 @@ impl Tries {
         Ok(Tries { runner, count: 0.into(), progress })
     }
 
-    /// From now on, ends a try that takes far longer than this run, and stops all tries at `end`.
+    /// From now on, times out a trial that takes far longer than `usual`, and stops all at `end`.
     pub(super) fn expect(&mut self, usual: &Found<'_>, end: Instant) {
         self.runner.end = Some(end);
         self.runner.timeout = Some(Duration::from_secs(2) + 4 * usual.wall);
     }
 
-    /// Returns whether another try may begin.
+    /// Returns whether another trial may begin.
     pub(super) fn has_time(&self, deadline: Instant) -> bool {
         Instant::now() < deadline && !self.runner.stop.interrupted()
     }
 
-    /// Calls `work` on all cores, again and again, until it returns false or the time is over.
+    /// Calls `work` in a loop on all cores, until it returns false or the deadline passes.
     pub(super) fn repeat(&self, deadline: Instant, work: impl Fn() -> bool + Sync) {
         std::thread::scope(|scope| {
             for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
@@ -138,12 +138,12 @@ impl Tries {
         });
     }
 
-    /// Runs a recipe, until this virtual time at the latest.
+    /// Runs a trial with a limit on virtual time.
     pub(super) fn run<'a>(&self, recipe: &Recipe<'a>, stop: Duration) -> Tried<'a> {
         self.run_short(recipe, stop, u64::MAX)
     }
 
-    /// Runs a recipe, until this virtual time and this number of calls at the latest.
+    /// Runs a trial with limits on virtual time and on the number of RPCs.
     pub(super) fn run_short<'a>(
         &self,
         recipe: &Recipe<'a>,
@@ -159,7 +159,7 @@ impl Tries {
         }
     }
 
-    /// Runs a whole test. For a sweep, these are many runs.
+    /// Runs a whole test, which makes many runs if it injects faults systematically.
     pub(super) fn run_test<'a>(&self, recipe: &Recipe<'a>) -> Tried<'a> {
         self.progress.set_position(self.count.fetch_add(1, Relaxed) + 1);
         self.start(recipe, &[format!("sweep,stop:{}", NEVER.as_micros())], None)
@@ -173,7 +173,7 @@ impl Tries {
         extent: Extent,
     ) -> Result<Option<Found<'a>>> {
         let folder = std::path::absolute(folder)?;
-        // Without any edit, a sweep would begin again.
+        // Without any edit, systematic fault injection would start over.
         let edit = if extent == Extent::Story { "story" } else { "states:0" };
         match self.start(&found.recipe, &[edit.to_owned()], Some(&folder)) {
             // The process may have reported its run, but not finished the bundle.
@@ -188,7 +188,7 @@ impl Tries {
         }
     }
 
-    /// Removes the line of progress, and returns the number of tries.
+    /// Clears the progress line, and returns the number of trials.
     pub(super) fn finish(&self) -> u64 {
         self.progress.finish_and_clear();
         self.count.load(Relaxed)

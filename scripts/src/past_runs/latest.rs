@@ -1,4 +1,4 @@
-//! Keeps the results of batches in virtual time. `lab status` adds them up.
+//! Stores the results of batches in virtual time, for `lab status`.
 
 use std::path::Path;
 use std::time::SystemTime;

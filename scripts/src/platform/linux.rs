@@ -12,10 +12,9 @@ use procfs::process::{Stat, all_processes};
 
 use super::{Consumption, Limit};
 
-/// All processes, and when they were read. Reading them takes milliseconds, so the runs share it.
+/// A timestamped cache of all processes. Reading them takes milliseconds, so the runs share it.
 static PROCESSES: Mutex<Option<(Instant, Vec<Stat>)>> = Mutex::new(None);
 
-/// The time for which these figures stay in use.
 const FRESH: Duration = Duration::from_millis(100);
 
 /// Measures the process that leads a process group, the other processes of this group,
@@ -50,8 +49,8 @@ pub(crate) fn consumption(leader: u32) -> Consumption {
     usage
 }
 
-/// Limits each process of a command: its CPU time in seconds, and its files in bytes. Also sets
-/// its user, and lowers its priority if it is patient.
+/// Limits the CPU seconds and the file size in bytes of each process of a command. Optionally
+/// changes its user and lowers its priority.
 pub(crate) fn limit(
     command: &mut Command,
     [cpu, files]: [u64; 2],
@@ -67,7 +66,8 @@ pub(crate) fn limit(
             let mut present = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
             // SAFETY: `present` has room for what the call writes.
             let mut result = unsafe { libc::getrlimit(resource, &raw mut present) };
-            // Only root may raise a limit. At the hard limit of CPU time, the signal would not say why the process ends.
+            // Only root may raise a limit. Keep the hard limit above the soft one, because its
+            // signal would not say why the process was killed.
             let [rlim_cur, rlim_max] = [limit, limit + 1].map(|limit| limit.min(present.rlim_max));
             let new = libc::rlimit { rlim_cur, rlim_max };
             if result == 0 {
@@ -79,7 +79,7 @@ pub(crate) fn limit(
             }
         }
         if is_patient {
-            // SAFETY: the call accesses no memory. If it fails, the priority only stays.
+            // SAFETY: the call accesses no memory. If it fails, the priority is unchanged.
             unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, 10) };
         }
         Ok(())
@@ -89,7 +89,7 @@ pub(crate) fn limit(
     unsafe { command.pre_exec(set) };
 }
 
-/// Gives a file, or a folder with all that it contains, to another user.
+/// Changes the owner and group of a file, or of a folder and its contents.
 pub(crate) fn give(path: &Path, user: u32) -> io::Result<()> {
     let data = path.symlink_metadata()?;
     if std::os::unix::fs::MetadataExt::uid(&data) != user {
@@ -101,7 +101,7 @@ pub(crate) fn give(path: &Path, user: u32) -> io::Result<()> {
     Ok(())
 }
 
-/// Lets other users into a folder, or keeps them out.
+/// Grants or denies other users access to a folder.
 pub(crate) fn admit_others(folder: &Path, may_enter: bool) -> io::Result<()> {
     let mode = if may_enter { 0o755 } else { 0o700 };
     std::fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(mode))

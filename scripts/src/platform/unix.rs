@@ -1,4 +1,4 @@
-//! Processes, links and the time of day on Linux and macOS.
+//! Implements process groups, symlinks and local time on Linux and macOS.
 
 use std::io;
 use std::mem::MaybeUninit;
@@ -16,7 +16,7 @@ pub(crate) const STOP_SIGNALS: [i32; 3] = [SIGINT, SIGTERM, SIGHUP];
 /// The variable that names the folder for temporary files.
 pub(crate) const TEMP_VARIABLE: &str = "TMPDIR";
 
-/// Keeps Ctrl-C at the terminal from a command.
+/// Shields a command from Ctrl-C at the terminal.
 pub(crate) fn without_ctrl_c(command: &mut Command) -> &mut Command {
     command.process_group(0)
 }
@@ -42,8 +42,7 @@ impl Group {
         move || await_end(id)
     }
 
-    /// Kills the remaining processes. Returns the child's status, and the CPU time in user
-    /// code and in the system.
+    /// Kills the remaining processes. Returns the child's status, and the user and system time.
     pub(crate) fn end(self) -> (ExitStatus, [Duration; 2]) {
         let id = self.id().cast_signed();
         // SAFETY: this system call accesses no memory. The child is not reaped yet, so no

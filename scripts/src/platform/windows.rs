@@ -1,4 +1,4 @@
-//! Processes, links and the time of day on Windows.
+//! Implements process groups, symlinks and local time on Windows.
 
 use std::io;
 use std::os::windows::io::{AsHandle, AsRawHandle, HandleOrNull, OwnedHandle};
@@ -26,7 +26,7 @@ pub(crate) const STOP_SIGNALS: [i32; 2] = [SIGINT, SIGTERM];
 /// The variable that names the folder for temporary files.
 pub(crate) const TEMP_VARIABLE: &str = "TMP";
 
-/// Keeps Ctrl-C at the terminal from a command.
+/// Shields a command from Ctrl-C at the terminal.
 pub(crate) fn without_ctrl_c(command: &mut Command) -> &mut Command {
     command.creation_flags(CREATE_NEW_PROCESS_GROUP)
 }
@@ -61,8 +61,7 @@ impl Group {
         move || _ = unsafe { WaitForSingleObject(child.as_raw_handle(), INFINITE) }
     }
 
-    /// Kills the remaining processes. Returns the child's status, and the CPU time in user
-    /// code and in the system.
+    /// Kills the remaining processes. Returns the child's status, and the user and system time.
     pub(crate) fn end(mut self) -> (ExitStatus, [Duration; 2]) {
         let job = self.job.as_raw_handle();
         // SAFETY: the handle is open.

@@ -1,4 +1,4 @@
-//! The tab key at the prompt. The player knows the forms and the servers, so it is asked.
+//! Implements tab completion for `lab play`. The test binary supplies the commands and servers.
 
 use rustyline::completion::{Completer, Pair};
 use rustyline::highlight::Highlighter;
@@ -28,7 +28,7 @@ impl Completer for Completion<'_> {
         let before = line[..cursor].trim_end_matches(|c: char| !c.is_whitespace());
         let begun = line[before.len()..cursor].to_lowercase();
         let words = Vec::from_iter(before.split_whitespace().map(str::to_owned));
-        // If the program cannot run, the next command will say why.
+        // If the binary cannot run, the next command will report why.
         let mut choices =
             Worker::new(self.player).next_words(&self.scenario, &words).unwrap_or_default();
         if words.is_empty() {

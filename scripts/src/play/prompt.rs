@@ -1,4 +1,4 @@
-//! The prompt. It keeps only the lines so far, and plays them all again after each change.
+//! Implements the prompt of `lab play`, which replays all lines so far after each change.
 
 use std::io::{BufRead, BufReader, ErrorKind, IsTerminal, Read};
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ use super::run::Run;
 use super::{LARGEST, Source, print};
 use crate::files;
 
-/// The form and the help of the commands that only the prompt has.
+/// The syntax and help text of the commands that only the prompt has.
 const OWN: [(&str, &str); 5] = [
     ("undo", "take back the last command"),
     ("list", "print the commands so far"),
@@ -70,7 +70,7 @@ pub(super) fn run(player: &Player, source: &mut Source, run: Run) -> Result<bool
     if std::io::stdin().is_terminal() {
         let read = session.read_terminal();
         if read.is_err() {
-            // The first error is the cause, also if the terminal is gone.
+            // Report the original error, even if printing fails because the terminal is gone.
             _ = print(&unsaved(session.source, &session.stored));
         }
         return read.map(|()| true);
@@ -126,7 +126,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Obeys a line and prints the result. A mistake in the line does not end the session.
+    /// Executes a line and prints the result. An invalid line does not end the session.
     fn answer(&mut self, line: &str, echoes: bool) -> Result<()> {
         if echoes && !line.trim().is_empty() {
             print(&format!("> {}\n", line.trim()))?;
@@ -191,7 +191,7 @@ impl Session<'_> {
             }
             None => {}
         }
-        // `undo` should take back a step, and not a look.
+        // Do not record `show`, so that `undo` reverts a real step.
         if run.ending.failure.is_some() || !is_look {
             *self.source = longer;
             self.run = run;
@@ -236,7 +236,7 @@ impl Session<'_> {
             !scenario::words(line).first().is_some_and(|it| it.eq_ignore_ascii_case("seed"))
         });
         let mut first = format!("seed {}", self.run.ending.seed);
-        // The comment tells a new file from an old one, whose lines must stay playable.
+        // The comment distinguishes a new file from a legacy one, which must stay playable.
         if !self.may_be_old {
             first += &format!(" {}", scenario::NEW_SAVE);
         }
@@ -271,7 +271,7 @@ fn unsaved(source: &Source, stored: &Source) -> String {
     format!("These lines are not saved. To keep them, copy them into a file:\n{text}")
 }
 
-/// Returns whether a word is the first one of a form, except for one slip.
+/// Returns whether a word is a command's name, allowing for one typo.
 fn is_near(word: &str, form: &str) -> bool {
     strsim::damerau_levenshtein(word, scenario::words(form)[0]) <= 1
 }

@@ -1,11 +1,11 @@
-//! `lab search` plays random scenarios until one fails, and makes it short.
+//! `lab search` plays random scenarios until one fails, and shrinks it.
 //!
 //! ```console
 //! $ scripts/lab search raft --save late-vote
 //! ```
 //!
-//! The lab's test program draws the lines by fixed weights. Guidance by new states finds no more,
-//! because a state cannot be copied: to reach it again costs as much as a new try.
+//! The lab's test binary samples the lines with fixed weights. Coverage guidance finds no more
+//! bugs, because a state cannot be copied: reaching it again costs as much as a new trial.
 
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
@@ -32,7 +32,7 @@ use crate::{cargo, files, root};
 /// Shrinking ends in a local minimum, so the search shrinks this many failures, and keeps the best.
 const RIVALS: usize = 3;
 
-/// After a failure, the search looks for its rivals in this many tries.
+/// After a failure, the search looks for further failures in this many trials.
 const RIVAL_TRIES: u64 = 100;
 
 /// The time for shrinking, from the first failure on.
@@ -41,20 +41,20 @@ const SHRINKING: Duration = Duration::from_secs(8);
 /// The CPU seconds after which a thread that never waits is stuck. Each such run takes this long.
 const WATCHDOG: &str = "0.3";
 
-/// The comment of a script has this many lines of its failure.
+/// The number of lines of the failure report that a saved script quotes.
 const COMMENT_LINES: usize = 3;
 
 const KEEPING: &str =
     "to keep it as a test, begin with `save NAME` at the prompt of the next command\n";
 
-/// What the threads of a search share.
+/// The state that the search threads share.
 #[derive(Default)]
 struct State {
     tries: u64,
     most_tries: u64,
     commands: u64,
     flooded: u64,
-    /// The commands of the parts that are not written.
+    /// The commands to avoid, because they reach a `todo!`.
     without: Vec<String>,
     failures: usize,
     first_failure: Option<Instant>,
@@ -64,7 +64,7 @@ struct State {
 struct Searcher<'a> {
     player: &'a Player,
     seed: u64,
-    /// A search with a number of tries has none, so that it does not depend on the machine.
+    /// `None` with `--tries`, so that the result does not depend on the machine.
     deadline: Option<Instant>,
     state: Mutex<State>,
     progress: ProgressBar,
@@ -86,7 +86,7 @@ pub(crate) fn run(options: &Search) -> Result<bool> {
         None => (scratch_file(player.package())?, KEEPING.to_owned()),
     };
     let source = Source { name: escaped_name(&path).into_owned(), lines: lines_of(found) };
-    // A closed output must not lose the script, nor a full disk.
+    // Both save and print the script, so that it survives a closed output or a full disk.
     let saved = write(&path, &source.text(), options.save.is_none());
     let commands = counted(found.script.lines.len() as u64, "command");
     print(&format!("This script of {commands} fails:\n\n{}\n", source.text()))?;
@@ -147,7 +147,7 @@ impl Searcher<'_> {
         self.state.lock().expect("a search does not panic")
     }
 
-    /// Makes tries with one process, and shrinks those that fail.
+    /// Runs trials in one worker process, and shrinks those that fail.
     fn work(&self) -> Result<()> {
         let mut worker = Worker::new(self.player);
         if self.deadline.is_none() {
@@ -175,7 +175,7 @@ impl Searcher<'_> {
                     self.progress.set_message("a script fails; shrinking it");
                     let mut play = |script: &Script, seed| {
                         if self.stop.interrupted() {
-                            // No further script counts, so the shortest so far stays.
+                            // Treat all further candidates as passing, to keep the best so far.
                             return Ok((Script::default(), End::Passed));
                         }
                         worker.run(&Question::Play {
@@ -193,7 +193,7 @@ impl Searcher<'_> {
         Ok(())
     }
 
-    /// Returns the seed of the next try, and the commands that it must do without.
+    /// Returns the seed of the next trial, and the commands that it must avoid.
     fn next_try(&self) -> Option<(u64, Vec<String>)> {
         let mut state = self.state();
         let is_late = self.deadline.is_some_and(|deadline| Instant::now() >= deadline);
@@ -206,7 +206,7 @@ impl Searcher<'_> {
             let seconds = self.progress.elapsed().as_secs();
             self.progress.set_message(format!("{} scripts in {seconds} s", state.tries));
         }
-        // Searches with neighbouring seeds must not share their tries.
+        // Searches with adjacent seeds must not run the same trials.
         let seed = self.seed.wrapping_mul(1_000_003).wrapping_add(state.tries);
         Some((seed, state.without.clone()))
     }
@@ -251,7 +251,7 @@ fn without_result(state: &State) -> String {
     text
 }
 
-/// Returns the place of `--save`, before the search has spent its time.
+/// Resolves and checks the path of `--save`, so that a bad path fails before the search.
 fn new_file(player: &Player, name: &Path) -> Result<(PathBuf, String)> {
     let (path, note) = player.place_for(name)?;
     ensure!(
@@ -264,7 +264,7 @@ fn new_file(player: &Player, name: &Path) -> Result<(PathBuf, String)> {
     Ok((path, note))
 }
 
-/// Returns the place of a script that is not to be kept. The next search replaces it.
+/// Returns the path of the script without `--save`. The next search overwrites it.
 fn scratch_file(package: &str) -> Result<PathBuf> {
     let folder = cargo::folders(&root::find()?.folder)?.target_directory;
     let path = folder.join(format!("found-in-{package}.{}", record::scenario::EXTENSION));

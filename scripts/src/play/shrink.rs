@@ -1,4 +1,4 @@
-//! Shrinks a script that fails, until it can lose no line, no peer and no server.
+//! Shrinks a failing scenario until no line, peer or server can be removed.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -9,13 +9,13 @@ use record::search::{End, Line};
 
 use super::worker::Script;
 
-/// A script should fail with these seeds, and not only by the luck of its own.
+/// A script should fail with these seeds too, not only with the seed that found it.
 const SEEDS: [u64; 3] = [1, 2, 3];
 
 /// No cluster gets smaller than this, because the papers' cases need a minority.
 const FEWEST_SERVERS: usize = 3;
 
-/// Better names take only a few runs, so they get this time even after the deadline.
+/// Normalizing the names takes only a few runs, so it gets this time even after the deadline.
 const RENAMING: Duration = Duration::from_secs(2);
 
 /// A script that fails.
@@ -29,7 +29,7 @@ pub(super) struct Found {
 }
 
 impl Found {
-    /// Says how hard the script is to learn from. Much can happen in a line that runs all clocks.
+    /// Estimates how hard the script is to understand. A line that advances all clocks hides much.
     pub(super) fn weight(&self) -> usize {
         let lines = &self.script.lines;
         let vague = lines.iter().filter(|it| matches!(verb(it), "run" | "expect")).count();
@@ -73,8 +73,8 @@ impl Shrinker<'_> {
         self.deadline.is_some_and(|deadline| Instant::now() > deadline)
     }
 
-    /// From now on, demands each of the usual seeds with which the script fails. The seed that has
-    /// found it counts only while there is no other.
+    /// From now on, requires a failure with each standard seed that fails now. The original seed
+    /// counts only until one of them does.
     fn add_seeds(&mut self) -> Result<()> {
         for seed in SEEDS {
             if self.best.seeds.contains(&seed) || self.is_late() {
@@ -92,7 +92,7 @@ impl Shrinker<'_> {
         Ok(())
     }
 
-    /// Drops runs of lines from the end on, because early lines mostly prepare the later ones.
+    /// Removes blocks of lines, starting at the end, because early lines mostly set up later ones.
     fn drop_lines(&mut self) -> Result<()> {
         for size in [8, 4, 2, 1] {
             let mut end = self.best.script.lines.len();
@@ -100,7 +100,7 @@ impl Shrinker<'_> {
                 let mut script = self.best.script.clone();
                 script.lines.drain(end - size..end);
                 self.offer(script)?;
-                // Two lines often stand or fall together, wherever the pair begins.
+                // Two lines are often removable only together, so try every pair's position.
                 end -= if size > 2 { size } else { 1 };
                 end = end.min(self.best.script.lines.len());
             }
@@ -117,8 +117,8 @@ impl Shrinker<'_> {
         Ok(false)
     }
 
-    /// Keeps a script if it fails with all seeds. Leaves out the lines after the failure, and those
-    /// that are refused, such as a `start` whose `elect` is gone.
+    /// Accepts a candidate if it fails with all seeds. Drops the lines after the failure, and
+    /// rejected lines, such as a `start` whose `elect` is gone.
     fn offer(&mut self, mut script: Script) -> Result<bool> {
         let (played, end) = loop {
             if self.is_late() || !self.tried.insert((script.servers, script.texts())) {
@@ -202,7 +202,7 @@ fn fewer_peers(script: &Script) -> Vec<Script> {
     scripts
 }
 
-/// Removes two servers, which keeps the parity, or one. A line that loses its subject is refused.
+/// Removes two servers, which keeps the parity, or one. A line that loses its subject is rejected.
 fn fewer_servers(script: &Script) -> Vec<Script> {
     let mut scripts = Vec::new();
     for first in 0..script.servers {
@@ -244,7 +244,7 @@ fn with_servers_in_order(script: &Script) -> Script {
     with_servers(script, &order)
 }
 
-/// Replaces the words that the player has made up, such as `c17`, by `a`, `b` and so on.
+/// Replaces generated values, such as `c17`, with `a`, `b` and so on.
 fn with_words_in_order(script: &Script) -> Script {
     let mut made_up = words_of(script);
     made_up.retain(|word| word.strip_prefix('c').is_some_and(|it| it.parse::<u32>().is_ok()));

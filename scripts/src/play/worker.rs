@@ -1,5 +1,5 @@
-//! A process of the test program that answers many questions. Unfinished code may abort it, hang
-//! it or fill it with leaks, so it is replaced whenever that is needed.
+//! Keeps a test binary running to serve search and completion requests. Unfinished lab code may
+//! abort, hang or leak, so the process is restarted when needed.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Stdio};
@@ -12,16 +12,16 @@ use record::search::{Answer, End, Line, Question, SERVE};
 
 use super::player::Player;
 
-/// The time limit of an answer on the wall clock. Usual runs take some milliseconds.
+/// The wall-clock timeout of a request. A typical run takes milliseconds.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// A run that fails or is refused does not free its threads, so a process makes only this many.
+/// A failed or rejected run leaks its threads, so a process is restarted after this many runs.
 const RUNS_OF_PROCESS: u32 = 100;
 
-/// Output without a line end is cut into lines of this many bytes.
+/// Output without a newline is split into lines of this size.
 const LONGEST_LINE: u64 = 1 << 20;
 
-/// A scenario, with its size apart from its other lines.
+/// A scenario: the number of servers, and the commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Script {
     pub(super) servers: usize,
@@ -61,7 +61,7 @@ impl<'a> Worker<'a> {
         }
     }
 
-    /// Makes a run. Returns the lines that have begun, and its end.
+    /// Runs a scenario. Returns the lines that started, and the outcome.
     pub(super) fn run(&mut self, question: &Question) -> Result<(Script, End)> {
         let package = self.player.package();
         let deadline = Instant::now() + self.patience;
@@ -100,7 +100,7 @@ impl<'a> Worker<'a> {
         };
         let process = self.process.insert(process);
         let line = serde_json::to_string(question)? + "\n";
-        // If the process has ended, so do its answers.
+        // Ignore an error: if the process has exited, the caller sees a closed channel.
         let _ =
             process.child.stdin.as_mut().expect("the input is a pipe").write_all(line.as_bytes());
         Ok(process)
@@ -110,10 +110,10 @@ impl<'a> Worker<'a> {
 impl Process {
     fn start(player: &Player) -> Result<Self> {
         let mut command = player.program();
-        // Each refusal is a panic, whose backtrace would take longer than the run.
+        // Each rejection is a panic, whose backtrace would take longer than the run.
         command.env(SERVE, "1").env_remove("RUST_BACKTRACE").env_remove("LAB_BACKTRACE");
         command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
-        // A search would take the end by Ctrl-C for a failure.
+        // The search would mistake an exit by Ctrl-C for a failure.
         crate::platform::without_ctrl_c(&mut command);
         let mut child = command.spawn().context("cannot start the test binary")?;
         let mut output = BufReader::new(child.stderr.take().expect("the output is a pipe"));

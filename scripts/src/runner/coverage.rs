@@ -1,4 +1,4 @@
-//! `--coverage`: in what share of the runs each kind of fault and each situation happened.
+//! Formats `--coverage`: the percentage of runs in which each kind of fault and situation occurred.
 
 use std::collections::BTreeMap;
 
@@ -35,7 +35,7 @@ pub(crate) fn text(tests: &[Tally]) -> String {
     parts.join("\n")
 }
 
-/// Returns the row of a name. The share is that among the runs of the tests that look for it.
+/// Returns the row of a fault or situation. Its percentage counts only the tests that track it.
 fn row(name: &str, tests: &[(&Tally, u64)]) -> [String; 4] {
     let share = |tests: &[(&Tally, u64)]| {
         let happened: f64 = tests.iter().map(|&(_, runs)| runs as f64).sum();

@@ -1,8 +1,7 @@
-//! The variables that `cargo test` would give to a test.
+//! Finds the environment variables that `cargo test` would set for a test.
 //!
-//! They come from manifests, build scripts, the tables `[env]` of several files, and Cargo itself.
-//! So we ask Cargo: it runs each test binary through a runner, and this runner is our own program,
-//! which only prints its variables.
+//! They come from manifests, build scripts, the `[env]` tables of several files, and Cargo itself.
+//! So we register our own binary as Cargo's target runner, which only prints its environment.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;

@@ -1,4 +1,4 @@
-//! The output of Rust's test harness, for what the report does not have.
+//! Parses the output of Rust's test harness, for results that the tester's report lacks.
 
 use record::{FailureKind, Finding};
 

@@ -9,15 +9,13 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, bail};
 use same_file::Handle;
 
-/// The name of the lock file.
 const NAME: &str = ".lock";
 
 /// The lock of a batch on its folder.
 #[derive(Debug)]
 pub(crate) struct Lock {
     file: PathBuf,
-    /// The folders that were created for the lock file. The first folder contains the
-    /// file.
+    /// The folders that were created for the lock file, innermost first.
     made: Vec<PathBuf>,
     /// The open file. The lock lasts until the file is closed.
     _locked: File,
@@ -61,8 +59,7 @@ fn is_at(file: &File, path: &Path) -> bool {
 }
 
 impl Drop for Lock {
-    /// Removes the lock file. Also removes the folders that were created for this file,
-    /// if the folders are empty.
+    /// Removes the lock file, and the folders created for it if they are empty.
     fn drop(&mut self) {
         // A folder with logs or bundles is not empty, so it stays.
         let _ = std::fs::remove_file(&self.file);

@@ -1,4 +1,4 @@
-//! The folder of logs and bundles.
+//! Manages the output folder, which holds the logs and bundles of a batch.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -24,7 +24,7 @@ impl Folder {
         Folder { path }
     }
 
-    /// Returns the folder of this name inside, or the same folder.
+    /// Returns the subfolder with this name, or this folder for `None`.
     pub(crate) fn inner(&self, name: Option<String>) -> Self {
         Folder::new(name.map_or_else(|| self.path.clone(), |name| self.path.join(name)))
     }
@@ -46,9 +46,8 @@ impl Folder {
         std::path::absolute(&self.path).unwrap_or_else(|_| self.path.clone())
     }
 
-    /// Creates an empty log. dstest calls this before it repeats a failed run to get the
-    /// log. If this fails, there is no place for a log, so dstest does not repeat the
-    /// run. The error names the path.
+    /// Creates an empty log. dstest calls this before it replays a failed run, and skips the replay
+    /// if the log cannot be written. The error names the path.
     pub(crate) fn prepare(&self, log: &Path) -> Result<File> {
         let made = std::fs::create_dir_all(&self.path).and_then(|()| File::create(log));
         made.with_context(|| unwritable(log))

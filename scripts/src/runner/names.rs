@@ -1,4 +1,4 @@
-//! Finds the tests for the names that a user writes.
+//! Resolves the test names on a command line to tests.
 //!
 //! | argument | meaning |
 //! |---|---|
@@ -23,7 +23,6 @@ use super::workspace::Test;
 use handout::course::{COURSE, Entry, Lab, Part, USUAL_YEAR, leaf, split};
 use handout::edition::{Edition, OTHER, is_of_other_years};
 
-/// The number of names that the error for an unknown name suggests.
 const SUGGESTED: usize = 4;
 
 /// A shorter word is a tag, such as `2E` or `X`, and would match names only by chance.
@@ -48,7 +47,7 @@ impl Years {
         }
     }
 
-    /// Returns the year whose numbers the user's names have.
+    /// Returns the edition whose lab numbers the user means.
     fn of_names(self) -> &'static Edition {
         self.chosen.unwrap_or(Edition::until(USUAL_YEAR))
     }
@@ -64,13 +63,13 @@ impl Years {
     }
 }
 
-/// A test, and what the table of the course says about it.
+/// A test, with its metadata from `course.toml`.
 struct Known<'a> {
     test: &'a Test,
     lab: Option<&'static Lab>,
     /// A student's own test has no entry.
     entry: Option<&'static Entry>,
-    /// The word of its part in the repository.
+    /// The suffix of its part's test names in the repository.
     word: Option<&'static str>,
 }
 
@@ -93,7 +92,7 @@ impl<'a> Known<'a> {
         self.entry.map_or(self.test.name(), |entry| leaf(entry.name))
     }
 
-    /// Returns whether this is a test of a part, and no variant such as `figure_8_2025`.
+    /// Returns whether the test belongs to a part and is not a variant such as `figure_8_2025`.
     fn is_plain(&self) -> bool {
         self.word.is_some_and(|word| self.entry.is_none() || split(self.name()).1 == word)
     }
@@ -158,8 +157,8 @@ pub(crate) fn select(names: &[String], years: Years, tests: &[Test]) -> Result<V
     select_with(find, names, years, tests)
 }
 
-/// Like [`select`], but a name that matches nothing is a fragment, as with `go test -run`. This is
-/// for command lines: in a table of points, half a name must stay an error.
+/// Like [`select`], but falls back to substring matching, as `go test -run` does. This is for
+/// command lines: in a grading scheme, a partial name must remain an error.
 pub(crate) fn search(names: &[String], years: Years, tests: &[Test]) -> Result<Vec<Test>> {
     select_with(find_name_or_fragment, names, years, tests)
 }
@@ -185,8 +184,8 @@ fn select_with(
     Ok(selected)
 }
 
-/// Returns how to call a test among these: by its function, with its package if another test has
-/// the same name, and by its path if even that is not enough. All are pairs of package and path.
+/// Returns the shortest unambiguous name of a test: its function, qualified by its package or its
+/// module path if a test in `all` has the same name. Tests are given as (package, path).
 pub(crate) fn label<'a>(
     (package, path): (&str, &str),
     all: impl Iterator<Item = (&'a str, &'a str)>,
@@ -211,7 +210,7 @@ pub(crate) fn starts_processes(test: &Test) -> bool {
     Lab::of(&test.package).is_some_and(|lab| lab.real_time.contains(&test.last_word()))
 }
 
-/// Like [`starts_processes`], but also for the torture tests that a lab has of its own.
+/// Like [`starts_processes`], but includes such a lab's torture tests that are not simulated.
 pub(crate) fn is_always_real(test: &Test) -> bool {
     let has_processes = Lab::of(&test.package).is_some_and(|lab| !lab.real_time.is_empty());
     let is_simulated = test.name().starts_with(record::name::SIMULATED);

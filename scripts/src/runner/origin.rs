@@ -1,4 +1,4 @@
-//! Which runs the results of a test count, so that `dstest merge` counts no run twice.
+//! Merges the results of a test, and detects overlaps so that `dstest merge` counts no run twice.
 
 use std::collections::BTreeMap;
 
@@ -12,15 +12,16 @@ impl Tally {
     /// Adds the runs of another batch, and returns how many of them were here already. If one side
     /// has all runs of the other, it stays as it is.
     ///
-    /// A partial overlap is an error, because a mean cannot give a run back. So is a seed that
-    /// fails only on the smaller side: it ran with other code, and its failure must not vanish.
+    /// A partial overlap is an error, because runs cannot be subtracted from a mean. So is a seed
+    /// that fails only on the smaller side: it ran with different code, and its failure must not
+    /// vanish.
     pub(super) fn merge(&mut self, mut other: Tally, clock: Clock) -> Result<u64> {
         if other.runs > self.runs {
             std::mem::swap(self, &mut other);
         }
         let shared_batches = self.batches().shared(&other.batches());
         let shared_failures = self.failed_seeds().shared(&other.failed_seeds());
-        // In real time, a seed gives another run each time.
+        // In real time, a seed gives a different run each time.
         let shared_seeds = match clock {
             Clock::Virtual => self.seeds.shared(&other.seeds).max(shared_failures),
             Clock::Real => 0,
@@ -39,8 +40,8 @@ impl Tally {
         Ok(other.runs)
     }
 
-    /// Returns a number for each batch. The times of its processes tell a batch from all others,
-    /// also in the files of earlier versions.
+    /// Returns an id for each batch. It is a hash of the process times, which legacy files have
+    /// too.
     pub(super) fn batches(&self) -> Numbers {
         let Usage { real_s, user_s, system_s } = self.processes;
         let mix = |id: u64, seconds: f64| id.rotate_left(21) ^ (seconds * 1e9).round() as u64;
@@ -87,7 +88,7 @@ impl Numbers {
         self.0.iter().map(|(first, last)| u128::from(last - first) + 1).sum()
     }
 
-    /// Returns how many numbers both sets have.
+    /// Returns the size of the intersection.
     pub(super) fn shared(&self, other: &Numbers) -> u128 {
         let mut both = self.clone();
         both.extend(other);

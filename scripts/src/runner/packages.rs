@@ -1,5 +1,5 @@
-//! Chooses the packages to build. Their sources show which tests they have, and so whether a
-//! name is wrong, before anything is built.
+//! Chooses and builds the packages that contain the named tests. It scans their sources first, to
+//! report a wrong name before anything is built.
 
 use std::io::IsTerminal;
 

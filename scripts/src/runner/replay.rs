@@ -1,5 +1,4 @@
-//! Repeats a failed run to get a log with debug lines, and a bundle. Also makes the
-//! command with which the user can repeat the run.
+//! Replays a failed run to get its debug log and bundle, and formats the user's replay command.
 
 use std::path::{Path, PathBuf};
 
@@ -9,10 +8,10 @@ use super::results::Failed;
 use super::workspace::{Harness, Test, Workspace};
 use super::{Clock, Outcome, Purpose, Run, Runner, Seeds};
 
-/// Makes the command with which the user can repeat a run.
+/// Builds the commands with which the user can replay runs.
 #[derive(Debug)]
 pub(crate) struct Command {
-    /// What is the same for every run.
+    /// The settings that all runs share.
     shared: Replay,
 }
 
@@ -50,7 +49,7 @@ impl Command {
         self
     }
 
-    /// Returns what repeats one run.
+    /// Returns the replay command of one run.
     pub(crate) fn of(&self, test: &Test, seed: u64) -> Replay {
         let mut replay = self.shared.clone();
         replay.package.clone_from(&test.package);
@@ -100,8 +99,7 @@ pub(crate) fn again(
     Ok((outcome, warning))
 }
 
-/// Returns whether only the first of two runs has got as far as its report. Debug lines can make
-/// the second one too slow.
+/// Returns whether only the first run reached its report. Logging can make the replay time out.
 pub(crate) fn lacks_report(first: &Run, again: &Run) -> bool {
     first.measured.is_some() && again.measured.is_none() && again.failure.is_some()
 }

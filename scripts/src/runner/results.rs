@@ -68,7 +68,7 @@ pub(crate) struct Tally {
     pub(crate) virtual_s: Moments,
     /// Requests per run.
     pub(crate) rpcs: Moments,
-    /// Checks without a result.
+    /// The number of inconclusive checks.
     #[serde(default)]
     pub(crate) unknown: u64,
     /// In how many runs each kind of fault and each situation happened.
@@ -102,7 +102,7 @@ pub(crate) struct Failed {
     pub(crate) message: String,
     /// The panic's file, line and column.
     pub(crate) place: Option<String>,
-    /// The kind of the failure, and its witnesses. Files of earlier versions lack this.
+    /// The kind of the failure, and its evidence. Legacy files lack this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) finding: Option<Finding>,
     /// The hash of its trace, if the tester reported it.
@@ -141,7 +141,7 @@ impl Results {
         Results { format: FORMAT, clock, wall_s: 0.0, interrupted: false, tests }
     }
 
-    /// Returns a name that tells a test from the others.
+    /// Returns the shortest unambiguous name of a test.
     pub(crate) fn label(&self, tally: &Tally) -> String {
         let all = self.tests.iter().map(|tally| (&*tally.package, &*tally.test));
         super::names::label((&tally.package, &tally.test), all)
@@ -368,10 +368,10 @@ fn is_amount(figure: f64) -> bool {
     (0.0..=MAX_COUNT as f64).contains(&figure)
 }
 
-/// The kind of a failure: the message and the place in the source that all failures of
-/// this kind share. In the message, `#` replaces each number, because indexes, terms and
-/// server ids differ from run to run. `None` replaces `Some(#)`, because one run may
-/// print `None` where another run prints `Some(7)`. Votes differ in the same way.
+/// Identifies a kind of failure by its normalized message and its source location. In the message,
+/// `#` replaces each number, because indexes, terms and server ids differ from run to run. `None`
+/// replaces `Some(#)`, because one run may print `None` where another run prints `Some(7)`. Votes
+/// differ in the same way.
 pub(crate) type Signature = (String, Option<String>);
 
 impl Failed {
@@ -408,7 +408,7 @@ impl Failed {
         (message, self.place.clone())
     }
 
-    /// Returns the first line of the message, followed by the place.
+    /// Returns the first line of the message, followed by the source location.
     pub(crate) fn headline(&self) -> String {
         let message = self.message.lines().next().unwrap_or_default();
         match &self.place {
@@ -488,8 +488,7 @@ mod tests {
         assert!(joined.merge(real).is_err());
     }
 
-    /// Takes the text of a results file that has one test, replaces `part` with `other`,
-    /// and parses the text.
+    /// Parses a results file with one test, after replacing `part` with `other`.
     fn changed(part: &str, other: &str) -> Result<Results> {
         let text = results(vec![tally("a::x_2A", &[(1, "no leader")])]).to_json();
         assert!(text.contains(part), "{text}");

@@ -1,10 +1,8 @@
-//! Runs programs that contain code of strangers: limits what they use, and hides the
-//! files and the network of the machine from them.
+//! Runs untrusted code with resource limits, isolated from the host's files and network.
 //!
-//! The limits always apply. Some are limits of the system for each process (`setrlimit`).
-//! The others count for a program together with all processes that it starts; the caller
-//! checks them with [`Sandbox::excess`] while the program runs. The isolation needs
-//! bubblewrap (`bwrap`). `docs/sandbox.md` says what each of them prevents.
+//! The limits always apply. The OS enforces some for each process (`setrlimit`). The others cover a
+//! process with all its descendants; the caller polls them with [`Sandbox::excess`]. The isolation
+//! needs bubblewrap (`bwrap`). `docs/sandbox.md` says what each of them prevents.
 
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -21,14 +19,13 @@ use crate::platform::{self, Limit};
 /// The program that isolates other programs.
 const BUBBLEWRAP: &str = "bwrap";
 
-/// The number of bytes that stay of the start of a long output, and at least of its end.
+/// Truncated output keeps this many bytes of its start, and at least as many of its end.
 const KEPT: usize = 64 << 10;
 
-/// What happened to a program that something other than its sandbox has killed.
+/// The message for a process that was killed from outside the sandbox.
 const KILLED: &str = "was killed by the system, which may have run out of memory";
 
-/// The folders of the system that every program needs. Some systems do not have all of
-/// them.
+/// The system paths that every program needs. Some hosts lack some of them.
 const SYSTEM: [&str; 8] = [
     "/usr",
     "/bin",
@@ -40,7 +37,7 @@ const SYSTEM: [&str; 8] = [
     "/etc/ld.so.conf",
 ];
 
-/// What a program may use.
+/// The resource limits of a program.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
     /// CPU time in seconds.
@@ -69,7 +66,7 @@ pub(crate) struct Sandbox {
     pub(crate) isolation: Isolation,
     /// The id of the program's user and group, if they are not ours.
     pub(crate) user: Option<u32>,
-    /// Whether the program leaves the cores to those that run in real time.
+    /// Whether the program runs at low priority, so that real-time tests get the cores.
     pub(crate) is_patient: bool,
     /// The folders that the program may read, in addition to those of the system, each with the
     /// path at which an isolated program sees it.
@@ -120,7 +117,7 @@ impl Sandbox {
         self.isolation != Isolation::None
     }
 
-    /// Returns this sandbox, but the program may also change this file or folder.
+    /// Returns a copy of the sandbox in which `path` is writable too.
     pub(crate) fn allowing(&self, path: &Path) -> io::Result<Self> {
         self.user.map_or(Ok(()), |user| platform::give(path, user))?;
         let mut sandbox = self.clone();
@@ -206,8 +203,7 @@ impl Sandbox {
         }
     }
 
-    /// Returns the limit with which the system has ended a program. `status` is from
-    /// [`Sandbox::status`].
+    /// Describes the limit for which the OS killed a program. `status` is from [`Sandbox::status`].
     pub(crate) fn limit_of(&self, status: ExitStatus) -> Option<String> {
         let Limits { cpu, files, .. } = self.limits;
         Some(match platform::ended_by(status)? {
@@ -225,7 +221,7 @@ impl Sandbox {
     }
 }
 
-/// Returns whether a message says that the machine could not give a program what the limits allow.
+/// Returns whether a message shows that the host lacked resources that the limits allow.
 pub(crate) fn is_shortage(line: &str) -> bool {
     let texts = [
         KILLED,
@@ -237,7 +233,7 @@ pub(crate) fn is_shortage(line: &str) -> bool {
     texts.iter().any(|text| line.contains(text))
 }
 
-/// The output of a program, which may be of any length. Its middle is cut.
+/// Captures a program's output in bounded memory, by truncating its middle.
 #[derive(Debug)]
 pub(crate) struct Capture {
     kept: Arc<Mutex<Vec<u8>>>,
@@ -246,7 +242,7 @@ pub(crate) struct Capture {
 }
 
 impl Capture {
-    /// Takes both output streams of a command. Drop the command when it has started.
+    /// Redirects both output streams of a command. Drop the command after spawning it.
     pub(crate) fn of(command: &mut Command) -> io::Result<Self> {
         let (mut reader, writer) = io::pipe()?;
         command.stdout(writer.try_clone()?).stderr(writer);

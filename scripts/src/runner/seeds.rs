@@ -1,6 +1,6 @@
-//! The seeds of a process.
+//! Represents a range of seeds, and splits it among processes and shards.
 
-/// Consecutive seeds. After the largest possible seed comes seed 0.
+/// Consecutive seeds, wrapping around after `u64::MAX`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Seeds {
     /// The first seed.
@@ -15,8 +15,7 @@ impl Seeds {
         self.start.wrapping_add(offset)
     }
 
-    /// Returns the first `count` seeds, and the rest. If there are fewer seeds, the
-    /// rest is empty.
+    /// Returns up to `count` seeds from the start, and the rest.
     pub(crate) fn split(self, count: u64) -> (Seeds, Seeds) {
         let count = count.min(self.count);
         let rest = Seeds { start: self.at(count), count: self.count - count };

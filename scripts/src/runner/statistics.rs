@@ -1,4 +1,4 @@
-//! Figures of many runs: mean, deviation, and the interval of a failure rate.
+//! Computes statistics of runs: mean, standard deviation, and a failure rate's confidence interval.
 
 use serde::{Deserialize, Serialize};
 
@@ -26,8 +26,7 @@ struct Stored {
 impl From<Stored> for Moments {
     fn from(Stored { count, mean, std }: Stored) -> Self {
         match count {
-            // If there are no numbers, ignore mean and deviation, because they have no
-            // meaning.
+            // Without samples, the mean and the deviation are meaningless.
             0 => Moments::default(),
             _ => Moments { count, mean, squares: std * std * count as f64 },
         }

@@ -1,5 +1,4 @@
-//! Ends a batch early, because the user sent a signal or because of the batch's own
-//! options.
+//! Stops a batch of tests early, on a signal or for an option such as `--until-fail`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -37,8 +36,7 @@ impl Stop {
         self.interrupted.load(Ordering::SeqCst)
     }
 
-    /// Ends the batch. This happens, for example, after a failure with
-    /// `--until-fail`.
+    /// Ends the batch, for example after a failure with `--until-fail`.
     pub(crate) fn end_batch(&self) {
         self.ended.store(true, Ordering::SeqCst);
     }

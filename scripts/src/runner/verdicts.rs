@@ -1,6 +1,6 @@
-//! Judges the runs of a process.
+//! Decides which runs of a test process passed, from its report, exit status and output.
 //!
-//! The report knows the seeds, and the test's harness has the last word: a test may expect a
+//! The report has a line per seed, but the harness's result overrides it: a test may expect a
 //! panic, return an error after its last run, or not use the tester at all.
 
 use record::line::Line;
@@ -22,8 +22,7 @@ pub(super) struct Evidence<'a> {
 }
 
 impl Evidence<'_> {
-    /// Returns the runs up to the first failure, and whether the test
-    /// [is regular](super::Outcome::is_regular).
+    /// Returns the runs up to the first failure, and [`super::Outcome::is_batchable`].
     pub(super) fn runs(&self, lines: Vec<Result<Line, String>>) -> (Vec<Run>, bool) {
         let count = lines.len();
         let is_readable = lines.iter().all(Result::is_ok);
@@ -60,7 +59,7 @@ impl Evidence<'_> {
         runs
     }
 
-    /// Returns to which run a line belongs, if the report has had `known` runs before it.
+    /// Returns the index of a line's run. The earlier lines covered `known` runs.
     fn offset(&self, line: Option<&Line>, known: usize) -> usize {
         let seed =
             line.and_then(|line| u64::from_str_radix(line.seed.strip_prefix("0x")?, 16).ok());
@@ -98,14 +97,14 @@ impl Evidence<'_> {
         self.cause == Cause::Ended && self.ended.status.success()
     }
 
-    /// Returns whether `cargo test` would count the test as passed. Code that nobody trusts could
-    /// print such a result itself.
+    /// Returns whether `cargo test` would count the test as passed. Always false in a sandbox,
+    /// because untrusted code could print that result itself.
     fn has_passed(&self) -> bool {
         let agrees = self.test.harness != Harness::Libtest || libtest::passed(self.output);
         self.is_success() && agrees && self.runner.sandbox.is_none()
     }
 
-    /// Makes the first run a passed one.
+    /// Marks the first run as passed.
     fn pass(&self, runs: &mut Vec<Run>) {
         if runs.is_empty() {
             runs.push(self.run_at(0));
@@ -115,7 +114,7 @@ impl Evidence<'_> {
         runs[0].failure = None;
     }
 
-    /// Blames the run during which the process has ended. If all runs have lines, this is the last.
+    /// Marks the run in which the process ended as failed: the last one, if all were reported.
     fn fail(&self, runs: &mut Vec<Run>, has_all: bool) {
         let status = self.ended.status;
         let failure = match &self.cause {
@@ -151,8 +150,8 @@ fn because(kind: FailureKind, message: String) -> Failure {
     Failure { message, place: None, finding: Finding::new(kind) }
 }
 
-/// Corrects the kind of a failure that the machine has caused. The errors of the system reach us
-/// only as its own words, in a panic or in the last line of a process.
+/// Reclassifies a failure that the host caused. OS errors reach us only as text, in a panic message
+/// or in the last line of output.
 fn notice_shortage(failure: &mut Failure) {
     use FailureKind::{Assertion, Crashed, Exceeded, Panic};
     let line = failure.message.lines().next().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The labs of the workspace: their packages, their test binaries and their tests.
+//! Finds the labs of a Cargo workspace, builds their test binaries and lists their tests.
 //!
 //! dstest calls Cargo once per batch and then runs the test binaries directly. So a run
 //! does not wait for Cargo, and you can edit the sources while a batch is running.
@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::environment::{Environments, Variables};
 use crate::cargo::{self, output, parse};
 
-/// How the packages of the plain solutions begin.
+/// The prefix of the plain solutions' package names.
 pub(crate) const PLAIN: &str = "plain-";
 
 /// A lab: a package with a test binary of the same name. The package may have more test
@@ -32,14 +32,13 @@ pub(crate) struct Lab {
     id: String,
     /// The package's folder, in which the tests run.
     pub(crate) folder: PathBuf,
-    /// The top of its workspace.
+    /// The root of its workspace.
     root: PathBuf,
     /// Its folder, and those of the packages that it needs, except the kit's.
     pub(crate) code: Vec<PathBuf>,
     /// The names of the package's test binaries.
     binaries: Vec<String>,
-    /// Whether all its tests count, also those in its library and its programs. For a lab they
-    /// do not.
+    /// Whether the unit tests of its library and binaries count too. For a lab they do not.
     is_whole: bool,
     /// The targets with `harness = false`: their tables in the manifest, and their names.
     own_harnesses: Vec<(&'static str, String)>,
@@ -64,7 +63,7 @@ pub(crate) struct Test {
     pub(crate) is_ignored: bool,
     /// The variables that Cargo sets, if we have asked for them.
     pub(crate) variables: Variables,
-    /// The code in the binary.
+    /// The hashes of the sources from which the binary was built.
     pub(crate) code: Code,
 }
 
@@ -124,9 +123,8 @@ pub(crate) struct Workspace {
     pub(crate) release: bool,
     /// Cargo's options that choose features.
     pub(crate) features: Vec<String>,
-    /// The target folder, if it is not the one that Cargo chooses. bughunt sets this
-    /// folder. If it is set, the compiler's messages do not go to the standard error,
-    /// because bughunt itself reports a planted bug that does not compile.
+    /// Overrides Cargo's target folder. It also silences the compiler, because bughunt, which sets
+    /// it, reports a seeded bug that does not compile.
     pub(crate) target: Option<PathBuf>,
 }
 
@@ -185,7 +183,8 @@ impl Target {
         tables.find(|table| self.kind.iter().any(|kind| kind == table)).unwrap_or("lib")
     }
 
-    /// Returns whether this manifest gives the target `harness = false`. Cargo does not tell.
+    /// Returns whether the manifest sets `harness = false` for the target. Cargo's metadata omits
+    /// it.
     fn has_own_harness(&self, manifest: &Value) -> bool {
         let is_own = |target: &Value| target["harness"] == false;
         match &manifest[self.table()] {
@@ -206,7 +205,7 @@ struct Artifact {
 
 #[derive(Deserialize)]
 struct Profile {
-    /// Whether the program is built to run tests.
+    /// Whether the artifact is a test binary.
     test: bool,
 }
 
@@ -334,8 +333,8 @@ impl Workspace {
         self.tests_with(labs, Environments::default)
     }
 
-    /// Does the same, but the tests get the variables that `ask` returns after the build. Some
-    /// binaries cannot even start without them.
+    /// Like [`Self::tests`], but the tests get the variables that `ask` returns after the build.
+    /// Some binaries cannot even start without them.
     pub(super) fn tests_with(
         &self,
         labs: &[Lab],
@@ -352,10 +351,10 @@ impl Workspace {
         let mut is_stale = own.is_some() && has_missed(labs, &programs);
         if is_stale {
             programs = self.programs(labs)?;
-            // This check also notes the hashes of the new build, for the next restored backup.
+            // This check also records the new build's hashes, to detect the next restored backup.
             is_stale = has_missed(labs, &programs);
         }
-        // After a save during the build, nobody knows what the compiler has read.
+        // If a file changed during the build, we cannot know which version was compiled.
         let codes = if !is_stale && look() == before { before } else { Vec::new() };
         let environments = ask();
         let mut tests = Vec::new();
@@ -434,7 +433,7 @@ impl Workspace {
     }
 }
 
-/// Returns whether Cargo has missed a change. Checks all programs, so the next build has each one.
+/// Returns whether Cargo missed a source change. Checks every binary, so one rebuild fixes all.
 fn has_missed(labs: &[Lab], programs: &[(usize, Target, PathBuf)]) -> bool {
     let mut missed = Vec::new();
     for (at, _, binary) in programs {

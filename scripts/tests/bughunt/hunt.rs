@@ -1,4 +1,4 @@
-//! The hunt and its table.
+//! Tests bughunt's default mode, which runs the tests on each seeded bug and writes a table.
 
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! `--check` and `--refresh`.
+//! Tests how `bughunt --check` validates patches and `--refresh` rebases them.
 
 use crate::support::Sandbox;
 use crate::{SLOW, TWO_LEADERS, VOTES_TWICE};

@@ -1,4 +1,4 @@
-//! `--play` and `--reveal`.
+//! Tests `bughunt --play`, which hides a bug in a copy of the workspace, and `--reveal`.
 
 use crate::support::{Sandbox, entries};
 use crate::{SLOW, TWO_LEADERS, VOTES_TWICE};

@@ -21,8 +21,7 @@ pub fn heartbeats() -> u64 {
 }
 ";
 
-/// The lab's tests. These tests do not use the tester, so each process makes only one
-/// run.
+/// The lab's tests. They do not use the tester, so each process makes only one run.
 const TESTS: &str = "\
 fn seed() -> u64 {
     let seed = std::env::var(\"LAB_SEED\").unwrap();

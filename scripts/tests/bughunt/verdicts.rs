@@ -1,4 +1,4 @@
-//! The patches that are not bugs.
+//! Tests how bughunt checks the outcome that a patch declares with `Expect:`.
 
 use crate::TWO_LEADERS;
 use crate::support::Sandbox;
@@ -113,7 +113,7 @@ fn the_check_lists_the_rules_without_a_bug_that_is_caught() {
     assert_eq!(sandbox.run(2, "--check").stderr, error);
 }
 
-/// Code whose report has the place of bug `a`, unless there is a leak. Bug `b` fails no test.
+/// Code whose report locates bug `a`, unless there is a leak. Bug `b` fails no test.
 const LEAK_HIDES: &str = r#"let breaks = |bug| std::env::var("SPLIT").unwrap().split(',').any(|it| it == bug);
     assert!(!breaks("a") || breaks("leak"), "S1 votes twice");
     breaks("a") || breaks("b") && breaks("mild") && false"#;
@@ -148,7 +148,7 @@ fn reports_are_counted_and_may_not_lose_a_fact() {
 
 const HANGS: &str = "loop { std::thread::park(); }";
 
-/// Code that fails as a broken rule does, unless the views are off.
+/// Code that reports a violated invariant, unless `LAB_VIEWS` disables these checks.
 const SEEN_BY_VIEW: &str = r##"if std::env::var("LAB_VIEWS").is_err() {
         let line = r#"{"test":"a","seed":"0x1","verdict":"failed","virtual_s":1,"cpu_s":1,"rpcs":1,"hash":"0x1","panic":"a","finding":{"kind":"broken_rule"}}"#;
         std::fs::write(std::env::var("LAB_REPORT").unwrap(), format!("{line}\n")).unwrap();

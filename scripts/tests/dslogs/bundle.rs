@@ -1,4 +1,4 @@
-//! Bundles of failed runs, and `--command`, which follows one entry.
+//! Tests dslogs on bundles of failed runs, and `--command`, which follows one log entry.
 
 use std::path::Path;
 

@@ -1,5 +1,4 @@
-//! Checks the table of trace events in `docs/bundle.md` against the declarations of
-//! the crates.
+//! Checks the table of trace events in `docs/bundle.md` against the crates' declarations.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,4 +1,4 @@
-//! The bundles that releases wrote still open, and nothing in them is lost.
+//! Checks that dslogs reads the bundles of earlier releases without losing anything.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! Tests of logs as people save them.
+//! Tests dslogs on logs that shells and CI systems saved: UTF-16, colour codes and line prefixes.
 
 use std::io::{Seek, Write};
 

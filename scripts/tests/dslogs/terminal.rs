@@ -1,4 +1,4 @@
-//! What a terminal gets.
+//! Tests the output of dslogs on a terminal.
 
 #![cfg(unix)]
 
@@ -8,8 +8,7 @@ use std::os::fd::{FromRawFd, OwnedFd};
 
 use crate::{dslogs, shown, text};
 
-/// Opens a terminal of this width. Returns the side of the user and the side of the
-/// programs.
+/// Opens a pseudo-terminal of this width. Returns the user's side and the program's side.
 fn terminal(columns: u16) -> (File, OwnedFd) {
     let (mut user, mut program) = (-1, -1);
     let (name, modes) = (std::ptr::null_mut(), std::ptr::null_mut());

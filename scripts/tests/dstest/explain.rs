@@ -1,4 +1,4 @@
-//! `lab explain`, on a package that only pretends to be a lab.
+//! Tests `lab explain` on a fake lab.
 
 use crate::compare::assert_has_fields;
 use crate::support::{ChildOutput, Sandbox};
@@ -44,7 +44,7 @@ fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
     assert!(sandbox.path("aborted").exists() && sandbox.path("hung").exists());
     let figures = sandbox.json("out.json");
     assert_eq!([&figures["original"]["rpcs"], &figures["shortest"]["rpcs"]], [500, 7]);
-    // Only the programs of users read this file.
+    // Only users' own tools read this file.
     for stored in [
         include_str!("../releases/5b7197e4/explain.json"),
         include_str!("../releases/edfd5597/explain.json"),

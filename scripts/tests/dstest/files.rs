@@ -1,5 +1,4 @@
-//! Tests of the files that dstest writes or merges, and of files that it cannot
-//! write.
+//! Tests the files that dstest writes or merges, and its handling of write errors.
 
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;

@@ -1,5 +1,4 @@
-//! Checks how dstest finds tests by their names, and which names and options it
-//! rejects.
+//! Checks how dstest finds tests by name, and which names and options it rejects.
 
 use crate::support::{ChildOutput, Sandbox};
 

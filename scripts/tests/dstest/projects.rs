@@ -1,4 +1,4 @@
-//! dstest agrees with `cargo test` on a project that is not a lab.
+//! Checks that dstest agrees with `cargo test` on a project that is not a lab.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! The results and reports that releases wrote still open, and nothing in them is lost.
+//! Checks that dstest reads the results and reports of earlier releases without losing anything.
 
 use serde_json::Value;
 

@@ -1,4 +1,4 @@
-//! Checks on which workspace dstest and the other programs work.
+//! Checks which workspace dstest and the other tools choose.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ fn run(command: &mut Command) -> ChildOutput {
     ChildOutput::new(command.output().unwrap())
 }
 
-/// Returns the top folder of the bad tests.
+/// Returns the root of the package whose tests fail on purpose.
 fn top() -> PathBuf {
     bad_lab().parent().unwrap().canonicalize().unwrap()
 }

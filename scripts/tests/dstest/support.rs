@@ -77,8 +77,7 @@ impl Sandbox {
         self.folder.path().join(name)
     }
 
-    /// Returns the command dstest, without the variables that the user's shell may have
-    /// set.
+    /// Returns a dstest command, without the variables that the user's shell may have set.
     fn command(&self) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_dstest"));
         command.current_dir(&self.folder);
@@ -155,8 +154,7 @@ impl ChildOutput {
         }
     }
 
-    /// Checks the exit status, and checks that the standard output contains each of these
-    /// parts.
+    /// Checks the exit status, and that the standard output contains each of `parts`.
     #[track_caller]
     pub(crate) fn assert(&self, status: i32, parts: &[&str]) {
         assert_eq!(self.status, Some(status), "{self:#?}");

@@ -1,4 +1,4 @@
-//! Compares a stored JSON file with one of today.
+//! Compares a JSON file from an earlier release with the current output.
 
 #![allow(dead_code, reason = "each test program uses a part")]
 

@@ -1,4 +1,4 @@
-//! The calls and the other events of a trace.
+//! Extracts the RPCs and other events from a trace, for all export formats.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead};
@@ -20,7 +20,7 @@ const LEFT_OUT: [&str; 10] = [
     "cleanup",
 ];
 
-/// A part of a run.
+/// The part of a trace that is exported.
 #[derive(Debug, Default)]
 pub(crate) struct Excerpt {
     /// The steps in the order of time.
@@ -29,14 +29,13 @@ pub(crate) struct Excerpt {
     pub(crate) calls: BTreeMap<u64, Call>,
 }
 
-/// Something that happens at one moment, in a server, a client or the test.
+/// An event in a server, a client or the test.
 #[derive(Debug)]
 pub(crate) struct Moment {
     /// The time in nanoseconds.
     pub(crate) t: u64,
     /// Where it happens: `S1` for a server, otherwise the name of a thread.
     pub(crate) host: String,
-    /// What happens.
     pub(crate) what: What,
 }
 
@@ -58,7 +57,7 @@ pub(crate) enum What {
 /// A call, with the names of its hosts.
 #[derive(Debug)]
 pub(crate) struct Call {
-    /// What the trace says about it.
+    /// The call as the trace records it.
     pub(crate) facts: trace::Call,
     /// The host of the caller.
     pub(crate) from: String,
@@ -75,7 +74,7 @@ impl Call {
         if self.facts.method.is_empty() { "call" } else { &self.facts.method }
     }
 
-    /// From the sending to the end, or to the latest known time of an unfinished call.
+    /// Returns the send time and the end time, or the last known time of an unfinished call.
     pub(crate) fn times(&self) -> [u64; 2] {
         let handled = self.handled.map(|[_, last]| last);
         [self.facts.sent, self.facts.ended.or(handled).unwrap_or(self.facts.sent)]
@@ -118,7 +117,7 @@ impl Excerpt {
         Ok(run)
     }
 
-    /// Takes over what an event has added to a call. Returns its step, if it is one.
+    /// Updates a call after one of its events. Returns the step to export, if any.
     fn update(&mut self, facts: &trace::Call, stage: Stage, event: &Event) -> Option<What> {
         let number = facts.number;
         if stage == Stage::Sent {

@@ -1,4 +1,4 @@
-//! Spans in the JSON of the OpenTelemetry protocol (OTLP).
+//! Exports a trace as spans in the JSON encoding of the OpenTelemetry protocol (OTLP).
 //!
 //! The run is one trace. Its root span has a child for each call, and the call has a
 //! child for the work of the server. Other events belong to the root span.
@@ -19,12 +19,10 @@ use crate::dslogs::bundle::Bundle;
 /// no span may have the id 0.
 const ROOT: u64 = 1;
 
-/// The kinds of spans in the protocol.
 const INTERNAL: u32 = 1;
 const SERVER: u32 = 2;
 const CLIENT: u32 = 3;
 
-/// The code of an error in the protocol.
 const ERROR: u32 = 2;
 
 /// Writes a run as one request of the protocol.
@@ -43,7 +41,7 @@ pub(super) fn write(bundle: &Bundle, run: &Excerpt, out: &mut impl Write) -> io:
     writeln!(out)
 }
 
-/// What all spans share.
+/// The data that all spans share.
 struct Trace {
     /// 32 hexadecimal digits.
     id: String,

@@ -1,4 +1,4 @@
-//! A trace for Perfetto.
+//! Exports a trace in Perfetto's protobuf format.
 //!
 //! Each host has a track for its events. Calls that overlap need tracks of their own,
 //! because slices on one track must nest. Arrows lead from a call to its handler.
@@ -109,7 +109,7 @@ impl Tracks {
     }
 }
 
-/// A packet of the only sequence.
+/// Returns an empty packet. All packets belong to one sequence.
 fn packet() -> TracePacket {
     TracePacket { trusted_packet_sequence_id: Some(1), ..TracePacket::default() }
 }

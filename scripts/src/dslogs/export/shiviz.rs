@@ -55,14 +55,14 @@ pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
             _ => {}
         }
         let seconds = step.t as f64 / 1e9;
-        // All these characters end a line in an expression of JavaScript.
+        // JavaScript's regular expressions treat all these characters as line ends.
         let text = text.replace(['\n', '\r', '\u{2028}', '\u{2029}'], " ");
         writeln!(out, "{seconds:.6} {}\n{} {}", text.trim_end(), step.host, json!(clock))?;
     }
     Ok(())
 }
 
-/// Adds the knowledge that a message carries.
+/// Merges a message's vector clock into the receiver's.
 fn merge(clock: &mut Clock, message: Option<Clock>) {
     for (host, events) in message.into_iter().flatten() {
         let known = clock.entry(host).or_default();

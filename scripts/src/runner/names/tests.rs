@@ -1,3 +1,5 @@
+//! Tests how names on the command line select tests.
+
 use anyhow::Result;
 
 use super::*;

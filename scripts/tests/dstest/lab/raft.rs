@@ -54,8 +54,7 @@ fn report(test: &str, seed: u64, verdict: &Verdict) {
         Ok(()) => ("passed", "null".to_owned(), "null"),
         Err(message) => ("failed", format!("{message:?}"), "\"raft.rs:1:2\""),
     };
-    // The hash of this test's trace depends on the process, so the second run gets
-    // another hash.
+    // This test's trace hash depends on the process, so its replay gets a different hash.
     let hash = if test == "depends_on_more_2C" { std::process::id() } else { 0 };
     let unknown = u8::from(test == "gives_up_2026");
     let clock = if test == "insists_on_real_time" { ",\"clock\":\"real\"" } else { "" };

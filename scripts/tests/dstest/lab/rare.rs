@@ -1,4 +1,4 @@
-//! Tests for `lab explain`. They do not use the tester, so they build in a second.
+//! Fakes failing tests for `lab explain`. They do not use the tester, so they build in a second.
 
 use std::env::var;
 
@@ -31,8 +31,8 @@ fn report(fields: &str, test: &str, rpcs: u64, hash: u32) {
     panic!();
 }
 
-/// Fails with 500 calls. Of the tries after that, the first aborts, the second hangs, and the
-/// others fail with 7 calls.
+/// Fails with 500 calls. The next trial aborts, the one after hangs, and the rest fail with 7
+/// calls.
 #[test]
 fn shrinks() {
     let edits = var("LAB_EDITS").unwrap();
@@ -48,7 +48,7 @@ fn shrinks() {
     fail("shrinks", 7, 2);
 }
 
-/// A get is wrong. With fewer clients the history is wrong, and other tries fail in another way.
+/// A get is wrong. With fewer clients the history is wrong, and other trials fail differently.
 #[test]
 fn wrong_get() {
     let edits = var("LAB_EDITS").unwrap();
@@ -110,7 +110,7 @@ fn endless() {
     fail("endless", 500, 1);
 }
 
-/// As on a busy machine, the run and its story take longer than two seconds together.
+/// As on a busy machine, the run and its replay together take more than two seconds.
 #[test]
 fn busy() {
     let millis = if var("LAB_BUNDLE").is_ok() { 2000 } else { 200 };
@@ -128,7 +128,7 @@ fn one_bundle() {
     report(r#""finding":{"kind":"broken_rule","breach":{"rule":"b:1"}}"#, "one_bundle", 500, 1);
 }
 
-/// Fails with a report. With a bundle, it hangs in its draft.
+/// Fails with a report. When asked for a bundle, hangs while it holds the draft folder.
 #[test]
 fn slow_replay() {
     if let Ok(folder) = var("LAB_BUNDLE") {
