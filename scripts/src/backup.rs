@@ -12,40 +12,40 @@ use crate::files::{self, cannot};
 
 /// Returns the names (of tests or students) whose data the old text has and the new text lacks, or
 /// `None` if the old text has a different format.
-pub(crate) type Losses = fn(old: &str, new: &str) -> Option<Vec<String>>;
+pub(crate) type LossFn = fn(old: &str, new: &str) -> Option<Vec<String>>;
 
 /// Writes the results of one command, which may save a file many times. Only the final contents
 /// show what is lost, so needless backups are removed on drop. After a crash, they all remain.
 pub(crate) struct Writer {
-    put: fn(&Path, &[u8]) -> Result<()>,
-    keeps_copies: bool,
+    write_file: fn(&Path, &[u8]) -> Result<()>,
+    keeps_backups: bool,
     /// The last contents written to each file, to detect a user's edit between two saves.
-    written: BTreeMap<PathBuf, Vec<u8>>,
+    last_written: BTreeMap<PathBuf, Vec<u8>>,
     backups: Vec<Backup>,
 }
 
 struct Backup {
     path: PathBuf,
     copy: PathBuf,
-    losses: Losses,
+    losses: LossFn,
 }
 
 impl Writer {
-    pub(crate) fn new(put: fn(&Path, &[u8]) -> Result<()>, keeps_copies: bool) -> Self {
-        Writer { put, keeps_copies, written: BTreeMap::new(), backups: Vec::new() }
+    pub(crate) fn new(write_file: fn(&Path, &[u8]) -> Result<()>, keeps_backups: bool) -> Self {
+        Writer { write_file, keeps_backups, last_written: BTreeMap::new(), backups: Vec::new() }
     }
 
-    pub(crate) fn write(&mut self, path: &Path, contents: Vec<u8>, losses: Losses) -> Result<()> {
+    pub(crate) fn write(&mut self, path: &Path, contents: Vec<u8>, losses: LossFn) -> Result<()> {
         self.back_up(path, &contents, losses)?;
-        (self.put)(path, &contents)?;
-        self.written.insert(path.to_owned(), contents);
+        (self.write_file)(path, &contents)?;
+        self.last_written.insert(path.to_owned(), contents);
         Ok(())
     }
 
     /// Removes an outdated file, after backing it up.
     #[cfg(feature = "grade")]
-    pub(crate) fn retire(&mut self, path: &Path) -> Result<()> {
-        if !files::is_ordinary(path) {
+    pub(crate) fn remove(&mut self, path: &Path) -> Result<()> {
+        if !files::is_regular_file(path) {
             return Ok(());
         }
         self.back_up(path, &[], |_, _| None)?;
@@ -53,12 +53,12 @@ impl Writer {
     }
 
     /// Copies a file to `FILE.~N~`, as `cp --backup=numbered` does.
-    fn back_up(&mut self, path: &Path, new: &[u8], losses: Losses) -> Result<()> {
-        if !self.keeps_copies || !files::is_ordinary(path) {
+    fn back_up(&mut self, path: &Path, new: &[u8], losses: LossFn) -> Result<()> {
+        if !self.keeps_backups || !files::is_regular_file(path) {
             return Ok(());
         }
         let old = fs::read(path).with_context(|| cannot("read", path))?;
-        if old.is_empty() || old == new || self.written.get(path) == Some(&old) {
+        if old.is_empty() || old == new || self.last_written.get(path) == Some(&old) {
             return Ok(());
         }
         let mut names = (1u64..).map(|number| {
@@ -109,7 +109,7 @@ mod tests {
     fn an_edit_between_two_saves_is_kept() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("grades");
-        let mut writer = Writer::new(files::put, true);
+        let mut writer = Writer::new(files::write_bytes, true);
         writer.write(&path, "first".into(), |_, _| None).unwrap();
         writer.write(&path, "second".into(), |_, _| None).unwrap();
         fs::write(&path, "edited").unwrap();

@@ -11,12 +11,11 @@ use serde::de::DeserializeOwned;
 
 /// The prefixes of the variables that `cargo run` sets for this package. A shell lacks them, so
 /// passing them on would rerun every build script that watches one.
-const OF_CARGO_RUN: [&str; 2] = ["CARGO_MANIFEST_", "CARGO_PKG_"];
+const ENV_PREFIXES: [&str; 2] = ["CARGO_MANIFEST_", "CARGO_PKG_"];
 
 /// The folders in which Cargo builds a workspace.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Folders {
-    /// The target folder.
+pub(crate) struct BuildDirs {
     pub(crate) target_directory: PathBuf,
     /// The folder with the test binaries. Before Rust 1.91 this is always the target folder.
     pub(crate) build_directory: Option<PathBuf>,
@@ -27,14 +26,14 @@ pub(crate) fn command(subcommand: &str) -> Command {
     // If Cargo started this program, the variable CARGO has the path of that Cargo.
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| OsString::from("cargo"));
     let mut command = Command::new(cargo);
-    hide_own_package(command.arg(subcommand));
+    remove_package_vars(command.arg(subcommand));
     command
 }
 
 /// Removes the variables that `cargo run` sets for this package.
-pub(crate) fn hide_own_package(command: &mut Command) {
+pub(crate) fn remove_package_vars(command: &mut Command) {
     for (name, _) in std::env::vars_os() {
-        if OF_CARGO_RUN.iter().any(|start| name.as_encoded_bytes().starts_with(start.as_bytes())) {
+        if ENV_PREFIXES.iter().any(|start| name.as_encoded_bytes().starts_with(start.as_bytes())) {
             command.env_remove(name);
         }
     }
@@ -50,14 +49,14 @@ pub(crate) fn build_in(command: &mut Command, target: &Path) {
 }
 
 /// Returns the folders that Cargo chooses for the workspace in a folder.
-pub(crate) fn folders(root: &Path) -> Result<Folders> {
+pub(crate) fn folders(root: &Path) -> Result<BuildDirs> {
     let mut command = command("metadata");
     command.args(["--no-deps", "--format-version", "1", "--manifest-path"]);
     parse(&output(command.arg(root.join("Cargo.toml")), false)?)
 }
 
 /// Returns the `Cargo.toml` of the workspace around the current folder.
-pub(crate) fn locate() -> Result<PathBuf> {
+pub(crate) fn locate_manifest() -> Result<PathBuf> {
     let mut command = command("locate-project");
     command.args(["--workspace", "--message-format=plain", "--color=never"]);
     Ok(output(&mut command, true)?.trim_end_matches('\n').into())

@@ -11,9 +11,9 @@ use anyhow::{Context, Result, bail};
 use handout::course::FOLDERS_OF_YEARS;
 
 use crate::files::cannot;
-use crate::runner::workspace::PLAIN;
-pub(crate) use cases::{Case, Cases, Fact, Term, Times};
-pub(crate) use header::{Bug, Expect, Filter, Kind, Label, Split};
+use crate::runner::workspace::PLAIN_PREFIX;
+pub(crate) use cases::{Case, Cases, Fact, Occurrences, Pattern};
+pub(crate) use header::{Bug, Expectation, Filter, Kind, Label, Split};
 
 /// The folder of the catalogue in the workspace.
 pub(crate) const FOLDER: &str = "course/bugs";
@@ -21,7 +21,7 @@ pub(crate) const FOLDER: &str = "course/bugs";
 /// All files and folders of a workspace that describe the bugs.
 pub(crate) const SPOILERS: [&str; 2] = [FOLDER, "docs/bugs.md"];
 
-const SUGGESTED: usize = 3;
+const MAX_SUGGESTIONS: usize = 3;
 
 /// A patch of the catalogue.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,14 +32,14 @@ pub(crate) struct Patch {
     /// The text of the patch, with its header.
     pub(crate) text: String,
     /// The expected outcome of the tests.
-    pub(crate) expect: Expect,
+    pub(crate) expect: Expectation,
 }
 
 impl Patch {
     /// Reads a patch: its header, an empty line and a diff of the sources of solutions.
     fn parse(folder: &str, path: &Path, text: String) -> Result<Self> {
         let name = format!("{folder}/{}", path.file_stem().unwrap_or_default().to_string_lossy());
-        let expect = Expect::parse(&name, &text)?;
+        let expect = Expectation::parse(&name, &text)?;
         let patch = Patch { name, path: path.to_owned(), text, expect };
         check_files(patch.bug(), patch.text.split_once("\n\n").map_or("", |(_, diff)| diff))?;
         Ok(patch)
@@ -47,14 +47,14 @@ impl Patch {
 
     /// Returns the seeded bug, if the patch is one.
     pub(crate) fn bug(&self) -> Option<&Bug> {
-        if let Expect::Caught(bug) = &self.expect { Some(bug) } else { None }
+        if let Expectation::Caught(bug) = &self.expect { Some(bug) } else { None }
     }
 
     /// Returns the test binary and the report cases, if the header has `Facts:` lines.
     pub(crate) fn cases(&self) -> Option<(&str, &Cases)> {
         match &self.expect {
-            Expect::AsLabelled { tests, cases: Some(cases), .. } => {
-                Some((&tests[0].program, cases))
+            Expectation::AsLabelled { tests, cases: Some(cases), .. } => {
+                Some((&tests[0].binary, cases))
             }
             _ => None,
         }
@@ -83,7 +83,7 @@ fn check_files(bug: Option<&Bug>, diff: &str) -> Result<()> {
         if bug.is_none() {
             return files.starts_with("a/course/plain/") && files.contains("/src/");
         }
-        if let Some(lab) = package.strip_prefix(PLAIN) {
+        if let Some(lab) = package.strip_prefix(PLAIN_PREFIX) {
             return files.starts_with(&format!("a/course/plain/{lab}/src/"));
         }
         files.split_once(&sources).is_some_and(|(folder, _)| {
@@ -141,21 +141,21 @@ pub(crate) fn select(patches: &[Patch], names: &[String]) -> Result<Vec<Patch>> 
         [patch.folder(), &*patch.name, short].contains(&name)
     };
     if let Some(unknown) = names.iter().find(|name| !patches.iter().any(|patch| is(patch, name))) {
-        bail!("no bug is called `{unknown}`; {}", nearest(patches, unknown));
+        bail!("no bug is called `{unknown}`; {}", suggest_names(patches, unknown));
     }
     let chosen = |patch: &&Patch| names.is_empty() || names.iter().any(|name| is(patch, name));
     Ok(patches.iter().filter(chosen).cloned().collect())
 }
 
 /// Returns the names that look most like an unknown name.
-fn nearest(patches: &[Patch], unknown: &str) -> String {
+fn suggest_names(patches: &[Patch], unknown: &str) -> String {
     let mut names: Vec<&str> = patches.iter().flat_map(|it| [it.folder(), &*it.name]).collect();
     names.sort_by_key(|name| {
         let short = name.rsplit('/').next().unwrap_or(name);
         strsim::damerau_levenshtein(name, unknown).min(strsim::damerau_levenshtein(short, unknown))
     });
     names.dedup();
-    names.truncate(SUGGESTED);
+    names.truncate(MAX_SUGGESTIONS);
     format!("the nearest names: {}", names.join(", "))
 }
 
@@ -252,7 +252,7 @@ mod tests {
     fn names_select_packages_and_single_bugs() {
         let patch = |name: &str| {
             let text = format!("{HEADER}\n\n{DIFF}");
-            let expect = Expect::parse(name, &text).unwrap();
+            let expect = Expectation::parse(name, &text).unwrap();
             Patch { name: name.to_owned(), path: PathBuf::new(), text, expect }
         };
         let patches = ["kvraft/stale", "raft/forgets-vote", "raft/slow"].map(patch);

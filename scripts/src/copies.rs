@@ -13,23 +13,25 @@ use handout::git;
 /// The subfolders that Cargo needs to reuse a finished build. They are in the folder of a
 /// build profile, such as `target/debug`. Programs and the state of incremental builds
 /// are not copied, because they are large.
-const BUILT: [&str; 3] = [".fingerprint", "build", "deps"];
+const ARTIFACT_FOLDERS: [&str; 3] = [".fingerprint", "build", "deps"];
 
 /// The extensions of libraries in `deps`, and of Cargo's dependency files (`d`).
-const LIBRARIES: [&str; 4] = ["rlib", "rmeta", std::env::consts::DLL_EXTENSION, "d"];
+const LIBRARY_EXTENSIONS: [&str; 4] = ["rlib", "rmeta", std::env::consts::DLL_EXTENSION, "d"];
 
 /// Copies the libraries that Cargo has built for a workspace to a copy of the workspace.
-pub(crate) fn seed(original: &Workspace, copy: &Workspace) -> Result<()> {
-    let ((original, from), (copy, to)) = (folders(original)?, folders(copy)?);
-    for part in BUILT {
+pub(crate) fn copy_build_cache(original: &Workspace, copy: &Workspace) -> Result<()> {
+    let ((original, from), (copy, to)) =
+        (root_and_debug_folder(original)?, root_and_debug_folder(copy)?);
+    for part in ARTIFACT_FOLDERS {
         let (from, to) = (from.join(part), to.join(part));
-        copy_built(&from, &to, part == "deps").with_context(|| uncopied(&from, &to))?;
+        copy_artifacts(&from, &to, part == "deps").with_context(|| cannot_copy(&from, &to))?;
     }
-    adopt(&to.join("build"), &original, &copy).with_context(|| uncopied(&from, &to))
+    relocate_build_outputs(&to.join("build"), &original, &copy)
+        .with_context(|| cannot_copy(&from, &to))
 }
 
 /// Returns the top folder of a workspace, and the folder of its debug builds.
-fn folders(workspace: &Workspace) -> Result<(PathBuf, PathBuf)> {
+fn root_and_debug_folder(workspace: &Workspace) -> Result<(PathBuf, PathBuf)> {
     let metadata = workspace.metadata()?;
     let target = workspace.target.as_ref().unwrap_or(&metadata.target_directory);
     Ok((metadata.workspace_root, target.join("debug")))
@@ -38,7 +40,7 @@ fn folders(workspace: &Workspace) -> Result<(PathBuf, PathBuf)> {
 /// Marks what was built for the workspace at `original` as built for its copy. The build
 /// script of `printing` would otherwise make Cargo build the simulator again in each copy.
 /// `builds` is the folder with the outputs of build scripts.
-fn adopt(builds: &Path, original: &Path, copy: &Path) -> io::Result<()> {
+fn relocate_build_outputs(builds: &Path, original: &Path, copy: &Path) -> io::Result<()> {
     let [old, new] = [original, copy].map(|root| format!("rerun-if-changed={}/", root.display()));
     for entry in fs::read_dir(builds).into_iter().flatten() {
         let path = entry?.path().join("output");
@@ -64,11 +66,11 @@ pub(crate) fn copy_files(root: &Path, to: &Path) -> Result<()> {
 pub(crate) fn copy_file(from: &Path, to: &Path) -> Result<()> {
     let parent = to.parent().expect("a file is in a folder");
     let copied = fs::create_dir_all(parent).and_then(|()| copy(from, to));
-    copied.with_context(|| uncopied(from, to))
+    copied.with_context(|| cannot_copy(from, to))
 }
 
 /// Returns the context for a file or folder that could not be copied.
-fn uncopied(from: &Path, to: &Path) -> String {
+fn cannot_copy(from: &Path, to: &Path) -> String {
     let [from, to] = [from, to].map(printing::escaped_name);
     format!("cannot copy {from} to {to}")
 }
@@ -95,7 +97,7 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 /// Copies build artifacts recursively. Does nothing if `from` does not exist.
-fn copy_built(from: &Path, to: &Path, only_libraries: bool) -> io::Result<()> {
+fn copy_artifacts(from: &Path, to: &Path, only_libraries: bool) -> io::Result<()> {
     let entries = match fs::read_dir(from) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
         entries => entries?,
@@ -104,10 +106,13 @@ fn copy_built(from: &Path, to: &Path, only_libraries: bool) -> io::Result<()> {
     for entry in entries {
         let entry = entry?;
         let (path, to) = (entry.path(), to.join(entry.file_name()));
-        let is_library =
-            || path.extension().and_then(OsStr::to_str).is_some_and(|end| LIBRARIES.contains(&end));
+        let is_library = || {
+            path.extension()
+                .and_then(OsStr::to_str)
+                .is_some_and(|end| LIBRARY_EXTENSIONS.contains(&end))
+        };
         if entry.file_type()?.is_dir() {
-            copy_built(&path, &to, only_libraries)?;
+            copy_artifacts(&path, &to, only_libraries)?;
         } else if !only_libraries || is_library() {
             copy(&path, &to)?;
         }

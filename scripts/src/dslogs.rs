@@ -62,9 +62,9 @@
 mod args;
 mod bundle;
 mod chart;
+mod collector;
 mod error;
 mod event;
-mod events;
 mod export;
 mod filter;
 mod findings;
@@ -72,10 +72,10 @@ mod groups;
 mod input;
 mod layout;
 mod line;
-mod moment;
-mod page;
+mod printer;
 mod step;
 mod timeline;
+mod timestamp;
 mod topic;
 mod trace;
 mod wrap;
@@ -84,18 +84,18 @@ use std::io::{self, BufWriter, ErrorKind, IsTerminal, Write};
 use std::process::ExitCode;
 
 use args::Args;
-use bundle::{Bundle, Found};
+use bundle::{Bundle, LogSource};
 use chart::Resolution;
+use collector::EventCollector;
 use error::Error;
-use events::Events;
-use filter::Watch;
+use filter::FilterMonitor;
 use groups::Groups;
 use indicatif::HumanCount;
 use input::Input;
 use layout::Columns;
 use line::{DebugLine, Line};
-use moment::Moment;
-use page::{Page, Style};
+use printer::{Printer, Style};
+use timestamp::Timestamp;
 
 /// Runs the program with the arguments of the process. The exit status is 0. If the
 /// command line is wrong, or the log cannot be read or shown, the exit status is 2.
@@ -117,12 +117,13 @@ pub fn main() -> ExitCode {
 
 /// Shows the log that the arguments name.
 fn run(args: &Args) -> Result<(), Error> {
-    let find = |path| bundle::find(path).map_err(|error| Error::Input(input::named(path, &error)));
+    let find =
+        |path| bundle::find(path).map_err(|error| Error::Input(input::read_error(path, &error)));
     let found = args.file().map(find).transpose()?;
     let (log, bundle) = match found {
         None => (None, None),
-        Some(Found::Log(path)) => (Some(path), None),
-        Some(Found::Bundle(bundle)) => (Some(bundle.log()), Some(bundle)),
+        Some(LogSource::Log(path)) => (Some(path), None),
+        Some(LogSource::Bundle(bundle)) => (Some(bundle.log()), Some(bundle)),
     };
     if let Some(format) = args.export {
         return export(args, format, bundle.as_deref());
@@ -138,7 +139,7 @@ fn run(args: &Args) -> Result<(), Error> {
 fn style(args: &Args) -> Style {
     let is_terminal = io::stdout().is_terminal();
     Style {
-        colour: args.colour(is_terminal),
+        colour: args.uses_colour(is_terminal),
         time: args.time,
         escape_all: is_terminal,
         width: args::page_width(),
@@ -149,23 +150,23 @@ fn style(args: &Args) -> Style {
 fn export(args: &Args, format: export::Format, bundle: Option<&Bundle>) -> Result<(), Error> {
     let bundle = bundle.ok_or_else(|| Error::NotFound("--export needs a bundle".to_owned()))?;
     let filter = args.filter();
-    let wanted = |nanos| filter.has(Moment::of_micros(nanos / 1000));
+    let wanted = |nanos| filter.in_time_range(Timestamp::from_micros(nanos / 1000));
     let mut out = BufWriter::new(io::stdout().lock());
     export::export(format, bundle, wanted, &mut out)?;
     out.flush().map_err(Error::Output)
 }
 
 /// Creates a printer for the standard output.
-fn page(columns: Option<Columns>, style: Style) -> Page<impl Write> {
-    Page::new(BufWriter::with_capacity(1 << 16, io::stdout().lock()), columns, style)
+fn printer(columns: Option<Columns>, style: Style) -> Printer<impl Write> {
+    Printer::new(BufWriter::with_capacity(1 << 16, io::stdout().lock()), columns, style)
 }
 
 /// Prints which bundle is shown, and the failure of the run that left the bundle.
-fn print_header<W: Write>(bundle: Option<&Bundle>, page: &mut Page<W>) -> io::Result<()> {
+fn print_header<W: Write>(bundle: Option<&Bundle>, printer: &mut Printer<W>) -> io::Result<()> {
     let Some(bundle) = bundle else { return Ok(()) };
-    for lines in [bundle.choice(), bundle.header()] {
-        lines.iter().try_for_each(|line| page.print_note(line))?;
-        page.print_note("")?;
+    for lines in [bundle.listing(), bundle.header()] {
+        lines.iter().try_for_each(|line| printer.print_note(line))?;
+        printer.print_note("")?;
     }
     Ok(())
 }
@@ -178,12 +179,12 @@ fn follow_entry(
     bundle: Option<&Bundle>,
 ) -> Result<(), Error> {
     let trace = bundle.map(Bundle::trace).transpose().map_err(Error::Input)?.flatten();
-    let clock = if trace.is_some() { Resolution::Micros } else { Resolution::Tenths };
+    let resolution = if trace.is_some() { Resolution::Micros } else { Resolution::TenthMillis };
     let mut groups = Groups::new(index, args.group.as_deref());
     let names = bundle.map(Bundle::names).transpose().map_err(Error::Input)?.unwrap_or_default();
-    names.iter().for_each(|(server, name)| groups.name(*server, name));
+    names.iter().for_each(|(server, name)| groups.set_name(*server, name));
     (0..bundle.map_or(0, Bundle::servers)).for_each(|server| groups.add_server(server));
-    let mut events = Events::default();
+    let mut events = EventCollector::default();
     trace.map_or(Ok(()), |trace| events.read_trace(trace)).map_err(Error::Input)?;
     let seeds = events.read_log(input, &mut groups).map_err(Error::Input)?;
     events.add_to(&mut groups);
@@ -191,16 +192,16 @@ fn follow_entry(
     let columns = Columns {
         count: timeline.servers.len().max(args.min_columns()),
         first: timeline.servers.start,
-        margin: clock.margin(),
+        margin: resolution.margin(),
     };
-    let mut page = page(Some(columns), style(args));
+    let mut printer = printer(Some(columns), style(args));
     let mut print = || {
-        print_header(bundle, &mut page)?;
+        print_header(bundle, &mut printer)?;
         seeds
             .split_inclusive(|&byte| byte == b'\n')
-            .try_for_each(|line| page.print_unchanged(line))?;
-        chart::print(&group, &timeline, clock, &args.filter(), &mut page)?;
-        page.flush()
+            .try_for_each(|line| printer.print_unchanged(line))?;
+        chart::print(&group, &timeline, resolution, &args.filter(), &mut printer)?;
+        printer.flush()
     };
     print().map_err(Error::Output)
 }
@@ -209,19 +210,19 @@ fn follow_entry(
 fn show(args: &Args, mut input: Input, bundle: Option<&Bundle>) -> Result<(), Error> {
     let (style, filter) = (style(args), args.filter());
     let columns = args.columns.map(|count| Columns { count, first: 0, margin: style.margin() });
-    let mut page = page(columns, style);
-    print_header(bundle, &mut page).map_err(Error::Output)?;
+    let mut printer = printer(columns, style);
+    print_header(bundle, &mut printer).map_err(Error::Output)?;
     let hides_details = args.hides_details(io::stdout().is_terminal());
     let (mut text, mut hidden) = (Vec::new(), 0);
-    let mut watch = Watch::new(&filter);
+    let mut monitor = FilterMonitor::new(&filter);
     loop {
         // Before waiting for more lines, show the lines that were read.
         if input.is_about_to_wait() {
-            page.flush().map_err(Error::Output)?;
+            printer.flush().map_err(Error::Output)?;
         }
         if !input.read_line(&mut text).map_err(Error::Input)? {
-            print_end(hidden, bundle, &mut page).map_err(Error::Output)?;
-            for warning in watch.warnings(bundle.is_some()) {
+            print_footer(hidden, bundle, &mut printer).map_err(Error::Output)?;
+            for warning in monitor.warnings(bundle.is_some()) {
                 printing::error_line!("dslogs: warning: {warning}");
             }
             return Ok(());
@@ -231,27 +232,31 @@ fn show(args: &Args, mut input: Input, bundle: Option<&Bundle>) -> Result<(), Er
             Line::Foreign(_) => Line::Foreign(&text),
             line => line,
         };
-        watch.see(&line);
+        monitor.observe(&line);
         match line {
             _ if !filter.shows(&line) => {}
             Line::Debug(DebugLine { topic, .. }) if hides_details && topic.is_detail() => {
                 hidden += 1;
             }
-            _ => page.print(&line).map_err(Error::Output)?,
+            _ => printer.print(&line).map_err(Error::Output)?,
         }
     }
 }
 
 /// Prints the last lines: how many lines were not shown, and why the test failed.
-fn print_end<W: Write>(hidden: u64, bundle: Option<&Bundle>, page: &mut Page<W>) -> io::Result<()> {
+fn print_footer<W: Write>(
+    hidden: u64,
+    bundle: Option<&Bundle>,
+    printer: &mut Printer<W>,
+) -> io::Result<()> {
     if hidden > 0 {
-        page.print_note(&format!(
+        printer.print_note(&format!(
             "{} lines of timers, heartbeats and details are hidden; --all shows them",
             HumanCount(hidden)
         ))?;
     }
     if let Some(failure) = bundle.and_then(Bundle::failure) {
-        page.print_failure(failure)?;
+        printer.print_failure(failure)?;
     }
-    page.flush()
+    printer.flush()
 }

@@ -17,11 +17,11 @@
 //!
 //! 1. `workspace` builds and lists the tests; `names` finds the tests that the user
 //!    names.
-//! 2. `plan` cuts each test's seeds into chunks, which the workers of `batch` take.
+//! 2. `scheduler` cuts each test's seeds into chunks, which the workers of `batch` take.
 //! 3. `runner` starts a `process` that makes the runs of a chunk. The process writes the
 //!    results into the file that `LAB_REPORT` names, and `verdicts` judges them,
 //!    together with the process's status and output. A process stops at
-//!    its first failure; the remaining seeds go back to the plan.
+//!    its first failure; the remaining seeds go back to the scheduler.
 //! 4. For a failed run, `replay` produces the log and the bundle, and `logs` keeps them.
 //!    dstest keeps only the first logs and bundles of each kind of failure.
 //! 5. `results` collects the figures and the failures, and writes the JSON file; `table`
@@ -34,9 +34,9 @@
 //! | file | contents |
 //! |---|---|
 //! | `options` | the command line |
-//! | `plan` | which runs come next |
+//! | `scheduler` | which runs come next |
 //! | `batch` | the workers |
-//! | `screen`, `paint`, `table` | the output |
+//! | `progress`, `colours`, `table` | the output |
 //!
 //! # Not supported
 //!
@@ -46,10 +46,10 @@
 //! (`LAB_PREEMPT`).
 
 mod batch;
+mod colours;
 mod options;
-mod paint;
-mod plan;
-mod screen;
+mod progress;
+mod scheduler;
 mod table;
 
 use std::hash::{BuildHasher, Hasher, RandomState};
@@ -59,38 +59,38 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail};
 use batch::Batch;
+use colours::Colours;
 use handout::edition::is_of_other_years;
 use options::{Options, Subcommands};
-use paint::Paint;
 use printing::escaped_name;
 
 use crate::backup::{Writer, has_added_field};
-use crate::past_runs::latest;
+use crate::past_runs::store;
+use crate::plural::counted;
 use crate::runner::lock::Lock;
-use crate::runner::logs::Folder;
+use crate::runner::logs::LogFolder;
 use crate::runner::names::{self, Years};
 use crate::runner::results::Results;
-use crate::runner::stop::Stop;
+use crate::runner::stop::StopFlag;
 use crate::runner::workspace::{Test, Workspace};
 use crate::runner::{Clock, Runner, coverage, environment, junit, packages, replay};
-use crate::wording::counted;
 use crate::{files, root};
 
 /// The exit status if a test failed, or if the user interrupted the batch.
-const FAILED: u8 = 1;
+const EXIT_FAILED: u8 = 1;
 
 /// The exit status if no test could run, or if results or output could not be written.
-const UNUSABLE: u8 = 2;
+const EXIT_ERROR: u8 = 2;
 
 /// Runs the program. Its exit status is 0 if all tests passed, 1 if a test failed or
 /// the user interrupted the batch, and 2 if the batch could not run.
 pub fn main() -> ExitCode {
     environment::print_if_runner();
     let cli = options::parse(std::env::args_os());
-    let paint = Paint::for_stdout();
+    let colours = Colours::for_stdout();
     let status = match cli.command {
         Some(Subcommands::Merge { files, json, junit, coverage }) => {
-            merge(&files, &Files { json, junit }, coverage, paint)
+            merge(&files, &Outputs { json, junit }, coverage, colours)
         }
         Some(Subcommands::Explain(options)) => {
             crate::explain::run(&options).map(|()| ExitCode::SUCCESS)
@@ -98,21 +98,21 @@ pub fn main() -> ExitCode {
         Some(Subcommands::Play(options)) => {
             crate::play::run(&options).map(|has_passed| u8::from(!has_passed).into())
         }
-        None => run(&cli.options, paint),
+        None => run(&cli.options, colours),
     };
     status.unwrap_or_else(|error| {
         printing::error_line!("error: {error:#}");
-        ExitCode::from(UNUSABLE)
+        ExitCode::from(EXIT_ERROR)
     })
 }
 
 /// Runs `dstest TESTS...`.
-fn run(options: &Options, paint: Paint) -> Result<ExitCode> {
-    let files = Files { json: options.json.clone(), junit: options.junit.clone() };
+fn run(options: &Options, colours: Colours) -> Result<ExitCode> {
+    let files = Outputs { json: options.json.clone(), junit: options.junit.clone() };
     let output = options.output();
     let _lock = Lock::take(&output)?;
     if options.race {
-        screen::say(&paint.yellow(
+        progress::print_line(&colours.yellow(
             "--race has no effect: dstest uses no race detector, because safe Rust has no data \
              races. The simulator varies the order of events by preemption (LAB_PREEMPT)",
         ));
@@ -135,7 +135,7 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode> {
     let tests = packages::build(&options.tests, years, &mut workspace, &metadata, is_release)?;
     let tests = without_ignored(options, years, names::search(&options.tests, years, &tests)?)?;
     files.check()?;
-    let stop = Stop::on_signals()?;
+    let stop = StopFlag::on_signals()?;
     let mut runner = Runner::new(options.clock(), options.timeout(), stop.clone())
         .context("cannot create a temporary folder")?;
     runner.has_processes = options.processes;
@@ -143,16 +143,16 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode> {
     let manifest = (!is_here).then_some(&workspace.manifest);
     let replay = replay::Command::new(options.clock(), &workspace, manifest, variable)
         .with_processes(options.processes);
-    announce(options, &tests);
-    let batch = Batch::new(options, &tests, &runner, &replay, Folder::new(output), paint);
-    let (results, broken) = batch.run(&starts(options, &tests));
+    print_batch_header(options, &tests);
+    let batch = Batch::new(options, &tests, &runner, &replay, LogFolder::new(output), colours);
+    let (results, fatal_error) = batch.run(&first_seeds(options, &tests));
     if options.clock() == Clock::Virtual {
         let (root, target) = (&metadata.workspace_root, &metadata.target_directory);
-        latest::save(root, target, began, &tests, &results, None, false);
+        store::save(root, target, began, &tests, &results, None, false);
     }
-    show(&results, options.timing, options.coverage, paint);
+    print_results(&results, options.timing, options.coverage, colours);
     let status = finish(&results, &files, stop.interrupted());
-    match broken {
+    match fatal_error {
         Some(error) => bail!("cannot run a test: {error}"),
         None => status,
     }
@@ -162,7 +162,7 @@ fn run(options: &Options, paint: Paint) -> Result<ExitCode> {
 fn without_ignored(options: &Options, years: Years, tests: Vec<Test>) -> Result<Vec<Test>> {
     // Only a name that asks for the tests of other years selects them.
     let is_asked_for = |test: &Test| years.has_lab(&test.package) && is_of_other_years(test.name());
-    let runs = |test: &Test| options.runs(test) || is_asked_for(test);
+    let runs = |test: &Test| options.should_run(test) || is_asked_for(test);
     let (kept, left_out): (Vec<_>, Vec<_>) = tests.into_iter().partition(runs);
     let ignored = Vec::from_iter(left_out.iter().filter(|test| test.is_ignored).map(Test::name));
     let note = format!("ignored: {}; --include-ignored runs them", ignored.join(", "));
@@ -176,26 +176,26 @@ fn without_ignored(options: &Options, years: Years, tests: Vec<Test>) -> Result<
 }
 
 /// Returns the first seed of each test.
-fn starts(options: &Options, tests: &[Test]) -> Vec<u64> {
+fn first_seeds(options: &Options, tests: &[Test]) -> Vec<u64> {
     // `RandomState` has random keys, so the hash of an empty input is a random number.
     let random = || RandomState::new().build_hasher().finish();
     tests.iter().map(|_| options.seed_start.unwrap_or_else(random)).collect()
 }
 
-fn announce(options: &Options, tests: &[Test]) {
-    let shard = options.shard.map(|shard| format!(", shard {}/{}", shard.index, shard.of));
+fn print_batch_header(options: &Options, tests: &[Test]) {
+    let shard = options.shard.map(|shard| format!(", shard {}/{}", shard.index, shard.count));
     printing::error_line!(
         "{} x {}{}, {}, {}",
         counted(tests.len() as u64, "test"),
         counted(options.iter, "run"),
         shard.unwrap_or_default(),
-        clocks(options, tests),
+        describe_clocks(options, tests),
         counted(options.workers(), "worker"),
     );
 }
 
 /// Describes the tests' clock and kind of servers, as far as they are known before the run.
-fn clocks(options: &Options, tests: &[Test]) -> String {
+fn describe_clocks(options: &Options, tests: &[Test]) -> String {
     let always_real = tests.iter().filter(|test| names::is_always_real(test)).count();
     match options.clock() {
         Clock::Real if options.processes => "real clock, servers as processes".to_owned(),
@@ -208,7 +208,7 @@ fn clocks(options: &Options, tests: &[Test]) -> String {
 }
 
 /// Runs `dstest merge FILES...`.
-fn merge(paths: &[PathBuf], files: &Files, coverage: bool, paint: Paint) -> Result<ExitCode> {
+fn merge(paths: &[PathBuf], files: &Outputs, coverage: bool, colours: Colours) -> Result<ExitCode> {
     let mut joined: Option<Results> = None;
     for path in paths {
         let name = || escaped_name(path).into_owned();
@@ -217,9 +217,9 @@ fn merge(paths: &[PathBuf], files: &Files, coverage: bool, paint: Paint) -> Resu
         match &mut joined {
             None => joined = Some(results),
             Some(joined) => {
-                let twice = joined.merge(results).with_context(name)?;
-                if twice > 0 {
-                    let runs = counted(twice, "run");
+                let duplicates = joined.merge(results).with_context(name)?;
+                if duplicates > 0 {
+                    let runs = counted(duplicates, "run");
                     let note = format!("an earlier file also has {runs} of it; each counts once");
                     printing::error_line!("{}: {note}", name());
                 }
@@ -227,52 +227,52 @@ fn merge(paths: &[PathBuf], files: &Files, coverage: bool, paint: Paint) -> Resu
         }
     }
     let results = joined.expect("clap requires at least one file");
-    show(&results, false, coverage, paint);
+    print_results(&results, false, coverage, colours);
     finish(&results, files, false)
 }
 
-fn show(results: &Results, timing: bool, coverage: bool, paint: Paint) {
+fn print_results(results: &Results, timing: bool, coverage: bool, colours: Colours) {
     if results.runs() > 0 {
-        screen::say(&table::table(results, timing, paint));
+        progress::print_line(&table::table(results, timing, colours));
     }
     if coverage {
-        screen::say(&coverage::text(&results.tests));
+        progress::print_line(&coverage::format_tables(&results.tests));
     }
-    screen::say(&table::summary(results));
-    for group in table::groups(results, paint) {
-        screen::say(&format!("\n{group}"));
+    progress::print_line(&table::summary(results));
+    for group in table::groups(results, colours) {
+        progress::print_line(&format!("\n{group}"));
     }
 }
 
 /// Writes the files and returns the exit status. If a test failed and a file could not be
 /// written, the status is that of the failed test.
-fn finish(results: &Results, files: &Files, interrupted: bool) -> Result<ExitCode> {
-    let written = files.write(results).and(screen::written());
+fn finish(results: &Results, files: &Outputs, interrupted: bool) -> Result<ExitCode> {
+    let written = files.write(results).and(progress::check_output());
     if results.failed() == 0 && !interrupted {
         return written.map(|()| ExitCode::SUCCESS);
     }
     if let Err(error) = written {
         printing::error_line!("error: {error:#}");
     }
-    Ok(ExitCode::from(FAILED))
+    Ok(ExitCode::from(EXIT_FAILED))
 }
 
 /// The result files that the user requests.
-struct Files {
+struct Outputs {
     json: Option<PathBuf>,
     junit: Option<PathBuf>,
 }
 
-impl Files {
+impl Outputs {
     /// Checks before the batch that the files can be written.
     fn check(&self) -> Result<()> {
-        files::check(self.json.as_deref())?;
-        files::check(self.junit.as_deref())
+        files::check_writable(self.json.as_deref())?;
+        files::check_writable(self.junit.as_deref())
     }
 
     /// Writes both files, and returns the first error.
     fn write(&self, results: &Results) -> Result<()> {
-        let mut writer = Writer::new(files::put, true);
+        let mut writer = Writer::new(files::write_bytes, true);
         let json = self
             .json
             .as_ref()

@@ -17,15 +17,15 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `recipe` | a seed with edits, and random changes of it |
-//! | `tries` | runs recipes on all cores |
-//! | `search` | finds a failure, a shorter one, and the deciding moment |
-//! | `story` | the printed text, and what the search adds to the bundle |
+//! | `run_spec` | a seed with edits, and its random mutations |
+//! | `trials` | runs trials on all cores |
+//! | `search` | finds a failure, shrinks it, and finds when it becomes inevitable |
+//! | `recorded_run` | the printed text, and what the search adds to the bundle |
 
-mod recipe;
+mod recorded_run;
+mod run_spec;
 mod search;
-mod story;
-mod tries;
+mod trials;
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -39,22 +39,22 @@ use crate::runner::workspace::{Test, Workspace};
 use crate::runner::{Clock, packages, replay};
 use crate::shared_options::Explain;
 use crate::stdout;
-use story::Told;
-use tries::{Extent, Found, Tries};
+use recorded_run::RecordedRun;
+use trials::{BundleScope, FailedRun, Trials};
 
 /// When each phase ends, as a fraction of the search time: three rounds of shrinking, then the
 /// bisection for the critical interval. The rest of the time measures the failure's probability.
-const SHRINKING: [f64; 3] = [0.15, 0.35, 0.7];
-const DECIDING: f64 = 0.92;
+const SHRINK_PHASE_ENDS: [f64; 3] = [0.15, 0.35, 0.7];
+const BISECT_PHASE_END: f64 = 0.92;
 
 /// The search prints an interim report when the number of RPCs has dropped by this factor.
-const BETTER: u64 = 4;
+const INTERIM_REPORT_FACTOR: u64 = 4;
 
 /// The first report may take this many times as long as its run, even past the deadline.
-const FIRST_STORY: u32 = 30;
+const FIRST_REPORT_TIME_FACTOR: u32 = 30;
 
 /// The time to write the last bundle and its page, after the run has ended.
-const LAST_STEPS: Duration = Duration::from_millis(300);
+const BUNDLE_WRITE_TIME: Duration = Duration::from_millis(300);
 
 /// Runs the command.
 pub(crate) fn run(options: &Explain) -> Result<()> {
@@ -68,12 +68,12 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
     let years = Years::new(metadata.year(), None);
     let names = std::slice::from_ref(&options.test);
     // The sources usually reveal an ambiguous name, which saves building several labs.
-    let written = names::select(names, years, &packages::written(&metadata.labs()));
-    refuse_ambiguous(&options.test, &written.unwrap_or_default())?;
+    let written = names::select(names, years, &packages::scan_tests(&metadata.labs()));
+    reject_ambiguous(&options.test, &written.unwrap_or_default())?;
     let all = packages::build(names, years, &mut workspace, &metadata, |_| options.release)?;
     let named = names::search(names, years, &all)?;
-    refuse_ambiguous(&options.test, &named)?;
-    files::check(options.json.as_deref())?;
+    reject_ambiguous(&options.test, &named)?;
+    files::check_writable(options.json.as_deref())?;
     let manifest = (!root.is_here).then_some(&workspace.manifest);
     // The search sets its own edits.
     let replay = replay::Command::new(Clock::Virtual, &workspace, manifest, |name| {
@@ -86,7 +86,7 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
 }
 
 /// Rejects a test name that exists in several labs. A tag such as `X` or `2A` may match many tests.
-fn refuse_ambiguous(name: &str, named: &[Test]) -> Result<()> {
+fn reject_ambiguous(name: &str, named: &[Test]) -> Result<()> {
     let packages = BTreeSet::from_iter(named.iter().map(|test| test.package.as_str()));
     if packages.len() > 1 && named.iter().all(|test| test.name() == named[0].name()) {
         let choice = |package| format!("{package}:{}", named[0].name());
@@ -114,74 +114,76 @@ pub(crate) fn explain(
     replay: &replay::Command,
 ) -> Result<Explanation> {
     let end = Instant::now() + Duration::from_secs(options.seconds);
-    let mut tries = Tries::new(end)?;
-    let original = search::failure(&tries, named, options.seed, end)?;
-    let end_of_first = end.max(Instant::now() + FIRST_STORY * original.wall);
-    let package = &original.recipe.test.package;
+    let mut trials = Trials::new(end)?;
+    let original = search::find_failure(&trials, named, options.seed, end)?;
+    let end_of_first = end.max(Instant::now() + FIRST_REPORT_TIME_FACTOR * original.wall);
+    let package = &original.spec.test.package;
     let others = names::select(&[format!("{package}:everything")], years, all).unwrap_or_default();
-    let tell = |run, extent| Told::record(run, &options.output, extent, end);
+    let record = |run, scope| RecordedRun::record(run, &options.output, scope, end);
     // A run from systematic fault injection has only the faults that it needs: skip shrinking.
-    let is_swept = original.recipe.swept.is_some();
-    let extent = if is_swept { Extent::Whole } else { Extent::Story };
-    let first = Told::record(original.clone(), &options.output, extent, end_of_first)?;
-    let Some(mut told) = first else {
-        tries.finish();
+    let is_systematic = original.spec.injected_faults.is_some();
+    let scope = if is_systematic { BundleScope::Full } else { BundleScope::Summary };
+    let first = RecordedRun::record(original.clone(), &options.output, scope, end_of_first)?;
+    let Some(mut recorded) = first else {
+        trials.finish();
         bail!(
             "time ran out before the report of seed {:#x} ({}): raise --seconds",
-            original.recipe.seed,
-            Told::size(&original)
+            original.spec.seed,
+            RecordedRun::describe_size(&original)
         );
     };
-    if is_swept {
-        told.keep(&options.output)?;
-        return Ok(explanation(&original, &told, tries.finish(), replay));
+    if is_systematic {
+        recorded.persist(&options.output)?;
+        return Ok(explanation(&original, &recorded, trials.finish(), replay));
     }
     // A full bundle takes about twice as long as the trace summary alone.
     let begin = Instant::now();
-    let time = end.saturating_duration_since(begin + 2 * told.run.wall + LAST_STEPS);
-    tries.expect(&original, begin + time);
+    let time = end.saturating_duration_since(begin + 2 * recorded.run.wall + BUNDLE_WRITE_TIME);
+    trials.set_time_limits(&original, begin + time);
     let mut best = original.clone();
-    let show = |told: &Told| {
-        let text = format!("so far: {}\n{}\n", Told::size(&told.run), told.text());
-        tries.progress.suspend(|| printing::to_stderr(text));
+    let show = |recorded: &RecordedRun| {
+        let text =
+            format!("so far: {}\n{}\n", RecordedRun::describe_size(&recorded.run), recorded.text());
+        trials.progress.suspend(|| printing::to_stderr(text));
     };
-    show(&told);
-    for share in SHRINKING {
-        if BETTER * best.rpcs < told.run.rpcs && !tries.progress.is_hidden() {
-            told = tell(best.clone(), Extent::Story)?.inspect(show).unwrap_or(told);
+    show(&recorded);
+    for share in SHRINK_PHASE_ENDS {
+        if INTERIM_REPORT_FACTOR * best.rpcs < recorded.run.rpcs && !trials.progress.is_hidden() {
+            recorded =
+                record(best.clone(), BundleScope::Summary)?.inspect(show).unwrap_or(recorded);
         }
-        best = search::shrink(&tries, &best, &others, begin + time.mul_f64(share));
+        best = search::shrink(&trials, &best, &others, begin + time.mul_f64(share));
     }
-    let decision = search::decision(&tries, &best, begin + time.mul_f64(DECIDING));
-    let risks = search::risks(&tries, &best, &decision, begin + time);
-    let share = best.rpcs as f64 / told.run.rpcs.max(1) as f64;
-    let has_time = Instant::now() + told.run.wall.mul_f64(2.0 * share) < end;
-    if has_time || best.hash != told.run.hash {
-        let extent = if has_time { Extent::Whole } else { Extent::Story };
-        told = tell(best.clone(), extent)?.unwrap_or(told);
+    let interval = search::bisect(&trials, &best, begin + time.mul_f64(BISECT_PHASE_END));
+    let risks = search::measure_risks(&trials, &best, &interval, begin + time);
+    let share = best.rpcs as f64 / recorded.run.rpcs.max(1) as f64;
+    let has_time = Instant::now() + recorded.run.wall.mul_f64(2.0 * share) < end;
+    if has_time || best.hash != recorded.run.hash {
+        let scope = if has_time { BundleScope::Full } else { BundleScope::Summary };
+        recorded = record(best.clone(), scope)?.unwrap_or(recorded);
     }
-    told.keep(&options.output)?;
-    if best.hash == told.run.hash {
-        told.add(decision, risks)?;
+    recorded.persist(&options.output)?;
+    if best.hash == recorded.run.hash {
+        recorded.add_analysis(interval, risks)?;
     }
-    Ok(explanation(&original, &told, tries.finish(), replay))
+    Ok(explanation(&original, &recorded, trials.finish(), replay))
 }
 
 fn explanation(
-    original: &Found<'_>,
-    told: &Told<'_>,
+    original: &FailedRun<'_>,
+    recorded: &RecordedRun<'_>,
     count: u64,
     replay: &replay::Command,
 ) -> Explanation {
-    let shortest = &told.run;
-    let mut of_original = replay.of(original.recipe.test, original.recipe.seed);
-    of_original.swept.clone_from(&original.recipe.swept);
-    let mut of_shortest = replay.of(shortest.recipe.test, shortest.recipe.seed);
-    of_shortest.set("LAB_EDITS", &shortest.recipe.variable(&shortest.hash));
-    let replays = [of_original.line(), of_shortest.line()];
-    let figures = |found: &Found, replay: &str| {
-        let Found { rpcs, faults, time, .. } = found;
-        let (test, virtual_s) = (&found.recipe.test.path, time.as_secs_f64());
+    let shortest = &recorded.run;
+    let mut original_replay = replay.for_run(original.spec.test, original.spec.seed);
+    original_replay.swept.clone_from(&original.spec.injected_faults);
+    let mut shortest_replay = replay.for_run(shortest.spec.test, shortest.spec.seed);
+    shortest_replay.set("LAB_EDITS", &shortest.spec.replay_edits(&shortest.hash));
+    let replays = [original_replay.line(), shortest_replay.line()];
+    let figures = |found: &FailedRun, replay: &str| {
+        let FailedRun { rpcs, faults, time, .. } = found;
+        let (test, virtual_s) = (&found.spec.test.path, time.as_secs_f64());
         json!({"test": test, "rpcs": rpcs, "faults": faults, "virtual_s": virtual_s, "replay": replay})
     };
     let figures = json!({
@@ -189,17 +191,17 @@ fn explanation(
         "original": figures(original, &replays[0]),
         "shortest": figures(shortest, &replays[1]),
         "tries": count,
-        "deciding_s": [told.decision.open.as_secs_f64(), told.decision.certain.as_secs_f64()],
-        "bundle": told.bundle.to_string_lossy(),
+        "deciding_s": [recorded.interval.avoidable.as_secs_f64(), recorded.interval.inevitable.as_secs_f64()],
+        "bundle": recorded.bundle.to_string_lossy(),
     });
-    let [of_original, of_shortest] = replays;
+    let [original_replay, shortest_replay] = replays;
     let text = format!(
-        "original: {}\nshortest: {}\n\n{}\nthe shortest of {count} runs:\n    {of_shortest}\n\
-         the original:\n    {of_original}\n{}",
-        Told::size(original),
-        Told::size(shortest),
-        told.text(),
-        told.page()
+        "original: {}\nshortest: {}\n\n{}\nthe shortest of {count} runs:\n    {shortest_replay}\n\
+         the original:\n    {original_replay}\n{}",
+        RecordedRun::describe_size(original),
+        RecordedRun::describe_size(shortest),
+        recorded.text(),
+        recorded.describe_page()
     );
     Explanation { text, figures }
 }

@@ -6,25 +6,25 @@ use anyhow::{Context, Result};
 use printing::escaped_name;
 
 /// Checks that a file can be written, if there is a path.
-pub(crate) fn check(path: Option<&Path>) -> Result<()> {
+pub(crate) fn check_writable(path: Option<&Path>) -> Result<()> {
     let Some(path) = path else { return Ok(()) };
     let opened = std::fs::OpenOptions::new().create(true).append(true).open(path);
     opened.map(drop).with_context(|| unwritable(path))
 }
 
 /// Returns whether a path is a regular file, unlike a pipe or `/dev/stdout`.
-pub(crate) fn is_ordinary(path: &Path) -> bool {
+pub(crate) fn is_regular_file(path: &Path) -> bool {
     path.is_file() && (!path.starts_with("/dev") || path.starts_with("/dev/shm"))
 }
 
 /// Writes a file, if there is a path.
 pub(crate) fn write(path: Option<&Path>, text: impl FnOnce() -> String) -> Result<()> {
     let Some(path) = path else { return Ok(()) };
-    put(path, text().as_bytes())
+    write_bytes(path, text().as_bytes())
 }
 
 /// Writes a file in place.
-pub(crate) fn put(path: &Path, contents: &[u8]) -> Result<()> {
+pub(crate) fn write_bytes(path: &Path, contents: &[u8]) -> Result<()> {
     std::fs::write(path, contents).with_context(|| unwritable(path))
 }
 

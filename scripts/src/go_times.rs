@@ -4,22 +4,22 @@ use handout::course::{InGo, Lab};
 
 /// Returns the seconds of a test in Go, if it was measured.
 pub(crate) fn go_seconds(package: &str, name: &str) -> Option<f64> {
-    measured(package, name).map(|in_go| in_go.seconds)
+    go_measurement(package, name).map(|in_go| in_go.seconds)
 }
 
 /// Returns the number of requests that a test sends in Go, if it was measured.
 pub(crate) fn go_rpcs(package: &str, name: &str) -> Option<f64> {
-    measured(package, name).map(|in_go| in_go.rpcs.into())
+    go_measurement(package, name).map(|in_go| in_go.rpcs.into())
 }
 
-fn measured(package: &str, name: &str) -> Option<InGo> {
+fn go_measurement(package: &str, name: &str) -> Option<InGo> {
     let mut rows = Lab::of(package)?.in_go.iter();
-    rows.find(|(test, _)| is_same(test, name)).map(|&(_, in_go)| in_go)
+    rows.find(|(test, _)| is_same_test(test, name)).map(|&(_, in_go)| in_go)
 }
 
 /// Returns whether two names differ at most in the number of the lab, which depends on the
 /// year: `backup_2B` and `backup_3B`.
-fn is_same(one: &str, other: &str) -> bool {
+fn is_same_test(one: &str, other: &str) -> bool {
     let without_lab = |name: &str| {
         let (words, part) = name.rsplit_once('_')?;
         let part = part.strip_prefix(|first: char| first.is_ascii_digit())?;

@@ -95,7 +95,7 @@ pub fn main() -> ExitCode {
 
 /// Checks the chapters, and returns the number of errors.
 fn run(options: &Options) -> Result<usize> {
-    crate::platform::need_unix("handbook")?;
+    crate::platform::require_unix("handbook")?;
     let root = crate::root::find()?.folder;
     if !crate::root::is_kit(&root) {
         let root = printing::escaped_name(&root);

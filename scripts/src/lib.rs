@@ -39,6 +39,8 @@ mod platform;
 #[cfg(feature = "dstest")]
 mod play;
 #[cfg(feature = "dstest")]
+mod plural;
+#[cfg(feature = "dstest")]
 mod root;
 #[cfg(feature = "dstest")]
 mod runner;
@@ -46,5 +48,3 @@ mod runner;
 mod shared_options;
 #[cfg(feature = "dstest")]
 mod stdout;
-#[cfg(feature = "dstest")]
-mod wording;

@@ -1,6 +1,6 @@
 //! Reads the results that `cargo test` and dstest have stored, and totals them for each test.
 
-pub(crate) mod latest;
+pub(crate) mod store;
 
 use std::fs;
 use std::path::Path;
@@ -10,16 +10,16 @@ use record::FailureKind;
 use record::batch::{Batch, Failure, MANY_SEEDS, OF_DSTEST, OF_TESTER};
 use record::code::Code;
 
-use crate::cargo::Folders;
+use crate::cargo::BuildDirs;
 use crate::runner::names::is_always_real;
 use crate::runner::workspace::Test;
 
 /// The number of runs that confirm a fix in real time, where each run takes seconds.
-pub(crate) const REAL_RUNS: u64 = 3;
+pub(crate) const REAL_TIME_RUNS: u64 = 3;
 
 /// The totals of a test's runs with the current code, or else with the most recently tested code.
 #[derive(Debug, Default)]
-pub(crate) struct Total {
+pub(crate) struct TestHistory {
     /// The name of the test's function.
     pub(crate) name: String,
     pub(crate) runs: u64,
@@ -35,12 +35,12 @@ pub(crate) struct Total {
     pub(crate) last_run: Option<SystemTime>,
     /// Whether the student has changed the code since these runs.
     pub(crate) is_outdated: bool,
-    pub(crate) suspicion: Option<Suspicion>,
+    pub(crate) open_failure: Option<OpenFailure>,
 }
 
 /// The failures of a test that no later batch has ruled out.
 #[derive(Debug)]
-pub(crate) struct Suspicion {
+pub(crate) struct OpenFailure {
     /// The rarest one.
     pub(crate) failure: Failure,
     /// The number of passing seeds that rules it out, unless the test shares them with others.
@@ -49,10 +49,10 @@ pub(crate) struct Suspicion {
     always_failed_with: Vec<Code>,
 }
 
-impl Suspicion {
+impl OpenFailure {
     /// Returns the number of seeds to pass, including the failed one. Tests that failed in every
     /// run of the same code probably had one bug, so they share new seeds. `all` includes `self`.
-    pub(crate) fn seeds_among(&self, all: &[&Suspicion]) -> u64 {
+    pub(crate) fn required_seeds(&self, all: &[&OpenFailure]) -> u64 {
         let sharing = |code| all.iter().filter(|it| it.always_failed_with.contains(code)).count();
         match self.always_failed_with.iter().map(sharing).min() {
             Some(tests @ 2..) => 1 + MANY_SEEDS.div_ceil(tests as u64),
@@ -63,7 +63,7 @@ impl Suspicion {
 
 /// Returns the batches of the workspace at `root`, oldest first. Skips corrupt data, such as a
 /// partial line from a killed test.
-pub(crate) fn read(root: &Path, folders: &Folders) -> Vec<Batch> {
+pub(crate) fn read(root: &Path, folders: &BuildDirs) -> Vec<Batch> {
     let text = fs::read(folders.target_directory.join(OF_DSTEST)).unwrap_or_default();
     let mut batches: Vec<Batch> = serde_json::from_slice(&text).unwrap_or_default();
     let build = folders.build_directory.as_ref().unwrap_or(&folders.target_directory);
@@ -87,7 +87,7 @@ pub(crate) fn is_workspace(stored: &Path, root: &Path, target: &Path) -> bool {
 
 /// Returns a batch of the test `a::NAME`, in which at most one run has failed.
 #[cfg(test)]
-pub(crate) fn example(
+pub(crate) fn example_batch(
     package: &str,
     name: &str,
     began: SystemTime,
@@ -103,32 +103,37 @@ pub(crate) fn example(
     batch
 }
 
-impl Total {
+impl TestHistory {
     /// Adds up the batches of a test, the oldest first.
-    pub(crate) fn of<'a>(
+    pub(crate) fn new<'a>(
         name: String,
         batches: impl IntoIterator<Item = &'a Batch>,
-        is_present: impl Fn(&Batch) -> bool,
+        is_current: impl Fn(&Batch) -> bool,
     ) -> Self {
         let all: Vec<&Batch> = batches.into_iter().filter(|batch| batch.runs > 0).collect();
-        let mut own = Vec::from_iter(all.iter().filter(|batch| is_present(batch)));
+        let mut own = Vec::from_iter(all.iter().filter(|batch| is_current(batch)));
         let is_outdated = own.is_empty();
         if let Some((last, earlier)) = all.split_last().filter(|_| is_outdated) {
             own.extend(earlier.iter().filter(|it| it.code.is_some() && it.code == last.code));
             own.push(last);
         }
-        let mut total = Total { name, is_outdated, suspicion: suspicion(&all), ..Total::default() };
+        let mut history = TestHistory {
+            name,
+            is_outdated,
+            open_failure: open_failure(&all),
+            ..TestHistory::default()
+        };
         let mut failed_seeds = Vec::new();
         for batch in own {
             let seed = batch.failures.first().map(|failure| &failure.seed);
             // A student repeats a failed run many times, but it is still one run.
             if batch.runs > 1 || seed.is_none_or(|seed| !failed_seeds.contains(&seed)) {
-                total.add(batch);
+                history.add(batch);
             }
             failed_seeds.extend(seed);
-            total.last_run = Some(batch.began);
+            history.last_run = Some(batch.began);
         }
-        total
+        history
     }
 
     /// Returns whether the test has run, and has passed all these runs.
@@ -142,7 +147,7 @@ impl Total {
 
     /// Returns whether another run can change the result: the code has changed, or the only
     /// failure may be due to a busy machine.
-    pub(crate) fn is_due(&self) -> bool {
+    pub(crate) fn needs_rerun(&self) -> bool {
         self.is_outdated || (self.failed == 1 && self.fails_with(FailureKind::TimedOut))
     }
 
@@ -158,13 +163,13 @@ impl Total {
 }
 
 /// Returns the failures after which no batch has passed enough seeds.
-fn suspicion(batches: &[&Batch]) -> Option<Suspicion> {
+fn open_failure(batches: &[&Batch]) -> Option<OpenFailure> {
     let mut may_share = true;
     let mut open = Vec::new();
     for (at, batch) in batches.iter().enumerate() {
         let mut seeds = batch.seeds_for_fix();
         if seeds > 0 && is_always_real(&Test::new(&batch.package, &batch.test)) {
-            seeds = REAL_RUNS;
+            seeds = REAL_TIME_RUNS;
             may_share = false;
         }
         if seeds > 0 && !batches[at..].iter().any(|later| later.outruns(batch, seeds)) {
@@ -175,7 +180,7 @@ fn suspicion(batches: &[&Batch]) -> Option<Suspicion> {
     let codes: Option<Vec<Code>> = open.iter().map(|(batch, _)| batch.code.clone()).collect();
     let always_failed_with = codes.filter(|_| may_share).unwrap_or_default();
     let (batch, seeds) = open.into_iter().max_by_key(|(_, seeds)| *seeds)?;
-    Some(Suspicion { failure: batch.failures[0].clone(), seeds, always_failed_with })
+    Some(OpenFailure { failure: batch.failures[0].clone(), seeds, always_failed_with })
 }
 
 #[cfg(test)]
@@ -187,25 +192,25 @@ mod tests {
     }
 
     /// Each batch has a version of the code, its runs, and whether one of them has failed.
-    fn total(batches: &[(u8, u64, bool)], present: u8) -> Total {
+    fn history(batches: &[(u8, u64, bool)], present: u8) -> TestHistory {
         let mut stored: Vec<Batch> = Vec::new();
         for &(version, runs, fails) in batches {
             let failure = Failure::new(0x2a, "", None, String::new(), Default::default());
             let mut new =
-                example("raft", "x_2A", SystemTime::now(), runs, fails.then_some(failure));
+                example_batch("raft", "x_2A", SystemTime::now(), runs, fails.then_some(failure));
             new.code = Some(code(version));
             let before = stored.clone();
             stored.retain(|old| !new.replaces_among(old, &before));
             stored.push(new);
         }
-        Total::of(String::new(), &stored, |batch| batch.code == Some(code(present)))
+        TestHistory::new(String::new(), &stored, |batch| batch.code == Some(code(present)))
     }
 
     #[test]
     fn the_batches_of_the_present_code_add_up() {
         let sum = |batches, present| {
-            let total = total(batches, present);
-            (total.runs, total.failed, total.is_outdated)
+            let history = history(batches, present);
+            (history.runs, history.failed, history.is_outdated)
         };
         let batches =
             [(1, 50, false), (2, 1000, true), (2, 1, true), (2, 10, false), (3, 5, false)];
@@ -226,14 +231,14 @@ mod tests {
             (&[(1, 9000, true), (2, 1000, false)], None),
             (&[(1, 1, true), (2, 100, false), (3, 1, false)], None),
         ] {
-            let suspicion = total(batches, 2).suspicion;
-            assert_eq!(suspicion.map(|it| it.seeds), seeds, "{batches:?}");
+            let open_failure = history(batches, 2).open_failure;
+            assert_eq!(open_failure.map(|it| it.seeds), seeds, "{batches:?}");
         }
     }
 
     #[test]
     fn a_test_that_failed_sometimes_or_alone_shares_no_seeds() {
-        let other = total(&[(2, 1, true), (4, 1, true)], 9).suspicion.unwrap();
+        let other = history(&[(2, 1, true), (4, 1, true)], 9).open_failure.unwrap();
         for (batches, seeds) in [
             (&[(1, 1, false), (2, 1, true), (9, 1, false)][..], 51),
             (&[(2, 1, true), (4, 1, true), (9, 1, false)], 51),
@@ -243,8 +248,8 @@ mod tests {
             (&[(2, 1, true), (3, 1, true), (4, 1, true)], 100),
             (&[(1, 1, true), (3, 100, false), (4, 1, true)], 51),
         ] {
-            let own = total(batches, 9).suspicion.unwrap();
-            assert_eq!(own.seeds_among(&[&own, &other]), seeds, "{batches:?}");
+            let own = history(batches, 9).open_failure.unwrap();
+            assert_eq!(own.required_seeds(&[&own, &other]), seeds, "{batches:?}");
         }
     }
 
@@ -254,9 +259,9 @@ mod tests {
             [("wc_MR", 3), ("indexer_survives_kill_9_X", 3), ("simulated_a_X", 100)]
         {
             let failure = Failure::new(1, "", None, String::new(), Default::default());
-            let mut batch = example("mapreduce", test, SystemTime::now(), 1, Some(failure));
+            let mut batch = example_batch("mapreduce", test, SystemTime::now(), 1, Some(failure));
             batch.code = Some(code(1));
-            assert_eq!(suspicion(&[&batch]).map(|it| it.seeds), Some(seeds), "{test}");
+            assert_eq!(open_failure(&[&batch]).map(|it| it.seeds), Some(seeds), "{test}");
         }
     }
 
@@ -268,11 +273,11 @@ mod tests {
         fs::write(build.path().join("lab-runs/1.jsonl"), format!("{sample}{}", &sample[..90]))
             .unwrap();
         let build_directory = Some(build.path().to_owned());
-        let folders = Folders { target_directory: "none".into(), build_directory };
-        let total = Total::of(String::new(), &read("/labs".as_ref(), &folders), |_| true);
-        let Total { runs, failed, unknown, virtual_s, rpcs, .. } = total;
+        let folders = BuildDirs { target_directory: "none".into(), build_directory };
+        let history = TestHistory::new(String::new(), &read("/labs".as_ref(), &folders), |_| true);
+        let TestHistory { runs, failed, unknown, virtual_s, rpcs, .. } = history;
         assert_eq!((runs, failed, unknown, virtual_s, rpcs), (4, 1, 1, 2.5, 50.0));
-        assert_eq!(total.failure.unwrap().headline(), "no leader (at a.rs:1:2)");
+        assert_eq!(history.failure.unwrap().headline(), "no leader (at a.rs:1:2)");
         assert!(read("/other".as_ref(), &folders).is_empty());
     }
 }

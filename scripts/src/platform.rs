@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 
-#[cfg(not(target_os = "linux"))]
-pub(crate) use elsewhere::*;
 #[cfg(target_os = "linux")]
 pub(crate) use linux::*;
+#[cfg(not(target_os = "linux"))]
+pub(crate) use sandbox_stubs::*;
 #[cfg(unix)]
 pub(crate) use unix::*;
 #[cfg(windows)]
@@ -22,7 +22,7 @@ pub(crate) use windows::*;
 
 /// The combined resource usage of some processes.
 #[derive(Debug, Default)]
-pub(crate) struct Consumption {
+pub(crate) struct ResourceUsage {
     /// The number of processes.
     pub(crate) processes: usize,
     /// Memory in bytes.
@@ -34,7 +34,7 @@ pub(crate) struct Consumption {
 /// Why the OS killed a process.
 #[derive(Debug)]
 #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux has a sandbox"))]
-pub(crate) enum Limit {
+pub(crate) enum KillReason {
     Cpu,
     Files,
     /// None of the process's own limits.
@@ -42,42 +42,42 @@ pub(crate) enum Limit {
 }
 
 /// Returns an error on Windows, saying that `program` needs Unix.
-pub(crate) fn need_unix(program: &str) -> Result<()> {
+pub(crate) fn require_unix(program: &str) -> Result<()> {
     if cfg!(unix) { Ok(()) } else { bail!(printing::needs_unix(program)) }
 }
 
 /// Returns an error if this OS cannot enforce the sandbox's limits.
-pub(crate) fn need_limits() -> Result<()> {
+pub(crate) fn require_limits() -> Result<()> {
     let line = "lab grade needs Linux to limit a submission: use WSL or a virtual machine";
     if cfg!(target_os = "linux") { Ok(()) } else { bail!(line) }
 }
 
-/// Stubs of the sandbox's functions. [`need_limits`] makes them unreachable.
+/// Stubs of the sandbox's functions. [`require_limits`] makes them unreachable.
 #[cfg(not(target_os = "linux"))]
-mod elsewhere {
+mod sandbox_stubs {
     use std::process::{Command, ExitStatus};
 
-    pub(crate) fn consumption(_: u32) -> super::Consumption {
+    pub(crate) fn resource_usage(_: u32) -> super::ResourceUsage {
         unreachable!("only Linux has a sandbox")
     }
 
-    pub(crate) fn limit(_: &mut Command, _: [u64; 2], _: Option<u32>, _: bool) {
+    pub(crate) fn set_limits(_: &mut Command, _: [u64; 2], _: Option<u32>, _: bool) {
         unreachable!("only Linux has a sandbox")
     }
 
-    pub(crate) fn give(_: &std::path::Path, _: u32) -> std::io::Result<()> {
+    pub(crate) fn chown_all(_: &std::path::Path, _: u32) -> std::io::Result<()> {
         unreachable!("only Linux has a sandbox")
     }
 
-    pub(crate) fn admit_others(_: &std::path::Path, _: bool) -> std::io::Result<()> {
+    pub(crate) fn set_world_access(_: &std::path::Path, _: bool) -> std::io::Result<()> {
         unreachable!("only Linux has a sandbox")
     }
 
-    pub(crate) fn ended_by(_: ExitStatus) -> Option<super::Limit> {
+    pub(crate) fn kill_reason(_: ExitStatus) -> Option<super::KillReason> {
         unreachable!("only Linux has a sandbox")
     }
 
-    pub(crate) fn killed_by(_: i32) -> ExitStatus {
+    pub(crate) fn status_from_signal(_: i32) -> ExitStatus {
         unreachable!("only Linux has a sandbox")
     }
 }

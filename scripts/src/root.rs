@@ -12,10 +12,10 @@ use crate::cargo;
 
 /// The variable in which `launch.sh` passes its workspace. The tests inherit it, and they
 /// reject unknown names that begin with `LAB_`.
-pub(crate) const OF_LAUNCHER: &str = "SCRIPTS_WORKSPACE";
+pub(crate) const WORKSPACE_VARIABLE: &str = "SCRIPTS_WORKSPACE";
 
 /// The error for an instructor's command in a student's workspace.
-pub(crate) const FOR_STUDENTS: &str = "this workspace is for students: grade with the repository \
+pub(crate) const STUDENT_WORKSPACE_ERROR: &str = "this workspace is for students: grade with the repository \
                                        from which scripts/handout has made it";
 
 /// The root folder of a workspace.
@@ -29,25 +29,26 @@ pub(crate) struct Root {
 /// Returns the workspace and prints its name. Prints nothing if the user has started a
 /// launcher or an alias of Cargo inside its own workspace.
 pub(crate) fn find() -> Result<Root> {
-    let here = around();
-    let Some(folder) = of_launcher() else {
+    let here = enclosing_root();
+    let Some(folder) = launcher_root() else {
         let folder = here?;
         let is_own = Path::new(env!("CARGO_MANIFEST_DIR")).parent() == Some(&folder);
-        return Ok(Root { folder: if is_own { folder } else { announced(folder) }, is_here: true });
+        return Ok(Root { folder: if is_own { folder } else { announce(folder) }, is_here: true });
     };
     let is_here = here.is_ok_and(|here| here == folder);
-    Ok(Root { folder: if is_here { folder } else { announced(folder) }, is_here })
+    Ok(Root { folder: if is_here { folder } else { announce(folder) }, is_here })
 }
 
 /// Returns the repository with the skeletons, which the grader needs. An instructor may
 /// grade from any folder, so an installed program falls back on the repository from which it
 /// was built.
 pub(crate) fn kit() -> Result<PathBuf> {
-    let is_elsewhere = of_launcher().is_none() && !around().is_ok_and(|here| is_kit(&here));
+    let is_elsewhere =
+        launcher_root().is_none() && !enclosing_root().is_ok_and(|here| is_kit(&here));
     let folder =
-        if is_elsewhere { announced(handout::kit().map_err(Error::msg)?) } else { find()?.folder };
+        if is_elsewhere { announce(handout::kit().map_err(Error::msg)?) } else { find()?.folder };
     if !is_kit(&folder) {
-        bail!(FOR_STUDENTS);
+        bail!(STUDENT_WORKSPACE_ERROR);
     }
     Ok(folder)
 }
@@ -57,13 +58,13 @@ pub(crate) fn is_kit(folder: &Path) -> bool {
     folder.join("course/starter").is_dir()
 }
 
-fn of_launcher() -> Option<PathBuf> {
-    std::env::var_os(OF_LAUNCHER).filter(|folder| !folder.is_empty()).map(PathBuf::from)
+fn launcher_root() -> Option<PathBuf> {
+    std::env::var_os(WORKSPACE_VARIABLE).filter(|folder| !folder.is_empty()).map(PathBuf::from)
 }
 
 /// Returns the workspace around the current folder.
-fn around() -> Result<PathBuf> {
-    let manifest = cargo::locate().map_err(|error| {
+fn enclosing_root() -> Result<PathBuf> {
+    let manifest = cargo::locate_manifest().map_err(|error| {
         let error = format!("{error:#}");
         let cause = error.trim_start_matches("error: ");
         anyhow!("run this program inside a workspace with labs: {cause}")
@@ -71,7 +72,7 @@ fn around() -> Result<PathBuf> {
     Ok(manifest.parent().expect("a file is in a folder").to_owned())
 }
 
-fn announced(folder: PathBuf) -> PathBuf {
+fn announce(folder: PathBuf) -> PathBuf {
     printing::error_line!("workspace: {}", printing::escaped_name(&folder));
     folder
 }

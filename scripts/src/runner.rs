@@ -10,7 +10,7 @@
 //! | `environment` | the variables that `cargo test` would give to a test |
 //! | `seeds` | the seeds of a process |
 //! | `process` | a child process that can be killed with all its descendants |
-//! | `sandbox` | limits and isolates code that nobody trusts |
+//! | `sandbox` | limits and isolates untrusted code |
 //! | `stop` | Ctrl-C, and other reasons to end early |
 //! | `verdicts` | the runs of a process, from its report, its status and its output |
 //! | `libtest` | the output of Rust's test harness |
@@ -19,7 +19,7 @@
 //! | `lock` | one batch at a time in a folder |
 //! | `results` | the results of a batch, and the JSON file |
 //! | `statistics` | mean, deviation, interval |
-//! | `origin` | which runs a result counts, so that `merge` counts none twice |
+//! | `merge` | merges results without counting a run twice |
 //! | `coverage` | which faults and situations the runs had |
 //! | `junit` | the results as JUnit XML |
 
@@ -29,8 +29,8 @@ pub(crate) mod junit;
 mod libtest;
 pub(crate) mod lock;
 pub(crate) mod logs;
+mod merge;
 pub(crate) mod names;
-mod origin;
 pub(crate) mod packages;
 pub(crate) mod process;
 pub(crate) mod replay;
@@ -52,28 +52,27 @@ use std::time::{Duration, Instant};
 use record::line::{self, Coverage};
 use tempfile::TempDir;
 
-use process::{Ended, Process};
+use process::{ExitInfo, Process};
 pub(crate) use record::line::{Clock, Failure};
 use sandbox::{Capture, Sandbox};
 pub(crate) use seeds::Seeds;
-use stop::Stop;
-use verdicts::Evidence;
+use stop::StopFlag;
+use verdicts::FinishedProcess;
 use workspace::{Harness, Test};
 
 /// The interval at which the runner checks a process for timeouts. The runner notices the
 /// end of a process immediately.
-const TICK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// How much of the end of the output the runner searches for a test's result.
-const END_BYTES: u64 = 64 << 10;
+const OUTPUT_TAIL_BYTES: u64 = 64 << 10;
 
 /// Disables checks of server state. Every sandboxed run sets it: grades rest on what clients see.
-pub(crate) const FOR_GRADES: (&str, &str) = ("LAB_VIEWS", "0");
+pub(crate) const NO_STATE_CHECKS: (&str, &str) = ("LAB_VIEWS", "0");
 
 /// The settings and the state that all runs of a batch share.
 #[derive(Debug)]
 pub(crate) struct Runner {
-    /// The clock of the tests.
     pub(crate) clock: Clock,
     /// The time limit for a run, on the wall clock.
     pub(crate) timeout: Option<Duration>,
@@ -82,19 +81,17 @@ pub(crate) struct Runner {
     /// The time limit for a run in virtual seconds. `None` keeps the user's `LAB_LIMIT`.
     pub(crate) virtual_limit: Option<u64>,
     /// Whether failure reports include a trace summary, which costs time.
-    pub(crate) has_stories: bool,
+    pub(crate) has_summaries: bool,
     /// Whether the tests may check invariants on server state. They never do in a sandbox.
     pub(crate) has_views: bool,
     /// Whether each server is a process. This needs the real clock.
     pub(crate) has_processes: bool,
-    /// The sandbox for untrusted code.
     pub(crate) sandbox: Option<Sandbox>,
-    /// The flags that stop the runner early.
-    pub(crate) stop: Stop,
+    pub(crate) stop: StopFlag,
     /// The folder for reports and output of running processes.
     scratch: TempDir,
     /// The number of processes started so far, which makes their file names unique.
-    processes: AtomicU64,
+    process_count: AtomicU64,
 }
 
 /// The purpose of a process.
@@ -111,26 +108,24 @@ pub(crate) enum Purpose<'a> {
     Edited(&'a str, Option<&'a Path>),
     /// Run the test as `cargo test` does: the user's variables choose seed and clock, and the
     /// harness reports the result. Bundles go into this folder, unless the user chooses another.
-    Plain(&'a Path),
+    CargoTest(&'a Path),
 }
 
 /// One run.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Run {
-    /// The seed of the run.
     pub(crate) seed: u64,
     /// The seconds that the run took. In virtual time this is the CPU time, if the tester
     /// reported it. In real time it is the time on the wall clock.
     pub(crate) seconds: Option<f64>,
     /// The tester's measurements, if the tester reported the run.
-    pub(crate) measured: Option<Measured>,
-    /// The failure, if the run failed.
+    pub(crate) measured: Option<Metrics>,
     pub(crate) failure: Option<Failure>,
 }
 
 /// The tester's measurements of a run.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Measured {
+pub(crate) struct Metrics {
     /// The clock of the run, if the tester has reported it.
     pub(crate) clock: Option<Clock>,
     /// Lab time in seconds.
@@ -151,7 +146,7 @@ pub(crate) struct Measured {
     pub(crate) coverage: Coverage<bool>,
 }
 
-impl Measured {
+impl Metrics {
     /// Returns whether the run was a simulation. Only simulations have a trace. Tests
     /// that start real processes always run in real time, even if `LAB_CLOCK` is
     /// `virtual`.
@@ -167,9 +162,8 @@ pub(crate) struct Outcome {
     pub(crate) runs: Vec<Run>,
     /// Whether all runs have passed, each with one line in the report. Only such a test can make
     /// many runs in one process. Others call the tester twice or never, or expect it to panic.
-    pub(crate) is_regular: bool,
-    /// How the process ended.
-    pub(crate) ended: Ended,
+    pub(crate) is_batchable: bool,
+    pub(crate) ended: ExitInfo,
     /// The file with the output of the process. [`Outcome::discard`] removes it.
     pub(crate) output: PathBuf,
     /// Whether code in a sandbox has changed the report, which only the tester may write.
@@ -193,7 +187,7 @@ impl Run {
 
 /// Why the wait for a process ended.
 #[derive(Debug, PartialEq, Eq)]
-enum Cause {
+enum ExitCause {
     Ended,
     TimedOut(Duration),
     /// The process has exceeded this limit of the sandbox.
@@ -202,22 +196,21 @@ enum Cause {
 }
 
 impl Runner {
-    /// Creates a runner, without any process yet.
-    pub(crate) fn new(clock: Clock, timeout: Option<Duration>, stop: Stop) -> io::Result<Self> {
+    pub(crate) fn new(clock: Clock, timeout: Option<Duration>, stop: StopFlag) -> io::Result<Self> {
         let scratch = tempfile::Builder::new().prefix("dstest-").tempdir()?;
-        let processes = AtomicU64::new(0);
+        let process_count = AtomicU64::new(0);
         Ok(Runner {
             clock,
             timeout,
             end: None,
             virtual_limit: None,
-            has_stories: true,
+            has_summaries: true,
             has_views: true,
             has_processes: false,
             sandbox: None,
             stop,
             scratch,
-            processes,
+            process_count,
         })
     }
 
@@ -228,30 +221,30 @@ impl Runner {
         seeds: Seeds,
         purpose: Purpose<'_>,
     ) -> io::Result<Outcome> {
-        let number = self.processes.fetch_add(1, Ordering::Relaxed);
+        let number = self.process_count.fetch_add(1, Ordering::Relaxed);
         let report = self.scratch.path().join(format!("{number}.json"));
         let output = self.scratch.path().join(format!("{number}.log"));
         let mut command = self.command(test, seeds, purpose, &report);
         let (mut key, mut capture) = (None, None);
         if let Some(sandbox) = &self.sandbox {
             key = Some(line::create_with_key(&report)?);
-            command = sandbox.allowing(&report)?.enclose(&command);
-            capture = Some(Capture::of(&mut command)?);
+            command = sandbox.with_writable(&report)?.wrap(&command);
+            capture = Some(Capture::attach(&mut command)?);
         } else {
             let file = File::create(&output)?;
             command.stdout(file.try_clone()?).stderr(file);
         }
         let process = Process::start(command.stdin(Stdio::null()))?;
         drop(command);
-        let mut cause = self.watch(&process, &report, seeds.count, purpose);
+        let mut cause = self.supervise(&process, &report, seeds.count, purpose);
         let mut ended = process.end();
-        if let Purpose::Replay(_, bundles) | Purpose::Plain(bundles) = purpose {
+        if let Purpose::Replay(_, bundles) | Purpose::CargoTest(bundles) = purpose {
             record::draft::remove_abandoned(bundles);
         }
         if let Some((sandbox, capture)) = self.sandbox.as_ref().zip(capture) {
             ended.status = sandbox.status(ended.status);
-            if cause == Cause::Ended {
-                cause = sandbox.limit_of(ended.status).map_or(cause, Cause::Exceeded);
+            if cause == ExitCause::Ended {
+                cause = sandbox.kill_reason(ended.status).map_or(cause, ExitCause::Exceeded);
             }
             std::fs::write(&output, capture.finish())?;
         }
@@ -260,15 +253,14 @@ impl Runner {
         // because the whole folder is removed at the end.
         let _ = std::fs::remove_file(&report);
         let is_forged = key.is_some() && lines.iter().any(Result::is_err);
-        let end = logs::end_of(&output, END_BYTES).unwrap_or_default();
+        let end = logs::read_tail(&output, OUTPUT_TAIL_BYTES).unwrap_or_default();
         let text = String::from_utf8_lossy(&end);
-        let evidence = Evidence { runner: self, test, seeds, cause, ended, output: &text };
-        let (runs, is_regular) = evidence.runs(lines);
-        Ok(Outcome { runs, is_regular, ended, output, is_forged })
+        let finished = FinishedProcess { runner: self, test, seeds, cause, ended, output: &text };
+        let (runs, is_batchable) = finished.runs(lines);
+        Ok(Outcome { runs, is_batchable, ended, output, is_forged })
     }
 
-    /// Returns the command. Its environment has the variables that Cargo would set, and
-    /// the variables for the tester.
+    /// Builds the test's command, with Cargo's and the tester's environment variables.
     fn command(&self, test: &Test, seeds: Seeds, purpose: Purpose<'_>, report: &Path) -> Command {
         let mut command = Command::new(&*test.binary);
         command.args(test.arguments()).current_dir(&test.folder);
@@ -278,7 +270,7 @@ impl Runner {
         // is removed at the end.
         command.env(crate::platform::TEMP_VARIABLE, self.scratch.path());
         match purpose {
-            Purpose::Plain(folder) => {
+            Purpose::CargoTest(folder) => {
                 if std::env::var_os("LAB_BUNDLE").is_none() {
                     command.env("LAB_BUNDLE", folder);
                 }
@@ -298,8 +290,8 @@ impl Runner {
         command.env("LAB_REPORT", report).env_remove("LAB_RECORD");
         command.env_remove("LAB_GREP").env_remove("LAB_GREP_ALL").env_remove("LAB_TIME");
         command.env("LAB_CLOCK", self.clock.name());
-        command.envs((self.sandbox.is_some() || !self.has_views).then_some(FOR_GRADES));
-        command.envs((!self.has_stories).then_some(("LAB_STORY", "0")));
+        command.envs((self.sandbox.is_some() || !self.has_views).then_some(NO_STATE_CHECKS));
+        command.envs((!self.has_summaries).then_some(("LAB_STORY", "0")));
         command.envs(self.has_processes.then_some(("LAB_SERVERS", "processes")));
         command.env("LAB_SEED", format!("{:#x}", seeds.start));
         command.env("LAB_RUNS", seeds.count.to_string());
@@ -320,31 +312,32 @@ impl Runner {
     /// stops the process. Each finished run adds a line to the report, so the time of the
     /// next run begins when the report grows. A process that writes more often than there
     /// are runs gets no more time.
-    fn watch(
+    fn supervise(
         &self,
         process: &Process,
         report: &Path,
         mut runs: u64,
         purpose: Purpose<'_>,
-    ) -> Cause {
+    ) -> ExitCause {
         let (mut size, mut since) = (0, Instant::now());
         loop {
-            let has_ended = process.wait(TICK);
-            let excess = self.sandbox.as_ref().and_then(|sandbox| sandbox.excess(process));
+            let has_ended = process.wait(POLL_INTERVAL);
+            let excess = self.sandbox.as_ref().and_then(|sandbox| sandbox.exceeded_limit(process));
             if let Some(limit) = excess {
-                return Cause::Exceeded(limit);
+                return ExitCause::Exceeded(limit);
             }
             if has_ended {
-                return Cause::Ended;
+                return ExitCause::Ended;
             }
             let stop = match purpose {
-                Purpose::Batch | Purpose::Verbose(_) | Purpose::Edited(..) | Purpose::Plain(_) => {
-                    self.stop.requested()
-                }
+                Purpose::Batch
+                | Purpose::Verbose(_)
+                | Purpose::Edited(..)
+                | Purpose::CargoTest(_) => self.stop.requested(),
                 Purpose::Replay(..) => self.stop.interrupted(),
             };
             if stop || self.end.is_some_and(|end| Instant::now() >= end) {
-                return Cause::Stopped;
+                return ExitCause::Stopped;
             }
             let now = std::fs::metadata(report).map_or(0, |data| data.len());
             if now != size && runs > 0 {
@@ -352,7 +345,7 @@ impl Runner {
                 runs -= 1;
             }
             if let Some(timeout) = self.timeout.filter(|&timeout| since.elapsed() >= timeout) {
-                return Cause::TimedOut(timeout);
+                return ExitCause::TimedOut(timeout);
             }
         }
     }
@@ -366,7 +359,7 @@ mod tests {
     fn only_simulations_have_a_trace() {
         let measured = |hash: &str| {
             let hash = hash.to_owned();
-            Measured { hash, ..Measured::default() }
+            Metrics { hash, ..Metrics::default() }
         };
         assert!(measured("0x00000000000000f0").is_simulation());
         assert!(!measured("0x0000000000000000").is_simulation());

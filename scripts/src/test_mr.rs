@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
-use crate::runner::stop::Stop;
+use crate::runner::stop::StopFlag;
 use crate::runner::workspace::{Test, Workspace};
 use crate::runner::{Clock, Purpose, Runner, Seeds};
 use crate::stdout;
@@ -33,7 +33,7 @@ use handout::edition::OTHER;
 const LAB: &str = "mapreduce";
 
 /// The time limit for all tests together, as in the course.
-const LIMIT: Duration = Duration::from_secs(900);
+const TOTAL_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// Runs the program `test-mr [quiet]`. Its exit status is 0 if all tests passed.
 pub fn main() -> ExitCode {
@@ -43,7 +43,7 @@ pub fn main() -> ExitCode {
         [word] if word == "quiet" => true,
         _ => return usage("test-mr [quiet]"),
     };
-    finish("test-mr", BuiltTests::build(quiet).and_then(|mut lab| lab.trial()))
+    finish("test-mr", BuiltTests::build(quiet).and_then(|mut lab| lab.run_trial()))
 }
 
 /// Runs the program `test-mr-many N`. It stops after the first trial with a failed test.
@@ -54,7 +54,7 @@ pub fn main_many() -> ExitCode {
         _ => None,
     };
     let Some(count) = count else { return usage("test-mr-many NUMBER-OF-TRIALS") };
-    finish("test-mr-many", BuiltTests::build(false).and_then(|mut lab| lab.trials(count)))
+    finish("test-mr-many", BuiltTests::build(false).and_then(|mut lab| lab.run_trials(count)))
 }
 
 fn usage(usage: &str) -> ExitCode {
@@ -86,7 +86,7 @@ struct BuiltTests {
 
 impl BuiltTests {
     fn build(quiet: bool) -> Result<Self> {
-        crate::platform::need_unix("this test")?;
+        crate::platform::require_unix("this test")?;
         let root = crate::root::find()?.folder;
         let workspace = Workspace::at(&root);
         let mut labs = workspace.labs()?;
@@ -94,8 +94,8 @@ impl BuiltTests {
         if labs.is_empty() {
             bail!("{} has no lab {LAB}", printing::escaped_name(&root));
         }
-        let tests = of_year(&workspace.tests(&labs)?)?;
-        let stop = Stop::on_signals()?;
+        let tests = tests_for_year(&workspace.tests(&labs)?)?;
+        let stop = StopFlag::on_signals()?;
         let runner =
             Runner::new(Clock::Real, None, stop).context("cannot create a temporary folder")?;
         let bundles = workspace.target_folder()?.join("test-mr");
@@ -103,31 +103,34 @@ impl BuiltTests {
     }
 
     /// Runs all tests `count` times. Stops after the first trial with a failed test.
-    fn trials(&mut self, count: u32) -> Result<bool> {
+    fn run_trials(&mut self, count: u32) -> Result<bool> {
         for trial in 1..=count {
-            if !self.trial()? {
-                say(&format!("*** FAILED TESTS IN TRIAL {trial}"))?;
+            if !self.run_trial()? {
+                echo(&format!("*** FAILED TESTS IN TRIAL {trial}"))?;
                 return Ok(false);
             }
         }
-        say(&format!("*** PASSED ALL {count} TESTING TRIALS"))?;
+        echo(&format!("*** PASSED ALL {count} TESTING TRIALS"))?;
         Ok(true)
     }
 
     /// Runs all tests once, even if one fails. Returns whether all tests passed.
-    fn trial(&mut self) -> Result<bool> {
-        let deadline = Instant::now() + LIMIT;
+    fn run_trial(&mut self) -> Result<bool> {
+        let deadline = Instant::now() + TOTAL_TIMEOUT;
         let mut passed_all = true;
         for (title, test) in self.tests.clone() {
-            say(&format!("*** Starting {title} test."))?;
+            echo(&format!("*** Starting {title} test."))?;
             let passed = self.run(&test, deadline).with_context(|| test.name().to_owned())?;
-            say(&format!("--- {title} test: {}", if passed { "PASS" } else { "FAIL" }))?;
+            echo(&format!("--- {title} test: {}", if passed { "PASS" } else { "FAIL" }))?;
             passed_all &= passed;
             if self.runner.stop.interrupted() {
                 bail!("interrupted");
             }
         }
-        say(&format!("*** {}", if passed_all { "PASSED ALL TESTS" } else { "FAILED SOME TESTS" }))?;
+        echo(&format!(
+            "*** {}",
+            if passed_all { "PASSED ALL TESTS" } else { "FAILED SOME TESTS" }
+        ))?;
         Ok(passed_all)
     }
 
@@ -135,7 +138,7 @@ impl BuiltTests {
     fn run(&mut self, test: &Test, deadline: Instant) -> io::Result<bool> {
         self.runner.timeout = Some(deadline.saturating_duration_since(Instant::now()));
         let once = Seeds { start: 0, count: 1 };
-        let outcome = self.runner.run(test, once, Purpose::Plain(&self.bundles))?;
+        let outcome = self.runner.run(test, once, Purpose::CargoTest(&self.bundles))?;
         let passed = outcome.runs.first().is_some_and(|run| run.failure.is_none());
         if !passed && !self.quiet {
             printing::to_stderr(std::fs::read(&outcome.output)?);
@@ -146,7 +149,7 @@ impl BuiltTests {
 }
 
 /// Returns the tests with their titles, without those that the workspace's year did not have.
-fn of_year(tests: &[Test]) -> Result<Vec<(&'static str, Test)>> {
+fn tests_for_year(tests: &[Test]) -> Result<Vec<(&'static str, Test)>> {
     let find = |name: &str| tests.iter().find(|test| test.name() == name);
     let is_of_year = |name| find(&format!("{}_{OTHER}", split(name).0)).is_none();
     let lab = Lab::of(LAB).expect("the course has this lab");
@@ -159,7 +162,7 @@ fn of_year(tests: &[Test]) -> Result<Vec<(&'static str, Test)>> {
 }
 
 /// Prints a line of the course's script.
-fn say(line: &str) -> Result<()> {
+fn echo(line: &str) -> Result<()> {
     stdout::print(format!("{line}\n"))
 }
 
@@ -174,10 +177,11 @@ mod tests {
         let lab = edition.lab(LAB).unwrap();
         let names = lab.list("MR").unwrap().iter().map(|test| edition.test_name(lab, test.name));
         let tests: Vec<_> = names.map(|name| Test::new(LAB, &name)).collect();
-        let titles: Vec<_> = of_year(&tests).unwrap().iter().map(|(title, _)| *title).collect();
+        let titles: Vec<_> =
+            tests_for_year(&tests).unwrap().iter().map(|(title, _)| *title).collect();
         assert_eq!(titles, ["wc", "indexer", "map parallelism", "reduce parallelism", "crash"]);
         assert_eq!(
-            of_year(&tests[1..]).unwrap_err().to_string(),
+            tests_for_year(&tests[1..]).unwrap_err().to_string(),
             "the package mapreduce has no test wc_MR"
         );
     }

@@ -53,7 +53,7 @@ fn commands_in_the_pages_have_valid_options() {
             for line in code.lines() {
                 let line = line.strip_prefix("$ ").unwrap_or(line);
                 let Some(command) = line.strip_prefix("scripts/") else { continue };
-                let Some(error) = wrong_option(command) else { continue };
+                let Some(error) = option_errors(command) else { continue };
                 checked += 1;
                 errors.extend((!error.is_empty()).then(|| format!("{page}: {line}: {error}")));
             }
@@ -65,7 +65,7 @@ fn commands_in_the_pages_have_valid_options() {
 
 /// Returns a tool's error output for these options, without doing its work. Returns `None` if the
 /// text is not a command with options, or has a placeholder such as `BUNDLE`.
-fn wrong_option(command: &str) -> Option<String> {
+fn option_errors(command: &str) -> Option<String> {
     let words = command.split_whitespace();
     let words: Vec<&str> =
         words.take_while(|word| !["#", "|", "<", ">", "&&"].contains(word)).collect();
@@ -76,10 +76,10 @@ fn wrong_option(command: &str) -> Option<String> {
         let rest = Vec::from_iter(
             rest.iter().copied().filter(|word| !["--release", "help"].contains(word)),
         );
-        return wrong_option(&format!("{lab}-cluster {}", rest.join(" ")));
+        return option_errors(&format!("{lab}-cluster {}", rest.join(" ")));
     }
     let (&name, arguments) = words.split_first()?;
-    let beside = Path::new(env!("CARGO_BIN_EXE_lab")).with_file_name(name);
+    let sibling = Path::new(env!("CARGO_BIN_EXE_lab")).with_file_name(name);
     let program: &Path = match name {
         "bughunt" => env!("CARGO_BIN_EXE_bughunt").as_ref(),
         "dslogs" => env!("CARGO_BIN_EXE_dslogs").as_ref(),
@@ -87,7 +87,7 @@ fn wrong_option(command: &str) -> Option<String> {
         "handbook" => env!("CARGO_BIN_EXE_handbook").as_ref(),
         "lab" => env!("CARGO_BIN_EXE_lab").as_ref(),
         // These programs are from other packages. `cargo test --workspace` builds them.
-        _ if name == "handout" || name.ends_with("-cluster") => &beside,
+        _ if name == "handout" || name.ends_with("-cluster") => &sibling,
         _ => return None,
     };
     let is_placeholder =
@@ -112,7 +112,7 @@ fn wrong_option(command: &str) -> Option<String> {
 fn the_command_lines_of_the_releases_are_accepted() {
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR"));
     let lines = include_str!("releases/command-lines.txt").lines();
-    let mut refused = Vec::new();
+    let mut rejected = Vec::new();
     for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
         let folder = tempfile::tempdir().unwrap();
         let mut words =
@@ -124,8 +124,8 @@ fn the_command_lines_of_the_releases_are_accepted() {
         let output = command.env("PATH", folder.path()).env_remove("CARGO").output().unwrap();
         let stderr = String::from_utf8_lossy(&output.stderr);
         if !stderr.contains("No such file") {
-            refused.push(format!("{line}: {stderr}"));
+            rejected.push(format!("{line}: {stderr}"));
         }
     }
-    assert!(refused.is_empty(), "{}", refused.join("\n"));
+    assert!(rejected.is_empty(), "{}", rejected.join("\n"));
 }

@@ -1,5 +1,5 @@
-//! No module imports a command, except the command's own modules. The commands are the public
-//! modules of the library. The tester's folders import only those below them.
+//! Checks the module layering. No module imports a command (a public module of this library),
+//! except its own submodules, and the tester's folders import only lower ones.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -53,7 +53,7 @@ const UPWARDS: [(&str, &str); 5] = [
 fn the_folders_of_the_tester_import_only_lower_ones() {
     let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("../kit/tester-core/src");
     let library = fs::read_to_string(sources.join("lib.rs")).unwrap();
-    assert_eq!(home("Cluster", &library), "cluster");
+    assert_eq!(module_of("Cluster", &library), "cluster");
     let mut wrong = Vec::new();
     for (level, layer) in LAYERS.iter().enumerate() {
         let folder = sources.join(layer);
@@ -62,9 +62,11 @@ fn the_folders_of_the_tester_import_only_lower_ones() {
             // An exported macro runs in the crate of a test.
             let code = fs::read_to_string(&file).unwrap().replace("$crate", "tester");
             for name in imports(code.parse().unwrap(), module.iter().count()) {
-                let home = home(&name, &library);
-                let is_higher = LAYERS[level + 1..].contains(&home) || WHOLE_CRATE.contains(&home);
-                let is_allowed = UPWARDS.iter().any(|it| module == Path::new(it.0) && home == it.1);
+                let owner = module_of(&name, &library);
+                let is_higher =
+                    LAYERS[level + 1..].contains(&owner) || WHOLE_CRATE.contains(&owner);
+                let is_allowed =
+                    UPWARDS.iter().any(|it| module == Path::new(it.0) && owner == it.1);
                 if is_higher && !is_allowed && !module.ends_with("tests") {
                     wrong.push(format!("{} imports crate::{name}", module.display()));
                 }
@@ -75,7 +77,7 @@ fn the_folders_of_the_tester_import_only_lower_ones() {
 }
 
 /// Returns the module from which a library exports a name, or else the name.
-fn home<'a>(name: &'a str, library: &'a str) -> &'a str {
+fn module_of<'a>(name: &'a str, library: &'a str) -> &'a str {
     for export in library.split("\npub use ").skip(1) {
         let (path, _) = export.split_once(';').unwrap();
         let (_, items) = path.rsplit_once("::").unwrap();
@@ -129,7 +131,7 @@ fn imports(code: TokenStream, depth: usize) -> Vec<String> {
             TokenTree::Ident(word)
                 if word == "crate" || word == "super" && !is_after(3, "super") =>
             {
-                names.extend(follow(&tokens[at..], depth));
+                names.extend(resolve_path(&tokens[at..], depth));
             }
             _ => {}
         }
@@ -138,19 +140,19 @@ fn imports(code: TokenStream, depth: usize) -> Vec<String> {
 }
 
 /// Follows a path from a module at this depth, and returns the top modules that it enters.
-fn follow(path: &[TokenTree], depth: usize) -> Vec<String> {
+fn resolve_path(path: &[TokenTree], depth: usize) -> Vec<String> {
     let [first, rest @ ..] = path else { return Vec::new() };
     if let TokenTree::Group(group) = first
         && group.delimiter() == Delimiter::Brace
     {
         let tokens = Vec::from_iter(group.stream());
         let paths = tokens.split(|token| token.to_string() == ",");
-        return paths.flat_map(|path| follow(path, depth)).collect();
+        return paths.flat_map(|path| resolve_path(path, depth)).collect();
     }
     match first.to_string().as_str() {
-        "crate" => follow(rest, 0),
-        "super" => follow(rest, depth - 1),
-        "self" | ":" => follow(rest, depth),
+        "crate" => resolve_path(rest, 0),
+        "super" => resolve_path(rest, depth - 1),
+        "self" | ":" => resolve_path(rest, depth),
         name if depth == 0 => vec![name.to_owned()],
         _ => Vec::new(),
     }

@@ -9,10 +9,10 @@ use super::options::Options;
 use super::temp_copy::TempCopy;
 use super::unless_interrupted;
 use crate::catalogue::{self, Patch};
-use crate::runner::stop::Stop;
+use crate::plural::counted;
+use crate::runner::stop::StopFlag;
 use crate::runner::workspace::Workspace;
 use crate::stdout;
-use crate::wording::counted;
 use handout::git;
 
 /// Checks that each patch applies to the working tree, without changing a file.
@@ -46,7 +46,7 @@ pub(crate) fn compile(
     root: &Path,
     options: &Options,
     patches: &[Patch],
-    stop: &Stop,
+    stop: &StopFlag,
 ) -> Result<()> {
     let mut bugs = catalogue::bugs(patches);
     let mut count = counted(bugs.len() as u64, "bug");

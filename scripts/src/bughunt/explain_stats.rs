@@ -13,8 +13,8 @@ use crate::catalogue::{self, Bug, Kind};
 use crate::explain::{Explanation, explain};
 use crate::files;
 use crate::runner::names::Years;
-use crate::runner::stop::Stop;
-use crate::runner::workspace::{PLAIN, Workspace};
+use crate::runner::stop::StopFlag;
+use crate::runner::workspace::{PLAIN_PREFIX, Workspace};
 use crate::runner::{Clock, replay};
 use crate::shared_options::Explain;
 use crate::stdout;
@@ -27,7 +27,7 @@ pub(super) fn run(
     options: &Options,
     bugs: Vec<Bug>,
     count: usize,
-    stop: Stop,
+    stop: StopFlag,
 ) -> Result<()> {
     let tree = TempCopy::copy(root, options.folder.as_deref())?;
     tree.reuse_build(&Workspace::at(root))?;
@@ -51,7 +51,7 @@ fn sample_bugs(mut bugs: Vec<Bug>, count: usize) -> Vec<Bug> {
     bugs.retain(|bug| bug.kind == Kind::Safety);
     catalogue::shuffle(&mut bugs, "explain");
     let (mut plain, mut others): (Vec<_>, Vec<_>) =
-        bugs.into_iter().partition(|bug| bug.package.starts_with(PLAIN));
+        bugs.into_iter().partition(|bug| bug.package.starts_with(PLAIN_PREFIX));
     plain.truncate(count.div_ceil(2).max(count.saturating_sub(others.len())));
     others.truncate(count - plain.len());
     plain.extend(others);
@@ -61,7 +61,7 @@ fn sample_bugs(mut bugs: Vec<Bug>, count: usize) -> Vec<Bug> {
 
 /// Explains a seeded bug, and returns its cells of the table.
 fn explain_bug(hunter: &Hunter, workspace: &Workspace, bug: &Bug, seconds: u64) -> Result<String> {
-    let all = workspace.tests(&Vec::from_iter(workspace.metadata()?.tested(&bug.package)))?;
+    let all = workspace.tests(&Vec::from_iter(workspace.metadata()?.find_lab(&bug.package)))?;
     let (test, seed) = hunter.find_failure(&all)?.context("no test fails")?;
     let named = Vec::from_iter(all.iter().filter(|one| one.name() == test).cloned());
     let output = Path::new("bundles/stories").join(&bug.name);

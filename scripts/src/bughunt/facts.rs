@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, anyhow, ensure};
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
-use crate::catalogue::{Fact, Term, Times};
+use crate::catalogue::{Fact, Occurrences, Pattern};
 
 /// The functions of the patched files.
 #[derive(Default)]
@@ -48,8 +48,8 @@ impl Functions {
 
     /// Checks that the functions of a fact exist.
     pub(super) fn check(&self, fact: &Fact) -> Result<()> {
-        for term in fact.choices.iter().flatten() {
-            if let Term::Function(name) = term {
+        for pattern in fact.alternatives.iter().flatten() {
+            if let Pattern::Function(name) = pattern {
                 let exists = self.0.iter().any(|function| function.name == *name);
                 ensure!(exists, "the patched files have no function `{name}`");
             }
@@ -79,22 +79,26 @@ impl Function {
 pub(super) fn has_fact(report: &str, fact: &Fact, functions: &Functions) -> bool {
     let mut count = 0;
     for line in report.lines() {
-        if fact.choices.iter().any(|terms| terms.iter().all(|it| has_term(line, it, functions))) {
+        if fact
+            .alternatives
+            .iter()
+            .any(|patterns| patterns.iter().all(|it| has_pattern(line, it, functions)))
+        {
             count += 1;
         }
     }
-    match fact.times {
-        Times::Never => count == 0,
-        Times::AtLeast(min) => count >= min,
+    match fact.occurrences {
+        Occurrences::Never => count == 0,
+        Occurrences::AtLeast(min) => count >= min,
     }
 }
 
-fn has_term(line: &str, term: &Term, functions: &Functions) -> bool {
-    match term {
-        Term::Function(name) => {
+fn has_pattern(line: &str, pattern: &Pattern, functions: &Functions) -> bool {
+    match pattern {
+        Pattern::Function(name) => {
             functions.0.iter().any(|it| it.name == *name && it.is_cited_in(line))
         }
-        Term::Words(words) => line.match_indices(words).any(|(start, _)| {
+        Pattern::Words(words) => line.match_indices(words).any(|(start, _)| {
             !is_inside_word(line, start) && !is_inside_word(line, start + words.len())
         }),
     }

@@ -21,7 +21,7 @@ use super::temp_copy::TempCopy;
 use super::{EXIT_UNEXPECTED, unless_interrupted};
 use crate::catalogue::Patch;
 use crate::files::cannot;
-use crate::runner::stop::Stop;
+use crate::runner::stop::StopFlag;
 use crate::stdout;
 use handout::git;
 
@@ -38,7 +38,7 @@ pub(crate) fn run(
     root: &Path,
     folder: Option<&Path>,
     patches: &[Patch],
-    stop: &Stop,
+    stop: &StopFlag,
 ) -> Result<ExitCode> {
     let copy = TempCopy::copy(root, folder)?;
     let repository = copy.root();

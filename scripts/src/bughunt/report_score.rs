@@ -14,7 +14,7 @@ use super::verify::{self, TIMEOUT};
 use super::{search, unless_interrupted};
 use crate::catalogue::{Case, Cases, Filter, Patch};
 use crate::files::{self, cannot};
-use crate::runner::stop::Stop;
+use crate::runner::stop::StopFlag;
 use crate::runner::workspace::{Test, Workspace};
 use crate::runner::{Clock, Runner, Seeds};
 use crate::{copies, stdout};
@@ -46,7 +46,7 @@ pub(super) fn run(
     options: &Options,
     all: &[Patch],
     chosen: &[Patch],
-    stop: &Stop,
+    stop: &StopFlag,
 ) -> Result<bool> {
     check_switches(all, chosen, &options.split)?;
     let folder = Workspace::at(root).target_folder()?.join("reports");
@@ -78,7 +78,7 @@ fn check_switches(all: &[Patch], chosen: &[Patch], wanted: &[String]) -> Result<
         let Some((_, cases)) = patch.cases() else { continue };
         let switches = cases.list.iter().map(|case| &case.switch);
         scored.extend(switches.clone());
-        for switch in switches.chain([&cases.leak, &cases.second]) {
+        for switch in switches.chain([&cases.leak_bug, &cases.second_bug]) {
             let call = format!("(\"{switch}\")");
             let exists = all.iter().any(|it| it.cases().is_some() && it.text.contains(&call));
             ensure!(exists, "{}: no patch has the switch `{switch}`", patch.name);
@@ -102,7 +102,7 @@ fn patch_all(root: &Path, options: &Options, all: &[Patch], copy: &Path) -> Resu
     if !copy.exists() {
         // These files keep their times, so that Cargo accepts the libraries.
         copies::copy_files(root, copy)?;
-        copies::seed(&Workspace::at(root), &workspace)?;
+        copies::copy_build_cache(&Workspace::at(root), &workspace)?;
     }
     tree.sync_to(copy)?;
     Ok(workspace)
@@ -110,7 +110,7 @@ fn patch_all(root: &Path, options: &Options, all: &[Patch], copy: &Path) -> Resu
 
 impl Scorer<'_> {
     fn score_patch(&mut self, patch: &Patch, copy: &Path, workspace: &Workspace) -> Result<()> {
-        let Some((program, cases)) = patch.cases() else { return Ok(()) };
+        let Some((binary, cases)) = patch.cases() else { return Ok(()) };
         let wanted = &self.options.split;
         let mut list = cases.list.clone();
         list.retain(|case| wanted.is_empty() || wanted.contains(&case.switch));
@@ -126,11 +126,11 @@ impl Scorer<'_> {
         for fact in list.iter().flat_map(|case| &case.facts) {
             functions.check(fact)?;
         }
-        let whole = Filter { program: program.to_owned(), text: String::new() };
+        let whole = Filter { binary: binary.to_owned(), text: String::new() };
         let tests = verify::build_tests(workspace, &[whole])?;
         for case in &list {
             let test = tests.iter().find(|test| test.name() == case.test);
-            let test = test.with_context(|| format!("{program} has no test {}", case.test))?;
+            let test = test.with_context(|| format!("{binary} has no test {}", case.test))?;
             self.score_case(case, cases, test, &functions)?;
         }
         Ok(())
@@ -146,8 +146,8 @@ impl Scorer<'_> {
     ) -> Result<()> {
         let columns = [
             (case.name(), case.switch.clone()),
-            (case.name() + "+leak", format!("{},{}", case.switch, cases.leak)),
-            (case.name() + "+second", format!("{},{}", case.switch, cases.second)),
+            (case.name() + "+leak", format!("{},{}", case.switch, cases.leak_bug)),
+            (case.name() + "+second", format!("{},{}", case.switch, cases.second_bug)),
         ];
         self.runner.has_views = case.has_views;
         self.cases += 1;

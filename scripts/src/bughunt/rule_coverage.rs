@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 use record::chapter;
 
-use crate::catalogue::{self, Expect, Label, Patch};
+use crate::catalogue::{self, Expectation, Label, Patch};
 use crate::files::cannot;
 
 /// Returns the lines that list the rules without a bug, and those that a patch declares as missed.
@@ -16,7 +16,7 @@ pub(super) fn summary(root: &Path, patches: &[Patch]) -> Result<String> {
     let rules = handbook_rules(root)?;
     let mut is_missed = BTreeMap::new();
     for patch in patches {
-        let Expect::AsLabelled { splits, .. } = &patch.expect else { continue };
+        let Expectation::AsLabelled { splits, .. } = &patch.expect else { continue };
         for bug in splits.iter().filter(|split| split.label == Label::BreaksRule) {
             if !rules.contains(&bug.name) {
                 bail!("{}: no chapter has the rule {}", patch.name, printing::escaped(&bug.name));

@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use record::FailureKind;
 
 use super::options::Options;
-use crate::runner::stop::Stop;
+use crate::runner::stop::StopFlag;
 use crate::runner::{Clock, Runner};
 
 /// Runs simulations with and without the state views that invariant checks read.
@@ -23,13 +23,13 @@ impl Runners {
         options: &Options,
         timeout: Duration,
         virtual_limit: Option<u64>,
-        stop: &Stop,
+        stop: &StopFlag,
     ) -> Result<Self> {
         let runner = |has_views| {
             let runner = Runner::new(Clock::Virtual, Some(options.timeout(timeout)), stop.clone());
             let mut runner = runner.context("cannot create a temporary folder")?;
             runner.virtual_limit = virtual_limit;
-            runner.has_stories = false;
+            runner.has_summaries = false;
             runner.has_views = has_views;
             anyhow::Ok(runner)
         };

@@ -11,7 +11,7 @@ use super::runners::counts_as_caught;
 use super::unless_interrupted;
 use crate::files::cannot;
 use crate::runner::workspace::Test;
-use crate::runner::{Measured, Purpose, Runner, Seeds, logs};
+use crate::runner::{Metrics, Purpose, Runner, Seeds, logs};
 
 /// The number of bytes at the end of a test's output that contain its failure report.
 const MAX_REPORT_BYTES: u64 = 8 << 20;
@@ -203,12 +203,12 @@ impl<'t> Queue<'_, 't> {
 fn run(runner: &Runner, test: &Test, seeds: Seeds) -> Result<ProcessResult> {
     let outcome = runner.run(test, seeds, Purpose::Batch);
     let outcome = outcome.with_context(|| format!("cannot run {}", test.name()))?;
-    let output = logs::end_of(&outcome.output, MAX_REPORT_BYTES);
+    let output = logs::read_tail(&outcome.output, MAX_REPORT_BYTES);
     let output = output.with_context(|| cannot("read", &outcome.output))?;
     outcome.discard();
     let cpu_secs = (outcome.ended.user + outcome.ended.system).as_secs_f64();
     let mut measured = outcome.runs.iter().filter_map(|run| run.measured.as_ref());
-    let is_simulation = measured.any(Measured::is_simulation);
+    let is_simulation = measured.any(Metrics::is_simulation);
     let used_secs = if is_simulation { cpu_secs } else { outcome.ended.wall.as_secs_f64() };
     let failed = outcome.runs.into_iter().find_map(|run| {
         let failure = run.failure?;

@@ -9,7 +9,7 @@ use comfy_table::{ContentArrangement, Table, presets};
 use super::hunt::{MIN_SEEDS, Outcome, TestFailure, Verdict};
 use crate::catalogue::{Bug, Kind};
 use crate::files::cannot;
-use crate::wording::counted;
+use crate::plural::counted;
 
 const MARKERS: [&str; 2] = ["<!-- bughunt: begin -->", "<!-- bughunt: end -->"];
 

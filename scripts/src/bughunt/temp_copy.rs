@@ -49,7 +49,7 @@ impl TempCopy {
     /// Copies the libraries that Cargo has built for another workspace, so that this
     /// tree need not build the dependencies again.
     pub(crate) fn reuse_build(&self, other: &Workspace) -> Result<()> {
-        copies::seed(other, &self.workspace())
+        copies::copy_build_cache(other, &self.workspace())
     }
 
     pub(crate) fn apply(&self, patch: &str) -> Result<AppliedPatch> {

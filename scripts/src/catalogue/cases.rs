@@ -6,9 +6,9 @@ use anyhow::{Context, Result, ensure};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Cases {
     /// The switch that makes threads outlive `kill`.
-    pub(crate) leak: String,
+    pub(crate) leak_bug: String,
     /// The switch of a second bug, which is too mild to fail the cases' tests.
-    pub(crate) second: String,
+    pub(crate) second_bug: String,
     pub(crate) list: Vec<Case>,
     /// The cases, or single reports, that are known to lack a fact.
     pub(crate) incomplete: Vec<String>,
@@ -30,21 +30,21 @@ pub(crate) struct Case {
 pub(crate) struct Fact {
     /// The fact as written in the header.
     pub(crate) text: String,
-    pub(crate) times: Times,
+    pub(crate) occurrences: Occurrences,
     /// A line matches if it contains all patterns of one of these lists.
-    pub(crate) choices: Vec<Vec<Term>>,
+    pub(crate) alternatives: Vec<Vec<Pattern>>,
 }
 
 /// How many lines of the report must match a fact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Times {
+pub(crate) enum Occurrences {
     Never,
     AtLeast(usize),
 }
 
 /// Something to find in a line of the report.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Term {
+pub(crate) enum Pattern {
     /// A file and a line inside the function with this name.
     Function(String),
     /// This text, but not as a part of a longer word.
@@ -54,9 +54,9 @@ pub(crate) enum Term {
 impl Case {
     /// Reads `BUG in TEST: FACT; FACT`.
     pub(super) fn parse(line: &str) -> Result<Self> {
-        const FORM: &str = "the form is `BUG in TEST: FACT; FACT`";
-        let (run, facts) = line.split_once(": ").context(FORM)?;
-        let (switch, test) = run.split_once(" in ").context(FORM)?;
+        const SYNTAX_ERROR: &str = "the form is `BUG in TEST: FACT; FACT`";
+        let (run, facts) = line.split_once(": ").context(SYNTAX_ERROR)?;
+        let (switch, test) = run.split_once(" in ").context(SYNTAX_ERROR)?;
         let (test, seeds) = test.split_once(", seeds ").unwrap_or((test, ""));
         let seeds: Result<_, _> = seeds.split_whitespace().map(str::parse).collect();
         let without_views = test.strip_suffix(" without views");
@@ -78,26 +78,26 @@ impl Case {
 impl Fact {
     pub(crate) fn parse(text: &str) -> Result<Self> {
         let text = text.trim();
-        let (times, rest) = match text.split_once(' ') {
-            Some(("never", rest)) => (Times::Never, rest),
-            Some(("twice", rest)) => (Times::AtLeast(2), rest),
-            _ => (Times::AtLeast(1), text),
+        let (occurrences, rest) = match text.split_once(' ') {
+            Some(("never", rest)) => (Occurrences::Never, rest),
+            Some(("twice", rest)) => (Occurrences::AtLeast(2), rest),
+            _ => (Occurrences::AtLeast(1), text),
         };
-        let mut choices = Vec::new();
+        let mut alternatives = Vec::new();
         for choice in rest.split('|') {
-            choices.push(choice.split('+').map(Term::parse).collect::<Result<_>>()?);
+            alternatives.push(choice.split('+').map(Pattern::parse).collect::<Result<_>>()?);
         }
-        Ok(Fact { text: text.to_owned(), times, choices })
+        Ok(Fact { text: text.to_owned(), occurrences, alternatives })
     }
 }
 
-impl Term {
+impl Pattern {
     fn parse(text: &str) -> Result<Self> {
         let text = text.trim();
         ensure!(!text.is_empty(), "a fact or a part of it is empty");
         Ok(match text.strip_prefix("fn ") {
-            Some(name) => Term::Function(name.trim().to_owned()),
-            None => Term::Words(text.to_owned()),
+            Some(name) => Pattern::Function(name.trim().to_owned()),
+            None => Pattern::Words(text.to_owned()),
         })
     }
 }

@@ -11,7 +11,7 @@ use super::cause;
 
 /// The expected outcome of the tests with a patch applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Expect {
+pub(crate) enum Expectation {
     /// A test of its package catches the bug.
     Caught(Bug),
     /// The code is correct, so these tests pass.
@@ -29,7 +29,7 @@ pub(crate) enum Expect {
 /// Selects the tests whose paths contain `text`, in one test binary of `plain-tests`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Filter {
-    pub(crate) program: String,
+    pub(crate) binary: String,
     pub(crate) text: String,
 }
 
@@ -96,51 +96,51 @@ impl fmt::Display for Kind {
     }
 }
 
-impl Expect {
+impl Expectation {
     /// Reads the header of the patch with this name and text.
     pub(super) fn parse(name: &str, text: &str) -> Result<Self> {
         let (header, diff) = text.split_once("\n\n").context("no empty line after the header")?;
-        let mut fields = Fields { lines: header.lines().peekable(), last: "" };
+        let mut fields = HeaderParser { lines: header.lines().peekable(), last_field: "" };
         let expect = match fields.optional("Expect").unwrap_or("caught") {
-            "caught" => Expect::Caught(fields.bug(name, text)?),
-            "passes" => Expect::Passes(fields.tests()?),
+            "caught" => Expectation::Caught(fields.parse_bug(name, text)?),
+            "passes" => Expectation::Passes(fields.parse_tests()?),
             "fails with processes" => {
-                let tests = fields.tests()?;
+                let tests = fields.parse_tests()?;
                 let reports = fields.required("Report")?.split(" | ").map(str::to_owned);
-                Expect::FailsWithProcesses { tests, reports: reports.collect() }
+                Expectation::FailsWithProcesses { tests, reports: reports.collect() }
             }
             "as labelled" => {
-                let tests = fields.tests()?;
+                let tests = fields.parse_tests()?;
                 let missed = fields.optional("Missed").unwrap_or_default();
-                let mut splits = splits(diff, missed)?;
+                let mut splits = parse_splits(diff, missed)?;
                 while let Some(line) = fields.optional("Caught") {
                     assign_test(&mut splits, line).with_context(|| format!("`Caught: {line}`"))?;
                 }
                 if splits.is_empty() {
                     bail!("the patch adds no line `split!(...)` and no call `breaks(...)`");
                 }
-                Expect::AsLabelled { tests, splits, cases: fields.cases()? }
+                Expectation::AsLabelled { tests, splits, cases: fields.parse_cases()? }
             }
             _ => bail!("`Expect:` is not caught, passes, fails with processes or as labelled"),
         };
         if let Some(line) = fields.lines.next() {
-            bail!("unexpected line `{line}` after `{}:`", fields.last);
+            bail!("unexpected line `{line}` after `{}:`", fields.last_field);
         }
         Ok(expect)
     }
 }
 
 /// Parses the fields of a header in order.
-struct Fields<'a> {
+struct HeaderParser<'a> {
     lines: Peekable<Lines<'a>>,
-    last: &'static str,
+    last_field: &'static str,
 }
 
-impl<'a> Fields<'a> {
+impl<'a> HeaderParser<'a> {
     fn optional(&mut self, name: &'static str) -> Option<&'a str> {
         let value = self.lines.peek()?.strip_prefix(name)?.strip_prefix(": ")?;
         self.lines.next();
-        self.last = name;
+        self.last_field = name;
         Some(value.trim())
     }
 
@@ -150,7 +150,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Reads the lines of a bug.
-    fn bug(&mut self, name: &str, text: &str) -> Result<Bug> {
+    fn parse_bug(&mut self, name: &str, text: &str) -> Result<Bug> {
         self.required("Title")?;
         let breaks = self.required("Breaks")?.to_owned();
         self.required("Source")?;
@@ -167,7 +167,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Parses the `Facts:` lines and the fields that go with them, if any.
-    fn cases(&mut self) -> Result<Option<Cases>> {
+    fn parse_cases(&mut self) -> Result<Option<Cases>> {
         let mut list: Vec<Case> = Vec::new();
         while let Some(line) = self.optional("Facts") {
             let case = Case::parse(line).with_context(|| format!("`Facts: {line}`"))?;
@@ -179,8 +179,8 @@ impl<'a> Fields<'a> {
         if list.is_empty() {
             return Ok(None);
         }
-        let leak = self.required("Leak")?.to_owned();
-        let second = self.required("Second")?.to_owned();
+        let leak_bug = self.required("Leak")?.to_owned();
+        let second_bug = self.required("Second")?.to_owned();
         let mut incomplete = Vec::new();
         for report in self.optional("Incomplete").unwrap_or_default().split_whitespace() {
             let name = report.split_once('+').map_or(report, |(name, _)| name);
@@ -189,15 +189,15 @@ impl<'a> Fields<'a> {
             }
             incomplete.push(report.to_owned());
         }
-        Ok(Some(Cases { leak, second, list, incomplete }))
+        Ok(Some(Cases { leak_bug, second_bug, list, incomplete }))
     }
 
     /// Parses the fields shared by all patches that are not plain bugs.
-    fn tests(&mut self) -> Result<Vec<Filter>> {
+    fn parse_tests(&mut self) -> Result<Vec<Filter>> {
         self.required("Varies")?;
         let filter = |word: &str| {
-            let (program, text) = word.split_once(':').unwrap_or((word, ""));
-            Filter { program: program.to_owned(), text: text.to_owned() }
+            let (binary, text) = word.split_once(':').unwrap_or((word, ""));
+            Filter { binary: binary.to_owned(), text: text.to_owned() }
         };
         Ok(self.required("Tests")?.split_whitespace().map(filter).collect())
     }
@@ -205,7 +205,7 @@ impl<'a> Fields<'a> {
 
 /// Returns the splits of a diff, which are lines such as `split!(state, breaks "vote-log");` and
 /// calls such as `breaks("paxos:3")`.
-fn splits(diff: &str, missed: &str) -> Result<Vec<Split>> {
+fn parse_splits(diff: &str, missed: &str) -> Result<Vec<Split>> {
     let missed: Vec<&str> = missed.split_whitespace().collect();
     let mut splits: Vec<Split> = Vec::new();
     let mut add = |name: &str, label| {

@@ -10,7 +10,7 @@ use printing::escaped_name;
 use super::export::Format;
 use super::filter::Filter;
 use super::layout::MAX_COLUMNS;
-use super::moment::Moment;
+use super::timestamp::Timestamp;
 use super::topic::{self, Topic};
 
 /// Shows the debug lines of the labs, with a colour for each topic. With -c, each
@@ -54,12 +54,12 @@ pub(crate) struct Args {
 
     /// Hide debug lines before this time, in seconds (1.5) or as the six digits at the
     /// start of a line
-    #[arg(long, value_name = "TIME", value_parser = Moment::parse)]
-    from: Option<Moment>,
+    #[arg(long, value_name = "TIME", value_parser = Timestamp::parse)]
+    from: Option<Timestamp>,
 
     /// Hide debug lines after this time. TIME has the same form as for --from
-    #[arg(long, value_name = "TIME", value_parser = Moment::parse)]
-    to: Option<Moment>,
+    #[arg(long, value_name = "TIME", value_parser = Timestamp::parse)]
+    to: Option<Timestamp>,
 
     /// Follow log entry N through all servers: show when each server started, sent,
     /// saved, committed and applied the entry
@@ -86,11 +86,11 @@ pub(crate) struct Args {
 impl Args {
     /// Parses the process's arguments. On an error, prints it and exits with status 2.
     pub(crate) fn from_process() -> Args {
-        arguments::parse_checked(std::env::args_os(), 2, Args::checked)
+        arguments::parse_checked(std::env::args_os(), 2, Args::validate)
     }
 
     /// Rejects arguments that contradict each other.
-    fn checked(self) -> Result<Args, clap::Error> {
+    fn validate(self) -> Result<Args, clap::Error> {
         if self.from > self.to && self.to.is_some() {
             let message = "--to is earlier than --from: no line can be shown";
             return Err(Args::command().error(ErrorKind::ValueValidation, message));
@@ -109,7 +109,7 @@ impl Args {
     }
 
     /// Returns whether to colour the output.
-    pub(crate) fn colour(&self, is_terminal: bool) -> bool {
+    pub(crate) fn uses_colour(&self, is_terminal: bool) -> bool {
         let unwanted = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
         is_terminal && !self.no_color && !unwanted
     }
@@ -130,8 +130,8 @@ impl Args {
         Filter {
             just: self.just.clone(),
             ignore: self.ignore.clone(),
-            from: self.from.unwrap_or(Moment::START),
-            to: self.to.unwrap_or(Moment::END),
+            from: self.from.unwrap_or(Timestamp::START),
+            to: self.to.unwrap_or(Timestamp::END),
         }
     }
 }
@@ -182,7 +182,7 @@ mod tests {
 
     fn args(words: &str) -> Result<Args, clap::Error> {
         let words = std::iter::once("dslogs").chain(words.split_whitespace());
-        Args::try_parse_from(words).and_then(Args::checked)
+        Args::try_parse_from(words).and_then(Args::validate)
     }
 
     #[test]

@@ -8,27 +8,27 @@ use indicatif::HumanDuration;
 use printing::escaped_name;
 use record::bundle::{FACTS, Facts, LATEST, LOG, SERVERS, TRACE};
 
-use super::input::{Source, named};
+use super::input::{Source, read_error};
 use super::line::leading_peer;
-use super::moment::Moment;
+use super::timestamp::Timestamp;
 
-const MAX_OTHERS: usize = 5;
+const MAX_SIBLINGS: usize = 5;
 
 /// The saved log, trace and metadata of a run.
 #[derive(Debug)]
 pub(crate) struct Bundle {
     folder: PathBuf,
-    about: Facts,
+    metadata: Facts,
     /// The sibling bundles, newest first. Empty if the user named this bundle.
-    others: Vec<Dated>,
+    siblings: Vec<DatedFolder>,
 }
 
 /// A bundle's folder, and the time when the bundle was written.
-type Dated = (SystemTime, PathBuf);
+type DatedFolder = (SystemTime, PathBuf);
 
 /// What dslogs found at a path from the command line.
 #[derive(Debug)]
-pub(crate) enum Found {
+pub(crate) enum LogSource {
     Log(PathBuf),
     Bundle(Box<Bundle>),
 }
@@ -37,49 +37,49 @@ pub(crate) enum Found {
 /// The path `latest` also works in the directory where dstest ran. There, each batch
 /// has its own folder with its own `latest`. If the directory itself has no `latest`,
 /// this function uses the newest `*/latest`.
-pub(crate) fn find(path: &Path) -> io::Result<Found> {
-    let latest = || newest_latest().filter(|_| path.as_os_str() == LATEST && !path.exists());
+pub(crate) fn find(path: &Path) -> io::Result<LogSource> {
+    let latest = || newest_latest_link().filter(|_| path.as_os_str() == LATEST && !path.exists());
     let path = latest().unwrap_or_else(|| path.to_owned());
     for folder in [path.join(LATEST), path.clone()] {
-        let (folder, others) = behind_link(folder);
+        let (folder, siblings) = resolve_link(folder);
         if folder.join(FACTS).exists() {
-            return Ok(Found::Bundle(Box::new(Bundle::open(folder, others)?)));
+            return Ok(LogSource::Bundle(Box::new(Bundle::open(folder, siblings)?)));
         }
     }
     if !std::fs::metadata(&path)?.is_dir() {
-        return Ok(Found::Log(path));
+        return Ok(LogSource::Log(path));
     }
-    Err(invalid("the folder has no bundle: it contains neither bundle.json nor latest"))
+    Err(invalid_data("the folder has no bundle: it contains neither bundle.json nor latest"))
 }
 
 /// Returns the folder that a link `latest` leads to, and the other bundles there. Returns
 /// any other folder unchanged. On Windows, the link is a file with the folder's name.
-fn behind_link(folder: PathBuf) -> (PathBuf, Vec<Dated>) {
+fn resolve_link(folder: PathBuf) -> (PathBuf, Vec<DatedFolder>) {
     let is_file = folder.ends_with(LATEST) && folder.is_file();
     let written_name = || std::fs::read_to_string(&folder).ok().map(PathBuf::from);
     let target = if is_file { written_name() } else { std::fs::read_link(&folder).ok() };
     let Some(target) = target else { return (folder, Vec::new()) };
     let parent = folder.parent().unwrap_or(Path::new("")).to_owned();
     let shown = parent.join(target);
-    let place = if parent.as_os_str().is_empty() { Path::new(".") } else { &parent };
-    let siblings = std::fs::read_dir(place).into_iter().flatten().flatten();
-    let mut others: Vec<Dated> = siblings
+    let directory = if parent.as_os_str().is_empty() { Path::new(".") } else { &parent };
+    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
+    let mut siblings: Vec<DatedFolder> = entries
         .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
         .map(|entry| parent.join(entry.file_name()))
         .filter(|other| *other != shown)
-        .filter_map(|other| Some((written(&other)?, other)))
+        .filter_map(|other| Some((modified_time(&other)?, other)))
         .collect();
-    others.sort_by(|one, other| other.cmp(one));
-    (shown, others)
+    siblings.sort_by(|one, other| other.cmp(one));
+    (shown, siblings)
 }
 
 /// Returns when a bundle was written, or `None` if the folder is not a bundle.
-fn written(folder: &Path) -> Option<SystemTime> {
+fn modified_time(folder: &Path) -> Option<SystemTime> {
     std::fs::metadata(folder.join(FACTS)).and_then(|data| data.modified()).ok()
 }
 
 /// Returns the newest `*/latest`.
-fn newest_latest() -> Option<PathBuf> {
+fn newest_latest_link() -> Option<PathBuf> {
     let links = std::fs::read_dir(".").ok()?.flatten().map(|entry| {
         let name = PathBuf::from(entry.file_name());
         name.join(LATEST)
@@ -92,10 +92,10 @@ fn newest_latest() -> Option<PathBuf> {
 }
 
 impl Bundle {
-    fn open(folder: PathBuf, others: Vec<Dated>) -> io::Result<Bundle> {
+    fn open(folder: PathBuf, siblings: Vec<DatedFolder>) -> io::Result<Bundle> {
         let text = std::fs::read(folder.join(FACTS))
             .map_err(|error| io::Error::new(error.kind(), format!("{FACTS}: {error}")))?;
-        Ok(Bundle { folder, about: Facts::parse(&text)?, others })
+        Ok(Bundle { folder, metadata: Facts::parse(&text)?, siblings })
     }
 
     /// Returns the path of the file with the debug lines.
@@ -112,39 +112,38 @@ impl Bundle {
         }
     }
 
-    /// Returns the folder with the files.
     pub(crate) fn folder(&self) -> &Path {
         &self.folder
     }
 
     /// Returns the test and its seed.
     pub(crate) fn title(&self) -> String {
-        let Facts { test, seed, .. } = &self.about;
+        let Facts { test, seed, .. } = &self.metadata;
         seed.as_ref().map_or(test.clone(), |seed| format!("{test} {seed}"))
     }
 
     /// Returns the message of the failure.
     pub(crate) fn message(&self) -> &str {
-        self.about.message.as_deref().unwrap_or_default()
+        self.metadata.message.as_deref().unwrap_or_default()
     }
 
     /// Returns whether this is the record of a MapReduce job that has succeeded.
     pub(crate) fn has_passed(&self) -> bool {
-        self.about.verdict.as_deref() == Some("passed")
+        self.metadata.verdict.as_deref() == Some("passed")
     }
 
     /// Returns when the run began, in nanoseconds since 1970, if it ended when the bundle was
     /// written. It took at least `length` nanoseconds.
-    pub(crate) fn began(&self, length: u64) -> u64 {
-        let ended = written(&self.folder).unwrap_or_else(SystemTime::now);
+    pub(crate) fn start_nanos(&self, length: u64) -> u64 {
+        let ended = modified_time(&self.folder).unwrap_or_else(SystemTime::now);
         let ended = ended.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-        let whole = self.about.virtual_s.map_or(0, |seconds| (seconds * 1e9) as u64);
+        let whole = self.metadata.virtual_s.map_or(0, |seconds| (seconds * 1e9) as u64);
         (ended.as_nanos() as u64).saturating_sub(whole.max(length))
     }
 
     /// Returns the number of servers in the run.
     pub(crate) fn servers(&self) -> usize {
-        self.about.servers.unwrap_or(0).min(super::groups::MAX_SERVERS)
+        self.metadata.servers.unwrap_or(0).min(super::groups::MAX_SERVERS)
     }
 
     /// Reads the names of the servers from `servers.txt`, skipping unnamed servers.
@@ -153,7 +152,7 @@ impl Bundle {
         let text = match std::fs::read(&path) {
             Ok(text) => String::from_utf8_lossy(&text).into_owned(),
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
-            Err(error) => return Err(named(&path, &error)),
+            Err(error) => return Err(read_error(&path, &error)),
         };
         let names = text.lines().filter_map(|line| {
             let (_, rest) = line.split_once(" name=")?;
@@ -163,34 +162,36 @@ impl Bundle {
     }
 
     /// Returns the lines that say which bundle is shown, and which others there are.
-    pub(crate) fn choice(&self) -> Vec<String> {
+    pub(crate) fn listing(&self) -> Vec<String> {
         let age = |time: SystemTime| HumanDuration(time.elapsed().unwrap_or_default());
-        let line = |(time, folder): &Dated| format!("{}, {} old", escaped_name(folder), age(*time));
-        let shown = written(&self.folder).map(|time| line(&(time, self.folder.clone())));
+        let line =
+            |(time, folder): &DatedFolder| format!("{}, {} old", escaped_name(folder), age(*time));
+        let shown = modified_time(&self.folder).map(|time| line(&(time, self.folder.clone())));
         let mut lines = Vec::from_iter(shown);
-        if !self.others.is_empty() {
+        if !self.siblings.is_empty() {
             lines.push("other bundles:".to_owned());
             lines.extend(
-                self.others.iter().take(MAX_OTHERS).map(|one| format!("    {}", line(one))),
+                self.siblings.iter().take(MAX_SIBLINGS).map(|one| format!("    {}", line(one))),
             );
         }
-        if self.others.len() > MAX_OTHERS {
-            lines.push(format!("    and {} older ones", self.others.len() - MAX_OTHERS));
+        if self.siblings.len() > MAX_SIBLINGS {
+            lines.push(format!("    and {} older ones", self.siblings.len() - MAX_SIBLINGS));
         }
         lines
     }
 
     /// Returns the time and the message of the failure, for the end of the log. A recorded
     /// MapReduce job may have succeeded.
-    pub(crate) fn failure(&self) -> Option<(Moment, String)> {
-        let tenths = self.about.time_s? * 10_000.0;
-        let text = shortened(self.message().lines().next().unwrap_or("without a message"));
-        Some((Moment(tenths.round() as u64), format!("the test fails: {text}")))
+    pub(crate) fn failure(&self) -> Option<(Timestamp, String)> {
+        let tenths = self.metadata.time_s? * 10_000.0;
+        let text = truncate_middle(self.message().lines().next().unwrap_or("without a message"));
+        Some((Timestamp(tenths.round() as u64), format!("the test fails: {text}")))
     }
 
     /// Returns the lines above the log: what failed, and how to replay it.
     pub(crate) fn header(&self) -> Vec<String> {
-        let Facts { test, seed, clock, place, thread, time_s, replay, warning, .. } = &self.about;
+        let Facts { test, seed, clock, place, thread, time_s, replay, warning, .. } =
+            &self.metadata;
         let seed = seed.as_ref().map_or(String::new(), |seed| format!(", seed {seed}"));
         let mut failed = format!("{test}{seed} ({clock} clock)");
         if let Some(time) = time_s {
@@ -198,7 +199,7 @@ impl Bundle {
         }
         failed.extend(thread.iter().map(|thread| format!(" in thread {thread}")));
         let mut lines = vec![failed];
-        lines.extend(self.message().lines().map(|line| format!("    {}", shortened(line))));
+        lines.extend(self.message().lines().map(|line| format!("    {}", truncate_middle(line))));
         lines.extend(place.iter().map(|place| format!("    at {place}")));
         lines.extend(warning.iter().map(|warning| format!("    warning: {warning}")));
         lines.extend(replay.iter().map(|replay| format!("    {replay}")));
@@ -208,18 +209,18 @@ impl Bundle {
 
 /// Truncates the middle of a long line. The values of a key/value lab can have thousands of
 /// characters, and `failure.txt` has them in full.
-fn shortened(line: &str) -> String {
-    const KEPT: usize = 100;
+fn truncate_middle(line: &str) -> String {
+    const CHARS_PER_END: usize = 100;
     let length = line.chars().count();
-    if length <= 3 * KEPT {
+    if length <= 3 * CHARS_PER_END {
         return line.to_owned();
     }
-    let start: String = line.chars().take(KEPT).collect();
-    let end: String = line.chars().skip(length - KEPT).collect();
-    format!("{start} ... {} characters ... {end}", length - 2 * KEPT)
+    let start: String = line.chars().take(CHARS_PER_END).collect();
+    let end: String = line.chars().skip(length - CHARS_PER_END).collect();
+    format!("{start} ... {} characters ... {end}", length - 2 * CHARS_PER_END)
 }
 
-fn invalid(text: &str) -> io::Error {
+fn invalid_data(text: &str) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, text)
 }
 
@@ -244,7 +245,7 @@ mod tests {
     #[test]
     fn the_header_says_what_failed() {
         let (_temp, folder) = bundle(JSON);
-        let Found::Bundle(bundle) = find(&folder).expect("the path has a bundle") else {
+        let LogSource::Bundle(bundle) = find(&folder).expect("the path has a bundle") else {
             panic!("no bundle")
         };
         assert_eq!(
@@ -269,7 +270,7 @@ mod tests {
         let (temp, _) = bundle(JSON);
         std::fs::write(temp.path().join(LATEST), "x_2A-0x2a").expect("there is room");
         for path in [temp.path(), &temp.path().join(LATEST)] {
-            assert!(matches!(find(path), Ok(Found::Bundle(_))), "{path:?}");
+            assert!(matches!(find(path), Ok(LogSource::Bundle(_))), "{path:?}");
         }
     }
 
@@ -281,9 +282,9 @@ mod tests {
         std::os::unix::fs::symlink("x_2A-0x2a", temp.path().join(LATEST))
             .expect("the link can be created");
         for path in [temp.path(), &temp.path().join(LATEST), &folder] {
-            assert!(matches!(find(path), Ok(Found::Bundle(_))), "{path:?}");
+            assert!(matches!(find(path), Ok(LogSource::Bundle(_))), "{path:?}");
         }
-        assert!(matches!(find(&folder.join("bundle.json")), Ok(Found::Log(_))));
+        assert!(matches!(find(&folder.join("bundle.json")), Ok(LogSource::Log(_))));
     }
 
     #[cfg(unix)]
@@ -299,24 +300,24 @@ mod tests {
             let time = SystemTime::now() - std::time::Duration::from_secs(60 * minutes + 5);
             file.set_modified(time).expect("the time can be set");
         }
-        let choice = |path: &Path| match find(path).expect("the path has a bundle") {
-            Found::Bundle(bundle) => bundle.choice(),
-            Found::Log(_) => panic!("no bundle"),
+        let listing = |path: &Path| match find(path).expect("the path has a bundle") {
+            LogSource::Bundle(bundle) => bundle.listing(),
+            LogSource::Log(_) => panic!("no bundle"),
         };
-        let lines = choice(temp.path());
+        let lines = listing(temp.path());
         assert!(lines[0].contains("/x_2A-0x2a, 0 seconds old"), "{lines:?}");
         assert!(lines[2].ends_with("/x_2A-0x1, 65 seconds old"), "{lines:?}");
         assert!(lines[6].ends_with("/x_2A-0x5, 5 minutes old"), "{lines:?}");
         assert_eq!(lines[7..], ["    and 2 older ones"]);
-        assert_eq!(choice(&folder).len(), 1, "the user named the bundle");
+        assert_eq!(listing(&folder).len(), 1, "the user named the bundle");
     }
 
     #[test]
     fn long_messages_are_shortened() {
-        assert_eq!(shortened(&"é".repeat(300)), "é".repeat(300));
+        assert_eq!(truncate_middle(&"é".repeat(300)), "é".repeat(300));
         let (start, end) = ("a".repeat(100), "b".repeat(100));
         let long = format!("{start}{}{end}", "é".repeat(101));
-        assert_eq!(shortened(&long), format!("{start} ... 101 characters ... {end}"));
+        assert_eq!(truncate_middle(&long), format!("{start} ... 101 characters ... {end}"));
     }
 
     #[test]

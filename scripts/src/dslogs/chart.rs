@@ -18,16 +18,15 @@ use std::io::{self, Write};
 
 use super::filter::Filter;
 use super::findings::findings;
-use super::moment::Moment;
-use super::page::Page;
+use super::printer::Printer;
 use super::step::{Step, StepKind};
 use super::timeline::{Content, Row, Timeline};
+use super::timestamp::Timestamp;
 
-/// The resolution of times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Resolution {
     /// Tenths of milliseconds, from a log.
-    Tenths,
+    TenthMillis,
     /// Microseconds, from a trace.
     Micros,
 }
@@ -35,15 +34,15 @@ pub(crate) enum Resolution {
 impl Resolution {
     /// Returns the width, in cells, of the time and the gap in front of the columns.
     pub(crate) fn margin(self) -> usize {
-        self.margin_of(0, Some(0)).len() + 2
+        self.format_margin(0, Some(0)).len() + 2
     }
 
     /// Formats time and gap for the front of a row. Both arguments are in microseconds.
-    fn margin_of(self, time: u64, gap: Option<u64>) -> String {
+    fn format_margin(self, time: u64, gap: Option<u64>) -> String {
         let (time, gap) = (time as f64 / 1e6, gap.map(|gap| gap as f64 / 1e3));
         match (self, gap) {
-            (Resolution::Tenths, Some(gap)) => format!("{time:>9.4} {gap:>+10.1}"),
-            (Resolution::Tenths, None) => format!("{time:>9.4}"),
+            (Resolution::TenthMillis, Some(gap)) => format!("{time:>9.4} {gap:>+10.1}"),
+            (Resolution::TenthMillis, None) => format!("{time:>9.4}"),
             (Resolution::Micros, Some(gap)) => format!("{time:>11.6} {gap:>+12.3}"),
             (Resolution::Micros, None) => format!("{time:>11.6}"),
         }
@@ -52,7 +51,7 @@ impl Resolution {
     /// Returns the heading above time and gap.
     fn title(self) -> String {
         match self {
-            Resolution::Tenths => format!("{:>9} {:>10}", "time", "gap"),
+            Resolution::TenthMillis => format!("{:>9} {:>10}", "time", "gap"),
             Resolution::Micros => format!("{:>11} {:>12}", "time", "gap"),
         }
     }
@@ -62,68 +61,69 @@ impl Resolution {
 pub(crate) fn print<W: Write>(
     group: &str,
     timeline: &Timeline,
-    clock: Resolution,
+    resolution: Resolution,
     filter: &Filter,
-    page: &mut Page<W>,
+    printer: &mut Printer<W>,
 ) -> io::Result<()> {
     let Timeline { index, servers, .. } = timeline;
     let of = if group.is_empty() { String::new() } else { format!(" of {group}") };
     let count = servers.len();
-    page.print_note(&format!("entry #{index}{of} on {count} servers; time in s, gap in ms"))?;
-    page.print_note("")?;
-    page.print_column_heads(&clock.title(), servers.clone())?;
+    printer.print_note(&format!("entry #{index}{of} on {count} servers; time in s, gap in ms"))?;
+    printer.print_note("")?;
+    printer.print_column_heads(&resolution.title(), servers.clone())?;
     let mut last = None;
-    let wanted = |row: &Row| filter.wants(row.topic(), Moment::of_micros(row.from));
+    let wanted = |row: &Row| filter.accepts(row.topic(), Timestamp::from_micros(row.from));
     for row in timeline.rows().into_iter().filter(wanted) {
         let gap = last.map(|last| row.from.saturating_sub(last));
-        let margin = clock.margin_of(row.from, gap);
-        print_row(&row, &margin, clock, page)?;
+        let margin = resolution.format_margin(row.from, gap);
+        print_row(&row, &margin, resolution, printer)?;
         last = Some(row.until);
     }
-    page.print_note("")?;
-    findings(timeline).iter().try_for_each(|sentence| page.print_note(sentence))
+    printer.print_note("")?;
+    findings(timeline).iter().try_for_each(|sentence| printer.print_note(sentence))
 }
 
 fn print_row<W: Write>(
     row: &Row,
     margin: &str,
-    clock: Resolution,
-    page: &mut Page<W>,
+    resolution: Resolution,
+    printer: &mut Printer<W>,
 ) -> io::Result<()> {
     let topic = row.topic();
     match &row.content {
-        Content::Remarks(texts) => {
-            let text = texts.join(", ") + &repeated(row, texts.len(), clock);
+        Content::TestActions(texts) => {
+            let text = texts.join(", ") + &repeat_suffix(row, texts.len(), resolution);
             // Add spaces, so that the text starts at the first column.
-            page.print_full_width(&format!("{margin}  "), topic, text.as_bytes())
+            printer.print_full_width(&format!("{margin}  "), topic, text.as_bytes())
         }
         Content::Step(step) => {
-            page.print_in_column(margin, step.server, topic, words(step).as_bytes())
+            printer.print_in_column(margin, step.server, topic, describe_step(step).as_bytes())
         }
-        Content::Note(note) => {
-            let text = note.text.clone() + &repeated(row, 1, clock);
-            page.print_in_column(margin, note.server, topic, text.as_bytes())
+        Content::Mention(mention) => {
+            let text = mention.text.clone() + &repeat_suffix(row, 1, resolution);
+            printer.print_in_column(margin, mention.server, topic, text.as_bytes())
         }
         Content::Sends { server, to } => {
             let peers: Vec<String> = to.iter().map(|server| format!("S{server}")).collect();
-            let text = format!("sends to {}{}", peers.join(" "), repeated(row, to.len(), clock));
-            page.print_in_column(margin, *server, topic, text.as_bytes())
+            let text =
+                format!("sends to {}{}", peers.join(" "), repeat_suffix(row, to.len(), resolution));
+            printer.print_in_column(margin, *server, topic, text.as_bytes())
         }
     }
 }
 
 /// Returns the text at the end of a row that has more events than it shows: the number
 /// of events, and the time of the last one.
-fn repeated(row: &Row, shown: usize, clock: Resolution) -> String {
-    if row.times <= shown as u64 {
+fn repeat_suffix(row: &Row, shown: usize, resolution: Resolution) -> String {
+    if row.count <= shown as u64 {
         return String::new();
     }
-    let last = clock.margin_of(row.until, None);
-    format!(" (x{}, last {})", row.times, last.trim_start())
+    let last = resolution.format_margin(row.until, None);
+    format!(" (x{}, last {})", row.count, last.trim_start())
 }
 
 /// Describes a step for the column of its server.
-fn words(step: &Step) -> String {
+fn describe_step(step: &Step) -> String {
     let verb = step.kind.verb();
     let mut text = match step.kind {
         StepKind::Snapshot => format!("{verb} up to #{}", step.last),

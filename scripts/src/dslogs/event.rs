@@ -9,17 +9,16 @@ pub(crate) enum Event {
     /// A step of a server.
     Step(Step),
     /// Another debug line of a server that mentions the entry.
-    Note(Note),
+    Mention(Mention),
     /// An action of the test, as text.
-    Remark(String),
+    TestAction(String),
 }
 
 /// A debug line that mentions an entry, but that is not a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Note {
+pub(crate) struct Mention {
     /// The server that the line begins with.
     pub(crate) server: usize,
-    /// The topic of the line.
     pub(crate) topic: Topic,
     /// The text after the server.
     pub(crate) text: String,

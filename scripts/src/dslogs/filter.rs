@@ -1,7 +1,7 @@
 //! Filters debug lines by topic and time.
 
 use super::line::Line;
-use super::moment::Moment;
+use super::timestamp::Timestamp;
 use super::topic::Topic;
 
 /// The topics and the time span to show. Lines other than debug lines always pass.
@@ -11,34 +11,32 @@ pub(crate) struct Filter {
     pub(crate) just: Vec<Topic>,
     /// The topics to hide.
     pub(crate) ignore: Vec<Topic>,
-    /// The first moment to show.
-    pub(crate) from: Moment,
-    /// The last moment to show.
-    pub(crate) to: Moment,
+    /// The first time to show.
+    pub(crate) from: Timestamp,
+    /// The last time to show.
+    pub(crate) to: Timestamp,
 }
 
 impl Filter {
-    /// Returns whether to show a line.
     pub(crate) fn shows(&self, line: &Line<'_>) -> bool {
         let Line::Debug(line) = line else { return true };
-        self.wants(line.topic, line.time)
+        self.accepts(line.topic, line.time)
     }
 
-    /// Returns whether to show an event with this topic at this moment.
-    pub(crate) fn wants(&self, topic: Topic, moment: Moment) -> bool {
+    /// Returns whether to show an event with this topic at this time.
+    pub(crate) fn accepts(&self, topic: Topic, timestamp: Timestamp) -> bool {
         (self.just.is_empty() || self.just.contains(&topic))
             && !self.ignore.contains(&topic)
-            && self.has(moment)
+            && self.in_time_range(timestamp)
     }
 
-    /// Returns whether the moment is in the time span.
-    pub(crate) fn has(&self, moment: Moment) -> bool {
-        (self.from..=self.to).contains(&moment)
+    pub(crate) fn in_time_range(&self, timestamp: Timestamp) -> bool {
+        (self.from..=self.to).contains(&timestamp)
     }
 }
 
 /// Tracks what a filter matches, to warn about a filter that does not fit the log.
-pub(crate) struct Watch<'a> {
+pub(crate) struct FilterMonitor<'a> {
     filter: &'a Filter,
     /// The filter's custom topics that no line has had yet. They may be typos.
     unseen: Vec<Topic>,
@@ -46,26 +44,26 @@ pub(crate) struct Watch<'a> {
     shows_debug_lines: bool,
 }
 
-impl<'a> Watch<'a> {
+impl<'a> FilterMonitor<'a> {
     pub(crate) fn new(filter: &'a Filter) -> Self {
         let mut unseen = [&filter.just[..], &filter.ignore].concat();
-        unseen.retain(|topic| !topic.is_of_course());
-        Watch { filter, unseen, has_debug_lines: false, shows_debug_lines: false }
+        unseen.retain(|topic| !topic.is_standard());
+        FilterMonitor { filter, unseen, has_debug_lines: false, shows_debug_lines: false }
     }
 
-    pub(crate) fn see(&mut self, line: &Line<'_>) {
+    pub(crate) fn observe(&mut self, line: &Line<'_>) {
         let Line::Debug(line) = line else { return };
         self.unseen.retain(|topic| *topic != line.topic);
         self.has_debug_lines = true;
-        self.shows_debug_lines |= self.filter.wants(line.topic, line.time);
+        self.shows_debug_lines |= self.filter.accepts(line.topic, line.time);
     }
 
     /// Returns the warnings for the end of the log. A bundle gets no hint to enable logging.
-    pub(crate) fn warnings(&self, is_of_bundle: bool) -> Vec<String> {
+    pub(crate) fn warnings(&self, is_bundle: bool) -> Vec<String> {
         if !self.has_debug_lines {
             let what = "no line has the form `012345 VOTE S1 text`; run the test with VERBOSE=1 \
                         and `-- --nocapture`, and write `2>&1` before a pipe";
-            return if is_of_bundle { Vec::new() } else { vec![what.to_owned()] };
+            return if is_bundle { Vec::new() } else { vec![what.to_owned()] };
         }
         if !self.shows_debug_lines && self.unseen.is_empty() {
             return vec!["the filter hides all debug lines".to_owned()];
@@ -82,7 +80,8 @@ mod tests {
     #[test]
     fn topics_and_times_apply_only_to_debug_lines() {
         let vote = topic::parse("VOTE").expect("the topic is known");
-        let filter = Filter { just: vec![vote], ignore: vec![], from: Moment(10), to: Moment(20) };
+        let filter =
+            Filter { just: vec![vote], ignore: vec![], from: Timestamp(10), to: Timestamp(20) };
         for (text, shown) in [
             ("000009 VOTE S0 early", false),
             ("000010 VOTE S0 first", true),

@@ -13,19 +13,19 @@ pub(crate) fn findings(timeline: &Timeline) -> Vec<String> {
         // The log mentions the entry, but it does not describe the steps of a Raft.
         return sentences;
     }
-    sentences.extend(diverged(timeline));
-    sentences.extend(overwritten(timeline));
-    sentences.extend(missing(timeline));
-    sentences.extend(durations(timeline));
+    sentences.extend(report_divergence(timeline));
+    sentences.extend(report_overwrites(timeline));
+    sentences.extend(report_missing(timeline));
+    sentences.extend(report_latency(timeline));
     sentences
 }
 
 /// Reports that state machines applied entries of different terms at this index.
-fn diverged(timeline: &Timeline) -> Option<String> {
-    let terms = applied(timeline);
+fn report_divergence(timeline: &Timeline) -> Option<String> {
+    let terms = appliers_by_term(timeline);
     let entries: Vec<String> = terms
         .iter()
-        .map(|(term, servers)| format!("{} applied the entry of T{term}", names(servers)))
+        .map(|(term, servers)| format!("{} applied the entry of T{term}", list_servers(servers)))
         .collect();
     (terms.len() > 1).then(|| {
         let entries = entries.join(", ");
@@ -34,7 +34,7 @@ fn diverged(timeline: &Timeline) -> Option<String> {
 }
 
 /// Returns which servers applied the entry of each term.
-fn applied(timeline: &Timeline) -> BTreeMap<u64, BTreeSet<usize>> {
+fn appliers_by_term(timeline: &Timeline) -> BTreeMap<u64, BTreeSet<usize>> {
     let mut terms: BTreeMap<u64, BTreeSet<usize>> = BTreeMap::new();
     for step in steps(timeline, StepKind::Apply) {
         if let Some(term) = step.term {
@@ -45,7 +45,7 @@ fn applied(timeline: &Timeline) -> BTreeMap<u64, BTreeSet<usize>> {
 }
 
 /// Reports that more than one command was started at the index.
-fn overwritten(timeline: &Timeline) -> Option<String> {
+fn report_overwrites(timeline: &Timeline) -> Option<String> {
     let starts: Vec<String> = steps(timeline, StepKind::Start)
         .map(|step| match step.term {
             Some(term) => format!("in T{term} by S{}", step.server),
@@ -61,7 +61,7 @@ fn overwritten(timeline: &Timeline) -> Option<String> {
         starts.len(),
         starts.join(", ")
     );
-    let terms: Vec<u64> = applied(timeline).into_keys().collect();
+    let terms: Vec<u64> = appliers_by_term(timeline).into_keys().collect();
     if let [term] = terms[..] {
         text.push_str(&format!("; the entry of T{term} was"));
     }
@@ -71,7 +71,7 @@ fn overwritten(timeline: &Timeline) -> Option<String> {
 
 /// Reports the servers that did not save the entry, and the servers that saved it but
 /// did not apply it.
-fn missing(timeline: &Timeline) -> Vec<String> {
+fn report_missing(timeline: &Timeline) -> Vec<String> {
     let servers_with = |kinds: &[StepKind]| -> BTreeSet<usize> {
         let done = timeline.steps().filter(|(_, step)| kinds.contains(&step.kind));
         done.map(|(_, step)| step.server).collect()
@@ -87,14 +87,14 @@ fn missing(timeline: &Timeline) -> Vec<String> {
     let mut sentences = Vec::new();
     if !lacks.is_empty() {
         // If no server logs its saves, we cannot tell whether this one had the entry.
-        let verb = if timeline.knows(StepKind::Save) { "had" } else { "applied" };
-        sentences.push(format!("{} never {verb} #{index}.", names(&lacks)));
+        let verb = if timeline.has_step_kind(StepKind::Save) { "had" } else { "applied" };
+        sentences.push(format!("{} never {verb} #{index}.", list_servers(&lacks)));
     }
     if !waits.is_empty() {
-        sentences.push(format!("{} had #{index} and never applied it.", names(&waits)));
+        sentences.push(format!("{} had #{index} and never applied it.", list_servers(&waits)));
     }
     let is_committed = !applied.is_empty() || !servers_with(&[StepKind::Commit]).is_empty();
-    if !is_committed && timeline.knows(StepKind::Commit) {
+    if !is_committed && timeline.has_step_kind(StepKind::Commit) {
         sentences.push(format!("No server committed #{index}."));
     }
     sentences
@@ -104,7 +104,7 @@ fn missing(timeline: &Timeline) -> Vec<String> {
 /// last apply. If several entries were started at this index, only the start in the
 /// term of the committed entry counts. If this term is unknown, the last start before
 /// the commit counts.
-fn durations(timeline: &Timeline) -> Option<String> {
+fn report_latency(timeline: &Timeline) -> Option<String> {
     let first = |kind: StepKind| timeline.steps().find(|(_, step)| step.kind == kind);
     let (committed, _) = first(StepKind::Commit).or_else(|| first(StepKind::Apply))?;
     let term = first(StepKind::Apply).and_then(|(_, step)| step.term);
@@ -122,7 +122,7 @@ fn durations(timeline: &Timeline) -> Option<String> {
     if let Some(last) = applied.values().max() {
         let servers = applied.keys().copied().collect();
         let last = milliseconds(last.saturating_sub(started));
-        text.push_str(&format!("; to the last apply by {}: {last}", names(&servers)));
+        text.push_str(&format!("; to the last apply by {}: {last}", list_servers(&servers)));
     }
     text.push('.');
     Some(text)
@@ -137,7 +137,7 @@ fn steps(timeline: &Timeline, kind: StepKind) -> impl Iterator<Item = &Step> {
 }
 
 /// Returns `S0`, `S0 and S1` or `S0, S1 and S2`.
-fn names(servers: &BTreeSet<usize>) -> String {
+fn list_servers(servers: &BTreeSet<usize>) -> String {
     let names: Vec<String> = servers.iter().map(|server| format!("S{server}")).collect();
     match names.split_last() {
         Some((last, rest)) if !rest.is_empty() => format!("{} and {last}", rest.join(", ")),
@@ -149,7 +149,7 @@ fn names(servers: &BTreeSet<usize>) -> String {
 mod tests {
     use super::*;
 
-    fn found(lines: &[(u64, &str)]) -> Vec<String> {
+    fn analyse(lines: &[(u64, &str)]) -> Vec<String> {
         let mut timeline = Timeline::new(7, 0);
         for &(time, text) in lines {
             timeline.add(time, Step::parse(text.as_bytes()).expect(text));
@@ -167,7 +167,7 @@ mod tests {
             (2_500, "S0 applies #7"),
         ];
         assert_eq!(
-            found(&lines),
+            analyse(&lines),
             [
                 "S2 never had #7.",
                 "S1 had #7 and never applied it.",
@@ -175,13 +175,13 @@ mod tests {
             ]
         );
         let expected = ["S1 had #7 and never applied it.", "No server committed #7."];
-        assert_eq!(found(&[(1, "S1 commits #6"), (2, "S1 saves #7")])[1..], expected);
+        assert_eq!(analyse(&[(1, "S1 commits #6"), (2, "S1 saves #7")])[1..], expected);
     }
 
     #[test]
     fn a_restored_snapshot_brings_the_entry() {
         let lines = [(1, "S0 applies #7 of T3"), (2, "S1 restores the snapshot up to #9")];
-        assert!(found(&lines).is_empty());
+        assert!(analyse(&lines).is_empty());
     }
 
     #[test]
@@ -189,9 +189,9 @@ mod tests {
         let mut lines = vec![(1, "S0 starts #7 in T3"), (9, "S1 starts #7 in T5")];
         let starts = "#7 was started 2 times: in T3 by S0, in T5 by S1. \
                       Only one of these entries can be committed";
-        assert_eq!(found(&lines)[0], format!("{starts}."));
+        assert_eq!(analyse(&lines)[0], format!("{starts}."));
         lines.push((10, "S0 applies #7 of T5"));
-        assert_eq!(found(&lines)[0], format!("{starts}; the entry of T5 was."));
+        assert_eq!(analyse(&lines)[0], format!("{starts}; the entry of T5 was."));
     }
 
     #[test]
@@ -199,9 +199,9 @@ mod tests {
         for own in ["S0 starts #7 in T3", "S0 starts #7"] {
             let lines = [(1_000, own), (1_100, "S0 starts #7 in T3"), (3_000, "S0 applies #7")];
             let expected = "From start to commit: 2.0 ms; to the last apply by S0: 2.0 ms.";
-            assert_eq!(found(&lines), [expected]);
+            assert_eq!(analyse(&lines), [expected]);
             let lines = [(1, own), (2, "S0 starts #7 in T3"), (3, "S0 starts #7 in T5")];
-            assert!(found(&lines)[0].starts_with("#7 was started 2 times: in T3 by S0, in T5 "));
+            assert!(analyse(&lines)[0].starts_with("#7 was started 2 times: in T3 by S0, in T5 "));
         }
     }
 
@@ -209,7 +209,7 @@ mod tests {
     fn steps_that_no_server_logs_are_not_missing() {
         let lines = [(1, "S0 starts #7 in T3"), (2, "S1 applies #6")];
         let expected = ["S1 never applied #7.", "S0 had #7 and never applied it."];
-        assert_eq!(found(&lines), expected);
+        assert_eq!(analyse(&lines), expected);
     }
 
     #[test]
@@ -218,6 +218,6 @@ mod tests {
             [(1, "S0 applies #7 of T3"), (2, "S1 applies #7 of T3"), (3, "S2 applies #7 of T5")];
         let expected = "Servers applied different entries at index #7: \
                         S0 and S1 applied the entry of T3, S2 applied the entry of T5.";
-        assert_eq!(found(&lines)[0], expected);
+        assert_eq!(analyse(&lines)[0], expected);
     }
 }

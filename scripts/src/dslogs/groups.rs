@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use super::event::Note;
+use super::event::Mention;
 use super::line;
 use super::step::Step;
 use super::timeline::Timeline;
@@ -21,45 +21,42 @@ pub(crate) const MAX_SERVERS: usize = 10_000;
 #[derive(Debug)]
 pub(crate) struct Groups {
     index: u64,
-    /// The requested group.
-    wanted: Option<String>,
+    requested: Option<String>,
     /// The servers of the requested group, if the user gave their numbers.
     range: Option<RangeInclusive<usize>>,
     /// The group of each server with a name.
-    named: BTreeMap<usize, String>,
+    group_of: BTreeMap<usize, String>,
     /// The timeline of each group, by its name. Servers without names are in the group
     /// with the empty name.
     timelines: BTreeMap<String, Timeline>,
 }
 
 impl Groups {
-    /// Creates empty timelines. `wanted` is the group that the user requested, if any:
+    /// Creates empty timelines. `requested` is the group that the user requested, if any:
     /// its name, or the numbers of its servers, such as `3-5`.
-    pub(crate) fn new(index: u64, wanted: Option<&str>) -> Self {
-        let (range, wanted) = (wanted.and_then(parse_range), wanted.map(str::to_owned));
-        Groups { index, wanted, range, named: BTreeMap::new(), timelines: BTreeMap::new() }
+    pub(crate) fn new(index: u64, requested: Option<&str>) -> Self {
+        let (range, requested) = (requested.and_then(parse_range), requested.map(str::to_owned));
+        Groups { index, requested, range, group_of: BTreeMap::new(), timelines: BTreeMap::new() }
     }
 
-    /// Sets the name of a server.
-    pub(crate) fn name(&mut self, server: usize, name: &str) {
+    pub(crate) fn set_name(&mut self, server: usize, name: &str) {
         let group = name.trim_end_matches(|last: char| last.is_ascii_digit());
-        self.named.insert(server, group.trim_end_matches('-').to_owned());
+        self.group_of.insert(server, group.trim_end_matches('-').to_owned());
         self.add_server(server);
     }
 
     /// Sets the name of a server from a line of the test such as `S3 boots as
     /// server-100-0, incarnation 1`. Ignores lines without a name.
-    pub(crate) fn name_by(&mut self, message: &[u8]) {
+    pub(crate) fn read_boot_line(&mut self, message: &[u8]) {
         if let Some(server) = line::leading_peer(message)
             && let Ok(text) = std::str::from_utf8(message)
             && let Some((_, rest)) = text.split_once(" boots as ")
             && let Some((name, _)) = rest.split_once(',')
         {
-            self.name(server, name);
+            self.set_name(server, name);
         }
     }
 
-    /// Adds a server.
     pub(crate) fn add_server(&mut self, server: usize) {
         if server < MAX_SERVERS {
             self.timeline(server).add_server(server);
@@ -74,21 +71,20 @@ impl Groups {
     }
 
     /// Adds a debug line that mentions the entry.
-    pub(crate) fn note(&mut self, time: u64, note: Note) {
-        self.timeline(note.server).note(time, note);
+    pub(crate) fn add_mention(&mut self, time: u64, mention: Mention) {
+        self.timeline(mention.server).add_mention(time, mention);
     }
 
-    /// Returns the index of the entry.
     pub(crate) fn index(&self) -> u64 {
         self.index
     }
 
     /// Adds an action of the test. If the text begins with a server, the action belongs
     /// to the group of that server, otherwise to all groups.
-    pub(crate) fn remark(&mut self, time: u64, text: String) {
+    pub(crate) fn add_action(&mut self, time: u64, text: String) {
         match line::leading_peer(text.as_bytes()) {
-            Some(server) => self.timeline(server).remark(time, text),
-            None => self.timelines.values_mut().for_each(|all| all.remark(time, text.clone())),
+            Some(server) => self.timeline(server).add_action(time, text),
+            None => self.timelines.values_mut().for_each(|all| all.add_action(time, text.clone())),
         }
     }
 
@@ -96,8 +92,8 @@ impl Groups {
     fn timeline(&mut self, server: usize) -> &mut Timeline {
         let by_number = self.range.as_ref().filter(|range| range.contains(&server));
         let group = match by_number {
-            Some(_) => self.wanted.clone(),
-            None => self.named.get(&server).cloned(),
+            Some(_) => self.requested.clone(),
+            None => self.group_of.get(&server).cloned(),
         };
         let first = if group.is_some() { server.min(MAX_SERVERS) } else { 0 };
         let new = || Timeline::new(self.index, first);
@@ -107,7 +103,7 @@ impl Groups {
     /// Returns the name and the timeline of the requested group, or of the only group
     /// that has the entry. The error lists the groups to choose from.
     pub(crate) fn choose(mut self) -> Result<(String, Timeline), String> {
-        if let Some(name) = &self.wanted {
+        if let Some(name) = &self.requested {
             return match self.timelines.remove_entry(name) {
                 Some((name, timeline)) if !timeline.is_empty() => Ok((name, timeline)),
                 Some((name, timeline)) => {
@@ -134,15 +130,15 @@ impl Groups {
     /// Returns the error for an entry without events.
     fn not_found_message<'a>(
         &self,
-        of: &str,
+        suffix: &str,
         all: impl IntoIterator<Item = &'a Timeline>,
     ) -> String {
-        let known = all.into_iter().filter_map(Timeline::known);
+        let known = all.into_iter().filter_map(Timeline::index_range);
         match known.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1))) {
             Some((low, high)) => {
-                format!("no events for entry #{}{of}, only for #{low} to #{high}", self.index)
+                format!("no events for entry #{}{suffix}, only for #{low} to #{high}", self.index)
             }
-            None => format!("no events for any entry{of}; run the test with VERBOSE=1"),
+            None => format!("no events for any entry{suffix}; run the test with VERBOSE=1"),
         }
     }
 
@@ -172,12 +168,12 @@ mod tests {
     use super::*;
 
     /// Two groups of two servers and their entries: #7 in both, #9 in one.
-    fn choose(index: u64, wanted: Option<&str>) -> Result<(String, Timeline), String> {
-        let mut groups = Groups::new(index, wanted);
+    fn choose(index: u64, requested: Option<&str>) -> Result<(String, Timeline), String> {
+        let mut groups = Groups::new(index, requested);
         for (server, name) in
             ["ctlr-0", "ctlr-1", "server-100-0", "server-100-1"].into_iter().enumerate()
         {
-            groups.name_by(format!("S{server} boots as {name}, incarnation 1").as_bytes());
+            groups.read_boot_line(format!("S{server} boots as {name}, incarnation 1").as_bytes());
         }
         for line in ["S1 starts #7 in T1", "S2 starts #7 in T4", "S2 sends #7..#9 to S3"] {
             groups.add(1, Step::parse(line.as_bytes()).expect(line));
@@ -194,15 +190,15 @@ mod tests {
     #[test]
     fn an_entry_in_several_groups_needs_a_choice() {
         let choices = "choose one with --group: ctlr (S0 to S1), server-100 (S2 to S3)";
-        let error = |index, wanted| choose(index, wanted).expect_err("the choice is invalid");
+        let error = |index, requested| choose(index, requested).expect_err("the choice is invalid");
         assert_eq!(error(7, None), format!("several groups have an entry #7; {choices}"));
         assert_eq!(error(7, Some("x")), format!("no group x; {choices}"));
         let missing = "no events for entry #9 of ctlr, only for #7 to #7";
         assert_eq!(error(9, Some("ctlr")), missing);
         assert_eq!(error(10, None), "no events for entry #10, only for #7 to #9");
-        for (wanted, servers) in [("ctlr", 0..2), ("server-100", 2..4), ("2-3", 2..4)] {
-            let (name, timeline) = choose(7, Some(wanted)).expect("the choice is valid");
-            assert_eq!((name.as_str(), timeline.servers), (wanted, servers));
+        for (requested, servers) in [("ctlr", 0..2), ("server-100", 2..4), ("2-3", 2..4)] {
+            let (name, timeline) = choose(7, Some(requested)).expect("the choice is valid");
+            assert_eq!((name.as_str(), timeline.servers), (requested, servers));
         }
     }
 }

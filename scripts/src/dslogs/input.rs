@@ -9,14 +9,14 @@ use printing::escaped_name;
 use reading::Text;
 
 /// The interval at which dslogs checks a followed file for more lines.
-const POLL: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The length of the longest line that is read as a whole, in bytes. The lines of a log
 /// are shorter. Without this limit, a file that is not a log could fill the memory.
-const MAX_LINE: u64 = 1 << 20;
+const MAX_LINE_BYTES: u64 = 1 << 20;
 
 /// Adds the file's name to a read error.
-pub(crate) fn named(path: &Path, error: &io::Error) -> io::Error {
+pub(crate) fn read_error(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: cannot be read: {error}", escaped_name(path)))
 }
 
@@ -27,22 +27,21 @@ pub(crate) struct Source {
 }
 
 impl Source {
-    /// Opens a file.
     pub(crate) fn open(path: &Path) -> io::Result<Source> {
-        let file = File::open(path).map_err(|error| named(path, &error))?;
+        let file = File::open(path).map_err(|error| read_error(path, &error))?;
         Ok(Source { name: path.to_owned(), reader: Text::new(file) })
     }
 
     /// Opens a file that grows.
     fn follow(path: &Path) -> io::Result<Source> {
-        let file = File::open(path).map_err(|error| named(path, &error))?;
-        Ok(Source { name: path.to_owned(), reader: Text::new(Follow { file, position: 0 }) })
+        let file = File::open(path).map_err(|error| read_error(path, &error))?;
+        Ok(Source { name: path.to_owned(), reader: Text::new(FollowedFile { file, position: 0 }) })
     }
 }
 
 impl Read for Source {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.reader.read(buffer).map_err(|error| named(&self.name, &error))
+        self.reader.read(buffer).map_err(|error| read_error(&self.name, &error))
     }
 }
 
@@ -50,7 +49,7 @@ impl Read for Source {
 pub(crate) struct Input {
     reader: BufReader<Source>,
     /// The file that is read again from its start if it is truncated.
-    followed: Option<PathBuf>,
+    followed_path: Option<PathBuf>,
 }
 
 impl Input {
@@ -64,8 +63,8 @@ impl Input {
             Some(path) if follow => Source::follow(path)?,
             Some(path) => Source::open(path)?,
         };
-        let followed = file.filter(|_| follow).map(Path::to_owned);
-        Ok(Input { reader: BufReader::with_capacity(1 << 16, source), followed })
+        let followed_path = file.filter(|_| follow).map(Path::to_owned);
+        Ok(Input { reader: BufReader::with_capacity(1 << 16, source), followed_path })
     }
 
     /// Returns whether the next read may block, because no complete line is buffered.
@@ -74,14 +73,14 @@ impl Input {
     }
 
     /// Clears `text` and reads a line into it, including the line end. Returns `false`
-    /// at the end of the input. If a line is longer than [`MAX_LINE`], each call returns
+    /// at the end of the input. If a line is longer than [`MAX_LINE_BYTES`], each call returns
     /// a part of it; only the last part has the line end.
     pub(crate) fn read_line(&mut self, text: &mut Vec<u8>) -> io::Result<bool> {
         text.clear();
         loop {
-            let count = (&mut self.reader).take(MAX_LINE).read_until(b'\n', text)?;
-            let is_at_end = !text.ends_with(b"\n") && (count as u64) < MAX_LINE;
-            let Some(path) = self.followed.as_deref().filter(|_| is_at_end) else {
+            let count = (&mut self.reader).take(MAX_LINE_BYTES).read_until(b'\n', text)?;
+            let is_at_end = !text.ends_with(b"\n") && (count as u64) < MAX_LINE_BYTES;
+            let Some(path) = self.followed_path.as_deref().filter(|_| is_at_end) else {
                 return Ok(count > 0);
             };
             *self = Input::open(Some(path), true)?;
@@ -95,13 +94,13 @@ impl Input {
 }
 
 /// A file that may grow: a read at its end waits for more bytes. It ends when it is truncated.
-struct Follow {
+struct FollowedFile {
     file: File,
     /// The number of bytes read so far.
     position: u64,
 }
 
-impl Follow {
+impl FollowedFile {
     /// Returns whether the file was truncated. A pipe has no length, so it never is.
     fn was_truncated(&self) -> io::Result<bool> {
         let metadata = self.file.metadata()?;
@@ -109,7 +108,7 @@ impl Follow {
     }
 }
 
-impl Read for Follow {
+impl Read for FollowedFile {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         loop {
             let count = match self.file.read(buffer) {
@@ -120,7 +119,7 @@ impl Read for Follow {
                 self.position += count as u64;
                 return Ok(count);
             }
-            std::thread::sleep(POLL);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 }
@@ -146,10 +145,10 @@ mod tests {
     #[test]
     fn a_very_long_line_is_read_in_parts() {
         let file = tempfile::NamedTempFile::new().expect("the system can create a file");
-        file.as_file().set_len(2 * MAX_LINE + 3).expect("the disk has room");
+        file.as_file().set_len(2 * MAX_LINE_BYTES + 3).expect("the disk has room");
         let mut input = Input::open(Some(file.path()), false).expect("the file opens");
         let mut text = Vec::new();
-        for length in [MAX_LINE, MAX_LINE, 3] {
+        for length in [MAX_LINE_BYTES, MAX_LINE_BYTES, 3] {
             assert!(input.read_line(&mut text).expect("the read succeeds"));
             assert_eq!(text.len() as u64, length);
         }

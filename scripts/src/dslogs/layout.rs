@@ -13,13 +13,11 @@
 /// The width of the narrowest column, in cells.
 const MIN_WIDTH: usize = 6;
 
-/// The largest number of columns of a page.
 pub(crate) const MAX_COLUMNS: usize = 100;
 
 /// The columns of a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Columns {
-    /// The number of columns.
     pub(crate) count: usize,
     /// The number of the server in the first column.
     pub(crate) first: usize,
@@ -39,7 +37,7 @@ pub(crate) struct Position {
 impl Columns {
     /// Returns the position of a server's message on a page of this width. Adds columns
     /// if there is no column for this server yet.
-    pub(crate) fn place(&mut self, peer: usize, page_width: usize) -> Position {
+    pub(crate) fn position(&mut self, peer: usize, page_width: usize) -> Position {
         let column = peer.saturating_sub(self.first).min(MAX_COLUMNS - 1);
         self.count = self.count.max(column + 1);
         let pitch = page_width.saturating_sub(self.margin) / self.count;
@@ -58,27 +56,27 @@ mod tests {
 
     #[test]
     fn all_columns_have_the_same_width() {
-        assert_eq!(columns(5).place(0, 100), Position { indent: 0, width: 19 });
-        assert_eq!(columns(5).place(3, 100), Position { indent: 60, width: 19 });
+        assert_eq!(columns(5).position(0, 100), Position { indent: 0, width: 19 });
+        assert_eq!(columns(5).position(3, 100), Position { indent: 60, width: 19 });
         let mut with_time = Columns { count: 5, first: 0, margin: 8 };
-        assert_eq!(with_time.place(4, 108), Position { indent: 88, width: 19 });
+        assert_eq!(with_time.position(4, 108), Position { indent: 88, width: 19 });
         let mut from_third = Columns { first: 3, ..with_time };
-        assert_eq!(from_third.place(7, 108), Position { indent: 88, width: 19 });
+        assert_eq!(from_third.position(7, 108), Position { indent: 88, width: 19 });
     }
 
     #[test]
     fn a_new_server_adds_columns() {
         let mut columns = columns(3);
-        assert_eq!(columns.place(2, 60).width, 19);
-        assert_eq!(columns.place(11, 120), Position { indent: 110, width: 9 });
-        assert_eq!(columns.place(0, 120), Position { indent: 0, width: 9 });
+        assert_eq!(columns.position(2, 60).width, 19);
+        assert_eq!(columns.position(11, 120), Position { indent: 110, width: 9 });
+        assert_eq!(columns.position(0, 120), Position { indent: 0, width: 9 });
         assert_eq!(columns.count, 12);
     }
 
     #[test]
     fn columns_have_a_least_width_and_a_limit() {
-        assert_eq!(columns(50).place(49, 80), Position { indent: 49 * 7, width: 6 });
-        assert_eq!(columns(1).place(usize::MAX, 80), columns(1).place(99, 80));
-        assert_eq!(columns(2).place(1, 0), Position { indent: 7, width: 6 });
+        assert_eq!(columns(50).position(49, 80), Position { indent: 49 * 7, width: 6 });
+        assert_eq!(columns(1).position(usize::MAX, 80), columns(1).position(99, 80));
+        assert_eq!(columns(2).position(1, 0), Position { indent: 7, width: 6 });
     }
 }

@@ -1,12 +1,11 @@
 //! Parses a line of test output into a debug line, a seed line or other text.
 
-use super::moment::Moment;
+use super::timestamp::Timestamp;
 use super::topic::Topic;
 
 /// A line of the input.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Line<'a> {
-    /// A debug line.
     Debug(DebugLine<'a>),
     /// The line in which a test process prints its seed, including the line end.
     Seed(&'a [u8]),
@@ -18,8 +17,7 @@ pub(crate) enum Line<'a> {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct DebugLine<'a> {
     /// The time since the start of the run.
-    pub(crate) time: Moment,
-    /// The topic.
+    pub(crate) time: Timestamp,
     pub(crate) topic: Topic,
     /// The server that the message begins with, if any.
     pub(crate) peer: Option<usize>,
@@ -31,7 +29,7 @@ impl Line<'_> {
     /// Parses a line. `text` ends with a line feed, except at the end of a file.
     pub(crate) fn parse(text: &[u8]) -> Line<'_> {
         // cargo-nextest indents the output of tests.
-        let content = without_end(text).trim_ascii_start();
+        let content = strip_line_end(text).trim_ascii_start();
         match DebugLine::parse(content).or_else(|| DebugLine::after_any_prefix(content)) {
             Some(line) => Line::Debug(line),
             None if is_seed(content) => Line::Seed(text),
@@ -41,7 +39,7 @@ impl Line<'_> {
 }
 
 /// Strips a trailing `\n` or `\r\n`.
-pub(crate) fn without_end(text: &[u8]) -> &[u8] {
+pub(crate) fn strip_line_end(text: &[u8]) -> &[u8] {
     let text = text.strip_suffix(b"\n").unwrap_or(text);
     text.strip_suffix(b"\r").unwrap_or(text)
 }
@@ -52,7 +50,7 @@ impl DebugLine<'_> {
     fn after_any_prefix(content: &[u8]) -> Option<DebugLine<'_>> {
         let starts = (1..content.len()).filter(|&at| b" \t:]".contains(&content[at - 1]));
         let mut lines = starts.filter_map(|at| DebugLine::parse(&content[at..]));
-        lines.find(|line| line.topic.is_of_course() && line.peer.is_some())
+        lines.find(|line| line.topic.is_standard() && line.peer.is_some())
     }
 
     fn parse(content: &[u8]) -> Option<DebugLine<'_>> {
@@ -60,12 +58,12 @@ impl DebugLine<'_> {
         // runs print more.
         let count = leading_digits(content);
         let digits = std::str::from_utf8(&content[..count]).ok().filter(|_| count >= 6)?;
-        let time = Moment(digits.parse().ok()?);
+        let time = Timestamp(digits.parse().ok()?);
         let rest = content[count..].strip_prefix(b" ")?.trim_ascii_start();
         let (word, message) = rest.split_at(rest.iter().position(u8::is_ascii_whitespace)?);
         // Some loggers write `[VOTE]` or `VOTE:`, or fill short topics with spaces.
         let name = word.strip_prefix(b"[").and_then(|word| word.strip_suffix(b"]"));
-        let topic = Topic::named(name.or(word.strip_suffix(b":")).unwrap_or(word))?;
+        let topic = Topic::from_name(name.or(word.strip_suffix(b":")).unwrap_or(word))?;
         let (peer, message) = match leading_peer(message.trim_ascii_start()) {
             None => (None, &message[1..]),
             peer => (peer, message.trim_ascii_start()),
@@ -115,8 +113,8 @@ mod tests {
     #[test]
     fn a_debug_line_has_five_parts() {
         let line = debug("012345 VOTE S1 votes [x] for S2\n");
-        assert_eq!((line.time, line.peer), (Moment(12_345), Some(1)));
-        assert_eq!(Some(line.topic), Topic::named(b"VOTE"));
+        assert_eq!((line.time, line.peer), (Timestamp(12_345), Some(1)));
+        assert_eq!(Some(line.topic), Topic::from_name(b"VOTE"));
         assert_eq!(line.message, b"S1 votes [x] for S2");
     }
 
@@ -133,7 +131,7 @@ mod tests {
 
     #[test]
     fn long_times_and_both_line_ends_are_parsed() {
-        assert_eq!(debug("12345678 INFO S0 late").time, Moment(12_345_678));
+        assert_eq!(debug("12345678 INFO S0 late").time, Timestamp(12_345_678));
         assert_eq!(debug("000000 INFO S0 \r\n").message, b"S0 ");
     }
 

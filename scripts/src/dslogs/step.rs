@@ -8,7 +8,6 @@
 
 use super::topic::Topic;
 
-/// A kind of step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum StepKind {
     /// A leader takes a command from its client.
@@ -31,7 +30,7 @@ pub(crate) enum StepKind {
 
 /// For each kind of step: the verb that describes the step in a debug line, the kind
 /// of event in a trace, and the topic of the debug line.
-const TABLE: [(StepKind, &str, &str, &[u8]); 8] = [
+const STEP_KINDS: [(StepKind, &str, &str, &[u8]); 8] = [
     (StepKind::Start, "starts", "start", b"LOG1"),
     (StepKind::Send, "sends", "append", b"LOG1"),
     (StepKind::Save, "saves", "save", b"LOG2"),
@@ -44,7 +43,7 @@ const TABLE: [(StepKind, &str, &str, &[u8]); 8] = [
 
 impl StepKind {
     fn row(self) -> &'static (StepKind, &'static str, &'static str, &'static [u8]) {
-        let row = TABLE.iter().find(|(kind, ..)| *kind == self);
+        let row = STEP_KINDS.iter().find(|(kind, ..)| *kind == self);
         row.expect("every kind has a row")
     }
 
@@ -54,19 +53,19 @@ impl StepKind {
     }
 
     /// Returns the kind of step for a kind of event, if the event is a step.
-    pub(crate) fn of_event(event: &str) -> Option<StepKind> {
-        TABLE.iter().find(|(_, _, known, _)| *known == event).map(|(kind, ..)| *kind)
+    pub(crate) fn from_event(event: &str) -> Option<StepKind> {
+        STEP_KINDS.iter().find(|(_, _, known, _)| *known == event).map(|(kind, ..)| *kind)
     }
 
     /// Returns the kinds of events that are steps.
     #[cfg(test)]
     pub(crate) fn events() -> impl Iterator<Item = &'static str> {
-        TABLE.iter().map(|(_, _, event, _)| *event)
+        STEP_KINDS.iter().map(|(_, _, event, _)| *event)
     }
 
     /// Returns the topic of the debug lines for this kind.
     pub(crate) fn topic(self) -> Topic {
-        Topic::named(self.row().3).expect("the table names known topics")
+        Topic::from_name(self.row().3).expect("the table names known topics")
     }
 
     /// Returns whether the step also covers all earlier entries.
@@ -83,13 +82,11 @@ impl StepKind {
 pub(crate) struct Step {
     /// The server that takes the step.
     pub(crate) server: usize,
-    /// The kind of the step.
     pub(crate) kind: StepKind,
     /// The first entry that the step is about.
     pub(crate) first: u64,
     /// The last entry that the step is about.
     pub(crate) last: u64,
-    /// The term, if known.
     pub(crate) term: Option<u64>,
     /// The peer that gets the entries.
     pub(crate) to: Option<usize>,
@@ -99,41 +96,42 @@ impl Step {
     /// Parses the message of a debug line.
     pub(crate) fn parse(message: &[u8]) -> Option<Step> {
         let mut words = std::str::from_utf8(message).ok()?.split_whitespace();
-        let server = number(words.next()?, "S")?;
+        let server = parse_number(words.next()?, "S")?;
         let verb = words.next()?;
-        let (kind, ..) = TABLE.iter().find(|(_, known, ..)| *known == verb)?;
+        let (kind, ..) = STEP_KINDS.iter().find(|(_, known, ..)| *known == verb)?;
         let mut step = Step { server, kind: *kind, first: 0, last: 0, term: None, to: None };
         let mut entries = None;
         for word in words {
-            entries = entries.or_else(|| range(word));
-            step.term = step.term.or_else(|| number(word, "T"));
-            step.to = step.to.or_else(|| number(word, "S"));
+            entries = entries.or_else(|| parse_range(word));
+            step.term = step.term.or_else(|| parse_number(word, "T"));
+            step.to = step.to.or_else(|| parse_number(word, "S"));
         }
         (step.first, step.last) = entries?;
         Some(step)
     }
 
     /// Returns whether the step covers this entry.
-    pub(crate) fn is_about(&self, index: u64) -> bool {
+    pub(crate) fn covers(&self, index: u64) -> bool {
         index <= self.last && (self.kind.is_cumulative() || self.first <= index)
     }
 }
 
 /// Returns whether a text mentions an entry, as `#7` or within `#5..#9`.
 pub(crate) fn mentions(text: &str, index: u64) -> bool {
-    let mut ranges = text.split_whitespace().filter_map(range);
+    let mut ranges = text.split_whitespace().filter_map(parse_range);
     ranges.any(|(first, last)| (first..=last).contains(&index))
 }
 
 /// Parses a number with a prefix, such as `T3`. Ignores punctuation after the number.
-fn number<N: std::str::FromStr>(word: &str, prefix: &str) -> Option<N> {
+fn parse_number<N: std::str::FromStr>(word: &str, prefix: &str) -> Option<N> {
     word.trim_end_matches([',', ';', ':', '.']).strip_prefix(prefix)?.parse().ok()
 }
 
 /// Parses the entries of `#5` or `#5..#7`.
-fn range(word: &str) -> Option<(u64, u64)> {
+fn parse_range(word: &str) -> Option<(u64, u64)> {
     let (first, last) = word.split_once("..").unwrap_or((word, word));
-    Some((number(first, "#")?, number(last, "#")?)).filter(|(first, last)| first <= last)
+    Some((parse_number(first, "#")?, parse_number(last, "#")?))
+        .filter(|(first, last)| first <= last)
 }
 
 #[cfg(test)]
@@ -182,7 +180,7 @@ mod tests {
 
     #[test]
     fn a_commit_covers_all_earlier_entries() {
-        let about = |message, index| step(message).expect(message).is_about(index);
+        let about = |message, index| step(message).expect(message).covers(index);
         assert!(about("S1 saves #5..#7", 5) && about("S1 saves #5..#7", 7));
         assert!(!about("S1 saves #5..#7", 4) && !about("S1 saves #5..#7", 8));
         assert!(about("S1 commits #7", 5) && about("S1 installs up to #7", 1));
@@ -191,8 +189,8 @@ mod tests {
 
     #[test]
     fn every_kind_has_a_row() {
-        for (kind, verb, event, _) in TABLE {
-            assert_eq!((kind.verb(), StepKind::of_event(event)), (verb, Some(kind)));
+        for (kind, verb, event, _) in STEP_KINDS {
+            assert_eq!((kind.verb(), StepKind::from_event(event)), (verb, Some(kind)));
             kind.topic();
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::event::{Event, Note};
+use super::event::{Event, Mention};
 use super::line;
 use super::step::{Step, StepKind};
 use super::topic::Topic;
@@ -18,9 +18,9 @@ pub(crate) struct Timeline {
     events: Vec<(u64, Event)>,
     /// For each server and kind of step: the last entry that the server's latest step of
     /// this kind covers. With this entry, `is_new` recognizes repetitions.
-    reached: BTreeMap<(usize, StepKind), u64>,
+    last_covered: BTreeMap<(usize, StepKind), u64>,
     /// The first and the last entry that steps cover.
-    known: Option<(u64, u64)>,
+    index_range: Option<(u64, u64)>,
 }
 
 /// One row of the chart.
@@ -31,12 +31,10 @@ pub(crate) struct Row {
     /// The time of the row's last event.
     pub(crate) until: u64,
     /// The number of events in the row.
-    pub(crate) times: u64,
-    /// The content of the row.
+    pub(crate) count: u64,
     pub(crate) content: Content,
 }
 
-/// The content of a row.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Content {
     /// A step of a server.
@@ -44,20 +42,19 @@ pub(crate) enum Content {
     /// Consecutive sends of the leader `server` to the receivers `to`.
     Sends { server: usize, to: BTreeSet<usize> },
     /// A debug line that mentions the entry. It may come several times in succession.
-    Note(Note),
+    Mention(Mention),
     /// Consecutive actions of the test: the last action for each server.
-    Remarks(Vec<String>),
+    TestActions(Vec<String>),
 }
 
 impl Timeline {
     /// Creates an empty timeline. Its servers begin with number `first`, or with a
     /// lower number if such a server is added later.
     pub(crate) fn new(index: u64, first: usize) -> Self {
-        let (events, reached) = (Vec::new(), BTreeMap::new());
-        Timeline { index, servers: first..first, events, reached, known: None }
+        let (events, last_covered) = (Vec::new(), BTreeMap::new());
+        Timeline { index, servers: first..first, events, last_covered, index_range: None }
     }
 
-    /// Adds a server.
     pub(crate) fn add_server(&mut self, server: usize) {
         let Range { start, end } = self.servers;
         self.servers = start.min(server)..end.max(server + 1);
@@ -71,12 +68,12 @@ impl Timeline {
         step.term = step.term.filter(|_| step.last == self.index);
         self.add_server(step.server);
         step.to.into_iter().for_each(|to| self.add_server(to));
-        let (low, high) = self.known.unwrap_or((step.first, step.last));
-        self.known = Some((low.min(step.first), high.max(step.last)));
+        let (low, high) = self.index_range.unwrap_or((step.first, step.last));
+        self.index_range = Some((low.min(step.first), high.max(step.last)));
         if !self.is_new(&step) {
             return;
         }
-        match self.same_start(&step) {
+        match self.duplicate_start(&step) {
             Some(start) => start.term = step.term,
             None => self.events.push((time, Event::Step(step))),
         }
@@ -84,7 +81,7 @@ impl Timeline {
 
     /// Returns the earlier step if two lines describe one start. A server may log its start,
     /// and the test then logs it again, always with the term.
-    fn same_start(&mut self, step: &Step) -> Option<&mut Step> {
+    fn duplicate_start(&mut self, step: &Step) -> Option<&mut Step> {
         let term = step.term.filter(|_| step.kind == StepKind::Start)?;
         let start = self.events.iter_mut().rev().find_map(|(_, event)| match event {
             Event::Step(start) if (start.kind, start.server) == (step.kind, step.server) => {
@@ -96,50 +93,51 @@ impl Timeline {
     }
 
     /// Returns whether any server has reported a step of this kind, for any entry.
-    pub(crate) fn knows(&self, kind: StepKind) -> bool {
-        self.reached.keys().any(|&(_, known)| known == kind)
+    pub(crate) fn has_step_kind(&self, kind: StepKind) -> bool {
+        self.last_covered.keys().any(|&(_, seen)| seen == kind)
     }
 
     /// Returns whether a step covers the entry and is not a repetition. For example, a commit of #8
     /// also commits #7, so a later commit of #9 is a repetition for #7. But a restarted server may
     /// begin again with a commit of #3. Then its next commit of #9 is new for #7.
     fn is_new(&mut self, step: &Step) -> bool {
-        let reached = self.reached.insert((step.server, step.kind), step.last).unwrap_or(0);
-        step.is_about(self.index) && !(step.kind.is_cumulative() && reached >= self.index)
+        let last_covered =
+            self.last_covered.insert((step.server, step.kind), step.last).unwrap_or(0);
+        step.covers(self.index) && !(step.kind.is_cumulative() && last_covered >= self.index)
     }
 
     /// Adds a debug line that mentions the entry.
-    pub(crate) fn note(&mut self, time: u64, note: Note) {
-        self.events.push((time, Event::Note(note)));
+    pub(crate) fn add_mention(&mut self, time: u64, mention: Mention) {
+        self.events.push((time, Event::Mention(mention)));
     }
 
     /// Returns whether no server did anything with the entry.
     pub(crate) fn is_empty(&self) -> bool {
-        self.events.iter().all(|(_, event)| matches!(event, Event::Remark(_)))
+        self.events.iter().all(|(_, event)| matches!(event, Event::TestAction(_)))
     }
 
     /// Adds an action of the test. The chart shows the action if it was between two steps.
-    pub(crate) fn remark(&mut self, time: u64, text: String) {
-        self.events.push((time, Event::Remark(text)));
+    pub(crate) fn add_action(&mut self, time: u64, text: String) {
+        self.events.push((time, Event::TestAction(text)));
     }
 
     /// Returns the first and the last entry that steps cover.
-    pub(crate) fn known(&self) -> Option<(u64, u64)> {
-        self.known
+    pub(crate) fn index_range(&self) -> Option<(u64, u64)> {
+        self.index_range
     }
 
     /// Returns the steps, each with its time.
     pub(crate) fn steps(&self) -> impl DoubleEndedIterator<Item = (u64, &Step)> {
         self.events.iter().filter_map(|(time, event)| match event {
             Event::Step(step) => Some((*time, step)),
-            Event::Note(_) | Event::Remark(_) => None,
+            Event::Mention(_) | Event::TestAction(_) => None,
         })
     }
 
     /// Returns the rows, from the first to the last that is about the entry.
     pub(crate) fn rows(&self) -> Vec<Row> {
         let events = &self.events;
-        let is_about = |(_, event): &(u64, Event)| !matches!(event, Event::Remark(_));
+        let is_about = |(_, event): &(u64, Event)| !matches!(event, Event::TestAction(_));
         let first = events.iter().position(is_about).unwrap_or(0);
         let end = events.iter().rposition(is_about).map_or(0, |last| last + 1);
         let mut rows: Vec<Row> = Vec::new();
@@ -148,9 +146,9 @@ impl Timeline {
                 && row.content.add(event)
             {
                 row.until = time;
-                row.times += 1;
+                row.count += 1;
             } else {
-                rows.push(Row { from: time, until: time, times: 1, content: Content::of(event) });
+                rows.push(Row { from: time, until: time, count: 1, content: Content::new(event) });
             }
         }
         rows
@@ -158,27 +156,26 @@ impl Timeline {
 }
 
 impl Row {
-    /// Returns the topic of the row.
     pub(crate) fn topic(&self) -> Topic {
         match &self.content {
             Content::Step(step) => step.kind.topic(),
             Content::Sends { .. } => StepKind::Send.topic(),
-            Content::Note(note) => note.topic,
-            Content::Remarks(_) => Topic::test(),
+            Content::Mention(mention) => mention.topic,
+            Content::TestActions(_) => Topic::test(),
         }
     }
 }
 
 impl Content {
     /// Returns the content of a row with only this event.
-    fn of(event: &Event) -> Content {
+    fn new(event: &Event) -> Content {
         match event {
             Event::Step(Step { kind: StepKind::Send, server, to, .. }) => {
                 Content::Sends { server: *server, to: to.iter().copied().collect() }
             }
             Event::Step(step) => Content::Step(step.clone()),
-            Event::Note(note) => Content::Note(note.clone()),
-            Event::Remark(text) => Content::Remarks(vec![text.clone()]),
+            Event::Mention(mention) => Content::Mention(mention.clone()),
+            Event::TestAction(text) => Content::TestActions(vec![text.clone()]),
         }
     }
 
@@ -190,8 +187,8 @@ impl Content {
             {
                 to.extend(step.to);
             }
-            (Content::Note(note), Event::Note(new)) if note == new => {}
-            (Content::Remarks(texts), Event::Remark(text)) => {
+            (Content::Mention(mention), Event::Mention(new)) if mention == new => {}
+            (Content::TestActions(texts), Event::TestAction(text)) => {
                 let server = |text: &str| line::leading_peer(text.as_bytes());
                 texts
                     .retain(|earlier| server(earlier).is_none() || server(earlier) != server(text));
@@ -212,7 +209,7 @@ mod tests {
         for &(time, text) in lines {
             match Step::parse(text.as_bytes()) {
                 Some(step) => timeline.add(time, step),
-                None => timeline.remark(time, text.to_owned()),
+                None => timeline.add_action(time, text.to_owned()),
             }
         }
         timeline
@@ -220,11 +217,11 @@ mod tests {
 
     /// Returns each row as a short text.
     fn rows(timeline: &Timeline) -> Vec<String> {
-        let text = |Row { from, until, times, content }| match content {
+        let text = |Row { from, until, count, content }| match content {
             Content::Step(step) => format!("{from} S{} {}", step.server, step.kind.verb()),
-            Content::Sends { server, to } => format!("{from}-{until} S{server} to {to:?} {times}x"),
-            Content::Note(note) => format!("{from} {} {times}x", note.text),
-            Content::Remarks(texts) => format!("{from}-{until} {} {times}x", texts.join(", ")),
+            Content::Sends { server, to } => format!("{from}-{until} S{server} to {to:?} {count}x"),
+            Content::Mention(mention) => format!("{from} {} {count}x", mention.text),
+            Content::TestActions(texts) => format!("{from}-{until} {} {count}x", texts.join(", ")),
         };
         timeline.rows().into_iter().map(text).collect()
     }
@@ -236,7 +233,7 @@ mod tests {
             &[(1, "S0 starts #6"), (2, "S0 starts #7"), (3, "S1 saves #5..#9"), (4, "S2 saves #8")],
         );
         assert_eq!(rows(&timeline), ["2 S0 starts", "3 S1 saves"]);
-        assert_eq!((timeline.known(), timeline.servers), (Some((5, 9)), 0..3));
+        assert_eq!((timeline.index_range(), timeline.servers), (Some((5, 9)), 0..3));
     }
 
     #[test]
@@ -277,13 +274,13 @@ mod tests {
         let mut timeline = timeline(7, &[(1, "S0 starts #7")]);
         let topic = StepKind::Start.topic();
         for (time, text) in [(2, "waits for #7"), (3, "waits for #7"), (4, "drops #7")] {
-            timeline.note(time, Note { server: 0, topic, text: text.to_owned() });
+            timeline.add_mention(time, Mention { server: 0, topic, text: text.to_owned() });
         }
         assert_eq!(rows(&timeline), ["1 S0 starts", "2 waits for #7 2x", "4 drops #7 1x"]);
     }
 
     #[test]
-    fn remarks_are_shown_only_between_steps() {
+    fn test_actions_are_shown_only_between_steps() {
         let lines =
             [(1, "before"), (2, "S0 starts #7"), (3, "S2 crash"), (4, "S1 saves #7"), (5, "after")];
         let timeline = timeline(7, &lines);
@@ -291,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_of_remarks_keeps_the_last_of_each_server() {
+    fn a_row_keeps_the_last_test_action_of_each_server() {
         let timeline = timeline(
             7,
             &[

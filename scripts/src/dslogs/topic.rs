@@ -2,21 +2,20 @@
 
 use anstyle::RgbColor;
 
-/// The length of the longest topic, in bytes.
-const LONGEST: usize = 40;
+const MAX_NAME_BYTES: usize = 40;
 
 /// A topic. Its name is in capitals, because the case does not matter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Topic {
     /// The name, padded with zeros.
-    bytes: [u8; LONGEST],
+    bytes: [u8; MAX_NAME_BYTES],
     length: u8,
     /// The index of its colour in the table.
     colour: u8,
 }
 
 /// Name, colour and meaning, in the course's order.
-static TABLE: [(&str, RgbColor, &str); 16] = [
+static STANDARD_TOPICS: [(&str, RgbColor, &str); 16] = [
     ("TIMR", RgbColor(0x9a, 0x9a, 0x99), "timers and heartbeats"),
     ("VOTE", RgbColor(0x67, 0xa0, 0xb2), "votes"),
     ("LEAD", RgbColor(0xd0, 0xb3, 0x43), "leadership"),
@@ -36,35 +35,34 @@ static TABLE: [(&str, RgbColor, &str); 16] = [
 ];
 
 /// The topics of the lines that only `VERBOSE=2` prints.
-const DETAILS: [&str; 2] = ["TIMR", "TRCE"];
+const DETAIL_TOPICS: [&str; 2] = ["TIMR", "TRCE"];
 
 /// The colours for other topics: those from `VOTE` to `SNAP`, which are neither grey nor red.
-const FREE_COLOURS: std::ops::Range<usize> = 1..9;
+const CUSTOM_COLOURS: std::ops::Range<usize> = 1..9;
 
 impl Topic {
     /// Returns the topic of this name, or `None` if the name is not a word.
-    pub(crate) fn named(name: &[u8]) -> Option<Topic> {
+    pub(crate) fn from_name(name: &[u8]) -> Option<Topic> {
         let word = std::str::from_utf8(name).ok()?;
         let is_word = word.chars().all(|it| it.is_alphanumeric() || "_-+./<>".contains(it));
         if !is_word || !word.contains(char::is_alphabetic) {
             return None;
         }
-        let mut bytes = [0; LONGEST];
+        let mut bytes = [0; MAX_NAME_BYTES];
         let capitals = bytes.get_mut(..name.len())?;
         capitals.copy_from_slice(name);
         capitals.make_ascii_uppercase();
-        let known = TABLE.iter().position(|(known, ..)| known.as_bytes() == capitals);
+        let known = STANDARD_TOPICS.iter().position(|(known, ..)| known.as_bytes() == capitals);
         let sum: usize = capitals.iter().map(|&byte| usize::from(byte)).sum();
-        let colour = known.unwrap_or(FREE_COLOURS.start + sum % FREE_COLOURS.len());
+        let colour = known.unwrap_or(CUSTOM_COLOURS.start + sum % CUSTOM_COLOURS.len());
         Some(Topic { bytes, length: name.len() as u8, colour: colour as u8 })
     }
 
     /// Returns the topic of the test's own lines.
     pub(crate) fn test() -> Topic {
-        Topic::named(b"TEST").expect("TEST is a word")
+        Topic::from_name(b"TEST").expect("TEST is a word")
     }
 
-    /// Returns the name of the topic.
     pub(crate) fn name(&self) -> &str {
         std::str::from_utf8(&self.bytes[..self.length.into()]).expect("the name was a text")
     }
@@ -75,14 +73,13 @@ impl Topic {
     }
 
     /// Returns whether this is one of the course's topics.
-    pub(crate) fn is_of_course(self) -> bool {
-        TABLE[self.colour()].0 == self.name()
+    pub(crate) fn is_standard(self) -> bool {
+        STANDARD_TOPICS[self.colour()].0 == self.name()
     }
 
-    /// Returns whether only `VERBOSE=2` prints the lines of the topic. These are timers,
-    /// heartbeats and details.
+    /// Returns whether only `VERBOSE=2` prints the topic: timers, heartbeats and details.
     pub(crate) fn is_detail(self) -> bool {
-        DETAILS.contains(&self.name())
+        DETAIL_TOPICS.contains(&self.name())
     }
 
     /// Returns whether this is the topic of the test's own lines, which have no server.
@@ -93,18 +90,18 @@ impl Topic {
 
 /// Returns the colours of the topics.
 pub(crate) fn colours() -> impl Iterator<Item = RgbColor> {
-    TABLE.iter().map(|(_, colour, _)| *colour)
+    STANDARD_TOPICS.iter().map(|(_, colour, _)| *colour)
 }
 
 /// Parses a topic of the command line.
 pub(crate) fn parse(name: &str) -> Result<Topic, String> {
-    Topic::named(name.trim().as_bytes())
+    Topic::from_name(name.trim().as_bytes())
         .ok_or_else(|| "a topic is one word, such as VOTE".to_owned())
 }
 
 /// Returns the course's topics with their meanings, a line each.
 pub(crate) fn list() -> String {
-    let lines = TABLE.iter().map(|(name, _, meaning)| format!("  {name}  {meaning}"));
+    let lines = STANDARD_TOPICS.iter().map(|(name, _, meaning)| format!("  {name}  {meaning}"));
     lines.collect::<Vec<_>>().join("\n")
 }
 
@@ -114,11 +111,11 @@ mod tests {
 
     #[test]
     fn sixteen_topics_have_their_own_colours() {
-        for (name, colour, _) in &TABLE {
+        for (name, colour, _) in &STANDARD_TOPICS {
             let topic = parse(name).expect("the name is in the table");
             assert_eq!(colours().nth(topic.colour()), Some(*colour));
             assert_eq!(topic.is_test(), *name == "TEST");
-            assert!(topic.is_of_course());
+            assert!(topic.is_standard());
         }
         assert_eq!(parse("vote"), parse("VOTE"));
     }
@@ -127,7 +124,7 @@ mod tests {
     fn a_topic_is_any_word() {
         for name in ["VOTES", "AE", "PRE_VOTE", "选举"] {
             let topic = parse(name).expect(name);
-            assert_eq!((topic.name(), topic.is_of_course()), (name, false));
+            assert_eq!((topic.name(), topic.is_standard()), (name, false));
         }
         for name in ["", "12", "TWO WORDS", "A\x1b", &"A".repeat(41)] {
             parse(name).expect_err(name);

@@ -6,23 +6,22 @@ use std::io::{self, BufRead};
 use super::event::Event;
 use super::step::{Step, StepKind};
 
-/// The kinds of events that the test causes. The chart shows them as remarks between
-/// the steps.
-const FAULTS: [&str; 4] = ["boot", "crash", "connect", "disconnect"];
+/// The kinds of events that the test causes. The chart shows them between the steps.
+const FAULT_KINDS: [&str; 4] = ["boot", "crash", "connect", "disconnect"];
 
 /// Returns the steps and the actions of the test in a trace, each with its time in
 /// nanoseconds.
 pub(crate) fn read(trace: impl BufRead) -> impl Iterator<Item = io::Result<(u64, Event)>> {
-    let is_shown = |kind: &str| StepKind::of_event(kind).is_some() || FAULTS.contains(&kind);
+    let is_shown = |kind: &str| StepKind::from_event(kind).is_some() || FAULT_KINDS.contains(&kind);
     record::trace::events(trace, is_shown)
-        .filter_map(|event| event.map(|event| Some((event.t, shown(&event)?))).transpose())
+        .filter_map(|event| event.map(|event| Some((event.t, convert_event(&event)?))).transpose())
 }
 
 /// Converts a trace event. Returns `None` for a message without entries.
-fn shown(event: &record::trace::Event) -> Option<Event> {
+fn convert_event(event: &record::trace::Event) -> Option<Event> {
     let server = |field| event.number(field).map(|server| server as usize);
-    let Some(kind) = StepKind::of_event(&event.kind) else {
-        return Some(Event::Remark(format!("S{} {}", server("peer")?, event.kind)));
+    let Some(kind) = StepKind::from_event(&event.kind) else {
+        return Some(Event::TestAction(format!("S{} {}", server("peer")?, event.kind)));
     };
     let entry = |field| event.number(field).or_else(|| event.number("index"));
     let (first, last) = (entry("first")?, entry("last")?);
@@ -58,11 +57,10 @@ mod tests {
         let step =
             Step { server: 1, kind: StepKind::Apply, first: 7, last: 7, term: Some(3), to: None };
         assert_eq!(parsed("apply", r#","index":7,"term":3"#), Some(Event::Step(step)));
-        assert_eq!(parsed("crash", r#","peer":2"#), Some(Event::Remark("S2 crash".to_owned())));
+        assert_eq!(parsed("crash", r#","peer":2"#), Some(Event::TestAction("S2 crash".to_owned())));
     }
 
-    /// The tests in `scripts/tests/dslogs/events.rs` check `docs/bundle.md` against the
-    /// crates.
+    /// `scripts/tests/dslogs/events.rs` checks `docs/bundle.md` against the crates.
     #[test]
     fn the_document_lists_all_kinds_and_fields_used() {
         let document = include_str!("../../../docs/bundle.md");
@@ -75,7 +73,7 @@ mod tests {
             assert!(has(kind, &["index"]) || has(kind, &["first", "last"]), "{kind}");
         }
         assert!(has("append", &["to"]));
-        assert!(FAULTS.iter().all(|kind| has(kind, &["peer"])));
+        assert!(FAULT_KINDS.iter().all(|kind| has(kind, &["peer"])));
     }
 
     #[test]

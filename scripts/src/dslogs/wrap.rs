@@ -24,14 +24,14 @@ impl<'a> Wrap<'a> {
         // Nearly all text is ASCII. In ASCII text each byte takes one cell, so there is
         // no need to measure the characters.
         let head = &self.rest.as_bytes()[..self.rest.len().min(self.width + 1)];
-        let plain_end = if head.is_ascii() { self.plain_end(head) } else { None };
-        plain_end.unwrap_or_else(|| self.counted_end())
+        let ascii_end = if head.is_ascii() { self.ascii_end(head) } else { None };
+        ascii_end.unwrap_or_else(|| self.unicode_end())
     }
 
     /// Returns the end of the next line, for ASCII text with a space in the line. `head`
     /// has the bytes at the start of the text that fit on the line. If the text is longer,
     /// `head` has one more byte: if this byte is a space, the line can end before it.
-    fn plain_end(&self, head: &[u8]) -> Option<usize> {
+    fn ascii_end(&self, head: &[u8]) -> Option<usize> {
         if head.len() <= self.width {
             return Some(head.len());
         }
@@ -39,7 +39,7 @@ impl<'a> Wrap<'a> {
     }
 
     /// Returns the end of the next line, for any text.
-    fn counted_end(&self) -> usize {
+    fn unicode_end(&self) -> usize {
         let (mut cells, mut last_space, mut last_mark) = (0, None, None);
         for (at, character) in self.rest.char_indices() {
             let width = character.width().unwrap_or(0);
@@ -53,7 +53,7 @@ impl<'a> Wrap<'a> {
                 return end;
             }
             // Wide characters belong to scripts that have no spaces between words.
-            if MARKS.contains(character) || width > 1 {
+            if BREAK_CHARS.contains(character) || width > 1 {
                 last_mark = Some(at + character.len_utf8());
             }
         }
@@ -61,8 +61,7 @@ impl<'a> Wrap<'a> {
     }
 }
 
-/// The punctuation marks after which a long word can break.
-const MARKS: &str = ".,:;=/_-|";
+const BREAK_CHARS: &str = ".,:;=/_-|";
 
 impl<'a> Iterator for Wrap<'a> {
     type Item = &'a str;
@@ -123,7 +122,7 @@ mod tests {
         for width in 0..90 {
             let mut wrap = Wrap::new(text, width);
             while !wrap.rest.is_empty() {
-                assert_eq!(wrap.line_end(), wrap.counted_end(), "{:?} at {width}", wrap.rest);
+                assert_eq!(wrap.line_end(), wrap.unicode_end(), "{:?} at {width}", wrap.rest);
                 wrap.next();
             }
         }

@@ -4,21 +4,21 @@ use comfy_table::{Cell, CellAlignment, Color, Table, presets};
 use indicatif::HumanCount;
 use printing::{escaped, escaped_name};
 
-use super::paint::Paint;
+use super::colours::Colours;
+use crate::plural::counted;
 use crate::runner::Clock;
-use crate::runner::results::{Failed, Group, Results, Tally, undecided};
+use crate::runner::results::{Failed, FailureGroup, Results, Tally, describe_undecided};
 use crate::runner::statistics::Moments;
-use crate::wording::counted;
 
 /// The largest number of groups to print. The JSON file has all failures.
-const GROUPS: usize = 20;
+const MAX_GROUPS: usize = 20;
 
 /// The text for an unknown figure.
 const UNKNOWN: &str = "-";
 
 /// Columns that the course's script does not have.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Extra {
+enum Column {
     Undecided,
     Rate,
     Virtual,
@@ -29,25 +29,25 @@ enum Extra {
 /// Returns the table. Like the course's script, it leaves out tests without a finished
 /// run. It also leaves out extra columns that do not fit the terminal, beginning with the
 /// last, because a wrapped table is unreadable. The result files have all figures.
-pub(crate) fn table(results: &Results, timing: bool, paint: Paint) -> String {
-    fitted(results, timing, paint, Table::new().width())
+pub(crate) fn table(results: &Results, timing: bool, colours: Colours) -> String {
+    fit_table(results, timing, colours, Table::new().width())
 }
 
 /// Returns the table. If there is a terminal, the table fits its width.
-fn fitted(results: &Results, timing: bool, paint: Paint, terminal: Option<u16>) -> String {
-    let mut extras = vec![Extra::Rate, Extra::Virtual, Extra::Rpcs, Extra::Go];
+fn fit_table(results: &Results, timing: bool, colours: Colours, terminal: Option<u16>) -> String {
+    let mut extras = vec![Column::Rate, Column::Virtual, Column::Rpcs, Column::Go];
     if results.clock == Clock::Real {
         // In real time the column `Time` already shows what `Virtual s` would show.
-        extras.retain(|&extra| extra != Extra::Virtual);
+        extras.retain(|&extra| extra != Column::Virtual);
     }
     if results.tests.iter().all(|tally| tally.go_seconds().is_none()) {
-        extras.retain(|&extra| extra != Extra::Go);
+        extras.retain(|&extra| extra != Column::Go);
     }
     if results.tests.iter().any(|tally| tally.unknown > 0) {
-        extras.insert(0, Extra::Undecided);
+        extras.insert(0, Column::Undecided);
     }
     loop {
-        let text = with_columns(results, &extras, timing, paint).to_string();
+        let text = with_columns(results, &extras, timing, colours).to_string();
         let width = text.lines().next().map_or(0, |border| border.chars().count());
         let fits = terminal.is_none_or(|terminal| width <= usize::from(terminal));
         if fits || extras.pop().is_none() {
@@ -56,7 +56,7 @@ fn fitted(results: &Results, timing: bool, paint: Paint, terminal: Option<u16>) 
     }
 }
 
-fn with_columns(results: &Results, extras: &[Extra], timing: bool, paint: Paint) -> Table {
+fn with_columns(results: &Results, extras: &[Column], timing: bool, colours: Colours) -> Table {
     let mut table = Table::new();
     table.load_preset(presets::UTF8_FULL_CONDENSED);
     let mut header = vec!["Test", "Failed", "Total", "Time"];
@@ -65,7 +65,7 @@ fn with_columns(results: &Results, extras: &[Extra], timing: bool, paint: Paint)
     table.set_header(header);
     for tally in results.tests.iter().filter(|tally| tally.runs > 0) {
         let mut row = row(tally, results.clock, extras, timing);
-        row.insert(0, name(&results.label(tally), tally, paint));
+        row.insert(0, name(&results.label(tally), tally, colours));
         table.add_row(row);
     }
     for column in table.column_iter_mut().skip(1) {
@@ -74,35 +74,35 @@ fn with_columns(results: &Results, extras: &[Extra], timing: bool, paint: Paint)
     table
 }
 
-impl Extra {
+impl Column {
     fn title(self) -> &'static str {
         match self {
-            Extra::Undecided => "Undecided",
-            Extra::Rate => "Rate % (95 %)",
-            Extra::Virtual => "Virtual s",
-            Extra::Rpcs => "RPCs",
-            Extra::Go => "Go s",
+            Column::Undecided => "Undecided",
+            Column::Rate => "Rate % (95 %)",
+            Column::Virtual => "Virtual s",
+            Column::Rpcs => "RPCs",
+            Column::Go => "Go s",
         }
     }
 
     /// Returns the text for a test in this column.
-    fn of(self, tally: &Tally) -> String {
+    fn cell_text(self, tally: &Tally) -> String {
         let measured = |figure| Some(figure).filter(|_| tally.virtual_s.count() > 0);
         let figure = match self {
-            Extra::Undecided => Some(tally.unknown.to_string()),
-            Extra::Rate => Some(rate(tally)),
-            Extra::Virtual if tally.clock == Some(Clock::Real) => None,
-            Extra::Virtual => measured(format!("{:.1}", tally.virtual_s.mean())),
-            Extra::Rpcs => measured(format!("{:.0}", tally.rpcs.mean())),
-            Extra::Go => tally.go_seconds().map(|seconds| format!("{seconds:.1}")),
+            Column::Undecided => Some(tally.unknown.to_string()),
+            Column::Rate => Some(rate(tally)),
+            Column::Virtual if tally.clock == Some(Clock::Real) => None,
+            Column::Virtual => measured(format!("{:.1}", tally.virtual_s.mean())),
+            Column::Rpcs => measured(format!("{:.0}", tally.rpcs.mean())),
+            Column::Go => tally.go_seconds().map(|seconds| format!("{seconds:.1}")),
         };
         figure.unwrap_or_else(|| UNKNOWN.to_owned())
     }
 }
 
-fn name(label: &str, tally: &Tally, paint: Paint) -> Cell {
+fn name(label: &str, tally: &Tally, colours: Colours) -> Cell {
     let name = Cell::new(escaped(label));
-    match (paint.is_on(), tally.failed) {
+    match (colours.is_on(), tally.failed) {
         (false, _) => name,
         (true, 0) if tally.unknown > 0 => name.fg(Color::Yellow),
         (true, 0) => name.fg(Color::Green),
@@ -111,16 +111,16 @@ fn name(label: &str, tally: &Tally, paint: Paint) -> Cell {
 }
 
 /// Returns the cells to the right of the name.
-fn row(tally: &Tally, clock: Clock, extras: &[Extra], timing: bool) -> Vec<Cell> {
+fn row(tally: &Tally, clock: Clock, extras: &[Column], timing: bool) -> Vec<Cell> {
     let mut row = vec![
         Cell::new(tally.failed),
         Cell::new(tally.runs),
-        Cell::new(spread(&tally.time_s, clock)),
+        Cell::new(mean_and_deviation(&tally.time_s, clock)),
     ];
-    row.extend(extras.iter().map(|extra| Cell::new(extra.of(tally))));
+    row.extend(extras.iter().map(|extra| Cell::new(extra.cell_text(tally))));
     if timing {
         let usage = tally.processes;
-        let per_run = |seconds: f64| Cell::new(quantity(seconds / tally.runs as f64, clock));
+        let per_run = |seconds: f64| Cell::new(format_run_time(seconds / tally.runs as f64, clock));
         row.extend([usage.real_s, usage.user_s, usage.system_s].map(per_run));
     }
     row
@@ -128,7 +128,7 @@ fn row(tally: &Tally, clock: Clock, extras: &[Extra], timing: bool) -> Vec<Cell>
 
 /// Returns `mean ± std` in seconds. In virtual time the unit is `ms`, because most times
 /// are so short that the table would show 0.00 seconds.
-fn spread(time: &Moments, clock: Clock) -> String {
+fn mean_and_deviation(time: &Moments, clock: Clock) -> String {
     let (mean, deviation) = (time.mean(), time.deviation());
     match clock {
         _ if time.count() == 0 => UNKNOWN.to_owned(),
@@ -137,7 +137,7 @@ fn spread(time: &Moments, clock: Clock) -> String {
     }
 }
 
-fn quantity(seconds: f64, clock: Clock) -> String {
+fn format_run_time(seconds: f64, clock: Clock) -> String {
     match clock {
         Clock::Real => format!("{seconds:.2}"),
         Clock::Virtual => format!("{:.2} ms", seconds * 1e3),
@@ -154,12 +154,12 @@ fn rate(tally: &Tally) -> String {
 pub(crate) fn summary(results: &Results) -> String {
     let (runs, failed) = (results.runs(), results.failed());
     let mut line = format!("{}, {} failed", counted(runs, "run"), HumanCount(failed));
-    line.push_str(&format!(", in {}", time(results.wall_s)));
+    line.push_str(&format!(", in {}", format_duration(results.wall_s)));
     let has_other_clock = |tally: &&Tally| tally.clock.is_some_and(|clock| clock != results.clock);
     let (others, usual): (Vec<_>, Vec<_>) = results.tests.iter().partition(has_other_clock);
     if results.clock == Clock::Virtual && !usual.is_empty() {
         let lab: f64 = usual.iter().map(|tally| tally.virtual_s.sum()).sum();
-        line.push_str(&format!("; {} of virtual time", time(lab)));
+        line.push_str(&format!("; {} of virtual time", format_duration(lab)));
     }
     if let Some(clock) = others.first().and_then(|tally| tally.clock) {
         let tests = counted(others.len() as u64, "test");
@@ -168,9 +168,9 @@ pub(crate) fn summary(results: &Results) -> String {
     let go = |tally: &Tally| tally.go_seconds().map(|seconds| seconds * tally.runs as f64);
     let ran = || results.tests.iter().filter(|tally| tally.runs > 0);
     if runs > 0 && ran().all(|tally| tally.go_seconds().is_some()) {
-        line.push_str(&format!("; {} in Go", time(ran().filter_map(go).sum())));
+        line.push_str(&format!("; {} in Go", format_duration(ran().filter_map(go).sum())));
     }
-    line.extend(undecided(&results.tests).map(|note| format!("; {note}")));
+    line.extend(describe_undecided(&results.tests).map(|note| format!("; {note}")));
     if results.interrupted {
         line.push_str("; ended early");
     }
@@ -178,7 +178,7 @@ pub(crate) fn summary(results: &Results) -> String {
 }
 
 /// Returns a time in a suitable unit.
-fn time(seconds: f64) -> String {
+fn format_duration(seconds: f64) -> String {
     match seconds {
         ..120.0 => format!("{seconds:.1} s"),
         ..7200.0 => format!("{:.1} min", seconds / 60.0),
@@ -187,28 +187,28 @@ fn time(seconds: f64) -> String {
 }
 
 /// Returns a paragraph for each kind of failure.
-pub(crate) fn groups(results: &Results, paint: Paint) -> Vec<String> {
+pub(crate) fn groups(results: &Results, colours: Colours) -> Vec<String> {
     let groups = results.groups();
-    let shown = groups.iter().take(GROUPS);
-    let mut texts: Vec<String> = shown.map(|group| describe(results, group, paint)).collect();
-    if groups.len() > GROUPS {
-        texts.push(format!("and {} other kinds of failure", groups.len() - GROUPS));
+    let shown = groups.iter().take(MAX_GROUPS);
+    let mut texts: Vec<String> = shown.map(|group| describe(results, group, colours)).collect();
+    if groups.len() > MAX_GROUPS {
+        texts.push(format!("and {} other kinds of failure", groups.len() - MAX_GROUPS));
     }
     texts
 }
 
-fn describe(results: &Results, group: &Group, paint: Paint) -> String {
+fn describe(results: &Results, group: &FailureGroup, colours: Colours) -> String {
     let (tally, failed) = group.first;
     let tests: Vec<String> =
         group.tests.iter().map(|(test, count)| format!("{test} {count}")).collect();
     let first =
         format!("first seed {:#x} of {}: {}", failed.seed, results.label(tally), failed.replay);
     let mut lines = vec![
-        paint.red(&escaped(&format!("{}x {}", group.count, failed.headline()))),
+        colours.red(&escaped(&format!("{}x {}", group.count, failed.headline()))),
         escaped(&format!("in {}", tests.join(", "))).into_owned(),
         escaped(&first).into_owned(),
     ];
-    if let Some(Failed { seed, bundle: Some(bundle), .. }) = group.bundled {
+    if let Some(Failed { seed, bundle: Some(bundle), .. }) = group.with_bundle {
         lines.push(format!("bundle of seed {seed:#x}: {}", escaped_name(bundle)));
     }
     if let Some(command) = &failed.explain {
@@ -224,28 +224,28 @@ fn describe(results: &Results, group: &Group, paint: Paint) -> String {
 mod tests {
     use super::*;
     use crate::runner::workspace::Test;
-    use crate::runner::{Failure, Measured, Run};
+    use crate::runner::{Failure, Metrics, Run};
 
     fn results() -> Results {
         let names = ["a::initial_election_2A", "a::not_run_2A", "a::many_elections_2A"];
         let tests = names.map(|path| Test::new("raft", path));
         let mut results = Results::new(Clock::Virtual, &tests);
-        let measured = Some(Measured { lab_seconds: 3.0, rpcs: 40, ..Measured::default() });
+        let measured = Some(Metrics { lab_seconds: 3.0, rpcs: 40, ..Metrics::default() });
         let mut run = Run { seed: 1, seconds: Some(0.002), measured, failure: None };
-        results.tests[0].run(&run);
+        results.tests[0].add_run(&run);
         run.seconds = Some(0.004);
-        results.tests[0].run(&run);
+        results.tests[0].add_run(&run);
         let place = Some("raft/src/log.rs:1:2".to_owned());
         let failure = Failure { finding: Default::default(), message: "oh\nno".to_owned(), place };
         run = Run { seed: 42, failure: Some(failure), measured: None, ..run };
-        results.tests[2].run(&run);
-        results.tests[2].failure(Failed::new(run, "again".to_owned()));
+        results.tests[2].add_run(&run);
+        results.tests[2].add_failure(Failed::new(run, "again".to_owned()));
         results
     }
 
     #[test]
     fn each_test_that_ran_has_a_row() {
-        let text = fitted(&results(), true, Paint::off(), None);
+        let text = fit_table(&results(), true, Colours::off(), None);
         for part in [
             "Test",
             "Failed",
@@ -261,7 +261,7 @@ mod tests {
             assert!(text.contains(part), "{part:?} is missing in:\n{text}");
         }
         assert!(!text.contains("not_run_2A"));
-        let text = fitted(&results(), false, Paint::off(), Some(90));
+        let text = fit_table(&results(), false, Colours::off(), Some(90));
         assert!(text.contains("Rate") && !text.contains("System") && !text.contains("Go s"));
     }
 
@@ -285,16 +285,16 @@ mod tests {
             message: "\x1b[2J\u{9b}".to_owned(),
             place: None,
         });
-        results.tests[0].run(&run);
-        results.tests[0].failure(Failed::new(run, "again".to_owned()));
-        let texts = groups(&results, Paint::off()).concat();
+        results.tests[0].add_run(&run);
+        results.tests[0].add_failure(Failed::new(run, "again".to_owned()));
+        let texts = groups(&results, Colours::off()).concat();
         assert!(texts.contains("\\x1b[2J\\u{9b}"), "{texts}");
     }
 
     #[test]
     fn groups_name_the_smallest_seed() {
         assert_eq!(
-            groups(&results(), Paint::off()),
+            groups(&results(), Colours::off()),
             ["1x oh (at raft/src/log.rs:1:2)\n    in many_elections_2A 1\n    \
               first seed 0x2a of many_elections_2A: again"]
         );

@@ -16,7 +16,7 @@ use super::chapter::WorkspaceKind;
 use crate::catalogue::{self, Patch};
 use crate::copies;
 use crate::files::cannot;
-use crate::root::OF_LAUNCHER;
+use crate::root::WORKSPACE_VARIABLE;
 use crate::runner::lock::Lock;
 use crate::runner::workspace::Workspace;
 use handout::contents::Handout;
@@ -56,7 +56,7 @@ impl Workspaces {
             let target = folder.join(TARGET);
             if !target.exists() {
                 let copy = Workspace { target: Some(target), ..Workspace::at(folder) };
-                copies::seed(&Workspace::at(root), &copy)?;
+                copies::copy_build_cache(&Workspace::at(root), &copy)?;
             }
         }
         let workspaces = Workspaces {
@@ -153,7 +153,7 @@ fn with_dev_profile(command: &str) -> String {
     programs.iter().fold(command.to_owned(), |command, program| {
         let package = if *program == "handout" { "handout" } else { "scripts" };
         let run = format!(
-            "{OF_LAUNCHER}=\"$(pwd -P)\" cargo run --quiet -p {package} --bin {program} --"
+            "{WORKSPACE_VARIABLE}=\"$(pwd -P)\" cargo run --quiet -p {package} --bin {program} --"
         );
         command.replace(&format!("scripts/{program} "), &format!("{run} "))
     })

@@ -15,13 +15,13 @@ use record::code::sources;
 
 use super::Exit;
 use super::progress::{Progress, UnprovenFix};
-use crate::cargo::{self, Folders};
-use crate::past_runs::{Total, latest};
+use crate::cargo::{self, BuildDirs};
+use crate::past_runs::{TestHistory, store};
+use crate::plural::counted;
 use crate::runner::results::Results;
-use crate::runner::stop::Stop;
+use crate::runner::stop::StopFlag;
 use crate::runner::workspace::{Test, Workspace};
 use crate::runner::{Clock, Purpose, Runner, Seeds, replay};
-use crate::wording::counted;
 use crate::{root, stdout};
 
 /// The time limit of a test. The tester itself ends most tests that hang much sooner.
@@ -38,7 +38,7 @@ pub(super) fn run(watching: bool, skips: bool) -> Result<Exit> {
     let root = root::find()?.folder;
     let folders = cargo::folders(&root)?;
     let progress = Progress::read(&root, &folders)?;
-    let stop = Stop::on_signals()?;
+    let stop = StopFlag::on_signals()?;
     if skips {
         let torture = progress.pending_torture().context("there is no torture test to skip")?;
         if torture.failing().next().is_none() {
@@ -54,7 +54,7 @@ pub(super) fn run(watching: bool, skips: bool) -> Result<Exit> {
 }
 
 /// Reruns the tests after each save, until Ctrl-C or until stdout is closed.
-fn watch(root: &Path, folders: &Folders, packages: &[String], signals: &Stop) -> Result<()> {
+fn watch(root: &Path, folders: &BuildDirs, packages: &[String], signals: &StopFlag) -> Result<()> {
     let mut labs = BTreeSet::from_iter(packages.iter().map(|package| root.join(package)));
     for lab in Workspace::at(root).labs()? {
         if packages.contains(&lab.package) {
@@ -105,7 +105,7 @@ fn watch(root: &Path, folders: &Folders, packages: &[String], signals: &Stop) ->
 
 /// The runs of one test, which are saved as one batch.
 struct TestBatch<'a> {
-    history: &'a Total,
+    history: &'a TestHistory,
     test: Test,
     is_missing: bool,
     began: SystemTime,
@@ -118,9 +118,9 @@ struct TestBatch<'a> {
 /// The runs with one version of the code.
 struct Round<'a> {
     root: &'a Path,
-    folders: &'a Folders,
+    folders: &'a BuildDirs,
     watching: bool,
-    stop: Stop,
+    stop: StopFlag,
     runner: Runner,
     /// The tests of each package that is built.
     built: BTreeMap<String, Vec<Test>>,
@@ -129,10 +129,10 @@ struct Round<'a> {
 }
 
 impl<'a> Round<'a> {
-    fn new(root: &'a Path, folders: &'a Folders, stop: Stop, watching: bool) -> Result<Self> {
+    fn new(root: &'a Path, folders: &'a BuildDirs, stop: StopFlag, watching: bool) -> Result<Self> {
         let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop.clone())
             .context("cannot create a temporary folder")?;
-        runner.has_stories = watching;
+        runner.has_summaries = watching;
         Ok(Round { root, folders, watching, stop, runner, built: [].into(), tried: [].into() })
     }
 
@@ -159,7 +159,8 @@ impl<'a> Round<'a> {
     fn advance(&mut self, progress: &Progress, first: &[&str]) -> Result<bool> {
         if let Some(torture) = progress.pending_torture() {
             let package = &torture.package;
-            let mut tests = self.untried(package, torture.tests.iter().filter(|it| it.is_due()));
+            let mut tests =
+                self.untried(package, torture.tests.iter().filter(|it| it.needs_rerun()));
             // Those that have passed come last: the new part or a fix may have broken them.
             tests.sort_by_key(|test| test.has_passed());
             let is_due = tests.first().is_some_and(|test| !test.has_passed());
@@ -184,12 +185,16 @@ impl<'a> Round<'a> {
         Ok(false)
     }
 
-    fn untried<'t>(&self, package: &str, tests: impl Iterator<Item = &'t Total>) -> Vec<&'t Total> {
+    fn untried<'t>(
+        &self,
+        package: &str,
+        tests: impl Iterator<Item = &'t TestHistory>,
+    ) -> Vec<&'t TestHistory> {
         tests.filter(|it| !self.tried.contains(&(package.to_owned(), it.name.clone(), 1))).collect()
     }
 
     /// Runs each test with one seed, and keeps the results. Returns whether all have passed.
-    fn run_tests(&mut self, package: &str, tests: &[&Total], kind: &str) -> Result<bool> {
+    fn run_tests(&mut self, package: &str, tests: &[&TestHistory], kind: &str) -> Result<bool> {
         let mut have_passed = true;
         for history in tests {
             if !have_passed && (history.has_passed() || self.watching || self.stop.requested()) {
@@ -220,11 +225,11 @@ impl<'a> Round<'a> {
             }
             batches.push(batch);
         }
-        for (UnprovenFix { package, test, suspicion, seeds }, mut batch) in
+        for (UnprovenFix { package, test, open_failure, seeds }, mut batch) in
             fixes.iter().zip(batches)
         {
             let has_passed = self.run_seeds(&mut batch, seeds - 1)?;
-            self.save(&batch, has_passed && *seeds < suspicion.seeds);
+            self.save(&batch, has_passed && *seeds < open_failure.seeds);
             if !has_passed {
                 return Ok(false);
             }
@@ -235,7 +240,7 @@ impl<'a> Round<'a> {
     }
 
     /// Finds a test, and builds its package if necessary.
-    fn prepare<'t>(&mut self, package: &str, history: &'t Total) -> Result<TestBatch<'t>> {
+    fn prepare<'t>(&mut self, package: &str, history: &'t TestHistory) -> Result<TestBatch<'t>> {
         let workspace = Workspace::at(self.root);
         if !self.built.contains_key(package) {
             let mut labs = workspace.labs()?;
@@ -281,15 +286,15 @@ impl<'a> Round<'a> {
                 return Ok(false);
             }
             seeds = seeds.split(outcome.runs.len() as u64).1;
-            *can_batch_seeds = outcome.is_regular;
+            *can_batch_seeds = outcome.is_batchable;
             for mut run in outcome.runs {
-                results.tests[0].run(&run);
+                results.tests[0].add_run(&run);
                 let Some(failure) = &mut run.failure else { continue };
                 if *is_missing {
                     failure.message = "it is not in the test binary".to_owned();
                 }
                 failed = Some((failure.finding.kind, outcome.output.clone()));
-                results.tests[0].failure(replay.failed(test, run));
+                results.tests[0].add_failure(replay.failed(test, run));
             }
         }
         spinner.finish_and_clear();
@@ -306,13 +311,13 @@ impl<'a> Round<'a> {
         let timeout =
             history.failure.as_ref().filter(|_| history.fails_with(FailureKind::TimedOut));
         let only = std::slice::from_ref(test);
-        latest::save(self.root, target, *began, only, results, timeout, has_passed_share);
+        store::save(self.root, target, *began, only, results, timeout, has_passed_share);
     }
 }
 
 /// Returns the seed with which a test has failed, because a new one could hide the bug.
-fn first_seed(test: &Total) -> u64 {
-    let failure = test.failure.as_ref().or(test.suspicion.as_ref().map(|it| &it.failure));
+fn first_seed(test: &TestHistory) -> u64 {
+    let failure = test.failure.as_ref().or(test.open_failure.as_ref().map(|it| &it.failure));
     let digits = failure.and_then(|failure| failure.seed.strip_prefix("0x"));
     let failed = digits.and_then(|digits| u64::from_str_radix(digits, 16).ok());
     failed.unwrap_or_else(|| RandomState::new().hash_one(()))

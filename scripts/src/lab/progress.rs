@@ -13,8 +13,8 @@ use record::code::Present;
 use record::name;
 
 use super::torture::{SkipList, TortureSuite};
-use crate::cargo::{self, Folders};
-use crate::past_runs::{self, Suspicion, Total};
+use crate::cargo::{self, BuildDirs};
+use crate::past_runs::{self, OpenFailure, TestHistory};
 use crate::runner::names::{is_always_real, is_required_torture};
 use crate::runner::workspace::Test;
 use crate::{go_times, root, stdout};
@@ -36,8 +36,8 @@ pub(super) struct Progress {
 /// A test that failed before and passes now, but whose bug may only be hidden.
 pub(super) struct UnprovenFix<'a> {
     pub(super) package: &'a str,
-    pub(super) test: &'a Total,
-    pub(super) suspicion: &'a Suspicion,
+    pub(super) test: &'a TestHistory,
+    pub(super) open_failure: &'a OpenFailure,
     /// The number of seeds that it must pass, including the one that failed.
     pub(super) seeds: u64,
 }
@@ -57,11 +57,11 @@ struct Part {
     /// The folders of its lab and of that lab's dependencies.
     folders: Vec<PathBuf>,
     /// The results of its tests.
-    tests: Vec<Total>,
+    tests: Vec<TestHistory>,
     /// The course's points for each of these tests.
     points: Vec<f64>,
     /// The results of their simulated versions, which do not decide whether the part is done.
-    sim_tests: Vec<Total>,
+    sim_tests: Vec<TestHistory>,
 }
 
 /// Prints the state of each part.
@@ -124,7 +124,7 @@ impl Progress {
         Self::read(&root, &cargo::folders(&root)?)
     }
 
-    pub(super) fn read(root: &Path, folders: &Folders) -> Result<Self> {
+    pub(super) fn read(root: &Path, folders: &BuildDirs) -> Result<Self> {
         let handout = if root::is_kit(root) {
             let edition = Edition::of(USUAL_YEAR).map_err(Error::msg)?;
             Handout { edition, labs: edition.choose(&[]).map_err(Error::msg)?, solved: Vec::new() }
@@ -173,7 +173,7 @@ impl Progress {
             }
             let is_own = |it: &&Batch| it.package == *package && name::leaf(&it.test) == test;
             let own = self.batches.iter().filter(is_own);
-            let total = Total::of(test.to_owned(), own, |it| self.sources.has(it, folders));
+            let total = TestHistory::new(test.to_owned(), own, |it| self.sources.has(it, folders));
             if total.failed > 0 && self.skipped.has(package, test, self.finished_parts()) {
                 torture.skipped.push(total);
             } else {
@@ -197,14 +197,19 @@ impl Progress {
         let mut fixes = Vec::new();
         for (package, tests) in done.map(|part| (&part.package, &part.tests)).chain(tortures) {
             for test in tests.iter().filter(|test| test.has_passed()) {
-                if let Some(suspicion) = &test.suspicion {
-                    fixes.push(UnprovenFix { package, test, suspicion, seeds: suspicion.seeds });
+                if let Some(open_failure) = &test.open_failure {
+                    fixes.push(UnprovenFix {
+                        package,
+                        test,
+                        open_failure,
+                        seeds: open_failure.seeds,
+                    });
                 }
             }
         }
-        let all = Vec::from_iter(fixes.iter().map(|it| it.suspicion));
+        let all = Vec::from_iter(fixes.iter().map(|it| it.open_failure));
         for fix in &mut fixes {
-            fix.seeds = fix.suspicion.seeds_among(&all);
+            fix.seeds = fix.open_failure.required_seeds(&all);
         }
         fixes
     }
@@ -251,7 +256,7 @@ impl Progress {
     }
 
     /// Returns the tests of a lab's finished parts, and those of the part after them.
-    pub(super) fn tests_so_far(&self, package: &str) -> Vec<&Total> {
+    pub(super) fn tests_so_far(&self, package: &str) -> Vec<&TestHistory> {
         let mut tests = Vec::new();
         for part in self.parts.iter().filter(|part| part.package == package) {
             tests.extend(if part.has_pending_simulated() { &part.sim_tests } else { &part.tests });
@@ -275,7 +280,7 @@ fn parts_of(handout: &Handout, root: &Path, sources: &Present, batches: &[Batch]
         let total = |test: &Entry| {
             let in_lab = batches.iter().filter(|batch| batch.package == package);
             let own = in_lab.filter(|batch| edition.is_called(lab, test, &batch.test));
-            Total::of(edition.test_name(lab, test.name), own, |it| sources.has(it, &folders))
+            TestHistory::new(edition.test_name(lab, test.name), own, |it| sources.has(it, &folders))
         };
         let with_credit = || part.tests.iter().filter(|test| test.has_credit);
         let mut sim_tests = Vec::new();
@@ -286,8 +291,9 @@ fn parts_of(handout: &Handout, root: &Path, sources: &Present, batches: &[Batch]
                     let own = batches
                         .iter()
                         .filter(|it| it.package == package && name::leaf(&it.test) == simulated);
-                    sim_tests
-                        .push(Total::of(simulated.clone(), own, |it| sources.has(it, &folders)));
+                    sim_tests.push(TestHistory::new(simulated.clone(), own, |it| {
+                        sources.has(it, &folders)
+                    }));
                 }
             }
         }
@@ -322,7 +328,7 @@ impl Part {
         // A replaced test cannot run again, so its failure would stay forever.
         by_test.retain(|test, _| record::replaced::successor(&self.package, test).is_none());
         let total = |(test, own): (&str, _)| {
-            Total::of(test.to_owned(), own, |it| sources.has(it, &self.folders))
+            TestHistory::new(test.to_owned(), own, |it| sources.has(it, &self.folders))
         };
         Part {
             package: self.package.clone(),
@@ -336,13 +342,13 @@ impl Part {
         }
     }
 
-    fn tests_run(&self) -> impl Iterator<Item = &Total> {
+    fn tests_run(&self) -> impl Iterator<Item = &TestHistory> {
         self.tests.iter().filter(|test| test.runs > 0)
     }
 
     /// Returns whether all tests have passed in all runs.
     fn is_done(&self) -> bool {
-        self.is_solved || self.tests.iter().all(Total::has_passed)
+        self.is_solved || self.tests.iter().all(TestHistory::has_passed)
     }
 
     /// Returns whether simulated tests must pass before the slow tests are worth a run.
@@ -374,7 +380,11 @@ impl Part {
     }
 
     /// Returns the cost of the tests relative to the Go solution.
-    fn ratio_to_go(&self, ours: fn(&Total) -> f64, go: fn(&str, &str) -> Option<f64>) -> String {
+    fn ratio_to_go(
+        &self,
+        ours: fn(&TestHistory) -> f64,
+        go: fn(&str, &str) -> Option<f64>,
+    ) -> String {
         // A run that fails ends early, so its figures would look too good.
         let passed = self.tests_run().filter(|test| test.failed == 0);
         let measured = passed.filter_map(|test| Some((ours(test), go(&self.package, &test.name)?)));
@@ -407,7 +417,7 @@ mod tests {
             Failure::new(0, message, None, String::new(), record::earlier::finding(message))
         });
         let began = SystemTime::now() + Duration::from_secs(60);
-        past_runs::example(package, name, began, 1, failure)
+        past_runs::example_batch(package, name, began, 1, failure)
     }
 
     /// A run of each test of a part, which has passed.

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use handout::course::Lab;
 use printing::escaped_name;
 
-use crate::past_runs::Total;
+use crate::past_runs::TestHistory;
 
 /// The file in Cargo's target folder that has a line for each skipped test.
 const SKIP_LIST_FILE: &str = "lab-skipped";
@@ -18,20 +18,20 @@ pub(super) struct TortureSuite {
     pub(super) lab: &'static Lab,
     /// The package in this workspace.
     pub(super) package: String,
-    pub(super) tests: Vec<Total>,
+    pub(super) tests: Vec<TestHistory>,
     /// The failed tests that `lab next` neither runs nor waits for.
-    pub(super) skipped: Vec<Total>,
+    pub(super) skipped: Vec<TestHistory>,
 }
 
 impl TortureSuite {
     /// Returns the tests that have failed or have never run. A test that has passed stays passed
     /// after a change, or else each change would repeat all tests.
-    pub(super) fn pending(&self) -> impl Iterator<Item = &Total> {
+    pub(super) fn pending(&self) -> impl Iterator<Item = &TestHistory> {
         self.tests.iter().filter(|test| !test.has_passed())
     }
 
     /// Returns the tests that fail with the present code.
-    pub(super) fn failing(&self) -> impl Iterator<Item = &Total> {
+    pub(super) fn failing(&self) -> impl Iterator<Item = &TestHistory> {
         self.tests.iter().filter(|test| test.failed > 0 && !test.is_outdated)
     }
 }

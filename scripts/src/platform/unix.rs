@@ -22,14 +22,14 @@ pub(crate) fn without_ctrl_c(command: &mut Command) -> &mut Command {
 }
 
 /// A child with all processes that it starts: a process group. Do not call `wait` on the
-/// child, because [`Group::end`] reaps it.
+/// child, because [`ProcessGroup::end`] reaps it.
 #[derive(Debug)]
-pub(crate) struct Group(Child);
+pub(crate) struct ProcessGroup(Child);
 
-impl Group {
+impl ProcessGroup {
     /// Starts a command. Ctrl-C at the terminal does not reach it.
     pub(crate) fn start(command: &mut Command) -> io::Result<Self> {
-        without_ctrl_c(command).spawn().map(Group)
+        without_ctrl_c(command).spawn().map(ProcessGroup)
     }
 
     pub(crate) fn id(&self) -> u32 {

@@ -33,12 +33,12 @@ pub(crate) fn without_ctrl_c(command: &mut Command) -> &mut Command {
 
 /// A child with all processes that it starts: a job object.
 #[derive(Debug)]
-pub(crate) struct Group {
+pub(crate) struct ProcessGroup {
     child: Child,
     job: OwnedHandle,
 }
 
-impl Group {
+impl ProcessGroup {
     /// Starts a command. Ctrl-C at the terminal does not reach it.
     pub(crate) fn start(command: &mut Command) -> io::Result<Self> {
         // SAFETY: the handle is new.
@@ -47,7 +47,7 @@ impl Group {
         let child = without_ctrl_c(command).spawn()?;
         // SAFETY: both handles are open. The call fails if the child has ended already.
         unsafe { AssignProcessToJobObject(job.as_raw_handle(), child.as_raw_handle()) };
-        Ok(Group { child, job })
+        Ok(ProcessGroup { child, job })
     }
 
     pub(crate) fn id(&self) -> u32 {

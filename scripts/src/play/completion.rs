@@ -13,7 +13,7 @@ pub(super) struct Completion<'a> {
     /// The lines so far.
     pub(super) scenario: String,
     /// The commands that only the prompt has.
-    pub(super) own: Vec<&'static str>,
+    pub(super) builtins: Vec<&'static str>,
 }
 
 impl Completer for Completion<'_> {
@@ -32,7 +32,7 @@ impl Completer for Completion<'_> {
         let mut choices =
             Worker::new(self.player).next_words(&self.scenario, &words).unwrap_or_default();
         if words.is_empty() {
-            choices.extend(self.own.iter().map(|&word| word.to_owned()));
+            choices.extend(self.builtins.iter().map(|&word| word.to_owned()));
         }
         let mut pairs = Vec::new();
         for choice in choices {

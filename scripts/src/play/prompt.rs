@@ -16,11 +16,11 @@ use rustyline::{CompletionType, Config, Editor};
 use super::completion::Completion;
 use super::player::Player;
 use super::run::Run;
-use super::{LARGEST, Source, print};
+use super::{MAX_BYTES, Scenario, print};
 use crate::files;
 
 /// The syntax and help text of the commands that only the prompt has.
-const OWN: [(&str, &str); 5] = [
+const BUILTINS: [(&str, &str); 5] = [
     ("undo", "take back the last command"),
     ("list", "print the commands so far"),
     ("save NAME", "keep them as a test; NAME may be a path"),
@@ -28,22 +28,22 @@ const OWN: [(&str, &str); 5] = [
     ("quit", "end the session, and print the commands if they are not saved"),
 ];
 
-const NOTATION: &str = "\
+const NOTATION_HELP: &str = "\
 A SERVER is S0, S1, ... A PARTY is a server or a client. A TIME is like 300ms or 2s.
 MESSAGES are a number, a link such as `S0 to S1`, `copies` or `all`.
 ";
 
 struct Session<'a> {
     player: &'a Player,
-    source: &'a mut Source,
+    source: &'a mut Scenario,
     /// The run of `source`. If it has failed, the next command replaces the last line.
     run: Run,
     /// The files that `save` has written, with their texts. It may replace the unchanged ones.
-    saved: Vec<(PathBuf, String)>,
+    saved_files: Vec<(PathBuf, String)>,
     /// The scenario as it was last read or saved.
-    stored: Source,
+    last_saved: Scenario,
     /// Whether the lines continue a file that [may be old](scenario::may_be_old).
-    may_be_old: bool,
+    may_be_legacy: bool,
     has_failed: bool,
     has_quit: bool,
     is_interrupted: Arc<AtomicBool>,
@@ -51,18 +51,18 @@ struct Session<'a> {
 
 /// Continues a scenario with the standard input. `run` is the scenario's run so far. Returns false
 /// if a line from a pipe has failed.
-pub(super) fn run(player: &Player, source: &mut Source, run: Run) -> Result<bool> {
+pub(super) fn run(player: &Player, source: &mut Scenario, run: Run) -> Result<bool> {
     let has_failed = run.ending.failure.is_some();
     if has_failed {
         source.lines.truncate(run.last_line());
     }
     let mut session = Session {
         player,
-        stored: source.clone(),
-        may_be_old: !source.lines.is_empty() && scenario::may_be_old(&source.text()),
+        last_saved: source.clone(),
+        may_be_legacy: !source.lines.is_empty() && scenario::may_be_old(&source.text()),
         source,
         run,
-        saved: Vec::new(),
+        saved_files: Vec::new(),
         has_failed,
         has_quit: false,
         is_interrupted: Arc::default(),
@@ -71,7 +71,7 @@ pub(super) fn run(player: &Player, source: &mut Source, run: Run) -> Result<bool
         let read = session.read_terminal();
         if read.is_err() {
             // Report the original error, even if printing fails because the terminal is gone.
-            _ = print(&unsaved(session.source, &session.stored));
+            _ = print(&unsaved_note(session.source, &session.last_saved));
         }
         return read.map(|()| true);
     }
@@ -89,11 +89,11 @@ impl Session<'_> {
             "{first}`help` lists the commands, Tab completes them, and `quit` ends.\n"
         ))?;
         while !self.has_quit {
-            let own = Vec::from(OWN.map(|(form, _)| scenario::words(form)[0]));
+            let builtins = Vec::from(BUILTINS.map(|(form, _)| scenario::words(form)[0]));
             editor.set_helper(Some(Completion {
                 player: self.player,
                 scenario: self.source.text(),
-                own,
+                builtins,
             }));
             let text = match editor.readline(&format!("{}> ", self.player.package())) {
                 Err(ReadlineError::Interrupted) => continue,
@@ -108,30 +108,30 @@ impl Session<'_> {
             let is_pasted = scenario::lines(&text).count() > 1;
             for line in scenario::lines(&text) {
                 editor.add_history_entry(line)?;
-                self.answer(line, is_pasted)?;
+                self.handle_line(line, is_pasted)?;
             }
         }
         Ok(())
     }
 
     fn read_pipe(&mut self) -> Result<()> {
-        let mut input = BufReader::new(reading::Text::new(std::io::stdin())).take(LARGEST + 1);
+        let mut input = BufReader::new(reading::Text::new(std::io::stdin())).take(MAX_BYTES + 1);
         let mut text = String::new();
         while !self.has_quit && input.read_line(&mut text).context("cannot read the input")? > 0 {
-            ensure!(input.limit() > 0, "the input has more than {LARGEST} bytes");
+            ensure!(input.limit() > 0, "the input has more than {MAX_BYTES} bytes");
             for line in scenario::lines(&std::mem::take(&mut text)) {
-                self.answer(line, true)?;
+                self.handle_line(line, true)?;
             }
         }
         Ok(())
     }
 
     /// Executes a line and prints the result. An invalid line does not end the session.
-    fn answer(&mut self, line: &str, echoes: bool) -> Result<()> {
+    fn handle_line(&mut self, line: &str, echoes: bool) -> Result<()> {
         if echoes && !line.trim().is_empty() {
             print(&format!("> {}\n", line.trim()))?;
         }
-        match self.obey(line.trim()) {
+        match self.execute(line.trim()) {
             Ok(text) => print(&text)?,
             Err(error) => {
                 self.has_failed = true;
@@ -141,7 +141,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    fn obey(&mut self, line: &str) -> Result<String> {
+    fn execute(&mut self, line: &str) -> Result<String> {
         let words = scenario::words(line);
         let Some((verb, rest)) = words.split_first() else {
             self.source.lines.push(line.to_owned());
@@ -155,9 +155,9 @@ impl Session<'_> {
             ("save", []) => bail!("`save` needs a name"),
             ("quit" | "exit", []) => {
                 self.has_quit = true;
-                Ok(unsaved(self.source, &self.stored))
+                Ok(unsaved_note(self.source, &self.last_saved))
             }
-            (verb, _) => match OWN.iter().find(|(form, _)| is_near(verb, form)) {
+            (verb, _) => match BUILTINS.iter().find(|(form, _)| is_similar(verb, form)) {
                 Some((form, _)) => bail!("`{line}` is not a command; did you mean `{form}`?"),
                 None => self.play(line),
             },
@@ -165,14 +165,14 @@ impl Session<'_> {
     }
 
     fn play(&mut self, line: &str) -> Result<String> {
-        let is_look = line.eq_ignore_ascii_case("show");
+        let is_show = line.eq_ignore_ascii_case("show");
         let mut longer = self.source.clone();
         let mut text = String::new();
         if self.run.ending.failure.is_some()
             && let Some(failed) = longer.last_command()
         {
             let label =
-                if is_look { "before the failed line" } else { "undone, because it has failed" };
+                if is_show { "before the failed line" } else { "undone, because it has failed" };
             text = format!("{label}: {}\n", longer.lines.remove(failed));
         }
         longer.lines.push(line.to_owned());
@@ -180,7 +180,7 @@ impl Session<'_> {
         if let Some(invalid) = run.invalid {
             bail!("{}:{}: {}", longer.name, invalid.line, invalid.message);
         }
-        text += run.of_line(longer.lines.len());
+        text += run.line_output(longer.lines.len());
         text += &run.failure();
         self.has_failed |= run.ending.failure.is_some();
         match run.ending.failure {
@@ -192,7 +192,7 @@ impl Session<'_> {
             None => {}
         }
         // Do not record `show`, so that `undo` reverts a real step.
-        if run.ending.failure.is_some() || !is_look {
+        if run.ending.failure.is_some() || !is_show {
             *self.source = longer;
             self.run = run;
         }
@@ -200,11 +200,11 @@ impl Session<'_> {
     }
 
     /// Plays a changed scenario. Ctrl-C ends only the player's process.
-    fn run(&self, source: &Source) -> Result<Run> {
+    fn run(&self, source: &Scenario) -> Result<Run> {
         // An earlier signal is not about this run. A dumb terminal sends one even at the prompt.
         self.is_interrupted.store(false, Ordering::SeqCst);
         let mut source = source.clone();
-        if !self.may_be_old {
+        if !self.may_be_legacy {
             source.lines.push(scenario::NEW_SAVE.to_owned());
         }
         let run = self.player.play(&source);
@@ -224,11 +224,11 @@ impl Session<'_> {
 
     fn save(&mut self, name: &Path) -> Result<String> {
         ensure!(self.run.last_line() > 0, "there is nothing to save");
-        let (path, note) = self.player.place_for(name)?;
+        let (path, note) = self.player.save_path(name)?;
         let present = std::fs::read_to_string(&path).unwrap_or_default();
         let shown = escaped_name(&path).into_owned();
         ensure!(
-            !path.exists() || self.saved.contains(&(path.clone(), present)),
+            !path.exists() || self.saved_files.contains(&(path.clone(), present)),
             "{shown} exists: choose another name"
         );
         let mut seeded = self.source.clone();
@@ -237,33 +237,33 @@ impl Session<'_> {
         });
         let mut first = format!("seed {}", self.run.ending.seed);
         // The comment distinguishes a new file from a legacy one, which must stay playable.
-        if !self.may_be_old {
+        if !self.may_be_legacy {
             first += &format!(" {}", scenario::NEW_SAVE);
         }
         seeded.lines.insert(0, first);
         files::write(Some(&path), || seeded.text())?;
-        self.stored = self.source.clone();
-        self.saved.push((path, seeded.text()));
-        Ok(format!("saved {shown} with {}\n{note}", self.run.identity()))
+        self.last_saved = self.source.clone();
+        self.saved_files.push((path, seeded.text()));
+        Ok(format!("saved {shown} with {}\n{note}", self.run.seed_and_hash()))
     }
 
     /// Lists the commands that begin with a word, or else all.
     fn help(&self, word: &str) -> String {
         let of_lab = self.run.commands.iter().map(|(form, help)| (&**form, &**help));
-        let mut commands = Vec::from_iter(of_lab.chain(OWN));
+        let mut commands = Vec::from_iter(of_lab.chain(BUILTINS));
         if commands.iter().any(|(form, _)| form.starts_with(word)) {
             commands.retain(|(form, _)| form.starts_with(word));
         }
         let width = commands.iter().map(|(form, _)| form.len()).max().unwrap_or(0);
         String::from_iter(commands.iter().map(|(form, help)| format!("{form:width$}  {help}\n")))
-            + NOTATION
+            + NOTATION_HELP
     }
 }
 
 /// Returns a note with the whole scenario if it has lines that the stored one lacks.
-fn unsaved(source: &Source, stored: &Source) -> String {
+fn unsaved_note(source: &Scenario, last_saved: &Scenario) -> String {
     let text = source.text();
-    if Vec::from_iter(stored.text().trim().lines())
+    if Vec::from_iter(last_saved.text().trim().lines())
         .starts_with(&Vec::from_iter(text.trim().lines()))
     {
         return String::new();
@@ -272,7 +272,7 @@ fn unsaved(source: &Source, stored: &Source) -> String {
 }
 
 /// Returns whether a word is a command's name, allowing for one typo.
-fn is_near(word: &str, form: &str) -> bool {
+fn is_similar(word: &str, form: &str) -> bool {
     strsim::damerau_levenshtein(word, scenario::words(form)[0]) <= 1
 }
 
@@ -280,18 +280,18 @@ fn is_near(word: &str, form: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn source(text: &str) -> Source {
-        Source { name: String::new(), lines: text.lines().map(Into::into).collect() }
+    fn source(text: &str) -> Scenario {
+        Scenario { name: String::new(), lines: text.lines().map(Into::into).collect() }
     }
 
     #[test]
     fn only_new_lines_are_unsaved() {
-        let stored = source("servers 3\nstart S0 ab");
+        let last_saved = source("servers 3\nstart S0 ab");
         for text in ["", "servers 3", "servers 3\nstart S0 ab\n\n"] {
-            assert_eq!(unsaved(&source(text), &stored), "", "{text}");
+            assert_eq!(unsaved_note(&source(text), &last_saved), "", "{text}");
         }
         for text in ["servers 3\nstart S0 a\n", "servers 3\nstart S0 ab\nrun 1s\n"] {
-            assert!(unsaved(&source(text), &stored).ends_with(text), "{text}");
+            assert!(unsaved_note(&source(text), &last_saved).ends_with(text), "{text}");
         }
     }
 }

@@ -21,44 +21,44 @@ use record::FailureKind;
 use record::search::{ALLOW_REFUSALS, End, Question};
 
 use super::player::Player;
-use super::shrink::{Found, shrink};
+use super::shrink::{Repro, shrink};
 use super::worker::{Script, Worker};
-use super::{Source, print};
-use crate::runner::stop::Stop;
+use super::{Scenario, print};
+use crate::plural::counted;
+use crate::runner::stop::StopFlag;
 use crate::shared_options::Search;
-use crate::wording::counted;
 use crate::{cargo, files, root};
 
 /// Shrinking ends in a local minimum, so the search shrinks this many failures, and keeps the best.
-const RIVALS: usize = 3;
+const MAX_FAILURES: usize = 3;
 
 /// After a failure, the search looks for further failures in this many trials.
-const RIVAL_TRIES: u64 = 100;
+const EXTRA_TRIALS: u64 = 100;
 
 /// The time for shrinking, from the first failure on.
-const SHRINKING: Duration = Duration::from_secs(8);
+const SHRINK_TIME: Duration = Duration::from_secs(8);
 
 /// The CPU seconds after which a thread that never waits is stuck. Each such run takes this long.
-const WATCHDOG: &str = "0.3";
+const WATCHDOG_SECONDS: &str = "0.3";
 
 /// The number of lines of the failure report that a saved script quotes.
 const COMMENT_LINES: usize = 3;
 
-const KEEPING: &str =
+const SAVE_HINT: &str =
     "to keep it as a test, begin with `save NAME` at the prompt of the next command\n";
 
 /// The state that the search threads share.
 #[derive(Default)]
 struct State {
-    tries: u64,
-    most_tries: u64,
+    trials: u64,
+    max_trials: u64,
     commands: u64,
-    flooded: u64,
+    aborted_trials: u64,
     /// The commands to avoid, because they reach a `todo!`.
-    without: Vec<String>,
+    unimplemented: Vec<String>,
     failures: usize,
     first_failure: Option<Instant>,
-    found: Vec<Found>,
+    repros: Vec<Repro>,
 }
 
 struct Searcher<'a> {
@@ -68,24 +68,25 @@ struct Searcher<'a> {
     deadline: Option<Instant>,
     state: Mutex<State>,
     progress: ProgressBar,
-    stop: Stop,
+    stop: StopFlag,
 }
 
 /// Runs the command, and returns whether a script fails.
 pub(crate) fn run(options: &Search) -> Result<bool> {
     let mut player = Player::build(&options.lab, None)?;
-    player.watchdog = Some(WATCHDOG);
-    let place = options.save.as_deref().map(|name| new_file(&player, name)).transpose()?;
+    player.watchdog_seconds = Some(WATCHDOG_SECONDS);
+    let destination =
+        options.save.as_deref().map(|name| checked_save_path(&player, name)).transpose()?;
     let state = search(&player, options)?;
-    let Some(found) = state.found.iter().min_by_key(|found| found.weight()) else {
-        print(&without_result(&state))?;
+    let Some(found) = state.repros.iter().min_by_key(|found| found.complexity()) else {
+        print(&no_failure_message(&state))?;
         return Ok(false);
     };
-    let (path, note) = match place {
-        Some(place) => place,
-        None => (scratch_file(player.package())?, KEEPING.to_owned()),
+    let (path, note) = match destination {
+        Some(destination) => destination,
+        None => (scratch_file(player.package())?, SAVE_HINT.to_owned()),
     };
-    let source = Source { name: escaped_name(&path).into_owned(), lines: lines_of(found) };
+    let source = Scenario { name: escaped_name(&path).into_owned(), lines: file_lines(found) };
     // Both save and print the script, so that it survives a closed output or a full disk.
     let saved = write(&path, &source.text(), options.save.is_none());
     let commands = counted(found.script.lines.len() as u64, "command");
@@ -112,11 +113,11 @@ fn search(player: &Player, options: &Search) -> Result<State> {
         seed: options.seed.unwrap_or_else(|| RandomState::new().hash_one(())),
         deadline: options.tries.is_none().then(|| Instant::now() + time),
         state: Mutex::new(State {
-            most_tries: options.tries.unwrap_or(u64::MAX),
+            max_trials: options.tries.unwrap_or(u64::MAX),
             ..State::default()
         }),
         progress: ProgressBar::new_spinner(),
-        stop: Stop::on_signals()?,
+        stop: StopFlag::on_signals()?,
     };
     searcher.progress.enable_steady_tick(Duration::from_millis(100));
     let cores = match options.tries {
@@ -128,7 +129,7 @@ fn search(player: &Player, options: &Search) -> Result<State> {
         for _ in 0..cores {
             // An error also ends the other threads.
             threads.push(
-                scope.spawn(|| searcher.work().inspect_err(|_| searcher.state().most_tries = 0)),
+                scope.spawn(|| searcher.work().inspect_err(|_| searcher.state().max_trials = 0)),
             );
         }
         threads.into_iter().try_for_each(|thread| thread.join().expect("a search does not panic"))
@@ -136,8 +137,8 @@ fn search(player: &Player, options: &Search) -> Result<State> {
     searcher.progress.finish_and_clear();
     result?;
     let state = searcher.state.into_inner().expect("a search does not panic");
-    if searcher.stop.interrupted() && state.found.is_empty() {
-        bail!("interrupted after {}; none has failed", counted(state.tries, "random script"));
+    if searcher.stop.interrupted() && state.repros.is_empty() {
+        bail!("interrupted after {}; none has failed", counted(state.trials, "random script"));
     }
     Ok(state)
 }
@@ -152,24 +153,24 @@ impl Searcher<'_> {
         let mut worker = Worker::new(self.player);
         if self.deadline.is_none() {
             // A busy machine must not change the result.
-            worker.patience *= 60;
+            worker.timeout *= 60;
         }
-        while let Some((seed, without)) = self.next_try() {
+        while let Some((seed, without)) = self.next_trial() {
             let (script, end) = worker.run(&Question::Draw { seed, without })?;
             let mut state = self.state();
             state.commands += script.lines.len() as u64;
             match end {
                 End::Passed | End::Refused => {}
-                End::Flooded => state.flooded += 1,
-                End::Unwritten(part) if state.without.contains(&part) => {}
-                End::Unwritten(part) => state.without.push(part),
+                End::Flooded => state.aborted_trials += 1,
+                End::Unwritten(part) if state.unimplemented.contains(&part) => {}
+                End::Unwritten(part) => state.unimplemented.push(part),
                 End::Failed(FailureKind::Todo, task) => {
                     bail!("first write this: {}", task.replace('\n', ", "))
                 }
-                End::Failed(..) if state.failures == RIVALS => {}
+                End::Failed(..) if state.failures == MAX_FAILURES => {}
                 End::Failed(_, failure) => {
                     state.failures += 1;
-                    state.most_tries = state.most_tries.min(state.tries + RIVAL_TRIES);
+                    state.max_trials = state.max_trials.min(state.trials + EXTRA_TRIALS);
                     let since = *state.first_failure.get_or_insert_with(Instant::now);
                     drop(state);
                     self.progress.set_message("a script fails; shrinking it");
@@ -184,9 +185,10 @@ impl Searcher<'_> {
                             lines: script.texts(),
                         })
                     };
-                    let found = Found { script, seeds: vec![seed], failure };
-                    let found = shrink(found, &mut play, self.deadline.map(|_| since + SHRINKING))?;
-                    self.state().found.push(found);
+                    let found = Repro { script, seeds: vec![seed], failure };
+                    let found =
+                        shrink(found, &mut play, self.deadline.map(|_| since + SHRINK_TIME))?;
+                    self.state().repros.push(found);
                 }
             }
         }
@@ -194,26 +196,26 @@ impl Searcher<'_> {
     }
 
     /// Returns the seed of the next trial, and the commands that it must avoid.
-    fn next_try(&self) -> Option<(u64, Vec<String>)> {
+    fn next_trial(&self) -> Option<(u64, Vec<String>)> {
         let mut state = self.state();
         let is_late = self.deadline.is_some_and(|deadline| Instant::now() >= deadline);
-        let is_done = state.tries >= state.most_tries || state.failures == RIVALS;
+        let is_done = state.trials >= state.max_trials || state.failures == MAX_FAILURES;
         if is_late || is_done || self.stop.interrupted() {
             return None;
         }
-        state.tries += 1;
+        state.trials += 1;
         if state.failures == 0 {
             let seconds = self.progress.elapsed().as_secs();
-            self.progress.set_message(format!("{} scripts in {seconds} s", state.tries));
+            self.progress.set_message(format!("{} scripts in {seconds} s", state.trials));
         }
         // Searches with adjacent seeds must not run the same trials.
-        let seed = self.seed.wrapping_mul(1_000_003).wrapping_add(state.tries);
-        Some((seed, state.without.clone()))
+        let seed = self.seed.wrapping_mul(1_000_003).wrapping_add(state.trials);
+        Some((seed, state.unimplemented.clone()))
     }
 }
 
 /// Returns the lines of a script's file. The prompt would drop a comment after the failing line.
-fn lines_of(found: &Found) -> Vec<String> {
+fn file_lines(found: &Repro) -> Vec<String> {
     let mut lines = Vec::new();
     for line in record::scenario::lines(&found.failure).take(COMMENT_LINES) {
         lines.push(format!("# {}", printing::escaped(&printing::without_middle(line, 200))));
@@ -232,34 +234,34 @@ fn write(path: &Path, text: &str, may_replace: bool) -> Result<()> {
         .with_context(|| files::unwritable(path))
 }
 
-fn without_result(state: &State) -> String {
+fn no_failure_message(state: &State) -> String {
     let mut text = format!(
         "None of {} with {} has failed.\nThat proves nothing: \
          the search misses races and long chains of events, so also run the `_X` tests.\n",
-        counted(state.tries, "random script"),
+        counted(state.trials, "random script"),
         counted(state.commands, "command"),
     );
-    if !state.without.is_empty() {
-        text += &format!("left out because of a `todo!`: {}\n", state.without.join(", "));
+    if !state.unimplemented.is_empty() {
+        text += &format!("left out because of a `todo!`: {}\n", state.unimplemented.join(", "));
     }
-    if state.flooded > 0 {
+    if state.aborted_trials > 0 {
         text += &format!(
             "warning: {} ended early, because the servers sent too much or took too long\n",
-            counted(state.flooded, "script")
+            counted(state.aborted_trials, "script")
         );
     }
     text
 }
 
 /// Resolves and checks the path of `--save`, so that a bad path fails before the search.
-fn new_file(player: &Player, name: &Path) -> Result<(PathBuf, String)> {
-    let (path, note) = player.place_for(name)?;
+fn checked_save_path(player: &Player, name: &Path) -> Result<(PathBuf, String)> {
+    let (path, note) = player.save_path(name)?;
     ensure!(
         path.symlink_metadata().is_err(),
         "{} exists: choose another name",
         escaped_name(&path)
     );
-    files::check(Some(&path))?;
+    files::check_writable(Some(&path))?;
     std::fs::remove_file(&path).with_context(|| files::unwritable(&path))?;
     Ok((path, note))
 }

@@ -10,17 +10,17 @@ use record::search::{End, Line};
 use super::worker::Script;
 
 /// A script should fail with these seeds too, not only with the seed that found it.
-const SEEDS: [u64; 3] = [1, 2, 3];
+const STANDARD_SEEDS: [u64; 3] = [1, 2, 3];
 
 /// No cluster gets smaller than this, because the papers' cases need a minority.
-const FEWEST_SERVERS: usize = 3;
+const MIN_SERVERS: usize = 3;
 
 /// Normalizing the names takes only a few runs, so it gets this time even after the deadline.
-const RENAMING: Duration = Duration::from_secs(2);
+const RENAME_TIME: Duration = Duration::from_secs(2);
 
-/// A script that fails.
+/// A script that reproduces a failure.
 #[derive(Clone, Debug)]
-pub(super) struct Found {
+pub(super) struct Repro {
     pub(super) script: Script,
     /// The seeds with which it is known to fail.
     pub(super) seeds: Vec<u64>,
@@ -28,61 +28,61 @@ pub(super) struct Found {
     pub(super) failure: String,
 }
 
-impl Found {
+impl Repro {
     /// Estimates how hard the script is to understand. A line that advances all clocks hides much.
-    pub(super) fn weight(&self) -> usize {
+    pub(super) fn complexity(&self) -> usize {
         let lines = &self.script.lines;
         let vague = lines.iter().filter(|it| matches!(verb(it), "run" | "expect")).count();
-        let lucky = SEEDS.iter().filter(|seed| !self.seeds.contains(seed)).count();
+        let lucky = STANDARD_SEEDS.iter().filter(|seed| !self.seeds.contains(seed)).count();
         self.script.servers + lines.len() + 3 * vague + 5 * lucky
     }
 }
 
 /// Plays a script with a seed, and returns the lines that have begun.
-pub(super) type Play<'a> = &'a mut dyn FnMut(&Script, u64) -> Result<(Script, End)>;
+pub(super) type PlayFn<'a> = &'a mut dyn FnMut(&Script, u64) -> Result<(Script, End)>;
 
 struct Shrinker<'a> {
-    play: Play<'a>,
+    play: PlayFn<'a>,
     deadline: Option<Instant>,
-    best: Found,
+    best: Repro,
     tried: BTreeSet<(usize, Vec<String>)>,
 }
 
 /// Returns the shortest form that is found before the deadline.
-pub(super) fn shrink(found: Found, play: Play<'_>, deadline: Option<Instant>) -> Result<Found> {
+pub(super) fn shrink(found: Repro, play: PlayFn<'_>, deadline: Option<Instant>) -> Result<Repro> {
     let mut shrinker = Shrinker { play, deadline, best: found, tried: BTreeSet::new() };
     loop {
         let before = shrinker.best.script.clone();
         shrinker.add_seeds()?;
         shrinker.drop_lines()?;
-        for change in [fewer_servers, plainer_lines, fewer_peers] {
-            while shrinker.offer_any(change(&shrinker.best.script))? {}
+        for change in [fewer_servers, simpler_lines, fewer_peers] {
+            while shrinker.try_candidates(change(&shrinker.best.script))? {}
         }
         if shrinker.best.script == before {
             break;
         }
     }
-    shrinker.deadline = deadline.map(|_| Instant::now() + RENAMING);
-    shrinker.offer(with_words_in_order(&shrinker.best.script))?;
-    shrinker.offer(with_servers_in_order(&shrinker.best.script))?;
+    shrinker.deadline = deadline.map(|_| Instant::now() + RENAME_TIME);
+    shrinker.try_candidate(normalize_values(&shrinker.best.script))?;
+    shrinker.try_candidate(normalize_servers(&shrinker.best.script))?;
     Ok(shrinker.best)
 }
 
 impl Shrinker<'_> {
-    fn is_late(&self) -> bool {
+    fn is_past_deadline(&self) -> bool {
         self.deadline.is_some_and(|deadline| Instant::now() > deadline)
     }
 
     /// From now on, requires a failure with each standard seed that fails now. The original seed
     /// counts only until one of them does.
     fn add_seeds(&mut self) -> Result<()> {
-        for seed in SEEDS {
-            if self.best.seeds.contains(&seed) || self.is_late() {
+        for seed in STANDARD_SEEDS {
+            if self.best.seeds.contains(&seed) || self.is_past_deadline() {
                 continue;
             }
             let (script, end) = (self.play)(&self.best.script, seed)?;
             let Some(failure) = failure_of(end) else { continue };
-            self.best.seeds.retain(|seed| SEEDS.contains(seed));
+            self.best.seeds.retain(|seed| STANDARD_SEEDS.contains(seed));
             if self.best.seeds.is_empty() {
                 self.best.script = script;
                 self.best.failure = failure;
@@ -99,7 +99,7 @@ impl Shrinker<'_> {
             while end >= size {
                 let mut script = self.best.script.clone();
                 script.lines.drain(end - size..end);
-                self.offer(script)?;
+                self.try_candidate(script)?;
                 // Two lines are often removable only together, so try every pair's position.
                 end -= if size > 2 { size } else { 1 };
                 end = end.min(self.best.script.lines.len());
@@ -108,9 +108,9 @@ impl Shrinker<'_> {
         Ok(())
     }
 
-    fn offer_any(&mut self, scripts: Vec<Script>) -> Result<bool> {
+    fn try_candidates(&mut self, scripts: Vec<Script>) -> Result<bool> {
         for script in scripts {
-            if self.offer(script)? {
+            if self.try_candidate(script)? {
                 return Ok(true);
             }
         }
@@ -119,9 +119,9 @@ impl Shrinker<'_> {
 
     /// Accepts a candidate if it fails with all seeds. Drops the lines after the failure, and
     /// rejected lines, such as a `start` whose `elect` is gone.
-    fn offer(&mut self, mut script: Script) -> Result<bool> {
+    fn try_candidate(&mut self, mut script: Script) -> Result<bool> {
         let (played, end) = loop {
-            if self.is_late() || !self.tried.insert((script.servers, script.texts())) {
+            if self.is_past_deadline() || !self.tried.insert((script.servers, script.texts())) {
                 return Ok(false);
             }
             match (self.play)(&script, self.best.seeds[0])? {
@@ -165,7 +165,7 @@ fn with_line(script: &Script, at: usize, text: String) -> Script {
 }
 
 /// Changes or removes each word.
-fn with_words(script: &Script, change: impl Fn(&str) -> Option<String>) -> Script {
+fn map_words(script: &Script, change: impl Fn(&str) -> Option<String>) -> Script {
     let mut script = script.clone();
     for line in &mut script.lines {
         line.text = Vec::from_iter(line.text.split(' ').filter_map(&change)).join(" ");
@@ -173,7 +173,7 @@ fn with_words(script: &Script, change: impl Fn(&str) -> Option<String>) -> Scrip
     script
 }
 
-fn plainer_lines(script: &Script) -> Vec<Script> {
+fn simpler_lines(script: &Script) -> Vec<Script> {
     let mut scripts = Vec::new();
     for (at, line) in script.lines.iter().enumerate() {
         scripts.extend(line.plainer.iter().map(|text| with_line(script, at, text.clone())));
@@ -209,7 +209,7 @@ fn fewer_servers(script: &Script) -> Vec<Script> {
         for second in 0..=first {
             let kept =
                 Vec::from_iter((0..script.servers).filter(|&it| it != first && it != second));
-            if kept.len() >= FEWEST_SERVERS {
+            if kept.len() >= MIN_SERVERS {
                 scripts.push(with_servers(script, &kept));
             }
         }
@@ -220,7 +220,7 @@ fn fewer_servers(script: &Script) -> Vec<Script> {
 
 /// Keeps these servers, and numbers them in this order.
 fn with_servers(script: &Script, kept: &[usize]) -> Script {
-    let script = with_words(script, |word| match server(word) {
+    let script = map_words(script, |word| match server(word) {
         Some(old) => kept.iter().position(|&it| it == old).map(|new| format!("S{new}")),
         None => Some(word.to_owned()),
     });
@@ -228,7 +228,7 @@ fn with_servers(script: &Script, kept: &[usize]) -> Script {
 }
 
 /// Returns the different words of a script, in the order in which they first appear.
-fn words_of(script: &Script) -> Vec<&str> {
+fn distinct_words(script: &Script) -> Vec<&str> {
     let mut words = Vec::new();
     for word in script.lines.iter().flat_map(|line| line.text.split(' ')) {
         if !words.contains(&word) {
@@ -238,18 +238,18 @@ fn words_of(script: &Script) -> Vec<&str> {
     words
 }
 
-fn with_servers_in_order(script: &Script) -> Script {
-    let mut order = Vec::from_iter(words_of(script).into_iter().filter_map(server));
+fn normalize_servers(script: &Script) -> Script {
+    let mut order = Vec::from_iter(distinct_words(script).into_iter().filter_map(server));
     order.extend(Vec::from_iter((0..script.servers).filter(|it| !order.contains(it))));
     with_servers(script, &order)
 }
 
 /// Replaces generated values, such as `c17`, with `a`, `b` and so on.
-fn with_words_in_order(script: &Script) -> Script {
-    let mut made_up = words_of(script);
-    made_up.retain(|word| word.strip_prefix('c').is_some_and(|it| it.parse::<u32>().is_ok()));
-    with_words(script, |word| {
-        let letter = made_up.iter().zip('a'..='z').find(|(old, _)| **old == word);
+fn normalize_values(script: &Script) -> Script {
+    let mut generated = distinct_words(script);
+    generated.retain(|word| word.strip_prefix('c').is_some_and(|it| it.parse::<u32>().is_ok()));
+    map_words(script, |word| {
+        let letter = generated.iter().zip('a'..='z').find(|(old, _)| **old == word);
         Some(letter.map_or(word.to_owned(), |(_, letter)| letter.to_string()))
     })
 }
@@ -280,17 +280,17 @@ mod tests {
         Ok((played, End::Passed))
     }
 
-    fn found() -> Found {
+    fn failing_script() -> Repro {
         let lines = "tick S0;run 1s;elect S4 by S1 S3;tick S2;start S4 c4;start S4 c5;release";
         let lines =
             lines.split(';').map(|text| Line { text: text.to_owned(), plainer: Vec::new() });
         let script = Script { servers: 5, lines: lines.collect() };
-        Found { script, seeds: vec![77], failure: String::new() }
+        Repro { script, seeds: vec![77], failure: String::new() }
     }
 
     #[test]
     fn a_script_keeps_only_what_fails_with_all_seeds() {
-        let short = shrink(found(), &mut play, None).unwrap();
+        let short = shrink(failing_script(), &mut play, None).unwrap();
         assert_eq!((short.script.servers, &short.seeds[..]), (3, &[1, 2, 3][..]));
         assert_eq!(short.script.texts(), ["elect S0 by S1", "start S0 a", "release"]);
     }
@@ -298,7 +298,7 @@ mod tests {
     #[test]
     fn after_the_deadline_a_script_only_gets_its_names() {
         let past = Instant::now().checked_sub(Duration::from_millis(1));
-        let same = shrink(found(), &mut play, past).unwrap();
+        let same = shrink(failing_script(), &mut play, past).unwrap();
         let expected = "tick S0;run 1s;elect S1 by S2 S3;tick S4;start S1 a;start S1 b;release";
         assert_eq!(same.script.texts().join(";"), expected);
     }

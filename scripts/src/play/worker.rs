@@ -13,13 +13,13 @@ use record::search::{Answer, End, Line, Question, SERVE};
 use super::player::Player;
 
 /// The wall-clock timeout of a request. A typical run takes milliseconds.
-const PATIENCE: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A failed or rejected run leaks its threads, so a process is restarted after this many runs.
-const RUNS_OF_PROCESS: u32 = 100;
+const MAX_RUNS_PER_PROCESS: u32 = 100;
 
 /// Output without a newline is split into lines of this size.
-const LONGEST_LINE: u64 = 1 << 20;
+const MAX_LINE_BYTES: u64 = 1 << 20;
 
 /// A scenario: the number of servers, and the commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -37,7 +37,7 @@ impl Script {
 pub(super) struct Worker<'a> {
     player: &'a Player,
     /// The time limit of a run on the wall clock.
-    pub(super) patience: Duration,
+    pub(super) timeout: Duration,
     process: Option<Process>,
 }
 
@@ -49,13 +49,13 @@ struct Process {
 
 impl<'a> Worker<'a> {
     pub(super) fn new(player: &'a Player) -> Self {
-        Worker { player, patience: PATIENCE, process: None }
+        Worker { player, timeout: REQUEST_TIMEOUT, process: None }
     }
 
     /// Returns the words that can continue the next line of a scenario.
     pub(super) fn next_words(&mut self, scenario: &str, words: &[String]) -> Result<Vec<String>> {
         let question = Question::Complete { scenario: scenario.to_owned(), words: words.to_vec() };
-        match self.ask(&question)?.answers.recv_timeout(PATIENCE)? {
+        match self.send_request(&question)?.answers.recv_timeout(REQUEST_TIMEOUT)? {
             Answer::Words(words) => Ok(words),
             other => bail!("the test binary has answered {other:?}"),
         }
@@ -64,8 +64,8 @@ impl<'a> Worker<'a> {
     /// Runs a scenario. Returns the lines that started, and the outcome.
     pub(super) fn run(&mut self, question: &Question) -> Result<(Script, End)> {
         let package = self.player.package();
-        let deadline = Instant::now() + self.patience;
-        let process = self.ask(question)?;
+        let deadline = Instant::now() + self.timeout;
+        let process = self.send_request(question)?;
         let mut script = Script::default();
         let end = loop {
             match process.answers.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
@@ -87,13 +87,13 @@ impl<'a> Worker<'a> {
         process.runs += 1;
         let may_be_broken =
             matches!(end, End::Flooded | End::Failed(FailureKind::Crashed | FailureKind::Stuck, _));
-        if may_be_broken || process.runs == RUNS_OF_PROCESS {
+        if may_be_broken || process.runs == MAX_RUNS_PER_PROCESS {
             self.process = None;
         }
         Ok((script, end))
     }
 
-    fn ask(&mut self, question: &Question) -> Result<&mut Process> {
+    fn send_request(&mut self, question: &Question) -> Result<&mut Process> {
         let process = match self.process.take() {
             Some(process) => process,
             None => Process::start(self.player)?,
@@ -109,7 +109,7 @@ impl<'a> Worker<'a> {
 
 impl Process {
     fn start(player: &Player) -> Result<Self> {
-        let mut command = player.program();
+        let mut command = player.base_command();
         // Each rejection is a panic, whose backtrace would take longer than the run.
         command.env(SERVE, "1").env_remove("RUST_BACKTRACE").env_remove("LAB_BACKTRACE");
         command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
@@ -120,7 +120,7 @@ impl Process {
         let (sender, answers) = mpsc::channel();
         std::thread::spawn(move || {
             let mut line = Vec::new();
-            while let Ok(1..) = output.by_ref().take(LONGEST_LINE).read_until(b'\n', &mut line) {
+            while let Ok(1..) = output.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut line) {
                 if let Some(answer) = Answer::of(&String::from_utf8_lossy(&line)) {
                     let _ = sender.send(answer);
                 }

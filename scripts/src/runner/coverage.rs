@@ -8,8 +8,8 @@ use printing::escaped;
 use super::results::Tally;
 
 /// Returns the two tables, and a line about what never happened.
-pub(crate) fn text(tests: &[Tally]) -> String {
-    let (mut parts, mut gaps) = (Vec::new(), Vec::new());
+pub(crate) fn format_tables(tests: &[Tally]) -> String {
+    let (mut parts, mut missed) = (Vec::new(), Vec::new());
     for (part, title) in ["Fault", "Situation"].into_iter().enumerate() {
         let mut rows = BTreeMap::<&str, Vec<(&Tally, u64)>>::new();
         for tally in tests.iter().filter(|tally| tally.runs > 0) {
@@ -22,7 +22,7 @@ pub(crate) fn text(tests: &[Tally]) -> String {
         table.set_header([title, "Runs %", "Tests", "Most often in"]);
         for (&name, tests) in &rows {
             table.add_row(row(name, tests));
-            gaps.extend(tests.iter().all(|&(_, runs)| runs == 0).then(|| escaped(name)));
+            missed.extend(tests.iter().all(|&(_, runs)| runs == 0).then(|| escaped(name)));
         }
         let numbers = table.column_iter_mut().skip(1).take(2);
         numbers.for_each(|column| column.set_cell_alignment(CellAlignment::Right));
@@ -31,7 +31,7 @@ pub(crate) fn text(tests: &[Tally]) -> String {
     if parts.is_empty() {
         return "no coverage: these tests inject no faults".to_owned();
     }
-    parts.extend((!gaps.is_empty()).then(|| format!("never happened: {}", gaps.join("; "))));
+    parts.extend((!missed.is_empty()).then(|| format!("never happened: {}", missed.join("; "))));
     parts.join("\n")
 }
 
@@ -67,7 +67,7 @@ mod tests {
     fn a_share_counts_the_tests_that_look_for_it() {
         let [crash, none] = [true, false].map(|b| format!(r#"{{"faults":{{"crash":{b}}}}}"#));
         let missed = r#"{"situations":{"two \u001b leaders":false}}"#;
-        let text = text(&[
+        let text = format_tables(&[
             tally("a::often_X", &[&crash, &crash]),
             tally("a::seldom_X", &[&crash, &none, &none, missed]),
             tally("a::calm_2A", &["{}"]),
@@ -84,7 +84,7 @@ mod tests {
     #[test]
     fn tests_without_faults_get_one_line() {
         assert_eq!(
-            text(&[tally("a::calm_2A", &["{}"])]),
+            format_tables(&[tally("a::calm_2A", &["{}"])]),
             "no coverage: these tests inject no faults"
         );
     }

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::cargo;
 
 /// The first argument of this program as Cargo's runner. The second is the test binary.
-const AS_RUNNER: &str = "--print-environment";
+const RUNNER_FLAG: &str = "--print-environment";
 
 /// The variables that Cargo adds or changes.
 pub(crate) type Variables = Arc<[(OsString, OsString)]>;
@@ -30,10 +30,10 @@ struct Environment {
 }
 
 /// If Cargo has started this program as its runner, prints the environment and ends the process.
-/// A program that calls [`ask`] calls this first.
+/// A program that calls [`query_cargo`] calls this first.
 pub(crate) fn print_if_runner() {
     let mut arguments = std::env::args_os().skip(1);
-    if arguments.next().is_none_or(|first| first != AS_RUNNER) {
+    if arguments.next().is_none_or(|first| first != RUNNER_FLAG) {
         return;
     }
     let binary = arguments.next().unwrap_or_default().into();
@@ -44,9 +44,9 @@ pub(crate) fn print_if_runner() {
 }
 
 /// Returns the variables of built tests. `cargo_test` is the command that would run them.
-pub(crate) fn ask(mut cargo_test: Command) -> Result<Environments> {
+pub(crate) fn query_cargo(mut cargo_test: Command) -> Result<Environments> {
     let program = std::env::current_exe().context("cannot find this program")?;
-    let runner = toml_edit::Array::from_iter([&*program.to_string_lossy(), AS_RUNNER]);
+    let runner = toml_edit::Array::from_iter([&*program.to_string_lossy(), RUNNER_FLAG]);
     cargo_test.arg("--config").arg(format!("target.'cfg(all())'.runner = {runner}"));
     // A project may have its own runner for this target, which Cargo prefers. It must run no test.
     let output = cargo::output(cargo_test.args(["--quiet", "--", "--list"]), true)?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
-use super::results::{Failed, Results, Tally, undecided};
+use super::results::{Failed, Results, Tally, describe_undecided};
 
 /// Returns the file of a batch.
 pub(crate) fn to_xml(results: &Results) -> String {
@@ -21,7 +21,7 @@ pub(crate) fn file(name: &str, suites: Vec<TestSuite>) -> String {
 
 /// Returns a suite that took this many seconds.
 pub(crate) fn suite(name: &str, seconds: f64, cases: impl Iterator<Item = TestCase>) -> TestSuite {
-    let mut suite = TestSuite::new(text(name));
+    let mut suite = TestSuite::new(escape(name));
     suite.set_time(Duration::from_secs_f64(seconds)).add_test_cases(cases);
     suite
 }
@@ -38,7 +38,7 @@ pub(crate) fn case(tally: &Tally) -> TestCase {
     let describe = |Failed { seed, message, replay, .. }: &Failed| {
         format!("seed {seed:#x}: {message}\n    {replay}\n")
     };
-    status.set_description(text(&tally.failures.iter().map(describe).collect::<String>()));
+    status.set_description(escape(&tally.failures.iter().map(describe).collect::<String>()));
     with_status(tally, status)
 }
 
@@ -49,15 +49,15 @@ pub(crate) fn not_run(tally: &Tally, reason: &str) -> TestCase {
 
 fn failure(message: &str) -> TestCaseStatus {
     let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
-    status.set_message(text(message));
+    status.set_message(escape(message));
     status
 }
 
 fn with_status(tally: &Tally, status: TestCaseStatus) -> TestCase {
-    let mut case = TestCase::new(text(&tally.test), status);
-    case.set_classname(text(&tally.package));
+    let mut case = TestCase::new(escape(&tally.test), status);
+    case.set_classname(escape(&tally.package));
     case.set_time(Duration::from_secs_f64(tally.processes.real_s));
-    if let Some(note) = undecided([tally]) {
+    if let Some(note) = describe_undecided([tally]) {
         case.add_property(("unknown", &*tally.unknown.to_string())).set_system_out(note);
     }
     case
@@ -65,7 +65,7 @@ fn with_status(tally: &Tally, status: TestCaseStatus) -> TestCase {
 
 /// Replaces the characters that XML does not allow. The library would drop control
 /// characters, and keep the other two.
-fn text(text: &str) -> String {
+fn escape(text: &str) -> String {
     printing::escaped_lines(text).replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
 }
 
@@ -80,15 +80,15 @@ mod tests {
         let tests = ["a::x_2A", "a::y_2A", "a::z_2A"].map(|path| Test::new("raft", path));
         let mut results = Results::new(Clock::Virtual, &tests);
         let passed = Run { seed: 1, seconds: Some(0.5), measured: None, failure: None };
-        results.tests[0].run(&passed);
+        results.tests[0].add_run(&passed);
         let failure = Failure {
             finding: Default::default(),
             message: "1 < 2 \u{1b}[0m\u{ffff}".to_owned(),
             place: None,
         };
         let failed = Run { seed: 42, failure: Some(failure), ..passed };
-        results.tests[1].run(&failed);
-        results.tests[1].failure(Failed::new(failed, "again".to_owned()));
+        results.tests[1].add_run(&failed);
+        results.tests[1].add_failure(Failed::new(failed, "again".to_owned()));
         let xml = to_xml(&results);
         let lines: Vec<&str> = xml.lines().map(str::trim).collect();
         let counts = r#"name="dstest" tests="2" skipped="0""#;

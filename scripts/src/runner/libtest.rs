@@ -13,15 +13,15 @@ pub(crate) fn passed(output: &str) -> bool {
 /// Returns why a test has failed: it has not panicked as `#[should_panic]` demands, it has
 /// returned an error, or it has panicked.
 pub(crate) fn failure(output: &str) -> Option<Failure> {
-    let said = |starts: &[&str]| {
+    let find_message = |starts: &[&str]| {
         let line =
             output.lines().rfind(|line| starts.iter().any(|start| line.starts_with(start)))?;
         let message = line.strip_prefix("note: ").unwrap_or(line).to_owned();
         Some(Failure { message, place: None, finding: Finding::new(FailureKind::Assertion) })
     };
-    said(&["note: test did not panic", "note: panic did not contain"])
-        .or_else(|| panic(output))
-        .or_else(|| said(&["Error: "]))
+    find_message(&["note: test did not panic", "note: panic did not contain"])
+        .or_else(|| first_panic(output))
+        .or_else(|| find_message(&["Error: "]))
 }
 
 /// Returns the first panic in the output:
@@ -30,7 +30,7 @@ pub(crate) fn failure(output: &str) -> Option<Failure> {
 /// thread 'wc_MR' (17) panicked at mapreduce/tests/mapreduce/course.rs:20:5:
 /// the outputs differ
 /// ```
-fn panic(output: &str) -> Option<Failure> {
+fn first_panic(output: &str) -> Option<Failure> {
     let mut lines = output.lines();
     let (_, place) =
         lines.find_map(|line| line.strip_prefix("thread ")?.split_once("panicked at "))?;
@@ -52,12 +52,12 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_has_a_message_and_a_place() {
+    fn a_panic_has_a_message_and_a_location() {
         let output = "---- a stdout ----\n\nthread 'a' (17) panicked at a.rs:1:2:\nno leader\nnote";
         let finding = Finding::new(FailureKind::Panic);
         let expected =
             Failure { message: "no leader".into(), place: Some("a.rs:1:2".into()), finding };
-        assert_eq!(panic(output), Some(expected));
-        assert_eq!(panic("running 1 test\n"), None);
+        assert_eq!(first_panic(output), Some(expected));
+        assert_eq!(first_panic("running 1 test\n"), None);
     }
 }

@@ -9,14 +9,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, bail};
 use same_file::Handle;
 
-const NAME: &str = ".lock";
+const LOCK_FILE: &str = ".lock";
 
 /// The lock of a batch on its folder.
 #[derive(Debug)]
 pub(crate) struct Lock {
     file: PathBuf,
     /// The folders that were created for the lock file, innermost first.
-    made: Vec<PathBuf>,
+    created_folders: Vec<PathBuf>,
     /// The open file. The lock lasts until the file is closed.
     _locked: File,
 }
@@ -29,8 +29,8 @@ impl Lock {
     pub(crate) fn take(folder: &Path) -> Result<Option<Lock>> {
         record::draft::remove_abandoned(folder);
         let missing = |path: &&Path| !path.as_os_str().is_empty() && !path.exists();
-        let made = folder.ancestors().take_while(missing).map(Path::to_owned).collect();
-        let file = folder.join(NAME);
+        let created_folders = folder.ancestors().take_while(missing).map(Path::to_owned).collect();
+        let file = folder.join(LOCK_FILE);
         let open = || OpenOptions::new().create(true).truncate(false).write(true).open(&file);
         loop {
             let opened = std::fs::create_dir_all(folder).and_then(|()| open());
@@ -43,15 +43,15 @@ impl Lock {
                 Err(TryLockError::Error(_)) => return Ok(None),
                 // The previous batch has just removed the file that we locked, so create
                 // a new file and lock that.
-                Ok(()) if !is_at(&locked, &file) => {}
-                Ok(()) => return Ok(Some(Lock { file, made, _locked: locked })),
+                Ok(()) if !is_same_file(&locked, &file) => {}
+                Ok(()) => return Ok(Some(Lock { file, created_folders, _locked: locked })),
             }
         }
     }
 }
 
 /// Returns whether a path still names this open file.
-fn is_at(file: &File, path: &Path) -> bool {
+fn is_same_file(file: &File, path: &Path) -> bool {
     match Handle::from_path(path) {
         Ok(there) => !file.try_clone().and_then(Handle::from_file).is_ok_and(|held| held != there),
         Err(error) => error.kind() != std::io::ErrorKind::NotFound,
@@ -63,7 +63,7 @@ impl Drop for Lock {
     fn drop(&mut self) {
         // A folder with logs or bundles is not empty, so it stays.
         let _ = std::fs::remove_file(&self.file);
-        self.made.iter().all(|folder| std::fs::remove_dir(folder).is_ok());
+        self.created_folders.iter().all(|folder| std::fs::remove_dir(folder).is_ok());
     }
 }
 

@@ -10,33 +10,33 @@ use crate::files::unwritable;
 
 /// The number of bytes to keep from the beginning of a long log, and also from its end.
 /// The limit is needed because a run that hangs in a loop can write for minutes.
-const KEPT: u64 = 8 << 20;
+const BYTES_PER_END: u64 = 8 << 20;
 
 /// The folder for logs. dstest creates it with the first log.
 #[derive(Debug)]
-pub(crate) struct Folder {
+pub(crate) struct LogFolder {
     path: PathBuf,
 }
 
-impl Folder {
+impl LogFolder {
     /// Refers to a folder, which may not exist yet.
     pub(crate) fn new(path: PathBuf) -> Self {
-        Folder { path }
+        LogFolder { path }
     }
 
     /// Returns the subfolder with this name, or this folder for `None`.
-    pub(crate) fn inner(&self, name: Option<String>) -> Self {
-        Folder::new(name.map_or_else(|| self.path.clone(), |name| self.path.join(name)))
+    pub(crate) fn subfolder(&self, name: Option<String>) -> Self {
+        LogFolder::new(name.map_or_else(|| self.path.clone(), |name| self.path.join(name)))
     }
 
     /// Returns the path for the log of a test; `finished` counts the finished runs of
     /// all tests.
-    pub(crate) fn log(&self, test: &str, finished: u64) -> PathBuf {
+    pub(crate) fn log_path(&self, test: &str, finished: u64) -> PathBuf {
         self.path.join(format!("{test}_{finished}.log"))
     }
 
     /// Returns the path at which the tester writes the bundle of a run in virtual time.
-    pub(crate) fn bundle(&self, test: &str, seed: u64) -> PathBuf {
+    pub(crate) fn bundle_path(&self, test: &str, seed: u64) -> PathBuf {
         self.path.join(format!("{test}-{seed:#x}"))
     }
 
@@ -48,19 +48,20 @@ impl Folder {
 
     /// Creates an empty log. dstest calls this before it replays a failed run, and skips the replay
     /// if the log cannot be written. The error names the path.
-    pub(crate) fn prepare(&self, log: &Path) -> Result<File> {
+    pub(crate) fn create_log(&self, log: &Path) -> Result<File> {
         let made = std::fs::create_dir_all(&self.path).and_then(|()| File::create(log));
         made.with_context(|| unwritable(log))
     }
 
     /// Copies the output of a process to the path of a log. The error names the path.
-    pub(crate) fn keep(&self, output: &Path, log: &Path) -> Result<()> {
-        copy(output, &mut self.prepare(log)?, KEPT).with_context(|| unwritable(log))
+    pub(crate) fn save_log(&self, output: &Path, log: &Path) -> Result<()> {
+        copy_truncated(output, &mut self.create_log(log)?, BYTES_PER_END)
+            .with_context(|| unwritable(log))
     }
 }
 
 /// Copies a file. Leaves out the middle of a file that is longer than twice `part`.
-fn copy(from: &Path, to: &mut File, part: u64) -> io::Result<()> {
+fn copy_truncated(from: &Path, to: &mut File, part: u64) -> io::Result<()> {
     let mut from = File::open(from)?;
     let length = from.metadata()?.len();
     let left_out = length.saturating_sub(2 * part);
@@ -73,7 +74,7 @@ fn copy(from: &Path, to: &mut File, part: u64) -> io::Result<()> {
 }
 
 /// Returns the last bytes of a file.
-pub(crate) fn end_of(path: &Path, bytes: u64) -> io::Result<Vec<u8>> {
+pub(crate) fn read_tail(path: &Path, bytes: u64) -> io::Result<Vec<u8>> {
     let mut file = File::open(path)?;
     let length = file.metadata()?.len();
     file.seek(SeekFrom::Start(length.saturating_sub(bytes)))?;
@@ -97,10 +98,10 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let output = temp.path().join("output");
         std::fs::write(&output, "lines\n").unwrap();
-        let folder = Folder::new(temp.path().join("a/b"));
-        let log = folder.log("figure_8_2C", 17);
+        let folder = LogFolder::new(temp.path().join("a/b"));
+        let log = folder.log_path("figure_8_2C", 17);
         assert!(log.ends_with("a/b/figure_8_2C_17.log") && !temp.path().join("a").exists());
-        folder.keep(&output, &log).unwrap();
+        folder.save_log(&output, &log).unwrap();
         assert_eq!(std::fs::read_to_string(log).unwrap(), "lines\n");
     }
 
@@ -110,14 +111,14 @@ mod tests {
         let [from, to] = ["from", "to"].map(|name| temp.path().join(name));
         let copied = |text: &str| {
             std::fs::write(&from, text).unwrap();
-            copy(&from, &mut File::create(&to).unwrap(), 4).unwrap();
+            copy_truncated(&from, &mut File::create(&to).unwrap(), 4).unwrap();
             std::fs::read_to_string(&to).unwrap()
         };
         assert_eq!(copied("12345678"), "12345678");
         let note = "dstest: 3 bytes of 11 are left out here";
         assert_eq!(copied("1234abc5678"), format!("1234\n{note}\n5678"));
-        assert_eq!(end_of(&from, 4).unwrap(), b"5678");
-        assert_eq!(end_of(&from, 400).unwrap().len(), 11);
+        assert_eq!(read_tail(&from, 4).unwrap(), b"5678");
+        assert_eq!(read_tail(&from, 400).unwrap().len(), 11);
     }
 
     #[test]
@@ -125,8 +126,9 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let output = temp.path().join("output");
         std::fs::write(&output, "lines\n").unwrap();
-        let folder = Folder::new(output.join("below_a_file"));
-        let error = format!("{:#}", folder.keep(&output, &folder.log("x", 1)).unwrap_err());
+        let folder = LogFolder::new(output.join("below_a_file"));
+        let error =
+            format!("{:#}", folder.save_log(&output, &folder.log_path("x", 1)).unwrap_err());
         assert!(error.contains("below_a_file/x_1.log cannot be written: "), "{error}");
     }
 }

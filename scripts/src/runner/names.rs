@@ -7,7 +7,7 @@
 //! | `2A` | a part; `--year` sets the year whose numbers and tests count |
 //! | `X` | our torture tests |
 //! | `everything` | both: `all` and `X` |
-//! | `rumour` | all tests of a package that is no lab; `all` means the same without labs |
+//! | `rumour` | all tests of a package that is not a lab; `all` means the same without labs |
 //! | `2025`, `OTHER` | tests that end in this word |
 //! | `raft:X`, `raft:2025` | the tests of the package `raft` that `X` or `2025` selects |
 //! | `figure_8_2C`, `persistence::figure_8_2C` | the name in Rust |
@@ -23,68 +23,68 @@ use super::workspace::Test;
 use handout::course::{COURSE, Entry, Lab, Part, USUAL_YEAR, leaf, split};
 use handout::edition::{Edition, OTHER, is_of_other_years};
 
-const SUGGESTED: usize = 4;
+const MAX_SUGGESTIONS: usize = 4;
 
 /// A shorter word is a tag, such as `2E` or `X`, and would match names only by chance.
-const SHORTEST_FRAGMENT: usize = 3;
+const MIN_FRAGMENT_LEN: usize = 3;
 
 /// The years of the course that decide what a name means.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Years {
     /// The edition whose names the tests have.
-    of_tests: &'static Edition,
+    workspace: &'static Edition,
     /// The year whose parts count. Without it, a tag selects the tests that end in it in the
     /// labs of the usual year, and `all` selects the labs of all years.
     chosen: Option<&'static Edition>,
 }
 
 impl Years {
-    /// `of_workspace` is the year of a student's workspace, and `chosen` that of `--year`.
-    pub(crate) fn new(of_workspace: Option<u16>, chosen: Option<u16>) -> Self {
+    /// `workspace_year` is the year of a student's workspace, and `chosen` that of `--year`.
+    pub(crate) fn new(workspace_year: Option<u16>, chosen: Option<u16>) -> Self {
         Years {
-            of_tests: of_workspace.map_or(Edition::of_repository(), Edition::until),
-            chosen: chosen.or(of_workspace).map(Edition::until),
+            workspace: workspace_year.map_or(Edition::of_repository(), Edition::until),
+            chosen: chosen.or(workspace_year).map(Edition::until),
         }
     }
 
     /// Returns the edition whose lab numbers the user means.
-    fn of_names(self) -> &'static Edition {
+    fn numbering(self) -> &'static Edition {
         self.chosen.unwrap_or(Edition::until(USUAL_YEAR))
     }
 
     /// Returns whether a package is a lab of the course.
     pub(crate) fn has_lab(self, package: &str) -> bool {
-        self.of_tests.lab_in(package).is_some()
+        self.workspace.lab_in(package).is_some()
     }
 
     /// Returns the lab with a name, preferably one of the year.
     fn lab(self, name: &str) -> Option<&'static Lab> {
-        [self.of_names(), Edition::of_repository()].iter().find_map(|year| year.lab(name).ok())
+        [self.numbering(), Edition::of_repository()].iter().find_map(|year| year.lab(name).ok())
     }
 }
 
 /// A test, with its metadata from `course.toml`.
-struct Known<'a> {
+struct TestInfo<'a> {
     test: &'a Test,
     lab: Option<&'static Lab>,
     /// A student's own test has no entry.
     entry: Option<&'static Entry>,
     /// The suffix of its part's test names in the repository.
-    word: Option<&'static str>,
+    suffix: Option<&'static str>,
 }
 
-impl<'a> Known<'a> {
+impl<'a> TestInfo<'a> {
     fn new(test: &'a Test, years: Years) -> Self {
-        let edition = years.of_tests;
+        let edition = years.workspace;
         let Some(lab) = edition.lab_in(&test.package) else {
-            return Known { test, lab: None, entry: None, word: None };
+            return TestInfo { test, lab: None, entry: None, suffix: None };
         };
         let entry = lab.tests().find(|entry| edition.is_called(lab, entry, &test.path));
         let part = match entry {
-            Some(entry) => parts_ever(lab).find(|part| has(part, entry)),
+            Some(entry) => all_parts(lab).find(|part| part_contains(part, entry)),
             None => edition.parts_of(lab).find(|part| part.filter() == test.last_word()),
         };
-        Known { test, lab: Some(lab), entry, word: part.map(|part| part.word) }
+        TestInfo { test, lab: Some(lab), entry, suffix: part.map(|part| part.word) }
     }
 
     /// Returns the name in the repository.
@@ -93,17 +93,17 @@ impl<'a> Known<'a> {
     }
 
     /// Returns whether the test belongs to a part and is not a variant such as `figure_8_2025`.
-    fn is_plain(&self) -> bool {
-        self.word.is_some_and(|word| self.entry.is_none() || split(self.name()).1 == word)
+    fn is_standard(&self) -> bool {
+        self.suffix.is_some_and(|suffix| self.entry.is_none() || split(self.name()).1 == suffix)
     }
 
     /// Returns the part that has the test in the year.
     fn part(&self, years: Years) -> Option<&'static Part> {
-        let parts = || self.lab.into_iter().flat_map(|lab| years.of_names().parts_of(lab));
+        let parts = || self.lab.into_iter().flat_map(|lab| years.numbering().parts_of(lab));
         if let (Some(entry), Some(_)) = (self.entry, years.chosen) {
-            return parts().find(|part| has(part, entry));
+            return parts().find(|part| part_contains(part, entry));
         }
-        let parts = parts().filter(|part| self.is_plain() && self.word == Some(part.word));
+        let parts = parts().filter(|part| self.is_standard() && self.suffix == Some(part.word));
         parts.max_by_key(|part| part.filter() == self.test.last_word())
     }
 
@@ -113,39 +113,41 @@ impl<'a> Known<'a> {
     }
 
     /// Returns whether the name of its lab selects the test.
-    fn is_of_course(&self, years: Years) -> bool {
+    fn is_course_test(&self, years: Years) -> bool {
         match self.lab_of_year(years) {
             Some(_) => self.part(years).is_some(),
-            None => self.is_plain(),
+            None => self.is_standard(),
         }
     }
 
     /// Returns whether the test is in a list of its lab, or is the test with this name.
-    fn is_in(&self, list: &str) -> bool {
+    fn is_in_list(&self, list: &str) -> bool {
         let tests = self.lab.and_then(|lab| lab.list(list)).unwrap_or_default();
         self.name() == list || tests.iter().any(|test| test.is(self.name()))
     }
 
     /// Returns whether the test had a normalized name in Go, with the tag of any year or none.
     fn has_go_name(&self, name: &str) -> bool {
-        let Some((lab, word)) = self.lab.zip(self.word) else { return false };
-        let own = lab.go_names.iter().filter(|(_, list)| self.is_in(list)).map(|(name, _)| *name);
+        let Some((lab, suffix)) = self.lab.zip(self.suffix) else { return false };
+        let own =
+            lab.go_names.iter().filter(|(_, list)| self.is_in_list(list)).map(|(name, _)| *name);
         let mut starts = own.chain([split(self.name()).0]).map(normalize);
         starts.any(|start| {
             name.strip_prefix(&start).is_some_and(|tag| {
-                let is_tag = |part: &Part| part.word == word && part.tag.eq_ignore_ascii_case(tag);
-                tag.is_empty() || parts_ever(lab).any(is_tag)
+                let is_tag =
+                    |part: &Part| part.word == suffix && part.tag.eq_ignore_ascii_case(tag);
+                tag.is_empty() || all_parts(lab).any(is_tag)
             })
         })
     }
 }
 
-fn has(part: &Part, entry: &Entry) -> bool {
+fn part_contains(part: &Part, entry: &Entry) -> bool {
     part.tests.iter().any(|test| test.name == entry.name)
 }
 
 /// Returns the parts of a lab in all years.
-fn parts_ever(lab: &Lab) -> impl Iterator<Item = &'static Part> {
+fn all_parts(lab: &Lab) -> impl Iterator<Item = &'static Part> {
     COURSE.editions.iter().flat_map(move |edition| edition.parts_of(lab))
 }
 
@@ -164,18 +166,18 @@ pub(crate) fn search(names: &[String], years: Years, tests: &[Test]) -> Result<V
 }
 
 fn select_with(
-    find: impl for<'a> Fn(&str, Years, &[Known<'a>]) -> Vec<&'a Test>,
+    find: impl for<'a> Fn(&str, Years, &[TestInfo<'a>]) -> Vec<&'a Test>,
     names: &[String],
     years: Years,
     tests: &[Test],
 ) -> Result<Vec<Test>> {
-    let tests: Vec<Known> = tests.iter().map(|test| Known::new(test, years)).collect();
+    let tests: Vec<TestInfo> = tests.iter().map(|test| TestInfo::new(test, years)).collect();
     let mut chosen = BTreeSet::new();
     let mut selected = Vec::new();
     for name in names {
         let found = find(name, years, &tests);
         if found.is_empty() {
-            bail!(unknown(name, years, &tests));
+            bail!(no_match_message(name, years, &tests));
         }
         // Two binaries of a package can have tests of the same name.
         let new = found.into_iter().filter(|it| chosen.insert((&it.package, &it.path, &it.binary)));
@@ -192,8 +194,8 @@ pub(crate) fn label<'a>(
 ) -> String {
     let name = leaf(path);
     let namesakes = Vec::from_iter(all.filter(|&(_, other)| leaf(other) == name));
-    let has_twin = namesakes.iter().any(|&(its, other)| its == package && other != path);
-    let name = if has_twin { path } else { name };
+    let is_ambiguous = namesakes.iter().any(|&(its, other)| its == package && other != path);
+    let name = if is_ambiguous { path } else { name };
     match namesakes.iter().all(|&(its, _)| its == package) {
         true => name.to_owned(),
         false => format!("{package}:{name}"),
@@ -201,8 +203,8 @@ pub(crate) fn label<'a>(
 }
 
 /// Returns whether a test of this repository is one of the course's tests.
-pub(crate) fn is_of_course(test: &Test) -> bool {
-    Known::new(test, Years::new(None, None)).is_plain()
+pub(crate) fn is_course_test(test: &Test) -> bool {
+    TestInfo::new(test, Years::new(None, None)).is_standard()
 }
 
 /// Returns whether a test runs in real time with both clocks. One run takes many seconds.
@@ -238,116 +240,116 @@ fn split_package(name: &str) -> (Option<&str>, &str) {
 /// Returns the tests that a name selects. A name can have several meanings, such as a
 /// lab, a part or a test. Tries the meanings from the widest to the narrowest, and uses
 /// the first that matches a test.
-fn find<'a>(name: &str, years: Years, tests: &[Known<'a>]) -> Vec<&'a Test> {
+fn find<'a>(name: &str, years: Years, tests: &[TestInfo<'a>]) -> Vec<&'a Test> {
     let (only, name) = split_package(name);
     let (lab, only_lab) = (years.lab(name), only.and_then(|only| years.lab(only)));
-    let in_group = |known: &Known| {
+    let in_group = |info: &TestInfo| {
         only.is_some()
             || years.chosen.is_none()
-            || known.lab_of_year(years).is_some_and(|lab| !lab.is_extra)
+            || info.lab_of_year(years).is_some_and(|lab| !lab.is_extra)
     };
-    let of_lab = |known: &Known| match name {
-        "everything" if is_torture(known.test) => in_group(known),
-        "all" | "everything" => in_group(known) && known.is_of_course(years),
-        _ => is_of(known, name, lab) && known.is_of_course(years),
+    let by_lab = |info: &TestInfo| match name {
+        "everything" if is_torture(info.test) => in_group(info),
+        "all" | "everything" => in_group(info) && info.is_course_test(years),
+        _ => is_in_package(info, name, lab) && info.is_course_test(years),
     };
-    let called = |known: &Known| {
-        known.part(years).is_some_and(|part| {
+    let by_part = |info: &TestInfo| {
+        info.part(years).is_some_and(|part| {
             part.tag.eq_ignore_ascii_case(name) || [&part.tag[..1], part.filter()].contains(&name)
         })
     };
     let mut parts = COURSE.editions.iter().flat_map(|year| &year.parts);
     let is_tag = parts.any(|part| part.tag == name && !part.lab.is_extra);
-    let has_helpers = only.is_some() && !years.of_tests.helpers.is_empty();
-    let last_word = |known: &Known| {
-        [known.test.last_word(), split(known.name()).1].contains(&name)
-            && (!is_tag || has_helpers && name == known.test.last_word())
-            && (name != TORTURE || in_group(known))
+    let has_helpers = only.is_some() && !years.workspace.helpers.is_empty();
+    let last_word = |info: &TestInfo| {
+        [info.test.last_word(), split(info.name()).1].contains(&name)
+            && (!is_tag || has_helpers && name == info.test.last_word())
+            && (name != TORTURE || in_group(info))
     };
-    let in_rust = |known: &Known| {
+    let by_rust_name = |info: &TestInfo| {
         // The sources show only the file of a test, and not its whole path.
-        let is_listed = !known.test.binary.as_os_str().is_empty();
-        let name = record::replaced::successor(&known.test.package, name).unwrap_or(name);
-        name == known.test.path || known.test.name() == if is_listed { name } else { leaf(name) }
+        let is_listed = !info.test.binary.as_os_str().is_empty();
+        let name = record::replaced::successor(&info.test.package, name).unwrap_or(name);
+        name == info.test.path || info.test.name() == if is_listed { name } else { leaf(name) }
     };
     let wanted = normalize(name);
-    let in_go = |known: &Known| match known.part(years) {
-        Some(part) => wanted == normalize(&format!("{}{}", split(known.name()).0, part.tag)),
-        None => !known.is_plain() && wanted == normalize(known.name()),
+    let by_go_name = |info: &TestInfo| match info.part(years) {
+        Some(part) => wanted == normalize(&format!("{}{}", split(info.name()).0, part.tag)),
+        None => !info.is_standard() && wanted == normalize(info.name()),
     };
     // Without the check of the tag, `1` would be the view service's `Test1`.
-    let variant = |known: &Known| !is_tag && known.has_go_name(&wanted);
-    let of_year = |known: &Known| known.part(years).is_some() && variant(known);
-    let plain = |known: &Known| known.is_plain() && variant(known);
-    let in_repository = |known: &Known| leaf(name) == known.name() && !known.is_plain();
+    let variant = |info: &TestInfo| !is_tag && info.has_go_name(&wanted);
+    let of_year = |info: &TestInfo| info.part(years).is_some() && variant(info);
+    let plain = |info: &TestInfo| info.is_standard() && variant(info);
+    let in_repository = |info: &TestInfo| leaf(name) == info.name() && !info.is_standard();
     // A package of another project may have the name of a lab, but it has none of its parts.
     let labs: BTreeSet<&str> =
-        tests.iter().filter(|it| it.word.is_some()).map(|it| it.test.package.as_str()).collect();
-    let of_project = |known: &Known| {
+        tests.iter().filter(|it| it.suffix.is_some()).map(|it| it.test.package.as_str()).collect();
+    let by_package = |info: &TestInfo| {
         let is_all = matches!(name, "all" | "everything") && (only.is_some() || labs.is_empty());
-        (is_all || known.test.package == name) && !labs.contains(known.test.package.as_str())
+        (is_all || info.test.package == name) && !labs.contains(info.test.package.as_str())
     };
-    let meanings: [&dyn Fn(&Known) -> bool; 10] = [
-        &of_project,
-        &of_lab,
-        &called,
+    let meanings: [&dyn Fn(&TestInfo) -> bool; 10] = [
+        &by_package,
+        &by_lab,
+        &by_part,
         &last_word,
-        &in_rust,
-        &in_go,
+        &by_rust_name,
+        &by_go_name,
         &of_year,
         &plain,
         &variant,
         &in_repository,
     ];
-    let tests_of = |meaning: &&dyn Fn(&Known) -> bool| -> Vec<&Test> {
+    let tests_of = |meaning: &&dyn Fn(&TestInfo) -> bool| -> Vec<&Test> {
         let searched =
-            tests.iter().filter(|test| only.is_none_or(|only| is_of(test, only, only_lab)));
-        searched.filter(|known| meaning(known)).map(|known| known.test).collect()
+            tests.iter().filter(|test| only.is_none_or(|only| is_in_package(test, only, only_lab)));
+        searched.filter(|info| meaning(info)).map(|info| info.test).collect()
     };
     meanings.iter().map(tests_of).find(|found| !found.is_empty()).unwrap_or_default()
 }
 
 /// Returns whether a test is in the package with a name. `lab` is the lab with this name.
-fn is_of(known: &Known, name: &str, lab: Option<&Lab>) -> bool {
+fn is_in_package(info: &TestInfo, name: &str, lab: Option<&Lab>) -> bool {
     match lab {
         // The course's `lock1` has only some tests of its lab here.
         Some(lab) => {
-            known.lab.is_some_and(|own| own.package == lab.package)
-                && (lab.list(name).is_none() || known.is_in(name))
+            info.lab.is_some_and(|own| own.package == lab.package)
+                && (lab.list(name).is_none() || info.is_in_list(name))
         }
-        None => known.test.package == name,
+        None => info.test.package == name,
     }
 }
 
 /// A fragment selects the course's tests of the year, as in Go. It selects others only if none of
 /// these matches, and those of other years last.
-fn find_name_or_fragment<'a>(name: &str, years: Years, tests: &[Known<'a>]) -> Vec<&'a Test> {
+fn find_name_or_fragment<'a>(name: &str, years: Years, tests: &[TestInfo<'a>]) -> Vec<&'a Test> {
     let named = find(name, years, tests);
     let (only, name) = split_package(name);
     let fragment = normalize(name);
     let is_group = ["all", "everything", OTHER].contains(&name) || years.lab(name).is_some();
-    if !named.is_empty() || is_group || fragment.len() < SHORTEST_FRAGMENT {
+    if !named.is_empty() || is_group || fragment.len() < MIN_FRAGMENT_LEN {
         return named;
     }
     let mut by_rank: BTreeMap<_, Vec<&Test>> = BTreeMap::new();
-    for known in tests {
-        let part = known.part(years);
+    for info in tests {
+        let part = info.part(years);
         let whole = match part {
-            Some(part) => normalize(&format!("{}{}", split(known.name()).0, part.tag)),
-            None => normalize(known.test.name()),
+            Some(part) => normalize(&format!("{}{}", split(info.name()).0, part.tag)),
+            None => normalize(info.test.name()),
         };
         let matches = whole.find(&fragment).is_some_and(|at| at == 0 || !name.starts_with("Test"));
-        if matches && only.is_none_or(|only| is_of(known, only, years.lab(only))) {
+        if matches && only.is_none_or(|only| is_in_package(info, only, years.lab(only))) {
             let is_added = part.is_none_or(|part| part.lab.is_extra);
-            let rank = (is_added, is_added && is_of_other_years(known.test.name()));
-            by_rank.entry(rank).or_default().push(known.test);
+            let rank = (is_added, is_added && is_of_other_years(info.test.name()));
+            by_rank.entry(rank).or_default().push(info.test);
         }
     }
     by_rank.into_values().next().unwrap_or_default()
 }
 
 /// Returns the error for a name that matches nothing.
-fn unknown(name: &str, years: Years, tests: &[Known]) -> String {
+fn no_match_message(name: &str, years: Years, tests: &[TestInfo]) -> String {
     // Of the years in which the name means the same labs, name only the last.
     let mut meanings = BTreeSet::from([BTreeSet::new()]);
     let is_new = |year: &&'static Edition| {
@@ -356,7 +358,7 @@ fn unknown(name: &str, years: Years, tests: &[Known]) -> String {
     };
     let other = COURSE.editions.iter().rev().filter(is_new).map(|year| year.year.to_string());
     let other: Vec<String> = other.collect();
-    let (shown, year) = (printing::escaped(name), years.of_names().year);
+    let (shown, year) = (printing::escaped(name), years.numbering().year);
     match &other[..] {
         [] => {}
         [other] => return format!("no test matches `{shown}` in {year}; try --year {other}"),
@@ -366,9 +368,9 @@ fn unknown(name: &str, years: Years, tests: &[Known]) -> String {
         }
     }
     let mut names = BTreeSet::from(["all", "everything", TORTURE]);
-    for known in tests {
-        names.extend([known.test.package.as_str(), known.test.name()]);
-        names.extend(known.part(years).map(|part| part.tag));
+    for info in tests {
+        names.extend([info.test.package.as_str(), info.test.name()]);
+        names.extend(info.part(years).map(|part| part.tag));
     }
     let wanted = normalize(split_package(name).1);
     // MIT's handouts use pieces of names, such as `Partition`.
@@ -378,7 +380,7 @@ fn unknown(name: &str, years: Years, tests: &[Known]) -> String {
     };
     let mut nearest: Vec<&str> = names.into_iter().collect();
     nearest.sort_by_cached_key(distance);
-    nearest.truncate(SUGGESTED);
+    nearest.truncate(MAX_SUGGESTIONS);
     format!("no test matches `{shown}`; the nearest names: {}", nearest.join(", "))
 }
 

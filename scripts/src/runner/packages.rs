@@ -24,7 +24,7 @@ pub(crate) fn build(
         printing::error_line!("building the tests; the first time takes a few minutes");
     }
     workspace.tests_with(&labs, || {
-        environment::ask(workspace.run_tests(&labs)).unwrap_or_else(|error| {
+        environment::query_cargo(workspace.run_tests(&labs)).unwrap_or_else(|error| {
             printing::error_line!("warning: the tests lack the variables of Cargo: {error:#}");
             Default::default()
         })
@@ -46,21 +46,21 @@ fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<La
         bail!("{root} has no labs, and no other package with tests");
     }
     let is_in = |tests: &[Test], lab: &Lab| tests.iter().any(|test| test.package == lab.package);
-    let of_labs = written(&labs);
-    if !labs.iter().all(|lab| is_in(&of_labs, lab)) {
+    let lab_tests = scan_tests(&labs);
+    if !labs.iter().all(|lab| is_in(&lab_tests, lab)) {
         return Ok((labs, 1));
     }
     let mut named: Vec<Test> = Vec::new();
     for name in names.chunks(1) {
-        let elsewhere = |error| names::select(name, years, &written(&others)).map_err(|_| error);
-        match names::select(name, years, &of_labs).or_else(elsewhere) {
+        let elsewhere = |error| names::select(name, years, &scan_tests(&others)).map_err(|_| error);
+        match names::select(name, years, &lab_tests).or_else(elsewhere) {
             Ok(tests) => named.extend(tests),
             // A project may define its tests in ways that only the compiler sees.
             Err(_) if labs.is_empty() => return Ok((others, 1)),
             Err(error) => {
-                let Ok(tests) = names::select(name, years, &written(&whole_labs)) else {
-                    let elsewhere = |_| names::search(name, years, &written(&others));
-                    let found = names::search(name, years, &of_labs).or_else(elsewhere);
+                let Ok(tests) = names::select(name, years, &scan_tests(&whole_labs)) else {
+                    let elsewhere = |_| names::search(name, years, &scan_tests(&others));
+                    let found = names::search(name, years, &lab_tests).or_else(elsewhere);
                     named.extend(found.map_err(|_| error)?);
                     continue;
                 };
@@ -80,7 +80,7 @@ fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<La
 }
 
 /// Returns the tests in the sources of these packages.
-pub(crate) fn written(packages: &[Lab]) -> Vec<Test> {
+pub(crate) fn scan_tests(packages: &[Lab]) -> Vec<Test> {
     let of_package = |lab: &Lab| {
         let paths = lab.sources.iter().flat_map(|folder| handout::sources::tests_in(folder));
         let paths = paths.chain(lab.own_harnesses().map(str::to_owned));

@@ -9,12 +9,12 @@ use std::process::{Command, ExitStatus};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
-use crate::platform::Group;
+use crate::platform::ProcessGroup;
 
 /// A running child.
 #[derive(Debug)]
 pub(crate) struct Process {
-    group: Group,
+    group: ProcessGroup,
     started: Instant,
     /// When the child has ended, this channel gets a message or closes.
     ended: Receiver<()>,
@@ -22,8 +22,7 @@ pub(crate) struct Process {
 
 /// How a child ended, and the time that it used.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Ended {
-    /// The exit status of the child.
+pub(crate) struct ExitInfo {
     pub(crate) status: ExitStatus,
     /// Time from its start to its end.
     pub(crate) wall: Duration,
@@ -37,7 +36,7 @@ impl Process {
     /// Starts a command as the leader of a group.
     pub(crate) fn start(command: &mut Command) -> io::Result<Self> {
         let started = Instant::now();
-        let group = Group::start(command)?;
+        let group = ProcessGroup::start(command)?;
         let await_end = group.waiter();
         let (sender, ended) = channel();
         std::thread::spawn(move || {
@@ -60,10 +59,10 @@ impl Process {
     }
 
     /// Kills the remaining processes of the group.
-    pub(crate) fn end(self) -> Ended {
+    pub(crate) fn end(self) -> ExitInfo {
         let wall = self.started.elapsed();
         let (status, [user, system]) = self.group.end();
-        Ended { status, wall, user, system }
+        ExitInfo { status, wall, user, system }
     }
 }
 

@@ -12,7 +12,7 @@ use super::{Clock, Outcome, Purpose, Run, Runner, Seeds};
 #[derive(Debug)]
 pub(crate) struct Command {
     /// The settings that all runs share.
-    shared: Replay,
+    template: Replay,
 }
 
 impl Command {
@@ -25,33 +25,33 @@ impl Command {
         named: Option<&PathBuf>,
         environment: impl Fn(&str) -> Option<String>,
     ) -> Self {
-        let mut shared = Replay::default();
-        shared.is_release = workspace.release;
-        shared.features.clone_from(&workspace.features);
-        shared.manifest = named.cloned();
+        let mut template = Replay::default();
+        template.is_release = workspace.release;
+        template.features.clone_from(&workspace.features);
+        template.manifest = named.cloned();
         for name in VARIABLES {
             let value = match name {
                 "LAB_CLOCK" => (clock == Clock::Real).then(|| clock.name().to_owned()),
                 _ => environment(name),
             };
             if let Some(value) = value.filter(|value| !value.is_empty()) {
-                shared.set(name, &value);
+                template.set(name, &value);
             }
         }
-        Command { shared }
+        Command { template }
     }
 
     /// Makes the command run each server as a process, if `has_processes` is true.
     pub(crate) fn with_processes(mut self, has_processes: bool) -> Self {
         if has_processes {
-            self.shared.set("LAB_SERVERS", "processes");
+            self.template.set("LAB_SERVERS", "processes");
         }
         self
     }
 
     /// Returns the replay command of one run.
-    pub(crate) fn of(&self, test: &Test, seed: u64) -> Replay {
-        let mut replay = self.shared.clone();
+    pub(crate) fn for_run(&self, test: &Test, seed: u64) -> Replay {
+        let mut replay = self.template.clone();
         replay.package.clone_from(&test.package);
         replay.seed = seed;
         replay.ignored = test.is_ignored.then_some("--ignored");
@@ -65,7 +65,7 @@ impl Command {
 
     /// Returns the details of a failed run, with its commands.
     pub(crate) fn failed(&self, test: &Test, run: Run) -> Failed {
-        let mut replay = self.of(test, run.seed);
+        let mut replay = self.for_run(test, run.seed);
         let mut explain = None;
         if let Some(measured) = &run.measured
             && measured.is_simulation()
@@ -86,7 +86,7 @@ fn is_installed() -> bool {
 /// Repeats a failed run in virtual time. The second run writes a log with debug lines,
 /// and a bundle in the folder `bundles`. If the two runs differ, log and bundle may not
 /// explain the failure. In this case, the second returned value is a warning.
-pub(crate) fn again(
+pub(crate) fn rerun(
     runner: &Runner,
     test: &Test,
     run: &Run,
@@ -95,7 +95,7 @@ pub(crate) fn again(
 ) -> std::io::Result<(Outcome, Option<String>)> {
     let seeds = Seeds { start: run.seed, count: 1 };
     let outcome = runner.run(test, seeds, Purpose::Replay(verbose.clamp(1, 2), bundles))?;
-    let warning = outcome.runs.first().and_then(|again| difference(run, again));
+    let warning = outcome.runs.first().and_then(|again| mismatch_warning(run, again));
     Ok((outcome, warning))
 }
 
@@ -105,7 +105,7 @@ pub(crate) fn lacks_report(first: &Run, again: &Run) -> bool {
 }
 
 /// Returns a warning that says how two runs of one seed differ.
-fn difference(first: &Run, again: &Run) -> Option<String> {
+fn mismatch_warning(first: &Run, again: &Run) -> Option<String> {
     if lacks_report(first, again) {
         return Some(
             "the run with debug lines has not finished: this is the first run's log".into(),
@@ -129,13 +129,13 @@ fn difference(first: &Run, again: &Run) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::runner::{Failure, Measured};
+    use crate::runner::{Failure, Metrics};
 
     #[test]
     fn the_command_repeats_clock_profile_and_workspace() {
         let mut workspace = Workspace { release: true, ..Workspace::at(Path::new("")) };
         let test = Test::new("raft", "persistence::figure_8_2C");
-        let line = |command: Command| command.of(&test, 42).line();
+        let line = |command: Command| command.for_run(&test, 42).line();
         let nothing = |_: &str| None;
         let preempt = |name: &str| (name == "LAB_PREEMPT").then(|| "1".to_owned());
         assert_eq!(
@@ -162,7 +162,7 @@ mod tests {
         let run = |message: Option<&str>, hash: &str| Run {
             seed: 1,
             seconds: None,
-            measured: Some(Measured { hash: hash.to_owned(), ..Measured::default() }),
+            measured: Some(Metrics { hash: hash.to_owned(), ..Metrics::default() }),
             failure: message.map(|message| Failure {
                 finding: Default::default(),
                 message: message.to_owned(),
@@ -170,8 +170,8 @@ mod tests {
             }),
         };
         let first = run(Some("a"), "1");
-        assert_eq!(difference(&first, &first), None);
-        let differs = |again| difference(&first, &again).unwrap();
+        assert_eq!(mismatch_warning(&first, &first), None);
+        let differs = |again| mismatch_warning(&first, &again).unwrap();
         assert!(differs(run(None, "1")).contains("passes"));
         assert!(differs(run(Some("b"), "1")).contains("another way"));
         assert!(differs(run(Some("a"), "2")).contains("a different trace"));

@@ -11,16 +11,15 @@ use record::Finding;
 use record::line::Coverage;
 use serde::{Deserialize, Serialize};
 
-use super::origin::Numbers;
-use super::process::Ended;
+use super::merge::RangeSet;
+use super::process::ExitInfo;
 use super::statistics::{Moments, wilson};
 use super::workspace::Test;
 use super::{Clock, Failure, Run};
 use crate::go_times;
-use crate::wording::counted;
+use crate::plural::counted;
 
-/// The version of the file format.
-const FORMAT: u32 = 1;
+const FORMAT_VERSION: u32 = 1;
 
 /// The largest count in a file. Every JSON reader can represent it exactly, and the sum
 /// of two such counts does not overflow.
@@ -31,7 +30,6 @@ const MAX_COUNT: u64 = 1 << 53;
 pub(crate) struct Results {
     /// The version of the file format.
     format: u32,
-    /// The clock of the tests.
     pub(crate) clock: Clock,
     /// The seconds that the batch took. For merged batches this is the longest time.
     pub(crate) wall_s: f64,
@@ -44,7 +42,6 @@ pub(crate) struct Results {
 /// The results of a test.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Tally {
-    /// The package.
     pub(crate) package: String,
     /// The path of the test.
     pub(crate) test: String,
@@ -56,11 +53,11 @@ pub(crate) struct Tally {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) clock: Option<Clock>,
     /// The seeds of the runs. Files of earlier versions lack them.
-    #[serde(default, skip_serializing_if = "Numbers::is_empty")]
-    pub(crate) seeds: Numbers,
+    #[serde(default, skip_serializing_if = "RangeSet::is_empty")]
+    pub(crate) seeds: RangeSet,
     /// In merged results, a number for each batch.
-    #[serde(default, skip_serializing_if = "Numbers::is_empty")]
-    pub(crate) batches: Numbers,
+    #[serde(default, skip_serializing_if = "RangeSet::is_empty")]
+    pub(crate) batches: RangeSet,
     /// The seconds per run: CPU time if the tests run in virtual time, otherwise time on the
     /// wall clock.
     pub(crate) time_s: Moments,
@@ -121,7 +118,7 @@ pub(crate) struct Failed {
 
 /// Failures of one kind.
 #[derive(Debug)]
-pub(crate) struct Group<'a> {
+pub(crate) struct FailureGroup<'a> {
     /// Number of failures.
     pub(crate) count: u64,
     /// The failure with the smallest seed, and its test.
@@ -131,14 +128,14 @@ pub(crate) struct Group<'a> {
     /// Number of failures with a log.
     pub(crate) logs: u64,
     /// Among the failures with a bundle, the failure with the smallest seed.
-    pub(crate) bundled: Option<&'a Failed>,
+    pub(crate) with_bundle: Option<&'a Failed>,
 }
 
 impl Results {
     /// Creates results without any run.
     pub(crate) fn new(clock: Clock, tests: &[Test]) -> Self {
         let tests = tests.iter().map(Tally::new).collect();
-        Results { format: FORMAT, clock, wall_s: 0.0, interrupted: false, tests }
+        Results { format: FORMAT_VERSION, clock, wall_s: 0.0, interrupted: false, tests }
     }
 
     /// Returns the shortest unambiguous name of a test.
@@ -164,15 +161,17 @@ impl Results {
         }
         self.wall_s = self.wall_s.max(other.wall_s);
         self.interrupted |= other.interrupted;
-        let (mut unmatched, mut twice) = (Vec::from_iter(0..self.tests.len()), 0);
+        let (mut unmatched, mut duplicates) = (Vec::from_iter(0..self.tests.len()), 0);
         for theirs in other.tests {
             let name = |tally: &Tally| (tally.package.clone(), tally.test.clone());
             match unmatched.iter().position(|&at| name(&self.tests[at]) == name(&theirs)) {
-                Some(at) => twice += self.tests[unmatched.remove(at)].merge(theirs, self.clock)?,
+                Some(at) => {
+                    duplicates += self.tests[unmatched.remove(at)].merge(theirs, self.clock)?;
+                }
                 None => self.tests.push(theirs),
             }
         }
-        self.check().map(|()| twice)
+        self.check().map(|()| duplicates)
     }
 
     /// Returns an error for impossible results, which a file may contain.
@@ -181,20 +180,20 @@ impl Results {
             tally.check().with_context(|| format!("test {:?}", tally.test))?;
         }
         let counts: [fn(&Tally) -> u64; 2] = [|tally| tally.runs, |tally| tally.unknown];
-        if !is_amount(self.wall_s)
+        if !is_in_range(self.wall_s)
             || counts.iter().any(|count| total(&self.tests, count) > MAX_COUNT)
         {
-            bail!(IMPOSSIBLE_FIGURE);
+            bail!(RANGE_ERROR);
         }
         Ok(())
     }
 
     /// Returns all failures grouped by kind, the most frequent first.
-    pub(crate) fn groups(&self) -> Vec<Group<'_>> {
-        let mut groups: BTreeMap<Signature, Group> = BTreeMap::new();
+    pub(crate) fn groups(&self) -> Vec<FailureGroup<'_>> {
+        let mut groups: BTreeMap<Signature, FailureGroup> = BTreeMap::new();
         for tally in &self.tests {
             for failed in &tally.failures {
-                let new = || Group::new(tally, failed);
+                let new = || FailureGroup::new(tally, failed);
                 groups.entry(failed.signature()).or_insert_with(new).add(
                     tally,
                     self.label(tally),
@@ -202,7 +201,7 @@ impl Results {
                 );
             }
         }
-        let mut groups: Vec<Group> = groups.into_values().collect();
+        let mut groups: Vec<FailureGroup> = groups.into_values().collect();
         groups.sort_by_key(|group| std::cmp::Reverse(group.count));
         groups
     }
@@ -210,8 +209,8 @@ impl Results {
     /// Parses the text of a file that `--json` wrote.
     pub(crate) fn parse(text: &str) -> Result<Self> {
         let results: Results = serde_json::from_str(text)?;
-        if results.format != FORMAT {
-            bail!("the file has format {}, not {FORMAT}", results.format);
+        if results.format != FORMAT_VERSION {
+            bail!("the file has format {}, not {FORMAT_VERSION}", results.format);
         }
         results.check()?;
         Ok(results)
@@ -234,11 +233,11 @@ impl Results {
     }
 }
 
-impl<'a> Group<'a> {
+impl<'a> FailureGroup<'a> {
     /// Creates the group of a failure, without counting it.
     fn new(tally: &'a Tally, failed: &'a Failed) -> Self {
         let tests = BTreeMap::new();
-        Group { count: 0, first: (tally, failed), tests, logs: 0, bundled: None }
+        FailureGroup { count: 0, first: (tally, failed), tests, logs: 0, with_bundle: None }
     }
 
     fn add(&mut self, tally: &'a Tally, label: String, failed: &'a Failed) {
@@ -248,8 +247,9 @@ impl<'a> Group<'a> {
         if failed.seed < self.first.1.seed {
             self.first = (tally, failed);
         }
-        let bundled = failed.bundle.as_ref().map(|_| failed);
-        self.bundled = self.bundled.into_iter().chain(bundled).min_by_key(|failed| failed.seed);
+        let with_bundle = failed.bundle.as_ref().map(|_| failed);
+        self.with_bundle =
+            self.with_bundle.into_iter().chain(with_bundle).min_by_key(|failed| failed.seed);
     }
 }
 
@@ -264,8 +264,8 @@ impl Tally {
         record::name::leaf(&self.test)
     }
 
-    /// Adds a run. [`Tally::failure`] adds the details of a failure.
-    pub(crate) fn run(&mut self, run: &Run) {
+    /// Adds a run. [`Tally::add_failure`] adds the details of a failure.
+    pub(crate) fn add_run(&mut self, run: &Run) {
         self.runs += 1;
         self.seeds.insert(run.seed, run.seed);
         self.failed += u64::from(run.failure.is_some());
@@ -282,14 +282,14 @@ impl Tally {
     }
 
     /// Adds the time that a process used.
-    pub(crate) fn process(&mut self, ended: &Ended) {
+    pub(crate) fn add_process(&mut self, ended: &ExitInfo) {
         self.processes.real_s += ended.wall.as_secs_f64();
         self.processes.user_s += ended.user.as_secs_f64();
         self.processes.system_s += ended.system.as_secs_f64();
     }
 
     /// Adds the details of a failed run.
-    pub(crate) fn failure(&mut self, failed: Failed) {
+    pub(crate) fn add_failure(&mut self, failed: Failed) {
         self.failures.push(failed);
         assert!(self.failures.len() as u64 <= self.failed, "only failed runs have failures");
     }
@@ -306,16 +306,16 @@ impl Tally {
         let counts = [*runs, *unknown].into_iter().chain(moments.map(|one| one.count()));
         let amounts = moments.into_iter().flat_map(|one| [one.mean(), one.deviation()]).chain(used);
         let is_too_large = counts.max() > Some(MAX_COUNT) || self.coverage.most() > *runs;
-        if is_too_large || !amounts.into_iter().all(is_amount) {
-            bail!(IMPOSSIBLE_FIGURE);
+        if is_too_large || !amounts.into_iter().all(is_in_range) {
+            bail!(RANGE_ERROR);
         }
         Ok(())
     }
 
     /// Adds runs that are all new.
     pub(super) fn add(&mut self, other: Tally) {
-        self.batches = self.batches();
-        self.batches.extend(&other.batches());
+        self.batches = self.batch_ids();
+        self.batches.extend(&other.batch_ids());
         self.seeds.extend(&other.seeds);
         self.clock = self.clock.or(other.clock);
         self.runs += other.runs;
@@ -349,13 +349,12 @@ impl Tally {
 
 /// Returns a note if checks of these tests gave up. The runs count as passed, although their
 /// histories may be wrong, so every report of a result must include this note.
-pub(crate) fn undecided<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> Option<String> {
+pub(crate) fn describe_undecided<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> Option<String> {
     let unknown = tests.into_iter().map(|tally| tally.unknown).fold(0, u64::saturating_add);
     (unknown > 0).then(|| format!("{} could not be decided", counted(unknown, "check")))
 }
 
-/// The error for a file with impossible figures.
-const IMPOSSIBLE_FIGURE: &str = "a figure is negative or impossibly large";
+const RANGE_ERROR: &str = "a figure is negative or impossibly large";
 
 /// Returns the sum over tests.
 fn total(tests: &[Tally], count: impl Fn(&Tally) -> u64) -> u64 {
@@ -364,7 +363,7 @@ fn total(tests: &[Tally], count: impl Fn(&Tally) -> u64) -> u64 {
 
 /// Returns whether a measurement can have this result. The limit also ensures that sums
 /// and squares of the figures are finite.
-fn is_amount(figure: f64) -> bool {
+fn is_in_range(figure: f64) -> bool {
     (0.0..=MAX_COUNT as f64).contains(&figure)
 }
 
@@ -392,7 +391,6 @@ impl Failed {
         }
     }
 
-    /// Returns the kind of the failure.
     pub(crate) fn signature(&self) -> Signature {
         let mut message = String::new();
         // Use only the first line: further lines, such as a list of threads, differ from run
@@ -449,8 +447,8 @@ mod tests {
                 place: Some("a.rs:1".to_owned()),
             };
             let run = Run { seed, seconds: Some(1.0), measured: None, failure: Some(failure) };
-            tally.run(&run);
-            tally.failure(Failed::new(run, "replay".to_owned()));
+            tally.add_run(&run);
+            tally.add_failure(Failed::new(run, "replay".to_owned()));
         }
         tally
     }
@@ -489,7 +487,7 @@ mod tests {
     }
 
     /// Parses a results file with one test, after replacing `part` with `other`.
-    fn changed(part: &str, other: &str) -> Result<Results> {
+    fn parse_modified(part: &str, other: &str) -> Result<Results> {
         let text = results(vec![tally("a::x_2A", &[(1, "no leader")])]).to_json();
         assert!(text.contains(part), "{text}");
         Results::parse(&text.replacen(part, other, 1))
@@ -497,41 +495,41 @@ mod tests {
 
     #[test]
     fn impossible_figures_are_rejected() {
-        assert!(changed("", "").is_ok());
+        assert!(parse_modified("", "").is_ok());
         for (part, other, reason) in [
-            ("\"runs\": 1", "\"runs\": 18446744073709551615", IMPOSSIBLE_FIGURE),
-            ("\"unknown\": 0", "\"unknown\": 9007199254740993", IMPOSSIBLE_FIGURE),
-            ("\"count\": 1", "\"count\": 18446744073709551615", IMPOSSIBLE_FIGURE),
-            ("\"unknown\": 0", r#""coverage": {"faults": {"crash": 2}}"#, IMPOSSIBLE_FIGURE),
-            ("\"mean\": 1.0", "\"mean\": 1e300", IMPOSSIBLE_FIGURE),
-            ("1.0,\n        \"std\": 0.0", "1.0, \"std\": 1e300", IMPOSSIBLE_FIGURE),
-            ("\"real_s\": 0.0", "\"real_s\": -1.0", IMPOSSIBLE_FIGURE),
+            ("\"runs\": 1", "\"runs\": 18446744073709551615", RANGE_ERROR),
+            ("\"unknown\": 0", "\"unknown\": 9007199254740993", RANGE_ERROR),
+            ("\"count\": 1", "\"count\": 18446744073709551615", RANGE_ERROR),
+            ("\"unknown\": 0", r#""coverage": {"faults": {"crash": 2}}"#, RANGE_ERROR),
+            ("\"mean\": 1.0", "\"mean\": 1e300", RANGE_ERROR),
+            ("1.0,\n        \"std\": 0.0", "1.0, \"std\": 1e300", RANGE_ERROR),
+            ("\"real_s\": 0.0", "\"real_s\": -1.0", RANGE_ERROR),
             ("\"failed\": 1", "\"failed\": 3", "impossible: 1 runs, 3 failed, 1 failures listed"),
             ("\"failed\": 1", "\"failed\": 0", "impossible: 1 runs, 0 failed, 1 failures listed"),
         ] {
-            let error = format!("{:#}", changed(part, other).expect_err(other));
+            let error = format!("{:#}", parse_modified(part, other).expect_err(other));
             assert_eq!(error, format!("test \"a::x_2A\": {reason}"), "{other}");
         }
         assert_eq!(
-            changed("\"wall_s\": 0.0", "\"wall_s\": 1e300").unwrap_err().to_string(),
-            IMPOSSIBLE_FIGURE
+            parse_modified("\"wall_s\": 0.0", "\"wall_s\": 1e300").unwrap_err().to_string(),
+            RANGE_ERROR
         );
     }
 
     #[test]
     fn merge_rejects_sums_that_are_too_large() {
         let most = || {
-            let mut file = changed("\"runs\": 1", "\"runs\": 9007199254740992").unwrap();
+            let mut file = parse_modified("\"runs\": 1", "\"runs\": 9007199254740992").unwrap();
             file.tests[0].failures.clear();
             file
         };
         let mut other = most();
-        (other.tests[0].seeds, other.tests[0].processes.real_s) = (Numbers::default(), 1.0);
+        (other.tests[0].seeds, other.tests[0].processes.real_s) = (RangeSet::default(), 1.0);
         let error = format!("{:#}", most().merge(other).unwrap_err());
-        assert_eq!(error, format!("test \"a::x_2A\": {IMPOSSIBLE_FIGURE}"));
+        assert_eq!(error, format!("test \"a::x_2A\": {RANGE_ERROR}"));
         let mut other = most();
         other.tests[0].test = "a::y_2A".to_owned();
-        assert_eq!(most().merge(other).unwrap_err().to_string(), IMPOSSIBLE_FIGURE);
+        assert_eq!(most().merge(other).unwrap_err().to_string(), RANGE_ERROR);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Runs untrusted code with resource limits, isolated from the host's files and network.
 //!
 //! The limits always apply. The OS enforces some for each process (`setrlimit`). The others cover a
-//! process with all its descendants; the caller polls them with [`Sandbox::excess`]. The isolation
+//! process with all its descendants; the caller polls [`Sandbox::exceeded_limit`]. The isolation
 //! needs bubblewrap (`bwrap`). `docs/sandbox.md` says what each of them prevents.
 
 use std::io::{self, Read};
@@ -14,19 +14,19 @@ use std::time::Duration;
 use anyhow::{Result, anyhow};
 
 use super::process::Process;
-use crate::platform::{self, Limit};
+use crate::platform::{self, KillReason};
 
 /// The program that isolates other programs.
 const BUBBLEWRAP: &str = "bwrap";
 
 /// Truncated output keeps this many bytes of its start, and at least as many of its end.
-const KEPT: usize = 64 << 10;
+const BYTES_PER_END: usize = 64 << 10;
 
 /// The message for a process that was killed from outside the sandbox.
-const KILLED: &str = "was killed by the system, which may have run out of memory";
+const KILLED_MESSAGE: &str = "was killed by the system, which may have run out of memory";
 
 /// The system paths that every program needs. Some hosts lack some of them.
-const SYSTEM: [&str; 8] = [
+const SYSTEM_PATHS: [&str; 8] = [
     "/usr",
     "/bin",
     "/sbin",
@@ -55,7 +55,7 @@ pub(crate) struct Limits {
 pub(crate) enum Isolation {
     None,
     /// Before version 0.7.0, bubblewrap cannot limit the size of a folder in memory.
-    Older,
+    NoTmpfsLimit,
     Full,
 }
 
@@ -67,7 +67,7 @@ pub(crate) struct Sandbox {
     /// The id of the program's user and group, if they are not ours.
     pub(crate) user: Option<u32>,
     /// Whether the program runs at low priority, so that real-time tests get the cores.
-    pub(crate) is_patient: bool,
+    pub(crate) is_low_priority: bool,
     /// The folders that the program may read, in addition to those of the system, each with the
     /// path at which an isolated program sees it.
     pub(crate) readable: Vec<[PathBuf; 2]>,
@@ -84,7 +84,7 @@ impl Sandbox {
             limits,
             isolation: Isolation::None,
             user,
-            is_patient: false,
+            is_low_priority: false,
             readable: Vec::new(),
             writable: Vec::new(),
             secret: None,
@@ -94,8 +94,8 @@ impl Sandbox {
     /// Uses bubblewrap if it works with all our options. The error says why it does not.
     pub(crate) fn isolate(&mut self) -> Result<()> {
         let mut reason = String::new();
-        for isolation in [Isolation::Full, Isolation::Older] {
-            let mut probe = Sandbox { isolation, ..self.clone() }.enclose(&Command::new("true"));
+        for isolation in [Isolation::Full, Isolation::NoTmpfsLimit] {
+            let mut probe = Sandbox { isolation, ..self.clone() }.wrap(&Command::new("true"));
             let output =
                 probe.stdin(Stdio::null()).output().map_err(|error| match error.kind() {
                     io::ErrorKind::NotFound => anyhow!("bubblewrap (bwrap) is missing: install it"),
@@ -118,8 +118,8 @@ impl Sandbox {
     }
 
     /// Returns a copy of the sandbox in which `path` is writable too.
-    pub(crate) fn allowing(&self, path: &Path) -> io::Result<Self> {
-        self.user.map_or(Ok(()), |user| platform::give(path, user))?;
+    pub(crate) fn with_writable(&self, path: &Path) -> io::Result<Self> {
+        self.user.map_or(Ok(()), |user| platform::chown_all(path, user))?;
         let mut sandbox = self.clone();
         sandbox.writable.push(path.to_owned());
         Ok(sandbox)
@@ -128,7 +128,7 @@ impl Sandbox {
     /// Returns a command that runs another command in this sandbox. The program gets only
     /// the environment variables that were set on `inner`, and PATH. The caller sets
     /// the standard streams.
-    pub(crate) fn enclose(&self, inner: &Command) -> Command {
+    pub(crate) fn wrap(&self, inner: &Command) -> Command {
         let mut command = if self.isolates() {
             let mut command = Command::new(BUBBLEWRAP);
             self.add_isolation(&mut command);
@@ -149,9 +149,9 @@ impl Sandbox {
         if let Some(folder) = inner.get_current_dir().filter(|_| !self.isolates()) {
             command.current_dir(folder);
         }
-        // `Sandbox::excess` counts all processes, so it should notice the limit of CPU time first.
+        // `Sandbox::exceeded_limit` counts all processes, so it should notice the limit of CPU time first.
         let limits = [self.limits.cpu + 2, self.limits.files << 20];
-        platform::limit(&mut command, limits, self.user, self.is_patient);
+        platform::set_limits(&mut command, limits, self.user, self.is_low_priority);
         command
     }
 
@@ -161,7 +161,7 @@ impl Sandbox {
         command.args(["--unshare-all", "--die-with-parent", "--new-session"]);
         // As an ordinary user, the program cannot open the files of root in /proc.
         command.args(["--uid", "1000", "--gid", "1000"]);
-        for path in SYSTEM {
+        for path in SYSTEM_PATHS {
             command.args(["--ro-bind-try", path, path]);
         }
         command.args(["--proc", "/proc", "--dev", "/dev"]);
@@ -170,7 +170,8 @@ impl Sandbox {
         }
         command.args(["--tmpfs", "/tmp"]);
         // Containers often have their project in /usr/src.
-        let is_seen = |secret: &&PathBuf| SYSTEM.iter().any(|system| secret.starts_with(system));
+        let is_seen =
+            |secret: &&PathBuf| SYSTEM_PATHS.iter().any(|system| secret.starts_with(system));
         let covered = self.secret.as_ref().filter(is_seen);
         if let Some(secret) = covered {
             command.arg("--tmpfs").arg(secret);
@@ -189,9 +190,9 @@ impl Sandbox {
     }
 
     /// Returns which limit a running program has exceeded.
-    pub(crate) fn excess(&self, process: &Process) -> Option<String> {
+    pub(crate) fn exceeded_limit(&self, process: &Process) -> Option<String> {
         let Limits { cpu, memory, processes, .. } = self.limits;
-        let usage = platform::consumption(process.id());
+        let usage = platform::resource_usage(process.id());
         if usage.cpu > Duration::from_secs(cpu) {
             Some(format!("used more than {cpu} s of CPU time"))
         } else if usage.memory > memory << 20 {
@@ -204,12 +205,12 @@ impl Sandbox {
     }
 
     /// Describes the limit for which the OS killed a program. `status` is from [`Sandbox::status`].
-    pub(crate) fn limit_of(&self, status: ExitStatus) -> Option<String> {
+    pub(crate) fn kill_reason(&self, status: ExitStatus) -> Option<String> {
         let Limits { cpu, files, .. } = self.limits;
-        Some(match platform::ended_by(status)? {
-            Limit::Cpu => format!("used more than {cpu} s of CPU time"),
-            Limit::Files => format!("wrote a file of more than {files} MiB"),
-            Limit::System => KILLED.to_owned(),
+        Some(match platform::kill_reason(status)? {
+            KillReason::Cpu => format!("used more than {cpu} s of CPU time"),
+            KillReason::Files => format!("wrote a file of more than {files} MiB"),
+            KillReason::System => KILLED_MESSAGE.to_owned(),
         })
     }
 
@@ -217,14 +218,14 @@ impl Sandbox {
     /// program, bubblewrap ends with the number of the signal plus 128.
     pub(crate) fn status(&self, status: ExitStatus) -> ExitStatus {
         let signal = status.code().filter(|code| self.isolates() && *code > 128);
-        signal.map_or(status, |code| platform::killed_by(code - 128))
+        signal.map_or(status, |code| platform::status_from_signal(code - 128))
     }
 }
 
 /// Returns whether a message shows that the host lacked resources that the limits allow.
 pub(crate) fn is_shortage(line: &str) -> bool {
     let texts = [
-        KILLED,
+        KILLED_MESSAGE,
         "bwrap: ",
         "Resource temporarily unavailable",
         "Cannot allocate memory",
@@ -236,38 +237,38 @@ pub(crate) fn is_shortage(line: &str) -> bool {
 /// Captures a program's output in bounded memory, by truncating its middle.
 #[derive(Debug)]
 pub(crate) struct Capture {
-    kept: Arc<Mutex<Vec<u8>>>,
+    buffer: Arc<Mutex<Vec<u8>>>,
     /// Closes at the end of the output.
     ended: Receiver<()>,
 }
 
 impl Capture {
     /// Redirects both output streams of a command. Drop the command after spawning it.
-    pub(crate) fn of(command: &mut Command) -> io::Result<Self> {
+    pub(crate) fn attach(command: &mut Command) -> io::Result<Self> {
         let (mut reader, writer) = io::pipe()?;
         command.stdout(writer.try_clone()?).stderr(writer);
-        let (kept, (open, ended)) = (Arc::new(Mutex::new(Vec::new())), channel());
-        let shared = Arc::clone(&kept);
+        let (buffer, (open, ended)) = (Arc::new(Mutex::new(Vec::new())), channel());
+        let shared = Arc::clone(&buffer);
         std::thread::Builder::new().spawn(move || {
-            let (_open, mut block) = (open, vec![0; KEPT]);
+            let (_open, mut block) = (open, vec![0; BYTES_PER_END]);
             while let Ok(length @ 1..) = reader.read(&mut block) {
-                let mut kept = shared.lock().expect("no holder panics");
-                kept.extend_from_slice(&block[..length]);
-                if kept.len() > 4 * KEPT {
-                    let end = kept.split_off(KEPT);
-                    kept.extend_from_slice(b"\n(output is cut here)\n");
-                    kept.extend_from_slice(&end[end.len() - KEPT..]);
+                let mut buffer = shared.lock().expect("no holder panics");
+                buffer.extend_from_slice(&block[..length]);
+                if buffer.len() > 4 * BYTES_PER_END {
+                    let end = buffer.split_off(BYTES_PER_END);
+                    buffer.extend_from_slice(b"\n(output is cut here)\n");
+                    buffer.extend_from_slice(&end[end.len() - BYTES_PER_END..]);
                 }
             }
         })?;
-        Ok(Capture { kept, ended })
+        Ok(Capture { buffer, ended })
     }
 
     /// Returns the output of a program that has ended. Without bubblewrap, a process that has left
     /// its group may keep the pipe open.
     pub(crate) fn finish(self) -> Vec<u8> {
         let _ = self.ended.recv_timeout(Duration::from_secs(5));
-        std::mem::take(&mut self.kept.lock().expect("no holder panics"))
+        std::mem::take(&mut self.buffer.lock().expect("no holder panics"))
     }
 }
 
@@ -280,11 +281,11 @@ mod tests {
         let sandbox = Sandbox::new(Limits { cpu: 60, memory: 16, files: 1, processes: 9 }, None);
         let folder = tempfile::tempdir().unwrap();
         let mut command =
-            sandbox.enclose(Command::new("sh").args(["-c", script]).current_dir(&folder));
-        let capture = Capture::of(&mut command).unwrap();
+            sandbox.wrap(Command::new("sh").args(["-c", script]).current_dir(&folder));
+        let capture = Capture::attach(&mut command).unwrap();
         let status = command.status().unwrap();
         drop(command);
-        (sandbox.limit_of(status), String::from_utf8(capture.finish()).unwrap())
+        (sandbox.kill_reason(status), String::from_utf8(capture.finish()).unwrap())
     }
 
     #[test]
@@ -322,7 +323,7 @@ mod tests {
         sandbox.secret = Some("/usr/share".into());
         sandbox.readable = vec![[folder.path().to_owned(), "/usr/share/bench".into()]];
         let script = "touch /usr/share/new; ls /usr/share";
-        let output = sandbox.enclose(Command::new("sh").args(["-c", script])).output().unwrap();
+        let output = sandbox.wrap(Command::new("sh").args(["-c", script])).output().unwrap();
         assert_eq!(output.stdout, b"bench\n", "{output:?}");
     }
 }

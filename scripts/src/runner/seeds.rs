@@ -3,9 +3,7 @@
 /// Consecutive seeds, wrapping around after `u64::MAX`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Seeds {
-    /// The first seed.
     pub(crate) start: u64,
-    /// The number of seeds.
     pub(crate) count: u64,
 }
 
@@ -22,13 +20,12 @@ impl Seeds {
         (Seeds { count, ..self }, rest)
     }
 
-    /// Divides the seeds into `of` parts, whose sizes differ by at most one. Returns
-    /// part number `index`, counted from 1.
-    pub(crate) fn part(self, index: u64, of: u64) -> Seeds {
-        assert!((1..=of).contains(&index), "part {index} of {of}");
+    /// Returns part `index` (from 1) of `parts` parts, whose sizes differ by at most one.
+    pub(crate) fn part(self, index: u64, parts: u64) -> Seeds {
+        assert!((1..=parts).contains(&index), "part {index} of {parts}");
         let border = |index: u64| {
             // Compute with 128 bits, because the product may exceed 64 bits.
-            let border = u128::from(self.count) * u128::from(index) / u128::from(of);
+            let border = u128::from(self.count) * u128::from(index) / u128::from(parts);
             u64::try_from(border).expect("a border lies within the seeds")
         };
         let (low, high) = (border(index - 1), border(index));

@@ -11,7 +11,7 @@ pub(crate) struct Moments {
     count: u64,
     mean: f64,
     /// The sum of the squared distances from the mean.
-    squares: f64,
+    sum_of_squares: f64,
 }
 
 /// The form of [`Moments`] in a file. It has the standard deviation instead of the sum of
@@ -28,7 +28,7 @@ impl From<Stored> for Moments {
         match count {
             // Without samples, the mean and the deviation are meaningless.
             0 => Moments::default(),
-            _ => Moments { count, mean, squares: std * std * count as f64 },
+            _ => Moments { count, mean, sum_of_squares: std * std * count as f64 },
         }
     }
 }
@@ -40,12 +40,11 @@ impl From<Moments> for Stored {
 }
 
 impl Moments {
-    /// Adds a number.
     pub(crate) fn add(&mut self, value: f64) {
         self.count += 1;
         let distance = value - self.mean;
         self.mean += distance / self.count as f64;
-        self.squares += distance * (value - self.mean);
+        self.sum_of_squares += distance * (value - self.mean);
     }
 
     /// Adds all numbers of another stream.
@@ -57,10 +56,10 @@ impl Moments {
         let distance = other.mean - self.mean;
         self.count += other.count;
         self.mean += distance * theirs / (ours + theirs);
-        self.squares += other.squares + distance * distance * ours * theirs / (ours + theirs);
+        self.sum_of_squares +=
+            other.sum_of_squares + distance * distance * ours * theirs / (ours + theirs);
     }
 
-    /// Returns how many numbers were added.
     pub(crate) fn count(&self) -> u64 {
         self.count
     }
@@ -70,7 +69,6 @@ impl Moments {
         self.mean
     }
 
-    /// Returns the sum of the numbers.
     pub(crate) fn sum(&self) -> f64 {
         self.mean * self.count as f64
     }
@@ -78,7 +76,7 @@ impl Moments {
     /// Returns the standard deviation of the population: the formula divides by the
     /// count, not by the count minus 1.
     pub(crate) fn deviation(&self) -> f64 {
-        if self.count == 0 { 0.0 } else { (self.squares / self.count as f64).sqrt() }
+        if self.count == 0 { 0.0 } else { (self.sum_of_squares / self.count as f64).sqrt() }
     }
 }
 

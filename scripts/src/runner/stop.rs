@@ -8,17 +8,17 @@ use anyhow::{Context, Result};
 use crate::platform::STOP_SIGNALS;
 
 /// Two flags that tell all workers to stop. Signals set `interrupted`, and
-/// [`Stop::end_batch`] sets `ended`.
+/// [`StopFlag::end_batch`] sets `ended`.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Stop {
+pub(crate) struct StopFlag {
     interrupted: Arc<AtomicBool>,
     ended: Arc<AtomicBool>,
 }
 
-impl Stop {
+impl StopFlag {
     /// Creates the flags. SIGINT (Ctrl-C), SIGHUP and SIGTERM set `interrupted`.
     pub(crate) fn on_signals() -> Result<Self> {
-        let stop = Stop::default();
+        let stop = StopFlag::default();
         for signal in STOP_SIGNALS {
             signal_hook::flag::register(signal, Arc::clone(&stop.interrupted))
                 .context("cannot install a signal handler")?;
@@ -28,7 +28,7 @@ impl Stop {
 
     /// Returns the flags of another batch, which the same signals interrupt.
     pub(crate) fn for_next_batch(&self) -> Self {
-        Stop { interrupted: Arc::clone(&self.interrupted), ended: Arc::default() }
+        StopFlag { interrupted: Arc::clone(&self.interrupted), ended: Arc::default() }
     }
 
     /// Returns whether the user interrupted the batch.
@@ -41,8 +41,7 @@ impl Stop {
         self.ended.store(true, Ordering::SeqCst);
     }
 
-    /// Returns whether no new run may begin, because the user interrupted the batch
-    /// or the batch has ended.
+    /// Returns whether the batch was interrupted or has ended, so that no new run may start.
     pub(crate) fn requested(&self) -> bool {
         self.interrupted() || self.ended.load(Ordering::SeqCst)
     }

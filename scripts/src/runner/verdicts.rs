@@ -6,51 +6,52 @@
 use record::line::Line;
 use record::{FailureKind, Finding};
 
-use super::process::Ended;
+use super::process::ExitInfo;
 use super::workspace::{Harness, Test};
-use super::{Cause, Clock, Failure, Measured, Run, Runner, Seeds, libtest, sandbox};
+use super::{Clock, ExitCause, Failure, Metrics, Run, Runner, Seeds, libtest, sandbox};
 
 /// What is known about a process that has ended, apart from its report.
-pub(super) struct Evidence<'a> {
+pub(super) struct FinishedProcess<'a> {
     pub(super) runner: &'a Runner,
     pub(super) test: &'a Test,
     pub(super) seeds: Seeds,
-    pub(super) cause: Cause,
-    pub(super) ended: Ended,
+    pub(super) cause: ExitCause,
+    pub(super) ended: ExitInfo,
     /// The end of the output.
     pub(super) output: &'a str,
 }
 
-impl Evidence<'_> {
+impl FinishedProcess<'_> {
     /// Returns the runs up to the first failure, and [`super::Outcome::is_batchable`].
     pub(super) fn runs(&self, lines: Vec<Result<Line, String>>) -> (Vec<Run>, bool) {
         let count = lines.len();
         let is_readable = lines.iter().all(Result::is_ok);
-        let mut runs = self.reported(lines);
+        let mut runs = self.reported_runs(lines);
         let has_failed = runs.iter().any(|run| run.failure.is_some());
         let has_all = runs.len() as u64 == self.seeds.count;
-        let is_regular = self.is_success() && !has_failed && has_all && count == runs.len();
+        let is_batchable = self.is_success() && !has_failed && has_all && count == runs.len();
         if self.has_passed() && is_readable && (runs.is_empty() || self.seeds.count == 1) {
-            self.pass(&mut runs);
-        } else if !(self.cause == Cause::Stopped || has_failed || has_all && self.is_success()) {
-            self.fail(&mut runs, has_all);
+            self.mark_passed(&mut runs);
+        } else if !(self.cause == ExitCause::Stopped || has_failed || has_all && self.is_success())
+        {
+            self.mark_failed(&mut runs, has_all);
         }
-        runs.iter_mut().filter_map(|run| run.failure.as_mut()).for_each(notice_shortage);
-        (runs, is_regular)
+        runs.iter_mut().filter_map(|run| run.failure.as_mut()).for_each(classify_shortage);
+        (runs, is_batchable)
     }
 
     /// Returns the runs in the report. All lines of one seed are one run.
-    fn reported(&self, lines: Vec<Result<Line, String>>) -> Vec<Run> {
+    fn reported_runs(&self, lines: Vec<Result<Line, String>>) -> Vec<Run> {
         let mut runs: Vec<Run> = Vec::new();
         for line in lines {
-            let offset = self.offset(line.as_ref().ok(), runs.len());
+            let offset = self.run_index(line.as_ref().ok(), runs.len());
             if offset == runs.len() {
-                runs.push(self.run_at(offset));
+                runs.push(self.empty_run(offset));
             }
             let run = &mut runs[offset];
             let failure = match line {
-                Ok(line) => self.add(run, line),
-                Err(message) => Some(because(FailureKind::Forged, message)),
+                Ok(line) => self.add_line(run, line),
+                Err(message) => Some(runner_failure(FailureKind::Forged, message)),
             };
             run.failure = run.failure.take().or(failure);
         }
@@ -60,7 +61,7 @@ impl Evidence<'_> {
     }
 
     /// Returns the index of a line's run. The earlier lines covered `known` runs.
-    fn offset(&self, line: Option<&Line>, known: usize) -> usize {
+    fn run_index(&self, line: Option<&Line>, known: usize) -> usize {
         let seed =
             line.and_then(|line| u64::from_str_radix(line.seed.strip_prefix("0x")?, 16).ok());
         let offset = seed.map_or(u64::MAX, |seed| seed.wrapping_sub(self.seeds.start));
@@ -68,12 +69,12 @@ impl Evidence<'_> {
     }
 
     /// Adds the figures of a line to its run. Returns the line's failure.
-    fn add(&self, run: &mut Run, line: Line) -> Option<Failure> {
+    fn add_line(&self, run: &mut Run, line: Line) -> Option<Failure> {
         let failure = line.failure();
         if self.runner.clock == Clock::Virtual {
             *run.seconds.get_or_insert(0.0) += line.cpu_s;
         }
-        let measured = run.measured.get_or_insert_with(Measured::default);
+        let measured = run.measured.get_or_insert_with(Metrics::default);
         measured.lab_seconds += line.virtual_s;
         measured.rpcs = measured.rpcs.saturating_add(line.rpcs);
         measured.faults = measured.faults.saturating_add(line.faults);
@@ -88,13 +89,13 @@ impl Evidence<'_> {
 
     /// Returns a run without a result. In real time a process makes only one run, so the run
     /// takes the time of the process.
-    fn run_at(&self, offset: usize) -> Run {
+    fn empty_run(&self, offset: usize) -> Run {
         let seconds = (self.runner.clock == Clock::Real).then_some(self.ended.wall.as_secs_f64());
         Run { seed: self.seeds.at(offset as u64), seconds, measured: None, failure: None }
     }
 
     fn is_success(&self) -> bool {
-        self.cause == Cause::Ended && self.ended.status.success()
+        self.cause == ExitCause::Ended && self.ended.status.success()
     }
 
     /// Returns whether `cargo test` would count the test as passed. Always false in a sandbox,
@@ -105,9 +106,9 @@ impl Evidence<'_> {
     }
 
     /// Marks the first run as passed.
-    fn pass(&self, runs: &mut Vec<Run>) {
+    fn mark_passed(&self, runs: &mut Vec<Run>) {
         if runs.is_empty() {
-            runs.push(self.run_at(0));
+            runs.push(self.empty_run(0));
         }
         let cpu = self.ended.user + self.ended.system;
         runs[0].seconds.get_or_insert(cpu.as_secs_f64());
@@ -115,13 +116,16 @@ impl Evidence<'_> {
     }
 
     /// Marks the run in which the process ended as failed: the last one, if all were reported.
-    fn fail(&self, runs: &mut Vec<Run>, has_all: bool) {
+    fn mark_failed(&self, runs: &mut Vec<Run>, has_all: bool) {
         let status = self.ended.status;
         let failure = match &self.cause {
-            Cause::TimedOut(limit) => {
-                because(FailureKind::TimedOut, format!("timed out after {} s", limit.as_secs_f64()))
+            ExitCause::TimedOut(limit) => runner_failure(
+                FailureKind::TimedOut,
+                format!("timed out after {} s", limit.as_secs_f64()),
+            ),
+            ExitCause::Exceeded(limit) => {
+                runner_failure(FailureKind::Exceeded, format!("the run {limit}"))
             }
-            Cause::Exceeded(limit) => because(FailureKind::Exceeded, format!("the run {limit}")),
             _ => libtest::failure(self.output).unwrap_or_else(|| {
                 let message = match has_all {
                     true => format!("the process failed after its last run: {status}"),
@@ -129,11 +133,11 @@ impl Evidence<'_> {
                         format!("the run ended without a result, {status}{}", self.last_line())
                     }
                 };
-                because(FailureKind::Crashed, message)
+                runner_failure(FailureKind::Crashed, message)
             }),
         };
         if !has_all {
-            runs.push(self.run_at(runs.len()));
+            runs.push(self.empty_run(runs.len()));
         }
         runs.last_mut().expect("a process has at least one seed").failure = Some(failure);
     }
@@ -146,13 +150,13 @@ impl Evidence<'_> {
 }
 
 /// Returns a failure that the runner has found itself.
-fn because(kind: FailureKind, message: String) -> Failure {
+fn runner_failure(kind: FailureKind, message: String) -> Failure {
     Failure { message, place: None, finding: Finding::new(kind) }
 }
 
 /// Reclassifies a failure that the host caused. OS errors reach us only as text, in a panic message
 /// or in the last line of output.
-fn notice_shortage(failure: &mut Failure) {
+fn classify_shortage(failure: &mut Failure) {
     use FailureKind::{Assertion, Crashed, Exceeded, Panic};
     let line = failure.message.lines().next().unwrap_or_default();
     let kind = &mut failure.finding.kind;

@@ -17,17 +17,16 @@ use super::environment::{Environments, Variables};
 use crate::cargo::{self, output, parse};
 
 /// The prefix of the plain solutions' package names.
-pub(crate) const PLAIN: &str = "plain-";
+pub(crate) const PLAIN_PREFIX: &str = "plain-";
 
 /// A lab: a package with a test binary of the same name. The package may have more test
 /// binaries, for tests that need a special process. Any other package with tests is described
 /// in the same way.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Lab {
-    /// The package.
     pub(crate) package: String,
     /// The package that has the test binaries: the same one, except for a plain solution.
-    owner: String,
+    test_package: String,
     /// The package's id in Cargo's messages.
     id: String,
     /// The package's folder, in which the tests run.
@@ -39,7 +38,7 @@ pub(crate) struct Lab {
     /// The names of the package's test binaries.
     binaries: Vec<String>,
     /// Whether the unit tests of its library and binaries count too. For a lab they do not.
-    is_whole: bool,
+    has_unit_tests: bool,
     /// The targets with `harness = false`: their tables in the manifest, and their names.
     own_harnesses: Vec<(&'static str, String)>,
     /// The folders with the sources of these tests.
@@ -49,7 +48,6 @@ pub(crate) struct Lab {
 /// A test in a binary.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Test {
-    /// The package.
     pub(crate) package: String,
     /// The full name of the test, as libtest prints it: `election::initial_election_2A`.
     pub(crate) path: String,
@@ -57,7 +55,6 @@ pub(crate) struct Test {
     pub(crate) binary: Arc<Path>,
     /// The folder in which the test runs.
     pub(crate) folder: Arc<Path>,
-    /// What runs the test.
     pub(crate) harness: Harness,
     /// Whether the test has `#[ignore]`.
     pub(crate) is_ignored: bool,
@@ -134,7 +131,6 @@ pub(crate) struct Metadata {
     packages: Vec<Package>,
     /// The target folder that Cargo chooses.
     pub(crate) target_directory: PathBuf,
-    /// The top folder.
     pub(crate) workspace_root: PathBuf,
     /// The table `workspace.metadata`.
     metadata: Option<Settings>,
@@ -178,16 +174,15 @@ impl Target {
     }
 
     /// Returns its table in a manifest. All kinds of libraries have the table `lib`.
-    fn table(&self) -> &'static str {
+    fn section(&self) -> &'static str {
         let mut tables = ["test", "bin", "example", "bench"].into_iter();
         tables.find(|table| self.kind.iter().any(|kind| kind == table)).unwrap_or("lib")
     }
 
-    /// Returns whether the manifest sets `harness = false` for the target. Cargo's metadata omits
-    /// it.
+    /// Returns whether the manifest sets `harness = false`, which Cargo's metadata omits.
     fn has_own_harness(&self, manifest: &Value) -> bool {
         let is_own = |target: &Value| target["harness"] == false;
-        match &manifest[self.table()] {
+        match &manifest[self.section()] {
             Value::Array(all) => all.iter().any(|one| one["name"] == self.name && is_own(one)),
             library => is_own(library),
         }
@@ -210,7 +205,6 @@ struct Profile {
 }
 
 impl Metadata {
-    /// Returns the labs.
     pub(crate) fn labs(&self) -> Vec<Lab> {
         self.packages
             .iter()
@@ -222,7 +216,7 @@ impl Metadata {
     /// Returns all packages that have tests, with their unit tests.
     pub(crate) fn with_tests(&self) -> Vec<Lab> {
         let whole = |package: &Package| {
-            let mut lab = Lab { is_whole: true, ..self.lab(package) };
+            let mut lab = Lab { has_unit_tests: true, ..self.lab(package) };
             lab.sources.push(lab.folder.join("src"));
             package.targets.iter().any(|target| target.test).then_some(lab)
         };
@@ -231,8 +225,8 @@ impl Metadata {
 
     /// Returns a lab, or a plain solution such as `plain-raft`. The tests of a plain solution
     /// are a test binary of the package `plain-tests`.
-    pub(crate) fn tested(&self, package: &str) -> Option<Lab> {
-        let Some(name) = package.strip_prefix(PLAIN) else {
+    pub(crate) fn find_lab(&self, package: &str) -> Option<Lab> {
+        let Some(name) = package.strip_prefix(PLAIN_PREFIX) else {
             return self.labs().into_iter().find(|lab| lab.package == package);
         };
         let mut lab = self.lab(self.packages.iter().find(|it| it.name == "plain-tests")?);
@@ -258,11 +252,11 @@ impl Metadata {
             folder: folder.to_owned(),
             root: self.workspace_root.clone(),
             code: self.with_dependencies(folder),
-            is_whole: false,
-            own_harnesses: own.map(|target| (target.table(), target.name.clone())).collect(),
+            has_unit_tests: false,
+            own_harnesses: own.map(|target| (target.section(), target.name.clone())).collect(),
             sources: vec![folder.join("tests")],
             package: package.name.clone(),
-            owner: package.name.clone(),
+            test_package: package.name.clone(),
             id: package.id.clone(),
             binaries: tests.map(|target| target.name.clone()).collect(),
         }
@@ -303,7 +297,6 @@ impl Workspace {
         }
     }
 
-    /// Returns the labs.
     pub(crate) fn labs(&self) -> Result<Vec<Lab>> {
         Ok(self.metadata()?.labs())
     }
@@ -333,47 +326,47 @@ impl Workspace {
         self.tests_with(labs, Environments::default)
     }
 
-    /// Like [`Self::tests`], but the tests get the variables that `ask` returns after the build.
+    /// Like [`Self::tests`], but calls `query_cargo` after the build for the tests' variables.
     /// Some binaries cannot even start without them.
     pub(super) fn tests_with(
         &self,
         labs: &[Lab],
-        ask: impl Fn() -> Environments,
+        query_cargo: impl Fn() -> Environments,
     ) -> Result<Vec<Test>> {
         // The tools that name a target folder work on their own copies, and keep no results.
         let own = labs.first().filter(|_| self.target.is_none()).map(|lab| &lab.root);
-        let look = || {
+        let hash_sources = || {
             let present = own.map(|root| Present::at(root));
             Vec::from_iter(present.iter().flat_map(|it| labs.iter().map(|lab| it.code(&lab.code))))
         };
-        let before = look();
-        let mut programs = self.programs(labs)?;
-        let mut is_stale = own.is_some() && has_missed(labs, &programs);
+        let before = hash_sources();
+        let mut binaries = self.build_binaries(labs)?;
+        let mut is_stale = own.is_some() && has_missed_change(labs, &binaries);
         if is_stale {
-            programs = self.programs(labs)?;
+            binaries = self.build_binaries(labs)?;
             // This check also records the new build's hashes, to detect the next restored backup.
-            is_stale = has_missed(labs, &programs);
+            is_stale = has_missed_change(labs, &binaries);
         }
         // If a file changed during the build, we cannot know which version was compiled.
-        let codes = if !is_stale && look() == before { before } else { Vec::new() };
-        let environments = ask();
+        let codes = if !is_stale && hash_sources() == before { before } else { Vec::new() };
+        let environments = query_cargo();
         let mut tests = Vec::new();
-        for (at, target, binary) in programs {
+        for (index, target, binary) in binaries {
             let variables = environments.get(&binary).cloned().unwrap_or_default();
-            let code = codes.get(at).cloned().unwrap_or_default();
-            tests.extend(list(&labs[at], &target, &binary, variables, code)?);
+            let code = codes.get(index).cloned().unwrap_or_default();
+            tests.extend(list_tests(&labs[index], &target, &binary, variables, code)?);
         }
         Ok(tests)
     }
 
     /// Builds the test binaries. Returns each one with the position of its lab, and its target.
-    fn programs(&self, labs: &[Lab]) -> Result<Vec<(usize, Target, PathBuf)>> {
+    fn build_binaries(&self, labs: &[Lab]) -> Result<Vec<(usize, Target, PathBuf)>> {
         let mut command = self.build_tests(labs);
         command.arg("--message-format=json-render-diagnostics");
         // On a terminal, let Cargo show the progress of a long build.
         command.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
         let messages = self.output(&mut command)?;
-        let mut programs = Vec::new();
+        let mut binaries = Vec::new();
         // A macro may print other lines while it is compiled.
         for artifact in messages.lines().flat_map(parse) {
             let Artifact {
@@ -385,12 +378,12 @@ impl Workspace {
             else {
                 continue;
             };
-            let counts = |lab: &Lab| lab.id == id && (lab.is_whole || target.is_test());
-            if let Some(at) = labs.iter().position(counts) {
-                programs.push((at, target, binary));
+            let counts = |lab: &Lab| lab.id == id && (lab.has_unit_tests || target.is_test());
+            if let Some(index) = labs.iter().position(counts) {
+                binaries.push((index, target, binary));
             }
         }
-        Ok(programs)
+        Ok(binaries)
     }
 
     /// Returns the command that builds the test binaries of these labs.
@@ -404,10 +397,10 @@ impl Workspace {
     pub(crate) fn run_tests(&self, labs: &[Lab]) -> Command {
         let mut command = self.build("test");
         command.args(self.release.then_some("--release")).args(&self.features);
-        command.args(labs.iter().any(|lab| lab.is_whole).then_some("--tests"));
+        command.args(labs.iter().any(|lab| lab.has_unit_tests).then_some("--tests"));
         for lab in labs {
-            command.args(["-p", &lab.owner]);
-            let named = lab.binaries.iter().filter(|_| !lab.is_whole);
+            command.args(["-p", &lab.test_package]);
+            let named = lab.binaries.iter().filter(|_| !lab.has_unit_tests);
             command.args(named.flat_map(|binary| ["--test", binary]));
         }
         command
@@ -434,16 +427,16 @@ impl Workspace {
 }
 
 /// Returns whether Cargo missed a source change. Checks every binary, so one rebuild fixes all.
-fn has_missed(labs: &[Lab], programs: &[(usize, Target, PathBuf)]) -> bool {
+fn has_missed_change(labs: &[Lab], binaries: &[(usize, Target, PathBuf)]) -> bool {
     let mut missed = Vec::new();
-    for (at, _, binary) in programs {
-        missed.extend(built::check(binary, &labs[*at].root, &labs[*at].code).missed);
+    for (index, _, binary) in binaries {
+        missed.extend(built::check(binary, &labs[*index].root, &labs[*index].code).missed);
     }
     !missed.is_empty()
 }
 
 /// Lists the tests of a binary.
-fn list(
+fn list_tests(
     lab: &Lab,
     target: &Target,
     binary: &Path,
@@ -457,8 +450,8 @@ fn list(
         code,
         ..Test::new(&lab.package, &target.name)
     };
-    if lab.own_harnesses.contains(&(target.table(), target.name.clone())) {
-        return Ok(vec![Test { harness: Harness::Own(target.table()), ..whole }]);
+    if lab.own_harnesses.contains(&(target.section(), target.name.clone())) {
+        return Ok(vec![Test { harness: Harness::Own(target.section()), ..whole }]);
     }
     let paths = |filter: &[&str]| -> Result<Vec<String>> {
         let mut command = Command::new(binary);

@@ -124,7 +124,7 @@ fn ctrl_c_removes_the_copies() {
 }
 
 #[test]
-fn a_full_disk_is_one_line() {
+fn a_full_disk_gives_a_one_line_error() {
     let sandbox = Sandbox::new(&[TWO_LEADERS]);
     sandbox.write("raft/notes", &"more than a file may hold\n".repeat(10_000));
     let bughunt = sandbox.bughunt("");
@@ -143,7 +143,7 @@ fn a_full_disk_is_one_line() {
 }
 
 #[test]
-fn wrong_arguments_are_one_line() {
+fn wrong_arguments_give_a_one_line_error() {
     let sandbox = Sandbox::new(&[TWO_LEADERS]);
     sandbox.write("ignored/plain.md", "no marks\n");
     for (arguments, message) in [

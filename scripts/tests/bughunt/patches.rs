@@ -15,7 +15,7 @@ fn patches_are_checked() {
 }
 
 #[test]
-fn a_patch_that_is_wrong_is_one_line() {
+fn an_invalid_patch_gives_a_one_line_error() {
     let sandbox = Sandbox::new(&[TWO_LEADERS]);
     let code = sandbox.read("raft/src/lib.rs");
     sandbox.write("raft/src/lib.rs", &code.replace("/ 2 + 1", "/ 2 + 2"));
@@ -61,17 +61,17 @@ fn patches_are_rebased() {
 }
 
 /// Two functions whose middle lines are the same.
-const TWINS: &str = "fn a() {\n    lock();\n    save();\n    send();\n}\n\n\
+const SIMILAR_FUNCTIONS: &str = "fn a() {\n    lock();\n    save();\n    send();\n}\n\n\
                      fn b() {\n    lock();\n    save();\n    send();\n}\n";
 
 const PATCH: &str = "course/bugs/raft/two-leaders.patch";
 
 /// Returns a workspace whose bug is in `b`, and whose code has then become `later`.
-fn twins(later: &str) -> Sandbox {
+fn with_ambiguous_hunk(later: &str) -> Sandbox {
     let sandbox = Sandbox::new(&[TWO_LEADERS]);
-    sandbox.write("raft/src/lib.rs", TWINS);
+    sandbox.write("raft/src/lib.rs", SIMILAR_FUNCTIONS);
     sandbox.git("-c user.name=a -c user.email=a commit --all --quiet --message b");
-    let (before, after) = TWINS.rsplit_once("save").unwrap();
+    let (before, after) = SIMILAR_FUNCTIONS.rsplit_once("save").unwrap();
     sandbox.write("raft/src/lib.rs", &format!("{before}forget{after}"));
     let patch = sandbox.read(PATCH);
     let (header, _) = patch.split_once("\n\n").unwrap();
@@ -81,10 +81,10 @@ fn twins(later: &str) -> Sandbox {
 }
 
 #[test]
-fn a_hunk_with_two_places_is_refused_and_gets_more_context() {
+fn an_ambiguous_hunk_is_rejected_and_gets_more_context() {
     // Now `a` is at the line number of the hunk.
-    let moved = "// New.\n".repeat(6) + TWINS;
-    let sandbox = twins(&moved);
+    let moved = "// New.\n".repeat(6) + SIMILAR_FUNCTIONS;
+    let sandbox = with_ambiguous_hunk(&moved);
     let error = "error: raft/two-leaders: the hunk for raft/src/lib.rs:8 matches in several \
                  places; give it more context with bughunt --refresh\n";
     assert_eq!(sandbox.run(2, "--check").stderr, error);
@@ -95,14 +95,14 @@ fn a_hunk_with_two_places_is_refused_and_gets_more_context() {
 }
 
 #[test]
-fn no_hunk_moves_to_a_similar_place() {
-    let (before, after) = TWINS.rsplit_once("save").unwrap();
-    let only_twin_is_left = twins(&format!("{before}store{after}"));
-    let context_has_changed = twins(&TWINS.replace("lock", "enter"));
-    let old_file_is_unknown = twins(TWINS);
+fn no_hunk_moves_to_similar_code() {
+    let (before, after) = SIMILAR_FUNCTIONS.rsplit_once("save").unwrap();
+    let only_lookalike_is_left = with_ambiguous_hunk(&format!("{before}store{after}"));
+    let context_has_changed = with_ambiguous_hunk(&SIMILAR_FUNCTIONS.replace("lock", "enter"));
+    let old_file_is_unknown = with_ambiguous_hunk(SIMILAR_FUNCTIONS);
     let patch = old_file_is_unknown.read(PATCH);
     old_file_is_unknown.write(PATCH, &patch.replace("index ", "index 0000"));
-    for sandbox in [only_twin_is_left, context_has_changed, old_file_is_unknown] {
+    for sandbox in [only_lookalike_is_left, context_has_changed, old_file_is_unknown] {
         let patch = sandbox.read(PATCH);
         let stdout = sandbox.run(1, "--refresh").stdout;
         assert!(stdout.starts_with("raft/two-leaders must be rebased by hand: "), "{stdout}");

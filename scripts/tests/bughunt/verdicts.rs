@@ -3,10 +3,10 @@
 use crate::TWO_LEADERS;
 use crate::support::Sandbox;
 
-const SOURCE: &str = "course/plain/tests/src/lib.rs";
+const SOURCE_PATH: &str = "course/plain/tests/src/lib.rs";
 
 /// A plain solution. It is correct if `is_wrong` returns false.
-const PLAIN: &str = "pub fn is_wrong() -> bool {\n    false\n}\n";
+const SOLUTION: &str = "pub fn is_wrong() -> bool {\n    false\n}\n";
 
 /// Code in which only the split `bad` does harm.
 const SPLITS: &str = r#"macro_rules! split {
@@ -30,15 +30,15 @@ fn sandbox(patches: &[(&str, &str, &str, &str)]) -> Sandbox {
     sandbox.write("course/plain/tests/Cargo.toml", &manifest);
     let test = "#[test]\nfn votes_X() { assert!(!plain_tests::is_wrong(), \"two leaders\"); }";
     sandbox.write("course/plain/tests/tests/raft.rs", test);
-    sandbox.write(SOURCE, PLAIN);
+    sandbox.write(SOURCE_PATH, SOLUTION);
     sandbox.git("add --all");
     for (name, expect, more, code) in patches {
-        sandbox.write(SOURCE, &PLAIN.replace("false", code));
+        sandbox.write(SOURCE_PATH, &SOLUTION.replace("false", code));
         let diff = sandbox.git("diff -U1");
         let text = format!("Expect: {expect}\nVaries: a\nTests: raft:votes\n{more}\n{diff}");
         sandbox.write(&format!("course/bugs/{name}.patch"), &text);
     }
-    sandbox.write(SOURCE, PLAIN);
+    sandbox.write(SOURCE_PATH, SOLUTION);
     sandbox
 }
 
@@ -74,8 +74,8 @@ fn other_patches_are_checked_and_copied_but_not_counted_as_bugs() {
     for (name, code) in [("a", "1 > 2"), ("b", "2 > 3")] {
         let copy = sandbox.run(0, &format!("--copy {name}")).stdout;
         assert_eq!(
-            sandbox.read(&format!("{}/{SOURCE}", copy.trim())),
-            PLAIN.replace("false", code)
+            sandbox.read(&format!("{}/{SOURCE_PATH}", copy.trim())),
+            SOLUTION.replace("false", code)
         );
     }
     for (arguments, message) in [
@@ -114,7 +114,7 @@ fn the_check_lists_the_rules_without_a_bug_that_is_caught() {
 }
 
 /// Code whose report locates bug `a`, unless there is a leak. Bug `b` fails no test.
-const LEAK_HIDES: &str = r#"let breaks = |bug| std::env::var("SPLIT").unwrap().split(',').any(|it| it == bug);
+const BUG_HIDDEN_BY_LEAK: &str = r#"let breaks = |bug| std::env::var("SPLIT").unwrap().split(',').any(|it| it == bug);
     assert!(!breaks("a") || breaks("leak"), "S1 votes twice");
     breaks("a") || breaks("b") && breaks("mild") && false"#;
 
@@ -122,7 +122,7 @@ const LEAK_HIDES: &str = r#"let breaks = |bug| std::env::var("SPLIT").unwrap().s
 fn reports_are_counted_and_may_not_lose_a_fact() {
     let header = "Facts: a in votes_X: fn is_wrong; S1 + votes\nFacts: b in votes_X: S1\n\
                   Leak: leak\nSecond: mild\nIncomplete: b a+second\n";
-    let sandbox = sandbox(&[("rules/vote", "as labelled", header, LEAK_HIDES)]);
+    let sandbox = sandbox(&[("rules/vote", "as labelled", header, BUG_HIDDEN_BY_LEAK)]);
     let stdout = sandbox.run(1, "--reports --seeds 2").stdout;
     let rows = "| a | complete | lacks fn is_wrong; S1 + votes | complete |\n\
                 | b | lacks a failure | lacks a failure | lacks a failure |\n\
@@ -149,14 +149,14 @@ fn reports_are_counted_and_may_not_lose_a_fact() {
 const HANGS: &str = "loop { std::thread::park(); }";
 
 /// Code that reports a violated invariant, unless `LAB_VIEWS` disables these checks.
-const SEEN_BY_VIEW: &str = r##"if std::env::var("LAB_VIEWS").is_err() {
+const INVARIANT_VIOLATION: &str = r##"if std::env::var("LAB_VIEWS").is_err() {
         let line = r#"{"test":"a","seed":"0x1","verdict":"failed","virtual_s":1,"cpu_s":1,"rpcs":1,"hash":"0x1","panic":"a","finding":{"kind":"broken_rule"}}"#;
         std::fs::write(std::env::var("LAB_REPORT").unwrap(), format!("{line}\n")).unwrap();
         panic!();
     }"##;
 
 /// Returns a plain solution that runs `code` for rule 1, and is plainly wrong for rule 2.
-fn rules_with(code: &str) -> String {
+fn rule_bugs(code: &str) -> String {
     format!(
         r#"let breaks = |rule| std::fs::read_to_string("SPLIT").unwrap() == rule;
     if breaks("vote:1") {{ {code} }}
@@ -166,7 +166,7 @@ fn rules_with(code: &str) -> String {
 
 #[test]
 fn a_bug_with_a_named_test_must_fail_that_test() {
-    let code = format!("{} || breaks(FURTHER)", rules_with("return true;"));
+    let code = format!("{} || breaks(FURTHER)", rule_bugs("return true;"));
     let code = format!("const FURTHER: &str = \"further\";\n{code}");
     let header = "Caught: vote:1 in votes_idle_X\nCaught: further in votes_X raft:votes_idle_X\n";
     let sandbox = sandbox(&[("rules/vote", "as labelled", header, &code)]);
@@ -182,8 +182,8 @@ fn a_bug_with_a_named_test_must_fail_that_test() {
 }
 
 #[test]
-fn a_false_alarm_with_a_later_seed_catches_no_rule() {
-    let code = rules_with("") + r#" || std::env::var("LAB_SEED").unwrap().ends_with('2')"#;
+fn a_false_alarm_with_a_later_seed_does_not_count_as_caught() {
+    let code = rule_bugs("") + r#" || std::env::var("LAB_SEED").unwrap().ends_with('2')"#;
     let sandbox = sandbox(&[("rules/vote", "as labelled", "", &code)]);
     let stdout = sandbox.run(1, "rules").stdout;
     let rows = "| vote:1 | breaks | false alarm: votes_X fails without the bug too, seed 2 |\n\
@@ -192,8 +192,8 @@ fn a_false_alarm_with_a_later_seed_catches_no_rule() {
 }
 
 #[test]
-fn a_timeout_catches_no_rule() {
-    let sandbox = sandbox(&[("rules/vote", "as labelled", "", &rules_with(HANGS))]);
+fn a_timeout_does_not_count_as_catching_a_rule_bug() {
+    let sandbox = sandbox(&[("rules/vote", "as labelled", "", &rule_bugs(HANGS))]);
     let stdout = sandbox.run(1, "rules --seeds 1 --timeout 2").stdout;
     let row = "| vote:1 | breaks | not caught: no verdict from votes_X, seed 1 |\n";
     assert!(stdout.contains(row), "{stdout}");
@@ -208,7 +208,7 @@ fn a_timeout_catches_no_bug() {
 
 #[test]
 fn the_rules_that_need_views_are_listed() {
-    let sandbox = sandbox(&[("rules/vote", "as labelled", "", &rules_with(SEEN_BY_VIEW))]);
+    let sandbox = sandbox(&[("rules/vote", "as labelled", "", &rule_bugs(INVARIANT_VIOLATION))]);
     let stdout = sandbox.run(0, "rules --without-views").stdout;
     let lines = "| vote:1 | breaks | votes_X, seed 1; without views: not caught |\n\
                  | vote:2 | breaks | votes_X, seed 1 |\n\
@@ -218,7 +218,7 @@ fn the_rules_that_need_views_are_listed() {
 
 #[test]
 fn the_bugs_that_need_views_are_listed() {
-    let code = format!("{SEEN_BY_VIEW} servers / 2");
+    let code = format!("{INVARIANT_VIOLATION} servers / 2");
     let sandbox = Sandbox::new(&[TWO_LEADERS, ("seen", "safety", "servers / 2", &code)]);
     let stdout = sandbox.run(0, "--seeds 1 --without-views").stdout;
     let line = "2 caught, 1 of them also without views; only with views: raft/seen\n";

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use tempfile::TempDir;
 
-use crate::{dslogs, rejected, run_on, shown, text};
+use crate::{dslogs, error_of, run_on, stdout_of, text};
 
 /// A run in which a leader crashes and its entry is lost.
 const LOG: &str = "\
@@ -68,8 +68,8 @@ a::lost_2B, seed 0x2a (virtual clock): failed at 1.0000 s in thread 'main' #0
 const FAILURE: &str = "  1.0000s TEST the test fails: one(7) \\x1b[2J\n";
 
 /// Returns the page for a bundle, without its first line, which names the bundle.
-fn shown_bundle(args: &[&str]) -> String {
-    let page = shown(args, "");
+fn bundle_output(args: &[&str]) -> String {
+    let page = stdout_of(args, "");
     let (first, rest) = page.split_once('\n').expect("the page has lines");
     assert!(first.contains("/lost_2B-0x2a, ") && first.ends_with(" old"), "{first}");
     rest.to_owned()
@@ -82,10 +82,10 @@ fn path(path: &Path) -> &str {
 #[test]
 fn a_bundle_is_shown_as_header_and_log() {
     let out = bundle(false);
-    let log = shown(&["-j", "CMIT"], LOG);
+    let log = stdout_of(&["-j", "CMIT"], LOG);
     for folder in [out.path(), &out.path().join("latest"), &out.path().join("lost_2B-0x2a")] {
         let expected = format!("{HEADER}{log}{FAILURE}");
-        assert_eq!(shown_bundle(&[path(folder), "-j", "CMIT"]), expected);
+        assert_eq!(bundle_output(&[path(folder), "-j", "CMIT"]), expected);
     }
 }
 
@@ -124,8 +124,8 @@ entry #7 on 3 servers; time in s, gap in ms
 S0 and S2 had #7 and never applied it.
 From start to commit: 1.5 ms; to the last apply by S1: 1.7 ms.
 ";
-    assert_eq!(shown(&["--command", "7"], LOG), expected);
-    let rows = shown(&["--command", "7", "-j", "LOG2,CMIT", "--from", "0.9135"], LOG);
+    assert_eq!(stdout_of(&["--command", "7"], LOG), expected);
+    let rows = stdout_of(&["--command", "7", "-j", "LOG2,CMIT", "--from", "0.9135"], LOG);
     assert!(!rows.contains("saves") && !rows.contains("starts in") && rows.contains("commits"));
     assert!(
         rows.contains("S0 and S2 had #7 and never applied it."),
@@ -157,7 +157,7 @@ S1 had #7 and never applied it.
 From start to commit: 1.5 ms; to the last apply by S0: 1.5 ms.
 "
     );
-    assert_eq!(shown_bundle(&[path(out.path()), "--command", "7"]), expected);
+    assert_eq!(bundle_output(&[path(out.path()), "--command", "7"]), expected);
 }
 
 /// A student's Raft records no steps, so the trace has only those that the tests record.
@@ -168,7 +168,7 @@ fn the_log_completes_the_trace() {
     std::fs::write(out.path().join("latest/trace.jsonl"), trace).expect("the write succeeds");
     let log = LOG.to_owned() + "009139 INFO S2 drops #6..#7, why?\n009141 TIMR S2 waits for #7\n";
     std::fs::write(out.path().join("latest/log.txt"), log).expect("the write succeeds");
-    let page = shown_bundle(&[path(out.path()), "--command", "7", "--from", "0.9138"]);
+    let page = bundle_output(&[path(out.path()), "--command", "7", "--from", "0.9138"]);
     let expected = "\
 entry #7 on 4 servers; time in s, gap in ms
 
@@ -195,7 +195,7 @@ fn an_entry_in_several_groups_is_followed_in_one() {
     let error = text(crate::run_on(&args, "").stderr);
     let choices = "choose one with --group: a (S0 to S1), b (S2 to S3)\n";
     assert!(error.ends_with(&format!("several groups have an entry #7; {choices}")), "{error}");
-    let page = shown_bundle(&[&args[..], &["--group", "b"]].concat());
+    let page = bundle_output(&[&args[..], &["--group", "b"]].concat());
     let expected = "\
 seed 0x2a (virtual clock)
 entry #7 of b on 2 servers; time in s, gap in ms
@@ -218,7 +218,7 @@ fn an_entry_without_events_is_an_error() {
         let output = crate::run_on(&["--command", "70"], log);
         assert_eq!((output.status.code(), text(output.stderr).as_str()), (Some(2), error));
     }
-    assert!(rejected(&["--command", "7", "-f"]).contains("--follow"));
+    assert!(error_of(&["--command", "7", "-f"]).contains("--follow"));
 }
 
 #[test]

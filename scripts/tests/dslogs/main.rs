@@ -1,12 +1,12 @@
 //! Tests `dslogs` as a process with arguments, pipes and files.
 
 mod bundle;
+mod corrupt_input;
 #[path = "../../../kit/porcupine/tests/support/damage.rs"]
 mod damage;
-mod damaged;
+mod encodings;
 mod events;
 mod releases;
-mod saved;
 mod terminal;
 
 use std::fs::File;
@@ -51,7 +51,7 @@ fn run_on(args: &[&str], input: impl AsRef<[u8]>) -> Output {
 }
 
 /// Returns what the program prints for a valid input.
-fn shown(args: &[&str], input: impl AsRef<[u8]>) -> String {
+fn stdout_of(args: &[&str], input: impl AsRef<[u8]>) -> String {
     let output = run_on(args, input);
     assert_eq!(text(output.stderr), "");
     assert_eq!(output.status.code(), Some(0));
@@ -59,7 +59,7 @@ fn shown(args: &[&str], input: impl AsRef<[u8]>) -> String {
 }
 
 /// Returns the error for wrong arguments.
-fn rejected(args: &[&str]) -> String {
+fn error_of(args: &[&str]) -> String {
     let output = run_on(args, LOG);
     assert_eq!(output.status.code(), Some(2), "{args:?}");
     assert_eq!(text(output.stdout), "", "{args:?}");
@@ -93,12 +93,12 @@ Test (2A): initial election ...
 ",
         separator = separator()
     );
-    assert_eq!(shown(&[], LOG), expected);
-    assert_eq!(shown(&["--no-color", "-"], LOG), expected);
+    assert_eq!(stdout_of(&[], LOG), expected);
+    assert_eq!(stdout_of(&["--no-color", "-"], LOG), expected);
 
     let mut file = tempfile::NamedTempFile::new().expect("the system can create a file");
     file.write_all(LOG.as_bytes()).expect("the write succeeds");
-    assert_eq!(shown(&[file.path().to_str().expect("the text is UTF-8")], ""), expected);
+    assert_eq!(stdout_of(&[file.path().to_str().expect("the text is UTF-8")], ""), expected);
 }
 
 #[test]
@@ -117,8 +117,8 @@ VOTE                   S1 stands for
 \x20 1.2355s TEST S2 connect
 LEAD                                     S2 learns of it
 ";
-    assert_eq!(shown(&["-c", "3"], log), expected);
-    assert_eq!(shown(&["--columns=3"], log), expected);
+    assert_eq!(stdout_of(&["-c", "3"], log), expected);
+    assert_eq!(stdout_of(&["--columns=3"], log), expected);
     let expected = "\
 \x20 1.2340s VOTE S0 refuses its
                vote to S2 of
@@ -129,13 +129,13 @@ LEAD                                     S2 learns of it
 \x20 1.2360s LEAD                               S2 learns of
                                              it
 ";
-    assert_eq!(shown(&["-c", "3", "--time"], log), expected);
+    assert_eq!(stdout_of(&["-c", "3", "--time"], log), expected);
 }
 
 #[test]
 fn servers_without_a_column_get_one() {
     let log: String = (0..13).map(|peer| format!("000001 INFO S{peer} x\n")).collect();
-    let page = shown(&["-c", "3"], &log);
+    let page = stdout_of(&["-c", "3"], &log);
     let indents: Vec<usize> = page.lines().filter_map(|line| line.find('S')).collect();
     assert_eq!(indents[..3], [5, 23, 41]);
     // With thirteen columns the page is wider than the terminal.
@@ -145,10 +145,10 @@ fn servers_without_a_column_get_one() {
 #[test]
 fn ignore_takes_precedence_over_just() {
     let peers = |page: String| page.matches("starts").count();
-    assert_eq!(peers(shown(&["-j", "PERS,VOTE"], LOG)), 3);
-    assert_eq!(peers(shown(&["-i", "PERS,VOTE"], LOG)), 0);
-    assert_eq!(peers(shown(&["--ignore", "PERS", "--just", "PERS,LEAD"], LOG)), 0);
-    let page = shown(&["--just", "PERS,LEAD", "--ignore", "PERS"], LOG);
+    assert_eq!(peers(stdout_of(&["-j", "PERS,VOTE"], LOG)), 3);
+    assert_eq!(peers(stdout_of(&["-i", "PERS,VOTE"], LOG)), 0);
+    assert_eq!(peers(stdout_of(&["--ignore", "PERS", "--just", "PERS,LEAD"], LOG)), 0);
+    let page = stdout_of(&["--just", "PERS,LEAD", "--ignore", "PERS"], LOG);
     let kept = ["seed 0x2a", "Test (2A)", "S1 leads T1", "... Passed"];
     assert!(kept.iter().all(|part| page.contains(part)), "{page}");
     assert_eq!(page.lines().count(), kept.len() + 2);
@@ -157,7 +157,7 @@ fn ignore_takes_precedence_over_just() {
 #[test]
 fn times_are_given_in_seconds_or_digits() {
     let times = |args: &[&str]| {
-        let page = shown(args, LOG);
+        let page = stdout_of(args, LOG);
         let time = |line: &str| Some(line.split_once("s ")?.0.trim().to_owned());
         page.lines().filter(|line| line.starts_with("  ")).filter_map(time).collect::<Vec<_>>()
     };
@@ -185,28 +185,28 @@ fn other_lines_are_printed_unchanged() {
 #[test]
 fn control_characters_in_messages_are_escaped() {
     let log = b"000001 INFO S0 [red]\x1b[2J \xff\tend\n";
-    assert_eq!(shown(&[], log), "  0.0001s INFO S0 [red]\\x1b[2J \\xff\tend\n");
-    assert_eq!(shown(&["-c", "2"], log), "INFO S0 [red]\\x1b[2J \\xff end\n");
+    assert_eq!(stdout_of(&[], log), "  0.0001s INFO S0 [red]\\x1b[2J \\xff\tend\n");
+    assert_eq!(stdout_of(&["-c", "2"], log), "INFO S0 [red]\\x1b[2J \\xff end\n");
 }
 
 #[test]
 fn a_log_may_have_topics_of_its_own() {
     let log = "000100 VOTE S0 asks\n000200 ELEC S1 gives up\n";
-    assert_eq!(shown(&["-c", "2", "-j", "ELEC"], log), format!("{:32}S1 gives up\n", "ELEC"));
-    assert_eq!(shown(&["-i", "elec"], log), "  0.0100s VOTE S0 asks\n");
+    assert_eq!(stdout_of(&["-c", "2", "-j", "ELEC"], log), format!("{:32}S1 gives up\n", "ELEC"));
+    assert_eq!(stdout_of(&["-i", "elec"], log), "  0.0100s VOTE S0 asks\n");
     let long = "000100 HEARTBEAT S0 a\n000200 AE S0 b\n";
-    assert_eq!(shown(&["-c", "2"], long), "HEARTBEAT S0 a\nAE        S0 b\n");
+    assert_eq!(stdout_of(&["-c", "2"], long), "HEARTBEAT S0 a\nAE        S0 b\n");
     let mistyped = run_on(&["-j", "ELEC,VOET,SNAP"], log);
     assert_eq!(text(mistyped.stderr), "dslogs: warning: no line has the topic VOET\n");
 }
 
 #[test]
 fn wrong_arguments_are_rejected() {
-    assert!(rejected(&["-j", "VOTE,12"]).contains("a topic is one word"));
+    assert!(error_of(&["-j", "VOTE,12"]).contains("a topic is one word"));
     for args in [["-c", "0"], ["-c", "many"], ["--from", "soon"], ["one", "two"]] {
-        rejected(&args);
+        error_of(&args);
     }
-    assert!(rejected(&["--from", "2", "--to", "1"]).contains("--to"));
+    assert!(error_of(&["--from", "2", "--to", "1"]).contains("--to"));
 }
 
 #[test]
@@ -216,7 +216,7 @@ fn the_error_names_a_log_that_cannot_be_read() {
     for path in [missing.as_path(), folder.path()] {
         for args in [&[][..], &["--follow"]] {
             let path = path.to_str().expect("the text is UTF-8");
-            let message = rejected(&[&[path], args].concat());
+            let message = error_of(&[&[path], args].concat());
             assert!(message.starts_with(&format!("dslogs: {path}: cannot be read: ")), "{message}");
             assert_eq!(message.lines().count(), 1, "{message}");
         }
@@ -245,16 +245,16 @@ fn a_full_output_is_reported() {
 }
 
 /// A running program, whose output is read line by line. Dropping it kills the program.
-struct Live {
+struct RunningChild {
     child: Child,
     lines: BufReader<ChildStdout>,
 }
 
-impl Live {
-    fn start(args: &[&str]) -> Live {
+impl RunningChild {
+    fn start(args: &[&str]) -> RunningChild {
         let mut child = dslogs(args).spawn().expect("the process starts");
         let lines = BufReader::new(child.stdout.take().expect("the stream is a pipe"));
-        Live { child, lines }
+        RunningChild { child, lines }
     }
 
     fn line(&mut self) -> String {
@@ -264,7 +264,7 @@ impl Live {
     }
 }
 
-impl Drop for Live {
+impl Drop for RunningChild {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
@@ -273,7 +273,7 @@ impl Drop for Live {
 
 #[test]
 fn lines_of_a_pipe_are_shown_immediately() {
-    let mut live = Live::start(&["-c", "3"]);
+    let mut live = RunningChild::start(&["-c", "3"]);
     let mut stdin = live.child.stdin.take().expect("the stream is a pipe");
     for peer in 0..3 {
         stdin
@@ -292,7 +292,8 @@ fn follow_shows_lines_that_are_added_to_a_file() {
     let file = tempfile::NamedTempFile::new().expect("the system can create a file");
     let mut writer = file.as_file();
     writer.write_all(b"000001 VOTE S0 votes\n000002 VO").expect("the write succeeds");
-    let mut live = Live::start(&[file.path().to_str().expect("the text is UTF-8"), "--follow"]);
+    let mut live =
+        RunningChild::start(&[file.path().to_str().expect("the text is UTF-8"), "--follow"]);
     assert_eq!(live.line(), "  0.0001s VOTE S0 votes\n");
     writer.write_all(b"TE S1 votes\n").expect("the write succeeds");
     assert_eq!(live.line(), "  0.0002s VOTE S1 votes\n");

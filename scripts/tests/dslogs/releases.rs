@@ -6,7 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 
-use crate::shown;
+use crate::stdout_of;
 
 /// Each bundle, and the number of its events that are not about timers, living threads or the
 /// wiring of the network.
@@ -43,7 +43,7 @@ fn parse(text: &str) -> Value {
 
 /// Returns what dslogs prints for a bundle.
 fn open(bundle: &str, options: &[&str]) -> String {
-    shown(&[&[folder(bundle).to_str().expect("the path is UTF-8")], options].concat(), "")
+    stdout_of(&[&[folder(bundle).to_str().expect("the path is UTF-8")], options].concat(), "")
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn the_timeline_has_all_files() {
 }
 
 #[test]
-fn a_finding_is_read_whole() {
+fn a_finding_round_trips() {
     let releases = ["edfd5597", "1367befd", "a4c7f734"].into_iter();
     let bundles = releases.flat_map(|it| [format!("{it}/raft"), format!("{it}/story")]);
     for bundle in bundles.chain(["0a1c48d3/twin", "1fee1aa3/static"].map(String::from)) {
@@ -95,7 +95,7 @@ fn a_finding_is_read_whole() {
 }
 
 #[test]
-fn a_story_and_a_stretch_are_read_whole() {
+fn a_trace_summary_round_trips() {
     for (bundle, has_stretch) in [
         ("1367befd/raft", true),
         ("1367befd/story", false),

@@ -3,38 +3,38 @@
 use crate::compare::assert_has_fields;
 use crate::support::{ChildOutput, Sandbox};
 
-fn rare_lab() -> Sandbox {
+fn explain_sandbox() -> Sandbox {
     let sandbox = Sandbox::new();
     std::fs::create_dir(sandbox.path("tests")).unwrap();
-    std::fs::write(sandbox.path("tests/rare.rs"), include_str!("lab/rare.rs")).unwrap();
+    std::fs::write(sandbox.path("tests/rare.rs"), include_str!("lab/shrinking.rs")).unwrap();
     std::fs::write(sandbox.path("Cargo.toml"), "package.name = 'rare'\n[workspace]\n").unwrap();
     sandbox
 }
 
 fn run(sandbox: &Sandbox, arguments: &str) -> ChildOutput {
-    let mut command = sandbox.plain(&format!("explain {arguments}"));
+    let mut command = sandbox.bare_command(&format!("explain {arguments}"));
     ChildOutput::new(command.env_remove("CARGO_TARGET_DIR").output().unwrap())
 }
 
 #[test]
-fn the_end_of_the_time_stops_every_run() {
-    let sandbox = rare_lab();
+fn the_deadline_stops_every_run() {
+    let sandbox = explain_sandbox();
     for (seed, what) in [(2, "the test"), (1, "the report of seed 0x1 (500 RPCs")] {
         let stopped = run(&sandbox, &format!("endless --seconds 2 --seed {seed}"));
         let error = format!("error: time ran out before {what}");
         assert!(stopped.stderr.contains(&error), "{stopped:?}");
     }
     run(&sandbox, "busy --seconds 2 --seed 1").assert(0, &["S1 crashes"]);
-    let only_told = run(&sandbox, "one_bundle --seconds 3 --seed 1 --output kept");
-    only_told.assert(0, &["S1 crashes", "time ran out before the log and the trace"]);
+    let summary_only = run(&sandbox, "one_bundle --seconds 3 --seed 1 --output kept");
+    summary_only.assert(0, &["S1 crashes", "time ran out before the log and the trace"]);
     assert!(sandbox.path("kept/one_bundle-0x1/story.json").exists());
     assert_eq!(sandbox.read("kept/latest"), "one_bundle");
     assert_eq!(std::fs::read_dir(sandbox.path("kept")).unwrap().count(), 2, "no draft is left");
 }
 
 #[test]
-fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
-    let sandbox = rare_lab();
+fn the_search_survives_broken_trials_and_rejects_nondeterminism() {
+    let sandbox = explain_sandbox();
     let explain = |arguments: &str| run(&sandbox, &format!("--seed 1 --seconds 5 {arguments}"));
     let refused = explain("differs");
     assert!(refused.stderr.contains("error: seed 0x1 gives a different run"), "{refused:?}");
@@ -63,7 +63,7 @@ fn the_search_survives_bad_tries_and_refuses_runs_that_differ() {
 
 #[test]
 fn the_search_does_not_switch_to_a_different_bug() {
-    let sandbox = rare_lab();
+    let sandbox = explain_sandbox();
     for test in ["stalls", "two_rules"] {
         run(&sandbox, &format!("{test} --seed 1 --seconds 3")).assert(0, &["shortest: 500 RPCs"]);
     }
@@ -87,8 +87,8 @@ fn the_name_of_a_test_in_two_packages_is_refused() {
 
 #[test]
 fn a_replay_that_times_out_leaves_the_first_report_and_no_draft() {
-    let sandbox = rare_lab();
-    let mut command = sandbox.plain("slow_replay -n 1 --timeout 3 -o kept");
+    let sandbox = explain_sandbox();
+    let mut command = sandbox.bare_command("slow_replay -n 1 --timeout 3 -o kept");
     let output = ChildOutput::new(command.env_remove("CARGO_TARGET_DIR").output().unwrap());
     output.assert(1, &["this is the first run's log"]);
     let kept = Vec::from_iter(std::fs::read_dir(sandbox.path("kept")).unwrap().flatten());

@@ -19,7 +19,7 @@ fn undecided_checks_are_named_after_a_batch_and_after_a_merge() {
     let sandbox = Sandbox::new();
     let batch = sandbox.run("-n 3 gives_up_2026 passes_2A --json 1.json --junit 1.xml");
     sandbox.run("-n 3 gives_up_2026 passes_2A --json 2.json");
-    let merged = sandbox.plain("merge 1.json 2.json --junit 2.xml").output().unwrap();
+    let merged = sandbox.bare_command("merge 1.json 2.json --junit 2.xml").output().unwrap();
     for (output, file, count) in [(batch, "1.xml", "3"), (ChildOutput::new(merged), "2.xml", "6")] {
         let note = format!("{count} checks could not be decided");
         output.assert(0, &["Time", "Undecided", &note]);
@@ -65,7 +65,7 @@ fn a_folder_in_use_is_rejected_before_the_build() {
     first.kill().unwrap();
     first.wait().unwrap();
     sandbox.run("-n 1 passes_2A").assert(0, &["1 run, 0 failed"]);
-    assert_eq!(sandbox.kept(), [] as [&str; 0]);
+    assert_eq!(sandbox.output_files(), [] as [&str; 0]);
 }
 
 #[test]
@@ -88,10 +88,10 @@ fn shards_are_merged() {
     let utf16 = Vec::from_iter(sandbox.read("2.json").encode_utf16().flat_map(u16::to_le_bytes));
     std::fs::write(sandbox.path("2.json"), utf16).unwrap();
     let files = "merge 1.json 2.json 3.json --json all.json";
-    let output = ChildOutput::new(sandbox.plain(files).output().unwrap());
+    let output = ChildOutput::new(sandbox.bare_command(files).output().unwrap());
     output.assert(1, &["40 runs, 4 failed", "4x server 7 is lost"]);
     assert_eq!(failed_seeds(&sandbox.json("all.json")), [7, 17, 27, 37]);
-    let output = ChildOutput::new(sandbox.plain("merge missing.json").output().unwrap());
+    let output = ChildOutput::new(sandbox.bare_command("merge missing.json").output().unwrap());
     output.assert(2, &[]);
     assert!(output.stderr.contains("missing.json: No such file"), "{output:#?}");
 }
@@ -111,7 +111,7 @@ fn merge_counts_no_run_twice() {
     }
     std::fs::write(sandbox.path("old"), include_str!("../releases/ec1a568/results.json")).unwrap();
     let merge =
-        |files| ChildOutput::new(sandbox.plain(&format!("merge {files}")).output().unwrap());
+        |files| ChildOutput::new(sandbox.bare_command(&format!("merge {files}")).output().unwrap());
     for (files, summary) in [
         ("a a", "10 runs, 1 failed"),
         ("a again", "10 runs, 1 failed"),

@@ -58,19 +58,20 @@ fn wrong_options_are_rejected() {
         "--shard 3/2 2A",
         "--shard 1/2 2A",
     ] {
-        let output = ChildOutput::new(sandbox.plain(arguments).output().unwrap());
+        let output = ChildOutput::new(sandbox.bare_command(arguments).output().unwrap());
         output.assert(2, &[]);
         assert!(!output.stderr.is_empty(), "{arguments}");
     }
-    let output = ChildOutput::new(sandbox.plain("--help").output().unwrap());
+    let output = ChildOutput::new(sandbox.bare_command("--help").output().unwrap());
     output.assert(0, &["--until-fail", "--seed-start", "Number of processes that run"]);
 }
 
 #[test]
 fn a_workspace_that_does_not_build_is_an_error() {
     let sandbox = Sandbox::new();
-    let output =
-        ChildOutput::new(sandbox.plain("--manifest-path nowhere/Cargo.toml 2A").output().unwrap());
+    let output = ChildOutput::new(
+        sandbox.bare_command("--manifest-path nowhere/Cargo.toml 2A").output().unwrap(),
+    );
     output.assert(2, &[]);
     assert!(output.stderr.contains("failed: exit status"), "{output:#?}");
 }
@@ -95,7 +96,8 @@ fn the_tests_of_any_package_are_found() {
         std::fs::write(sandbox.path(name), text).unwrap();
     }
     let run = |name| {
-        let mut command = sandbox.plain(&format!("--manifest-path Cargo.toml -d 45s {name}"));
+        let mut command =
+            sandbox.bare_command(&format!("--manifest-path Cargo.toml -d 45s {name}"));
         ChildOutput::new(command.env_remove("CARGO_TARGET_DIR").output().unwrap())
     };
     for (name, runs) in

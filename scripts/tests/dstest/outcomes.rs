@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::support::{ChildOutput, Sandbox, bad_lab_target, failed_seeds, is_running, wait_until};
+use crate::support::{ChildOutput, Sandbox, failed_seeds, fake_lab_target, is_running, wait_until};
 
 #[test]
 fn a_batch_continues_after_a_failure() {
@@ -23,7 +23,7 @@ fn failures_are_grouped_and_replayed() {
     output.assert(1, &["2x server 7 is lost (at raft.rs:1:2)", "first seed 0x7 of fails_2B: "]);
     let line = output.stdout.lines().find_map(|line| line.strip_prefix("    seed 0x11: ")).unwrap();
     let mut shell = Command::new("sh");
-    shell.args(["-c", line]).env("CARGO_TARGET_DIR", bad_lab_target());
+    shell.args(["-c", line]).env("CARGO_TARGET_DIR", fake_lab_target());
     let again = shell.output().unwrap();
     let text = String::from_utf8_lossy(&again.stderr);
     assert!(!again.status.success() && text.contains("server 17 is lost"), "{line}\n{text}");
@@ -35,7 +35,7 @@ fn the_log_has_the_debug_lines_of_the_failed_run() {
     let output = sandbox.run("-n 5 --seed-start 5 -p 1 fails_2B");
     output.assert(1, &["out/fails_2B_3.log", "bundle: out/fails_2B-0x7\n"]);
     output.assert(1, &["bundle of seed 0x7: out/fails_2B-0x7\n"]);
-    assert_eq!(sandbox.kept(), ["fails_2B-0x7", "fails_2B_3.log"]);
+    assert_eq!(sandbox.output_files(), ["fails_2B-0x7", "fails_2B_3.log"]);
     let log = sandbox.read("out/fails_2B_3.log");
     assert!(log.contains("seed 0x7 (virtual clock)\n000001 INFO S0 seed 7\n"), "{log}");
     assert!(log.contains("server 7 is lost") && !log.contains("seed 6"), "{log}");
@@ -81,11 +81,11 @@ fn a_hanging_test_is_killed_with_its_helpers() {
     assert_eq!(output.row("hangs_2C")[1..3], ["1", "6"], "{output:#?}");
     let [log] = sandbox.logs().try_into().unwrap();
     let log = sandbox.read(&format!("out/{log}"));
-    wait_until("the end of the helper", || !is_running(helper(&log)));
+    wait_until("the end of the helper", || !is_running(helper_pid(&log)));
 }
 
 /// Returns the process id of the helper, which the log of a hanging test contains.
-fn helper(log: &str) -> u32 {
+fn helper_pid(log: &str) -> u32 {
     let line = log.lines().find_map(|line| line.strip_prefix("helper ")).unwrap();
     line.split(' ').next().unwrap().parse().unwrap()
 }
@@ -99,7 +99,7 @@ fn a_hang_in_real_time_keeps_its_output() {
     let [log] = sandbox.logs().try_into().unwrap();
     let log = sandbox.read(&format!("out/{log}"));
     assert!(log.contains("seed 0x3 (real clock)\n000001 INFO S0 seed 3\nhelper "), "{log}");
-    wait_until("the end of the helper", || !is_running(helper(&log)));
+    wait_until("the end of the helper", || !is_running(helper_pid(&log)));
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn a_run_with_the_real_clock_is_not_repeated() {
     let output = sandbox.run("-n 1 insists_on_real_time");
     output.assert(1, &["1 test ran with the real clock"]);
     assert!(!output.stdout.contains("virtual time"), "{output:#?}");
-    assert_eq!(sandbox.kept(), ["insists_on_real_time_1.log"]);
+    assert_eq!(sandbox.output_files(), ["insists_on_real_time_1.log"]);
 }
 
 #[test]
@@ -204,12 +204,12 @@ fn the_variable_for_processes_means_the_same_as_the_option() {
 }
 
 #[test]
-fn the_commands_repeat_the_failed_run_of_a_sweep() {
+fn replay_commands_include_the_injected_faults() {
     let line = r#"{"test":"passes_2A","seed":"0x1","verdict":"failed","virtual_s":1,"cpu_s":1,"rpcs":1,"panic":"lost","hash":"0x7","edits":"crash:17"}"#;
     let sandbox = Sandbox::new();
     let mut command = sandbox.dstest("-n 1 --seed-start 1 --all-features passes_2A --json a.json");
     command.env("STORED_LINE", format!("{line}\n")).env("LAB_SWEEP", "500").env("LAB_VIEWS", "0");
-    for mut command in [command, sandbox.plain("merge a.json")] {
+    for mut command in [command, sandbox.bare_command("merge a.json")] {
         ChildOutput::new(command.output().unwrap()).assert(1, &[
             "LAB_SEED=0x1 LAB_SWEEP=500 LAB_VIEWS=0 LAB_EDITS=crash:17 cargo test --all-features ",
             "LAB_SWEEP=500 LAB_VIEWS=0 cargo lab explain raft:passes_2A --seed 0x1 --all-features",

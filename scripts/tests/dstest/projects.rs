@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-use crate::support::{ChildOutput, Sandbox, write_changed};
+use crate::support::{ChildOutput, Sandbox, write_if_changed};
 
 const MANIFEST: &str = r#"
 [package]
@@ -85,7 +85,7 @@ fn project() -> &'static Path {
     static WRITTEN: OnceLock<PathBuf> = OnceLock::new();
     WRITTEN.get_or_init(|| {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("project");
-        write_changed(&folder, &FILES);
+        write_if_changed(&folder, &FILES);
         folder
     })
 }
@@ -97,7 +97,7 @@ fn run(command: &mut Command) -> ChildOutput {
 
 fn dstest(arguments: &str) -> ChildOutput {
     let sandbox = Sandbox::new();
-    run(sandbox.plain(arguments).arg("-o").arg(sandbox.path("out")))
+    run(sandbox.bare_command(arguments).arg("-o").arg(sandbox.path("out")))
 }
 
 #[test]

@@ -16,7 +16,7 @@ fn results_are_merged_without_loss() {
     ] {
         let sandbox = Sandbox::new();
         std::fs::write(sandbox.path("old.json"), stored).unwrap();
-        let output = sandbox.plain("merge old.json --json new.json").output().unwrap();
+        let output = sandbox.bare_command("merge old.json --json new.json").output().unwrap();
         ChildOutput::new(output).assert(1, &[sum]);
         assert_kept(&serde_json::from_str(stored).unwrap(), &sandbox.json("new.json"), "results");
     }

@@ -4,30 +4,33 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::support::{ChildOutput, Sandbox, bad_lab, bad_lab_target};
+use crate::support::{ChildOutput, Sandbox, fake_lab, fake_lab_target};
 
 fn run(command: &mut Command) -> ChildOutput {
     ChildOutput::new(command.output().unwrap())
 }
 
 /// Returns the root of the package whose tests fail on purpose.
-fn top() -> PathBuf {
-    bad_lab().parent().unwrap().canonicalize().unwrap()
+fn lab_root() -> PathBuf {
+    fake_lab().parent().unwrap().canonicalize().unwrap()
 }
 
 /// The arguments of a run that fails.
-fn failing(sandbox: &Sandbox) -> String {
+fn failing_args(sandbox: &Sandbox) -> String {
     format!("--dev -n 1 --seed-start 7 fails_2B -o {}", sandbox.path("out").display())
 }
 
 #[test]
 fn dstest_tests_the_workspace_around_the_current_folder() {
     let sandbox = Sandbox::new();
-    let mut dstest = sandbox.plain(&failing(&sandbox));
+    let mut dstest = sandbox.bare_command(&failing_args(&sandbox));
     let output =
-        run(dstest.current_dir(top().join("src")).env("CARGO_TARGET_DIR", bad_lab_target()));
+        run(dstest.current_dir(lab_root().join("src")).env("CARGO_TARGET_DIR", fake_lab_target()));
     output.assert(1, &["1 run, 1 failed", "LAB_SEED=0x7 cargo test -p raft fails_2B"]);
-    assert!(output.stderr.starts_with(&format!("workspace: {}\n", top().display())), "{output:#?}");
+    assert!(
+        output.stderr.starts_with(&format!("workspace: {}\n", lab_root().display())),
+        "{output:#?}"
+    );
 }
 
 #[test]
@@ -55,7 +58,7 @@ fn every_program_names_the_workspace_around_the_current_folder() {
 
 #[test]
 fn dstest_needs_a_workspace() {
-    let output = run(&mut Sandbox::new().plain("2A"));
+    let output = run(&mut Sandbox::new().bare_command("2A"));
     output.assert(2, &[]);
     let error = "error: run this program inside a workspace with labs: could not find `Cargo.toml`";
     assert!(output.stderr.starts_with(error) && output.stderr.lines().count() == 1, "{output:#?}");
@@ -64,10 +67,10 @@ fn dstest_needs_a_workspace() {
 /// Writes a workspace with the kit's launcher and aliases, and with these settings for Cargo. Its
 /// dstest only prints its workspace and its arguments.
 #[cfg(unix)]
-fn with_launcher(top: &Path, settings: &str) {
+fn add_launcher(top: &Path, settings: &str) {
     let kit = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let of_kit = |name| (name, fs::read_to_string(kit.join(name)).unwrap());
-    let (name, aliases) = of_kit(".cargo/config.toml");
+    let kit_file = |name| (name, fs::read_to_string(kit.join(name)).unwrap());
+    let (name, aliases) = kit_file(".cargo/config.toml");
     let manifest =
         "[package]\nname = 'scripts'\nedition = '2024'\n[features]\ndstest = []\n[workspace]";
     let program = r#"fn main() {
@@ -76,8 +79,8 @@ fn with_launcher(top: &Path, settings: &str) {
         std::process::exit(1)
     }"#;
     for (name, text) in [
-        of_kit("scripts/dstest"),
-        of_kit("scripts/launch.sh"),
+        kit_file("scripts/dstest"),
+        kit_file("scripts/launch.sh"),
         (name, aliases + settings),
         ("Cargo.toml", manifest.to_owned()),
         ("src/bin/dstest.rs", program.to_owned()),
@@ -93,7 +96,7 @@ fn launchers_and_aliases_work_wherever_cargo_builds() {
     let sandbox = Sandbox::new();
     let top = sandbox.folder.path().canonicalize().unwrap().join("my labs");
     let host = run(Command::new("rustc").args(["--print", "host-tuple"])).stdout;
-    with_launcher(&top, &format!("[build]\ntarget-dir = 'built'\ntarget = '{}'", host.trim()));
+    add_launcher(&top, &format!("[build]\ntarget-dir = 'built'\ntarget = '{}'", host.trim()));
     let start = |program: &str, first: &Path, from: &Path| {
         let mut command = Command::new(program);
         command.arg(first).args(["--help", "a b"]).current_dir(from);
@@ -119,7 +122,7 @@ fn launchers_and_aliases_work_wherever_cargo_builds() {
 #[cfg(unix)]
 fn a_redirected_launcher_prints_during_the_build() {
     let top = tempfile::tempdir().unwrap();
-    with_launcher(top.path(), "");
+    add_launcher(top.path(), "");
     let waits_for_output = r#"fn main() {
         assert!((0..3000).any(|_| {
             std::thread::sleep(std::time::Duration::from_millis(20));
@@ -136,18 +139,18 @@ fn a_redirected_launcher_prints_during_the_build() {
 fn a_launcher_keeps_its_own_workspace() {
     let sandbox = Sandbox::new();
     let launch = |from: &Path| {
-        let mut dstest = sandbox.plain(&failing(&sandbox));
-        dstest.env("SCRIPTS_WORKSPACE", top()).env("CARGO_TARGET_DIR", bad_lab_target());
+        let mut dstest = sandbox.bare_command(&failing_args(&sandbox));
+        dstest.env("SCRIPTS_WORKSPACE", lab_root()).env("CARGO_TARGET_DIR", fake_lab_target());
         run(dstest.current_dir(from))
     };
 
-    let inside = launch(&top());
+    let inside = launch(&lab_root());
     inside.assert(1, &["cargo test -p raft fails_2B"]);
     assert!(!inside.stderr.contains("workspace: "), "{inside:#?}");
 
     fs::write(sandbox.path("Cargo.toml"), "[workspace]\n").unwrap();
     let outside = launch(sandbox.folder.path());
     outside.assert(1, &["cargo test --manifest-path ", "bad-lab/Cargo.toml"]);
-    let line = format!("workspace: {}\n", top().display());
+    let line = format!("workspace: {}\n", lab_root().display());
     assert!(outside.stderr.starts_with(&line), "{outside:#?}");
 }

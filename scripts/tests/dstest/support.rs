@@ -28,27 +28,27 @@ fn apart_2025() {}
 ";
 
 /// The folder that Cargo provides for files of tests.
-const HERE: &str = env!("CARGO_TARGET_TMPDIR");
+const TARGET_TMPDIR: &str = env!("CARGO_TARGET_TMPDIR");
 
 /// Writes the package, once per process. Returns its `Cargo.toml`.
-pub(crate) fn bad_lab() -> PathBuf {
+pub(crate) fn fake_lab() -> PathBuf {
     static WRITTEN: OnceLock<PathBuf> = OnceLock::new();
     let write = || {
-        let folder = Path::new(HERE).join("bad-lab");
+        let folder = Path::new(TARGET_TMPDIR).join("bad-lab");
         let files = [
             ("Cargo.toml", MANIFEST),
             ("src/lib.rs", "fn never_used() {}\n\n#[test]\nfn small_2A() {}\n"),
             ("tests/raft.rs", TESTS),
             ("tests/apart.rs", MORE_TESTS),
         ];
-        write_changed(&folder, &files);
+        write_if_changed(&folder, &files);
         folder.join("Cargo.toml")
     };
     WRITTEN.get_or_init(write).clone()
 }
 
 /// Writes only files that have changed, so that Cargo does not build a package again each time.
-pub(crate) fn write_changed(folder: &Path, files: &[(&str, &str)]) {
+pub(crate) fn write_if_changed(folder: &Path, files: &[(&str, &str)]) {
     for (name, text) in files {
         let path = folder.join(name);
         if std::fs::read_to_string(&path).ok().as_deref() != Some(text) {
@@ -59,8 +59,8 @@ pub(crate) fn write_changed(folder: &Path, files: &[(&str, &str)]) {
 }
 
 /// Returns the target folder of the package.
-pub(crate) fn bad_lab_target() -> PathBuf {
-    Path::new(HERE).join("bad-lab-target")
+pub(crate) fn fake_lab_target() -> PathBuf {
+    Path::new(TARGET_TMPDIR).join("bad-lab-target")
 }
 
 /// A folder for one test, in which dstest runs.
@@ -90,7 +90,7 @@ impl Sandbox {
     }
 
     /// Returns the command that runs dstest outside of any workspace.
-    pub(crate) fn plain(&self, arguments: &str) -> Command {
+    pub(crate) fn bare_command(&self, arguments: &str) -> Command {
         let mut command = self.command();
         command.args(arguments.split_whitespace());
         command
@@ -100,8 +100,8 @@ impl Sandbox {
     /// are two workers, unless the arguments set something else.
     pub(crate) fn dstest(&self, arguments: &str) -> Command {
         let mut command = self.command();
-        command.args(["-o", "out", "-p", "2", "--dev", "--manifest-path"]).arg(bad_lab());
-        command.args(arguments.split_whitespace()).env("CARGO_TARGET_DIR", bad_lab_target());
+        command.args(["-o", "out", "-p", "2", "--dev", "--manifest-path"]).arg(fake_lab());
+        command.args(arguments.split_whitespace()).env("CARGO_TARGET_DIR", fake_lab_target());
         command
     }
 
@@ -112,13 +112,13 @@ impl Sandbox {
 
     /// Returns the names of the logs that were kept.
     pub(crate) fn logs(&self) -> Vec<String> {
-        let mut names = self.kept();
+        let mut names = self.output_files();
         names.retain(|name| name.ends_with(".log"));
         names
     }
 
     /// Returns the names of all files and folders that were kept.
-    pub(crate) fn kept(&self) -> Vec<String> {
+    pub(crate) fn output_files(&self) -> Vec<String> {
         let Ok(folder) = std::fs::read_dir(self.path("out")) else { return Vec::new() };
         let name = |entry: std::io::Result<std::fs::DirEntry>| {
             entry.unwrap().file_name().into_string().unwrap()

@@ -7,7 +7,7 @@ use record::trace::{self, Calls, End, Event, Stage};
 
 /// Kinds of events that the formats leave out: the wiring of the network, timers, and
 /// details of calls that [`Call`] has.
-const LEFT_OUT: [&str; 10] = [
+const SKIPPED_KINDS: [&str; 10] = [
     "timer",
     "cut",
     "make_end",
@@ -24,24 +24,24 @@ const LEFT_OUT: [&str; 10] = [
 #[derive(Debug, Default)]
 pub(crate) struct Excerpt {
     /// The steps in the order of time.
-    pub(crate) steps: Vec<Moment>,
+    pub(crate) steps: Vec<Step>,
     /// The calls by their numbers.
     pub(crate) calls: BTreeMap<u64, Call>,
 }
 
 /// An event in a server, a client or the test.
 #[derive(Debug)]
-pub(crate) struct Moment {
+pub(crate) struct Step {
     /// The time in nanoseconds.
     pub(crate) t: u64,
     /// Where it happens: `S1` for a server, otherwise the name of a thread.
     pub(crate) host: String,
-    pub(crate) what: What,
+    pub(crate) kind: StepKind,
 }
 
 /// What happens in a step.
 #[derive(Debug)]
-pub(crate) enum What {
+pub(crate) enum StepKind {
     /// The host sends the request of this call.
     Send(u64),
     /// The request of this call arrives.
@@ -58,31 +58,31 @@ pub(crate) enum What {
 #[derive(Debug)]
 pub(crate) struct Call {
     /// The call as the trace records it.
-    pub(crate) facts: trace::Call,
+    pub(crate) recorded: trace::Call,
     /// The host of the caller.
     pub(crate) from: String,
     /// The called server, if there is a route.
     pub(crate) to: Option<String>,
     /// When the request arrived, and when the reply left; without a reply, the last event
     /// of the thread that handles the request.
-    pub(crate) handled: Option<[u64; 2]>,
+    pub(crate) handler_times: Option<[u64; 2]>,
 }
 
 impl Call {
     /// The method, or `call` if the trace does not have it. Viewers need a name.
     pub(crate) fn name(&self) -> &str {
-        if self.facts.method.is_empty() { "call" } else { &self.facts.method }
+        if self.recorded.method.is_empty() { "call" } else { &self.recorded.method }
     }
 
     /// Returns the send time and the end time, or the last known time of an unfinished call.
     pub(crate) fn times(&self) -> [u64; 2] {
-        let handled = self.handled.map(|[_, last]| last);
-        [self.facts.sent, self.facts.ended.or(handled).unwrap_or(self.facts.sent)]
+        let handler_times = self.handler_times.map(|[_, last]| last);
+        [self.recorded.sent, self.recorded.ended.or(handler_times).unwrap_or(self.recorded.sent)]
     }
 
     /// How the call ended.
     pub(crate) fn outcome(&self) -> &'static str {
-        self.facts.end.map_or("unfinished", End::text)
+        self.recorded.end.map_or("unfinished", End::text)
     }
 }
 
@@ -93,7 +93,7 @@ impl Excerpt {
         let mut calls = Calls::default();
         // The calls that threads handle.
         let mut handlers = BTreeMap::new();
-        for event in trace::events(trace, |kind| !LEFT_OUT.contains(&kind)) {
+        for event in trace::events(trace, |kind| !SKIPPED_KINDS.contains(&kind)) {
             let event = event?;
             if !wanted(event.t) {
                 continue;
@@ -104,33 +104,34 @@ impl Excerpt {
             if let Some(Some(call)) = handlers.get(&event.thread)
                 && let Some(call) = run.calls.get_mut(call)
             {
-                call.handled.get_or_insert([event.t; 2])[1] = event.t;
+                call.handler_times.get_or_insert([event.t; 2])[1] = event.t;
             }
-            let what = match calls.add(&event) {
-                Some((place, stage)) => run.update(&calls.all()[place], stage, &event),
+            let kind = match calls.add(&event) {
+                Some((index, stage)) => run.update(&calls.all()[index], stage, &event),
                 // A call that was sent before the wanted part has no sender.
                 None if Calls::knows(&event.kind) => None,
-                None => Some(What::Other(describe(&event))),
+                None => Some(StepKind::Other(describe(&event))),
             };
-            run.steps.extend(what.map(|what| Moment { t: event.t, host: host(&event), what }));
+            run.steps.extend(kind.map(|kind| Step { t: event.t, host: host(&event), kind }));
         }
         Ok(run)
     }
 
     /// Updates a call after one of its events. Returns the step to export, if any.
-    fn update(&mut self, facts: &trace::Call, stage: Stage, event: &Event) -> Option<What> {
-        let number = facts.number;
+    fn update(&mut self, recorded: &trace::Call, stage: Stage, event: &Event) -> Option<StepKind> {
+        let number = recorded.number;
         if stage == Stage::Sent {
-            let to = facts.to.map(|to| format!("S{to}"));
-            let call = Call { facts: facts.clone(), from: host(event), to, handled: None };
+            let to = recorded.to.map(|to| format!("S{to}"));
+            let call =
+                Call { recorded: recorded.clone(), from: host(event), to, handler_times: None };
             self.calls.insert(number, call);
-            return Some(What::Send(number));
+            return Some(StepKind::Send(number));
         }
-        self.calls.get_mut(&number)?.facts.clone_from(facts);
+        self.calls.get_mut(&number)?.recorded.clone_from(recorded);
         match stage {
-            Stage::Delivered => Some(What::Deliver(number)),
-            Stage::Answered => Some(What::Reply(number)),
-            Stage::Ended => Some(What::End(number)),
+            Stage::Delivered => Some(StepKind::Deliver(number)),
+            Stage::Answered => Some(StepKind::Reply(number)),
+            Stage::Ended => Some(StepKind::End(number)),
             _ => None,
         }
     }

@@ -12,27 +12,27 @@ use std::io::{self, Write};
 use record::trace::End;
 use serde_json::{Value, json};
 
-use super::calls::{Call, Excerpt, What};
+use super::calls::{Call, Excerpt, StepKind};
 use crate::dslogs::bundle::Bundle;
 
 /// The id of the root span. The spans of call `n` have the ids `2n + 2` and `2n + 3`, because
 /// no span may have the id 0.
-const ROOT: u64 = 1;
+const ROOT_SPAN_ID: u64 = 1;
 
-const INTERNAL: u32 = 1;
-const SERVER: u32 = 2;
-const CLIENT: u32 = 3;
+const KIND_INTERNAL: u32 = 1;
+const KIND_SERVER: u32 = 2;
+const KIND_CLIENT: u32 = 3;
 
-const ERROR: u32 = 2;
+const STATUS_ERROR: u32 = 2;
 
 /// Writes a run as one request of the protocol.
 pub(super) fn write(bundle: &Bundle, run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
-    let trace = Trace::of(bundle, run);
-    let mut spans = vec![trace.root(bundle, run)];
+    let trace = Trace::new(bundle, run);
+    let mut spans = vec![trace.root_span(bundle, run)];
     for (&number, call) in &run.calls {
         let id = number.wrapping_mul(2).wrapping_add(2);
-        spans.push(trace.caller(id, call));
-        spans.extend(trace.handler(id, call));
+        spans.push(trace.client_span(id, call));
+        spans.extend(trace.server_span(id, call));
     }
     let resource = json!({ "attributes": [attribute("service.name", "labs")] });
     let scope = json!({ "scope": { "name": "dslogs" }, "spans": spans });
@@ -46,59 +46,60 @@ struct Trace {
     /// 32 hexadecimal digits.
     id: String,
     /// When the run began, in nanoseconds since 1970.
-    began: u64,
+    start_nanos: u64,
     /// The times of the first and the last step, in nanoseconds of the run.
     times: [u64; 2],
 }
 
 impl Trace {
-    fn of(bundle: &Bundle, run: &Excerpt) -> Trace {
+    fn new(bundle: &Bundle, run: &Excerpt) -> Trace {
         let times = [run.steps.first(), run.steps.last()].map(|step| step.map_or(0, |step| step.t));
-        let began = bundle.began(times[1]);
+        let start_nanos = bundle.start_nanos(times[1]);
         let half = |salt: u8| {
             let mut hasher = DefaultHasher::new();
-            (salt, began, times, run.steps.len(), bundle.header()).hash(&mut hasher);
+            (salt, start_nanos, times, run.steps.len(), bundle.header()).hash(&mut hasher);
             hasher.finish()
         };
-        Trace { id: format!("{:016x}{:016x}", half(0), half(1)), began, times }
+        Trace { id: format!("{:016x}{:016x}", half(0), half(1)), start_nanos, times }
     }
 
-    fn root(&self, bundle: &Bundle, run: &Excerpt) -> Value {
-        let events = run.steps.iter().filter_map(|step| match &step.what {
-            What::Other(text) => Some(json!({
+    fn root_span(&self, bundle: &Bundle, run: &Excerpt) -> Value {
+        let events = run.steps.iter().filter_map(|step| match &step.kind {
+            StepKind::Other(text) => Some(json!({
                 "timeUnixNano": self.time(step.t),
                 "name": text,
                 "attributes": [attribute("host", &step.host)],
             })),
             _ => None,
         });
-        let mut root = self.span(ROOT, None, INTERNAL, &bundle.title(), self.times);
+        let mut root = self.span(ROOT_SPAN_ID, None, KIND_INTERNAL, &bundle.title(), self.times);
         root["events"] = events.collect();
         if !bundle.has_passed() {
-            root["status"] = json!({ "code": ERROR, "message": bundle.message() });
+            root["status"] = json!({ "code": STATUS_ERROR, "message": bundle.message() });
         }
         root
     }
 
     /// The span of a call at its caller.
-    fn caller(&self, id: u64, call: &Call) -> Value {
-        let mut span = self.span(id, Some(ROOT), CLIENT, call.name(), call.times());
+    fn client_span(&self, id: u64, call: &Call) -> Value {
+        let mut span = self.span(id, Some(ROOT_SPAN_ID), KIND_CLIENT, call.name(), call.times());
         span["attributes"] = json!([
             attribute("host", &call.from),
             attribute("peer", call.to.as_deref().unwrap_or("none")),
-            attribute("request", &call.facts.request),
-            attribute("reply", &call.facts.reply),
+            attribute("request", &call.recorded.request),
+            attribute("reply", &call.recorded.reply),
             attribute("outcome", call.outcome()),
         ]);
-        if call.facts.end != Some(End::Answered) {
-            span["status"] = json!({ "code": ERROR, "message": call.outcome() });
+        if call.recorded.end != Some(End::Answered) {
+            span["status"] = json!({ "code": STATUS_ERROR, "message": call.outcome() });
         }
         span
     }
 
     /// The span of a call at its server, up to the last event that the handler records.
-    fn handler(&self, caller: u64, call: &Call) -> Option<Value> {
-        let mut span = self.span(caller + 1, Some(caller), SERVER, call.name(), call.handled?);
+    fn server_span(&self, caller: u64, call: &Call) -> Option<Value> {
+        let mut span =
+            self.span(caller + 1, Some(caller), KIND_SERVER, call.name(), call.handler_times?);
         span["attributes"] = json!([attribute("host", call.to.as_deref().unwrap_or("none"))]);
         Some(span)
     }
@@ -118,7 +119,7 @@ impl Trace {
 
     /// The protocol has strings for times, because JSON readers may round large numbers.
     fn time(&self, t: u64) -> String {
-        self.began.saturating_add(t).to_string()
+        self.start_nanos.saturating_add(t).to_string()
     }
 }
 

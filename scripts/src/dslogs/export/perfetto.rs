@@ -8,7 +8,7 @@ mod messages;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use super::calls::{Excerpt, What};
+use super::calls::{Excerpt, StepKind};
 use messages::{DebugAnnotation, TracePacket, TrackDescriptor, TrackEvent};
 
 /// The values of `TrackEvent.type`.
@@ -24,22 +24,22 @@ pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
 fn packets(run: &Excerpt) -> Vec<TracePacket> {
     let mut tracks = Tracks::default();
     for step in &run.steps {
-        if let What::Other(text) = &step.what {
-            let track = tracks.of_host(&step.host);
+        if let StepKind::Other(text) = &step.kind {
+            let track = tracks.host_track(&step.host);
             tracks.add(step.t, INSTANT, track, event(text));
         }
     }
     for (&number, call) in &run.calls {
         let handler = TrackEvent { flow_ids: vec![number], ..event(call.name()) };
         let about = [
-            ("request", &*call.facts.request),
-            ("reply", &call.facts.reply),
+            ("request", &*call.recorded.request),
+            ("reply", &call.recorded.reply),
             ("outcome", call.outcome()),
         ];
         let caller =
             TrackEvent { debug_annotations: about.map(annotation).into(), ..handler.clone() };
         tracks.add_slice(&call.from, "calls", call.times(), caller);
-        if let (Some(times), Some(server)) = (call.handled, &call.to) {
+        if let (Some(times), Some(server)) = (call.handler_times, &call.to) {
             tracks.add_slice(server, "handlers", times, handler);
         }
     }
@@ -75,7 +75,7 @@ impl Tracks {
         self.count
     }
 
-    fn of_host(&mut self, host: &str) -> u64 {
+    fn host_track(&mut self, host: &str) -> u64 {
         if let Some(&track) = self.hosts.get(host) {
             return track;
         }
@@ -85,20 +85,20 @@ impl Tracks {
     }
 
     /// Returns a track of the host that has no slice between these times.
-    fn free(&mut self, host: &str, kind: &'static str, [start, end]: [u64; 2]) -> u64 {
+    fn reserve_track(&mut self, host: &str, kind: &'static str, [start, end]: [u64; 2]) -> u64 {
         let tracks = self.slices.entry((host.to_owned(), kind)).or_default();
         if let Some((track, last)) = tracks.iter_mut().find(|(_, last)| *last < start) {
             *last = end;
             return *track;
         }
-        let parent = self.of_host(host);
+        let parent = self.host_track(host);
         let track = self.new_track(kind, Some(parent));
         self.slices.entry((host.to_owned(), kind)).or_default().push((track, end));
         track
     }
 
     fn add_slice(&mut self, host: &str, kind: &'static str, times: [u64; 2], event: TrackEvent) {
-        let track = self.free(host, kind, times);
+        let track = self.reserve_track(host, kind, times);
         self.add(times[0], SLICE_BEGIN, track, event);
         self.add(times[1], SLICE_END, track, TrackEvent::default());
     }

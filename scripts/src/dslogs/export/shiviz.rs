@@ -6,14 +6,14 @@ use std::io::{self, Write};
 
 use serde_json::json;
 
-use super::calls::{Excerpt, What};
+use super::calls::{Excerpt, StepKind};
 
 /// For each host, the number of its events that the owner of the clock knows.
-type Clock = BTreeMap<String, u64>;
+type VectorClock = BTreeMap<String, u64>;
 
 /// Writes the steps of a run.
 pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
-    let mut clocks: BTreeMap<&str, Clock> = BTreeMap::new();
+    let mut clocks: BTreeMap<&str, VectorClock> = BTreeMap::new();
     // The clocks that messages carry: requests and replies by the number of their call.
     let (mut requests, mut replies) = (BTreeMap::new(), BTreeMap::new());
     // ShiViz takes the first two lines of an uploaded file as its expressions. Empty lines
@@ -22,34 +22,34 @@ pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
     for step in &run.steps {
         let clock = clocks.entry(&step.host).or_default();
         let call = |number: &u64| &run.calls[number];
-        let text = match &step.what {
-            What::Send(number) => {
+        let text = match &step.kind {
+            StepKind::Send(number) => {
                 format!(
                     "call {number}: {} {}",
-                    call(number).facts.method,
-                    call(number).facts.request
+                    call(number).recorded.method,
+                    call(number).recorded.request
                 )
             }
-            What::Deliver(number) => {
+            StepKind::Deliver(number) => {
                 merge(clock, requests.remove(number));
-                format!("gets call {number}: {}", call(number).facts.method)
+                format!("gets call {number}: {}", call(number).recorded.method)
             }
-            What::Reply(number) => {
-                format!("replies to call {number}: {}", call(number).facts.reply)
+            StepKind::Reply(number) => {
+                format!("replies to call {number}: {}", call(number).recorded.reply)
             }
-            What::End(number) => {
+            StepKind::End(number) => {
                 let outcome = call(number).outcome();
-                if !call(number).facts.has_failed() {
+                if !call(number).recorded.has_failed() {
                     merge(clock, replies.remove(number));
                 }
                 format!("call {number} ends: {outcome}")
             }
-            What::Other(text) => text.clone(),
+            StepKind::Other(text) => text.clone(),
         };
         *clock.entry(step.host.clone()).or_default() += 1;
-        match step.what {
-            What::Send(number) => drop(requests.insert(number, clock.clone())),
-            What::Deliver(number) | What::Reply(number) => {
+        match step.kind {
+            StepKind::Send(number) => drop(requests.insert(number, clock.clone())),
+            StepKind::Deliver(number) | StepKind::Reply(number) => {
                 replies.insert(number, clock.clone());
             }
             _ => {}
@@ -63,7 +63,7 @@ pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
 }
 
 /// Merges a message's vector clock into the receiver's.
-fn merge(clock: &mut Clock, message: Option<Clock>) {
+fn merge(clock: &mut VectorClock, message: Option<VectorClock>) {
     for (host, events) in message.into_iter().flatten() {
         let known = clock.entry(host).or_default();
         *known = events.max(*known);

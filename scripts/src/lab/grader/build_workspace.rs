@@ -30,7 +30,7 @@ use crate::lab::handin::submission::Submission;
 use crate::runner::lock::Lock;
 use crate::runner::process::Process;
 use crate::runner::sandbox::{self, Capture, Limits, Sandbox};
-use crate::runner::stop::Stop;
+use crate::runner::stop::StopFlag;
 use crate::runner::workspace::{self, Test, Workspace};
 use handout::contents::{Handout, Item, LOCK};
 use handout::course::Lab;
@@ -114,7 +114,7 @@ impl Artifacts {
     /// Lets the user of the runs read the copy.
     pub(super) fn make_readable(&self) -> Result<()> {
         let folder = self.copy.path();
-        crate::platform::admit_others(folder, true).with_context(|| cannot("change", folder))
+        crate::platform::set_world_access(folder, true).with_context(|| cannot("change", folder))
     }
 }
 
@@ -142,7 +142,7 @@ impl BuildWorkspace {
             handout,
             packages: Vec::new(),
             tests: Vec::new(),
-            sandbox: Sandbox { limits: COMPILER_LIMITS, is_patient: true, ..sandbox },
+            sandbox: Sandbox { limits: COMPILER_LIMITS, is_low_priority: true, ..sandbox },
             toolchain: PathBuf::new(),
             _lock: lock,
         };
@@ -204,7 +204,9 @@ impl BuildWorkspace {
         for has_print in [false, true] {
             for atomics in [Atomics::Real, Atomics::Simulated] {
                 self.install(&self.solution, Stage::Hidden, atomics, has_print)?;
-                graded.iter().try_for_each(|lab| self.compile(lab, &Stop::default()).map(drop))?;
+                graded
+                    .iter()
+                    .try_for_each(|lab| self.compile(lab, &StopFlag::default()).map(drop))?;
             }
         }
         let mut sources: Vec<PathBuf> = self.items.iter().map(|item| item.path.clone()).collect();
@@ -229,7 +231,7 @@ impl BuildWorkspace {
         let readable = parts.map(|part| cargo_home().join(part)).filter(|path| path.exists());
         let readable = readable.chain([self.toolchain.clone(), self.folder()]);
         self.sandbox.readable = readable.map(|path| [path.clone(), path]).collect();
-        let allowed = self.sandbox.allowing(&self.target());
+        let allowed = self.sandbox.with_writable(&self.target());
         self.sandbox = allowed.with_context(|| cannot("change", &self.target()))?;
         Ok(())
     }
@@ -269,7 +271,7 @@ impl BuildWorkspace {
         &self,
         code: &Submission,
         labs: &[&Lab],
-        stop: &Stop,
+        stop: &StopFlag,
     ) -> Result<Builds, Fault> {
         self.labs().flat_map(|lab| self.binaries(lab)).for_each(|old| _ = fs::remove_file(old));
         let builds = self.build_with_fallbacks(code, labs, stop);
@@ -296,7 +298,7 @@ impl BuildWorkspace {
         &self,
         code: &Submission,
         labs: &[&Lab],
-        stop: &Stop,
+        stop: &StopFlag,
     ) -> Result<Builds, Fault> {
         let mut simulated = self.build_stages(code, labs, Atomics::Simulated, true, stop)?;
         let has_print =
@@ -322,7 +324,7 @@ impl BuildWorkspace {
         labs: &[&Lab],
         atomics: Atomics,
         has_print: bool,
-        stop: &Stop,
+        stop: &StopFlag,
     ) -> Result<Builds, Fault> {
         let items = self.install(code, Stage::Public, atomics, has_print)?;
         let mut public = self.copy_sources(&items)?;
@@ -374,7 +376,7 @@ impl BuildWorkspace {
     /// a failure.
     fn copy_sources(&self, items: &[Item]) -> Result<Artifacts> {
         let copy = tempfile::tempdir_in(self.copies_dir())
-            .and_then(|copy| crate::platform::admit_others(copy.path(), false).map(|()| copy));
+            .and_then(|copy| crate::platform::set_world_access(copy.path(), false).map(|()| copy));
         let copy = copy.with_context(|| cannot("write", &self.copies_dir()))?;
         let is_read = |item: &&Item| {
             self.handout.lab_at(&item.path).is_some() || item.path.iter().count() == 1
@@ -399,7 +401,7 @@ impl BuildWorkspace {
     }
 
     /// Returns the compile errors of a lab, if any. `Err` means that the host has failed.
-    fn compile(&self, lab: &Lab, stop: &Stop) -> Result<Option<String>> {
+    fn compile(&self, lab: &Lab, stop: &StopFlag) -> Result<Option<String>> {
         // The linker must make new files, because a copy may have a link to the old ones.
         self.tests_of(lab).for_each(|test| _ = fs::remove_file(&test.binary));
         let cargo = self.workspace().build_tests(&self.package(lab));
@@ -414,14 +416,14 @@ impl BuildWorkspace {
                 .any(|start| name.as_encoded_bytes().starts_with(start.as_bytes()))
         }));
         crate::cargo::build_in(&mut command, &self.target());
-        let mut command = self.sandbox.enclose(&command);
-        let started = Capture::of(command.stdin(Stdio::null()))
+        let mut command = self.sandbox.wrap(&command);
+        let started = Capture::attach(command.stdin(Stdio::null()))
             .and_then(|capture| Ok((capture, Process::start(&mut command)?)));
         drop(command);
         let (capture, process) = started.context("cannot start Cargo")?;
         let mut excess = None;
         while excess.is_none() && !process.wait(POLL_INTERVAL) && !stop.requested() {
-            excess = self.sandbox.excess(&process);
+            excess = self.sandbox.exceeded_limit(&process);
         }
         let status = self.sandbox.status(process.end().status);
         let messages = String::from_utf8_lossy(&capture.finish()).into_owned();

@@ -10,9 +10,9 @@ use serde_json::Value;
 
 use super::results::{Fault, Grade, Results};
 use crate::backup::has_added_field;
-use crate::files::is_ordinary;
+use crate::files::is_regular_file;
 use crate::lab::options::Outputs;
-use crate::wording::counted;
+use crate::plural::counted;
 
 const POINTS_FIELD: &str = "points";
 
@@ -63,7 +63,7 @@ pub(super) fn check_overwrite(files: &Outputs, names: &BTreeSet<&str>, scope: Sc
     ];
     let checked = if scope == Scope::Shard { 1 } else { usize::MAX };
     for (path, parser) in readers.into_iter().take(checked) {
-        let Some(path) = path.as_ref().filter(|path| is_ordinary(path)) else { continue };
+        let Some(path) = path.as_ref().filter(|path| is_regular_file(path)) else { continue };
         let text = reading::read_to_string(path).unwrap_or_default();
         let values = parser(&text).unwrap_or_default();
         let stored = BTreeSet::from_iter(values.owners().filter(|it| values.points(it).is_some()));

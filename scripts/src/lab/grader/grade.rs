@@ -25,12 +25,12 @@ use crate::backup::Writer;
 use crate::lab::Exit;
 use crate::lab::handin::submission::Submission;
 use crate::lab::options::{Options, Rubric, SandboxArgs};
+use crate::plural::counted;
 use crate::runner::names;
 use crate::runner::sandbox::{self, Limits, Sandbox};
-use crate::runner::stop::Stop;
+use crate::runner::stop::StopFlag;
 use crate::shared_options::parse_shard;
 use crate::stdout;
-use crate::wording::counted;
 use handout::contents::Handout;
 use handout::course::{Lab, USUAL_YEAR};
 
@@ -39,7 +39,7 @@ const MAX_IN_FLIGHT_PER_CORE: usize = 4;
 
 /// Runs `lab check`.
 pub(in crate::lab) fn check(rules: &Rubric, host: &SandboxArgs) -> Result<()> {
-    crate::platform::need_limits()?;
+    crate::platform::require_limits()?;
     let kit = crate::root::kit()?;
     let scheme = Scheme::new(rules, rules.year.unwrap_or(USUAL_YEAR))?;
     let labs = scheme.handout(&kit, |lab| !lab.is_extra)?;
@@ -50,7 +50,7 @@ pub(in crate::lab) fn check(rules: &Rubric, host: &SandboxArgs) -> Result<()> {
 
 /// Runs `lab grade`.
 pub(in crate::lab) fn run(options: &Options) -> Result<Exit> {
-    crate::platform::need_limits()?;
+    crate::platform::require_limits()?;
     let Options { folder, rules, host, files, .. } = options;
     let shard = options.shard.as_deref().map(parse_shard).transpose().map_err(Error::msg)?;
     let kit = crate::root::kit()?;
@@ -73,7 +73,7 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Exit> {
     }
     let mut in_other_shards = BTreeSet::new();
     if let Some(shard) = shard {
-        let mut shards = (1..=shard.of).cycle();
+        let mut shards = (1..=shard.count).cycle();
         let others = entries.extract_if(.., |_| shards.next() != Some(shard.index));
         in_other_shards.extend(others.map(|entry| entry.name));
     }
@@ -175,7 +175,7 @@ impl<'a> Grader<'a> {
         host: &SandboxArgs,
         seconds: Option<u64>,
     ) -> Result<(Self, Vec<PlannedTest>)> {
-        let stop = Stop::on_signals()?;
+        let stop = StopFlag::on_signals()?;
         let deadline =
             seconds.and_then(|seconds| Instant::now().checked_add(Duration::from_secs(seconds)));
         if let Some(seconds) = seconds {
@@ -198,7 +198,7 @@ impl<'a> Grader<'a> {
                  hidden tests, so grade only code that you trust: {reason:#}"
             ),
         }
-        if sandbox.isolation == sandbox::Isolation::Older {
+        if sandbox.isolation == sandbox::Isolation::NoTmpfsLimit {
             printing::error_line!(
                 "warning: bubblewrap before 0.7.0 cannot limit the sum of temporary files"
             );
@@ -437,7 +437,7 @@ impl Reporter<'_> {
     }
 
     /// Writes the final files. Without a roster, only `names` affect the exit status.
-    fn finish(self, inventory: &Inventory, stop: &Stop) -> Result<Exit> {
+    fn finish(self, inventory: &Inventory, stop: &StopFlag) -> Result<Exit> {
         let Reporter {
             options: Options { files, .. }, mut results, names, mut writer, error, ..
         } = self;

@@ -11,11 +11,11 @@ use super::results::{Fault, Grade, Results, Row, TestGrade};
 use super::uploads::Upload;
 use super::{csv_report, downloads, student_view};
 use crate::backup::Writer;
-use crate::files::{cannot, is_ordinary};
+use crate::files::{cannot, is_regular_file};
 use crate::lab::options::Outputs;
+use crate::plural::counted;
 use crate::runner::junit;
-use crate::runner::results::{Tally, undecided};
-use crate::wording::counted;
+use crate::runner::results::{Tally, describe_undecided};
 use handout::checkout;
 
 const HTML_HEADER: &str = include_str!("page.html");
@@ -82,7 +82,7 @@ pub(super) fn remarks(grade: &Grade) -> String {
 }
 
 pub(super) fn one_line_remarks(grade: &Grade) -> String {
-    let undecided = undecided(grade.tests.iter().map(|test| &test.tally));
+    let undecided = describe_undecided(grade.tests.iter().map(|test| &test.tally));
     let forged = forgery_note(grade);
     let remarks = forged.iter().chain(grade.remarks()).chain(&undecided);
     remarks.map(|text| first_line(text)).collect::<Vec<_>>().join("; ")
@@ -94,7 +94,7 @@ pub(super) fn first_line(text: &str) -> &str {
 
 /// Returns the end of a line about tests with undecided checks, and nothing for other tests.
 fn undecided_note<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> String {
-    undecided(tests).map(|note| format!("; {note}")).unwrap_or_default()
+    describe_undecided(tests).map(|note| format!("; {note}")).unwrap_or_default()
 }
 
 /// Returns the result for the terminal. If it is `short`, it has one line for a submission.
@@ -153,7 +153,7 @@ pub(super) fn writer(files: &Outputs) -> Writer {
 pub(super) fn save(out: &mut Writer, files: &Outputs, results: &Results, name: &str) -> Result<()> {
     let mut files = files.clone();
     for path in [&mut files.json, &mut files.junit, &mut files.page, &mut files.csv] {
-        path.take_if(|path| !is_ordinary(path));
+        path.take_if(|path| !is_regular_file(path));
     }
     write(out, &files, results, |other| other == name)
 }
@@ -165,8 +165,8 @@ pub(super) fn finish(out: &mut Writer, files: &Outputs, results: &Results) -> Re
     let rows = results.rows();
     for Upload { name, replaced_by, .. } in &results.superseded {
         if replaced_by.is_some() && !rows.contains_key(&**name) {
-            out.retire(&folder.join(report_file_name(name)))?;
-            out.retire(&folder.join(import_file_name(name)))?;
+            out.remove(&folder.join(report_file_name(name)))?;
+            out.remove(&folder.join(import_file_name(name)))?;
         }
     }
     Ok(())
@@ -204,7 +204,7 @@ fn write(
             }
             out.write(&file, report.into(), data_loss::report_losses)?;
             if stale != file {
-                out.retire(&stale)?;
+                out.remove(&stale)?;
             }
         }
     }
@@ -233,7 +233,7 @@ fn report_file_name(name: &str) -> String {
 /// Writes a file. An interruption leaves the old contents of an ordinary file.
 pub(super) fn write_file(path: &Path, contents: &[u8]) -> Result<()> {
     match path.canonicalize() {
-        Ok(real) if is_ordinary(path) => {
+        Ok(real) if is_regular_file(path) => {
             checkout::write(&real, contents, false).map_err(Error::msg)
         }
         _ => fs::write(path, contents).with_context(|| cannot("write", path)),
@@ -349,8 +349,8 @@ pub(super) mod tests {
             place: Some("a.rs:1".into()),
         };
         let run = Run { seed: 3, seconds: None, measured: None, failure: Some(failure) };
-        tests[1].tally.run(&run);
-        tests[1].tally.failure(Failed::new(run, "LAB_SEED=0x3 cargo test".into()));
+        tests[1].tally.add_run(&run);
+        tests[1].tally.add_failure(Failed::new(run, "LAB_SEED=0x3 cargo test".into()));
         let problems =
             BTreeMap::from([("kvraft".into(), "kvraft does not compile:\nerror: <x>".into())]);
         Grade::new("alice & bob", Duration::from_secs(2), problems, tests)

@@ -250,7 +250,7 @@ impl Results {
         gradebook: Option<Gradebook>,
     ) -> Result<Self> {
         let shards = files.iter().filter_map(|(_, part)| parse_shard(part.shard.as_ref()?).ok());
-        let shards: BTreeSet<_> = shards.map(|shard| (shard.index, shard.of)).collect();
+        let shards: BTreeSet<_> = shards.map(|shard| (shard.index, shard.count)).collect();
         let mut expected =
             shards.iter().flat_map(|&(_, of)| (1..=of).map(move |index| (index, of)));
         if let Some((index, of)) = expected.find(|shard| !shards.contains(shard)) {

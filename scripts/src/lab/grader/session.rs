@@ -15,13 +15,13 @@ use super::points;
 use super::results::TestGrade;
 use super::scheme::{PlannedTest, Scheme};
 use crate::runner::names::starts_processes;
-use crate::runner::process::Ended;
+use crate::runner::process::ExitInfo;
 use crate::runner::results::Tally;
 use crate::runner::sandbox::{Limits, Sandbox};
-use crate::runner::stop::Stop;
+use crate::runner::stop::StopFlag;
 use crate::runner::workspace::Test;
 use crate::runner::{
-    Clock, FOR_GRADES, Measured, Outcome, Purpose, Run, Runner, Seeds, logs, replay,
+    Clock, Metrics, NO_STATE_CHECKS, Outcome, Purpose, Run, Runner, Seeds, logs, replay,
 };
 
 /// The resource limits of a simulated run.
@@ -52,7 +52,7 @@ pub(super) struct Grader<'a> {
     pub(super) machine: Machine,
     /// The sandbox of the runs.
     pub(super) sandbox: Sandbox,
-    pub(super) stop: Stop,
+    pub(super) stop: StopFlag,
     /// When the time limit ends all runs.
     pub(super) deadline: Option<Instant>,
 }
@@ -69,7 +69,7 @@ pub(super) struct Session<'a> {
 /// A finished run, and the end of its output.
 struct Attempt {
     run: Run,
-    ended: Ended,
+    ended: ExitInfo,
     output: String,
     is_forged: bool,
 }
@@ -156,7 +156,7 @@ impl<'a> Session<'a> {
         let cpu = if is_simulation { sandbox.limits.cpu } else { REAL_TIME_CPU_SECS };
         runner.sandbox = Some(Sandbox {
             limits: Limits { cpu, ..sandbox.limits },
-            is_patient: is_simulation,
+            is_low_priority: is_simulation,
             readable: vec![builder.bind_mount(self.built)],
             ..sandbox.clone()
         });
@@ -205,8 +205,8 @@ impl<'a> Session<'a> {
         graded.is_forged |= last.is_forged;
         let Attempt { mut run, ended, output, .. } = last;
         let needs_more_seeds = needs_more_seeds(&run);
-        graded.tally.process(&ended);
-        graded.tally.run(&run);
+        graded.tally.add_process(&ended);
+        graded.tally.add_run(&run);
         // The results must not give the secret seeds away.
         graded.tally.seeds = Default::default();
         if let Some(failure) =
@@ -221,7 +221,7 @@ impl<'a> Session<'a> {
                     .with_processes(runner.has_processes);
             // In the student's workspace, the package has the name of that year.
             let named = Test { package: builder.package_name(&test.package), ..test };
-            graded.tally.failure(command.failed(&named, run));
+            graded.tally.add_failure(command.failed(&named, run));
             graded.diagnosis.get_or_insert(output);
         }
         Ok(needs_more_seeds)
@@ -253,7 +253,7 @@ impl Attempt {
 
 /// Returns a variable of the runs. They get none from the environment.
 fn run_env_var(name: &str) -> Option<String> {
-    let (only, value) = FOR_GRADES;
+    let (only, value) = NO_STATE_CHECKS;
     (name == only).then(|| value.to_owned())
 }
 
@@ -261,7 +261,7 @@ fn run_env_var(name: &str) -> Option<String> {
 fn run_once(runner: &Runner, test: &Test, seed: u64) -> Result<Option<Attempt>> {
     let outcome = runner.run(test, Seeds { start: seed, count: 1 }, Purpose::Verbose(0));
     let outcome = outcome.with_context(|| format!("{} cannot run", test.name()))?;
-    let output = logs::end_of(&outcome.output, MAX_DIAGNOSIS_BYTES).unwrap_or_default();
+    let output = logs::read_tail(&outcome.output, MAX_DIAGNOSIS_BYTES).unwrap_or_default();
     let output = String::from_utf8_lossy(&output).into_owned();
     outcome.discard();
     let Outcome { runs, ended, is_forged, .. } = outcome;
@@ -271,7 +271,7 @@ fn run_once(runner: &Runner, test: &Test, seed: u64) -> Result<Option<Attempt>> 
 /// Returns false if a run shows that its test starts processes, so that seeds mean nothing. Only a
 /// run that has passed can show this: one that is stuck or ends its process has no trace either.
 fn needs_more_seeds(run: &Run) -> bool {
-    run.failure.is_some() || run.measured.as_ref().is_none_or(Measured::is_simulation)
+    run.failure.is_some() || run.measured.as_ref().is_none_or(Metrics::is_simulation)
 }
 
 /// Does the work for each item on a thread of its own, and returns the first error.
@@ -295,7 +295,7 @@ mod tests {
         let failure = Some(Failure { message: "it fails".into(), place: None, finding });
         let run = Run { seed: 1, seconds: None, measured: None, failure };
         let ended =
-            Ended { status: Default::default(), wall: TIMEOUT, user: TIMEOUT, system: TIMEOUT };
+            ExitInfo { status: Default::default(), wall: TIMEOUT, user: TIMEOUT, system: TIMEOUT };
         let attempt = Attempt { run, ended, output: String::new(), is_forged: false };
         attempt.retry_reason(was_disturbed).is_some()
     }

@@ -8,8 +8,8 @@ use record::batch::{Failure, MANY_SEEDS};
 use record::{FailureKind, name};
 
 use super::{Part, Progress, TortureSuite, UnprovenFix, next_part};
-use crate::past_runs::{REAL_RUNS, Total};
-use crate::wording::counted;
+use crate::past_runs::{REAL_TIME_RUNS, TestHistory};
+use crate::plural::counted;
 
 /// The command for batches. PowerShell cannot start a launcher.
 const DSTEST_CMD: &str = if cfg!(windows) { "cargo dstest" } else { "scripts/dstest" };
@@ -25,7 +25,7 @@ impl Progress {
         let notes: String = self.parts.iter().filter_map(Part::undecided_note).collect();
         let fixes = self.unproven_fixes();
         if self.pending_torture().is_none()
-            && let [UnprovenFix { package, test, suspicion, .. }, others @ ..] = &fixes[..]
+            && let [UnprovenFix { package, test, open_failure, .. }, others @ ..] = &fixes[..]
         {
             let mut tests = format!("{} in {package}", test.name);
             if !others.is_empty() {
@@ -36,7 +36,7 @@ impl Progress {
                 "{notes}next: check your fix of {tests}\n  it failed:  {}\n  \
                  an edit can hide a bug, so {seeds} seeds must pass\n  \
                  test:       {LAB_CMD} next\n",
-                escaped(&suspicion.failure.headline())
+                escaped(&open_failure.failure.headline())
             );
         }
         let (lab, step) = match (self.pending_torture(), next_part(&self.parts)) {
@@ -102,7 +102,9 @@ impl Part {
 
 /// Returns the tests that have failed, each with its failure. If some fail with the present code,
 /// returns only these.
-fn failures<'a>(tests: impl Iterator<Item = &'a Total>) -> Vec<(&'a Total, &'a Failure)> {
+fn failures<'a>(
+    tests: impl Iterator<Item = &'a TestHistory>,
+) -> Vec<(&'a TestHistory, &'a Failure)> {
     let mut failed = Vec::from_iter(tests.filter_map(|test| Some((test, test.failure.as_ref()?))));
     if failed.iter().any(|(test, _)| !test.is_outdated) {
         failed.retain(|(test, _)| !test.is_outdated);
@@ -140,7 +142,8 @@ fn torture_step(torture: &TortureSuite) -> String {
         let _ = writeln!(text, "  repeat it:  {}", failure.replay);
         text.push_str("  debug it:   book/src/debugging.md\n");
     }
-    let label = if torture.pending().any(Total::is_due) { "test:" } else { "test a fix:" };
+    let label =
+        if torture.pending().any(TestHistory::needs_rerun) { "test:" } else { "test a fix:" };
     let _ = writeln!(text, "  {label:<11} {LAB_CMD} next");
     if !failed.is_empty() {
         let _ = writeln!(text, "  or go on:   {LAB_CMD} next --skip");
@@ -164,7 +167,7 @@ fn part_step(part: &Part) -> String {
             let missing = escaped(&format!("{task}{place}")).into_owned();
             let _ = writeln!(text, "  write:      {missing}");
         } else {
-            let Total { name, failed, runs, .. } = test;
+            let TestHistory { name, failed, runs, .. } = test;
             let _ = writeln!(text, "  {name} fails in {failed} of {runs} runs: {headline}");
             text += &shared_static_note(
                 first,
@@ -188,7 +191,7 @@ fn part_step(part: &Part) -> String {
         return text + &format!("  then:       cargo test -p {package} {tag}\n");
     }
     let _ = writeln!(text, "  test:       cargo test -p {package} {tag}");
-    let runs = if lab.real_time.contains(&tag.as_str()) { REAL_RUNS } else { MANY_SEEDS };
+    let runs = if lab.real_time.contains(&tag.as_str()) { REAL_TIME_RUNS } else { MANY_SEEDS };
     let _ = writeln!(text, "  then:       {DSTEST_CMD} -n {runs} {package}:{tag}");
     text
 }

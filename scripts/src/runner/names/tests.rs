@@ -52,7 +52,7 @@ fn selected(names: &[&str], year: Option<u16>) -> Result<Vec<String>> {
     Ok(tests.iter().map(|test| format!("{} {}", test.package, test.name())).collect())
 }
 
-fn usual(name: &str) -> Vec<String> {
+fn resolve(name: &str) -> Vec<String> {
     selected(&[name], None).unwrap()
 }
 
@@ -62,15 +62,15 @@ fn in_year(year: u16, name: &str) -> Vec<String> {
 
 #[test]
 fn parts_and_labs_are_found() {
-    assert_eq!(usual("2A"), ["raft initial_election_2A", "raft re_election_2A"]);
-    assert_eq!(usual("2").len(), 7);
-    assert_eq!(usual("raft"), usual("2"));
-    assert_eq!(usual("all").len(), 22, "course tests have a tag; two of the tests have none");
-    assert_eq!(usual("shardmaster"), ["shardctrler basic_4A"]);
-    assert_eq!(usual("1"), ["mapreduce crash_MR"]);
-    assert_eq!(usual("3"), ["kvraft basic_3A"]);
-    assert_eq!(usual("2025"), ["raft figure_8_2025"]);
-    assert_eq!(usual("kvsrv"), ["kvsrv basic_2", "kvsrv mem_put_many_clients_2"]);
+    assert_eq!(resolve("2A"), ["raft initial_election_2A", "raft re_election_2A"]);
+    assert_eq!(resolve("2").len(), 7);
+    assert_eq!(resolve("raft"), resolve("2"));
+    assert_eq!(resolve("all").len(), 22, "course tests have a tag; two of the tests have none");
+    assert_eq!(resolve("shardmaster"), ["shardctrler basic_4A"]);
+    assert_eq!(resolve("1"), ["mapreduce crash_MR"]);
+    assert_eq!(resolve("3"), ["kvraft basic_3A"]);
+    assert_eq!(resolve("2025"), ["raft figure_8_2025"]);
+    assert_eq!(resolve("kvsrv"), ["kvsrv basic_2", "kvsrv mem_put_many_clients_2"]);
 }
 
 #[test]
@@ -94,13 +94,13 @@ fn names_of_2024_are_found() {
 
 #[test]
 fn torture_tests_are_selected_apart_from_the_course() {
-    assert_eq!(usual("X"), ["raft votes_survive_restarts_X", "rsm walk_X", "diskv walk_X"]);
-    assert_eq!(usual("raft:X"), ["raft votes_survive_restarts_X"]);
-    assert_eq!(usual("everything").len(), usual("all").len() + usual("X").len());
-    assert_eq!(usual("raft:everything").len(), usual("raft").len() + 1);
-    assert_eq!(usual("raft:persistence::figure_8_2C"), usual("persistence::figure_8_2C"));
-    assert_eq!(usual("raftkv:all"), usual("kvraft"));
-    assert_eq!(in_year(2024, "raft:3A"), usual("2A"));
+    assert_eq!(resolve("X"), ["raft votes_survive_restarts_X", "rsm walk_X", "diskv walk_X"]);
+    assert_eq!(resolve("raft:X"), ["raft votes_survive_restarts_X"]);
+    assert_eq!(resolve("everything").len(), resolve("all").len() + resolve("X").len());
+    assert_eq!(resolve("raft:everything").len(), resolve("raft").len() + 1);
+    assert_eq!(resolve("raft:persistence::figure_8_2C"), resolve("persistence::figure_8_2C"));
+    assert_eq!(resolve("raftkv:all"), resolve("kvraft"));
+    assert_eq!(in_year(2024, "raft:3A"), resolve("2A"));
     let error = selected(&["raft:figre_8_2C"], None).unwrap_err().to_string();
     let expected = "no test matches `raft:figre_8_2C`; the nearest names: figure_8_2C";
     assert!(error.starts_with(expected), "{error}");
@@ -109,11 +109,11 @@ fn torture_tests_are_selected_apart_from_the_course() {
 
 #[test]
 fn the_year_sets_the_lab_numbers() {
-    assert_eq!(in_year(2024, "3A"), usual("2A"));
-    assert_eq!(in_year(2024, "3"), usual("raft"));
+    assert_eq!(in_year(2024, "3A"), resolve("2A"));
+    assert_eq!(in_year(2024, "3"), resolve("raft"));
     assert_eq!(in_year(2024, "4A"), ["kvraft basic_3A"]);
-    assert_eq!(in_year(2024, "2"), usual("kvsrv"));
-    assert_eq!(in_year(2024, "5"), [usual("4A"), usual("4B")].concat());
+    assert_eq!(in_year(2024, "2"), resolve("kvsrv"));
+    assert_eq!(in_year(2024, "5"), [resolve("4A"), resolve("4B")].concat());
     assert_eq!(in_year(2024, "5A"), ["shardctrler basic_4A", "shardkv static_shards_4B"]);
     assert_eq!(in_year(2024, "5B"), ["shardkv concurrent_3_4B", "shardkv challenge_1_delete_4B"]);
 }
@@ -121,14 +121,14 @@ fn the_year_sets_the_lab_numbers() {
 #[test]
 fn old_course_names_are_found() {
     for name in ["TestMemPutMany", "TestMemPutMany2", "TestMemPutManyClients"] {
-        assert_eq!(usual(name), ["kvsrv mem_put_many_clients_2"], "{name}");
+        assert_eq!(resolve(name), ["kvsrv mem_put_many_clients_2"], "{name}");
     }
-    assert_eq!(usual("TestChallenge1Concurrent"), ["shardkv concurrent_3_4B"]);
-    assert_eq!(usual("TestChallenge1Delete"), ["shardkv challenge_1_delete_4B"]);
-    assert_eq!(usual("TestStaticShards"), usual("TestStaticShards5A"));
-    assert_eq!(usual("TestBasic"), ["kvraft basic_3A", "shardctrler basic_4A"]);
+    assert_eq!(resolve("TestChallenge1Concurrent"), ["shardkv concurrent_3_4B"]);
+    assert_eq!(resolve("TestChallenge1Delete"), ["shardkv challenge_1_delete_4B"]);
+    assert_eq!(resolve("TestStaticShards"), resolve("TestStaticShards5A"));
+    assert_eq!(resolve("TestBasic"), ["kvraft basic_3A", "shardctrler basic_4A"]);
     assert_eq!(in_year(2015, "TestBasic"), ["paxos basic_3A", "kvpaxos basic_3B"]);
-    assert_eq!(usual("Test5DiskUse"), ["diskv test5_disk_use_5"]);
+    assert_eq!(resolve("Test5DiskUse"), ["diskv test5_disk_use_5"]);
 }
 
 #[test]
@@ -141,13 +141,13 @@ fn names_in_rust_and_go_are_found() {
         "TestFigure8",
         "figure_8",
     ] {
-        assert_eq!(usual(name), ["raft figure_8_2C"], "{name}");
+        assert_eq!(resolve(name), ["raft figure_8_2C"], "{name}");
     }
-    assert_eq!(usual("TestFigure8Unreliable3C"), ["raft figure_8_unreliable_2C"]);
-    assert_eq!(usual("TestPersist12C"), ["raft persist_1_2C"]);
-    assert_eq!(usual("TestSnapshotInstallUnCrash2D"), ["raft snapshot_install_un_crash_2D"]);
-    assert_eq!(usual("For2023TestBackup2B"), ["raft backup_2B"]);
-    assert_eq!(usual("panics"), ["raft panics"]);
+    assert_eq!(resolve("TestFigure8Unreliable3C"), ["raft figure_8_unreliable_2C"]);
+    assert_eq!(resolve("TestPersist12C"), ["raft persist_1_2C"]);
+    assert_eq!(resolve("TestSnapshotInstallUnCrash2D"), ["raft snapshot_install_un_crash_2D"]);
+    assert_eq!(resolve("For2023TestBackup2B"), ["raft backup_2B"]);
+    assert_eq!(resolve("panics"), ["raft panics"]);
     assert_eq!(in_year(2024, "TestBasic4A"), ["kvraft basic_3A"]);
     assert_eq!(in_year(2024, "TestBasic2"), ["kvsrv basic_2"]);
 }
@@ -186,11 +186,11 @@ fn a_year_selects_its_labs() {
     assert_eq!(in_year(2015, "X"), ["diskv walk_X"]);
     assert_eq!(in_year(2015, "everything").len(), 5);
     assert_eq!(in_year(2013, "1"), ["lockservice many_L1"]);
-    assert_eq!(usual("L1"), ["lockservice many_L1"]);
+    assert_eq!(resolve("L1"), ["lockservice many_L1"]);
     assert_eq!(in_year(2017, "1"), ["mapreduce-library one_failure_1D"]);
     assert_eq!(in_year(2026, "4"), ["rsm basic_4A", "kvraft1 basic_4B"]);
     assert_eq!(in_year(2026, "X"), ["raft votes_survive_restarts_X", "rsm walk_X"]);
-    assert_eq!(usual("rsm"), ["rsm basic_4A"]);
+    assert_eq!(resolve("rsm"), ["rsm basic_4A"]);
 }
 
 #[test]

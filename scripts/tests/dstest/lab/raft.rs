@@ -23,7 +23,7 @@ fn variable(name: &str) -> Option<u64> {
 }
 
 /// Runs a body for each seed up to the first that fails, as the tester does.
-fn each(test: &str, body: impl Fn(u64) -> Verdict) {
+fn for_each_seed(test: &str, body: impl Fn(u64) -> Verdict) {
     let start = variable("LAB_SEED").expect("dstest sets the seed");
     let clock = std::env::var("LAB_CLOCK").unwrap_or_default();
     eprintln!("seed {start:#x} ({clock} clock)");
@@ -35,13 +35,13 @@ fn each(test: &str, body: impl Fn(u64) -> Verdict) {
         let verdict = body(seed);
         report(test, seed, &verdict);
         if let Err(message) = verdict {
-            bundle(test, seed);
+            write_bundle(test, seed);
             panic!("{message}");
         }
     }
 }
 
-fn bundle(test: &str, seed: u64) {
+fn write_bundle(test: &str, seed: u64) {
     let Ok(path) = std::env::var("LAB_BUNDLE") else { return };
     let folder = format!("{path}/{test}-{seed:#x}");
     std::fs::create_dir_all(&folder).expect("the folder for bundles is writable");
@@ -73,12 +73,12 @@ fn report(test: &str, seed: u64, verdict: &Verdict) {
 #[test]
 fn passes_2A() {
     let has_failed = std::env::var("STORED_LINE").is_ok_and(|line| line.contains("\"failed\""));
-    each("passes_2A", |_| if has_failed { Err("as stored".to_owned()) } else { Ok(()) });
+    for_each_seed("passes_2A", |_| if has_failed { Err("as stored".to_owned()) } else { Ok(()) });
 }
 
 #[test]
 fn takes_its_time_2A() {
-    each("takes_its_time_2A", |_| {
+    for_each_seed("takes_its_time_2A", |_| {
         // A killed test does not remove its temporary files.
         std::fs::write(std::env::temp_dir().join("left"), "").expect("there is room");
         sleep(Duration::from_millis(20));
@@ -88,7 +88,7 @@ fn takes_its_time_2A() {
 
 #[test]
 fn fails_2B() {
-    each("fails_2B", |seed| match seed % 10 {
+    for_each_seed("fails_2B", |seed| match seed % 10 {
         7 => Err(format!("server {seed} is lost")),
         _ => Ok(()),
     });
@@ -96,7 +96,7 @@ fn fails_2B() {
 
 #[test]
 fn hangs_2C() {
-    each("hangs_2C", |seed| {
+    for_each_seed("hangs_2C", |seed| {
         if seed == 3 {
             let helper = Command::new("sleep").arg("1000").spawn().expect("the helper starts");
             eprintln!("helper {} of a test that hangs", helper.id());
@@ -108,12 +108,15 @@ fn hangs_2C() {
 
 #[test]
 fn dies_2C() {
-    each("dies_2C", |seed| if seed == 3 { abort() } else { Ok(()) });
+    for_each_seed("dies_2C", |seed| if seed == 3 { abort() } else { Ok(()) });
 }
 
 #[test]
 fn depends_on_more_2C() {
-    each("depends_on_more_2C", |seed| if seed == 3 { Err("no leader".into()) } else { Ok(()) });
+    for_each_seed(
+        "depends_on_more_2C",
+        |seed| if seed == 3 { Err("no leader".into()) } else { Ok(()) },
+    );
 }
 
 #[test]
@@ -121,7 +124,7 @@ fn reports_nothing_2D() {}
 
 #[test]
 fn garbles_its_report_2D() {
-    each("garbles_its_report_2D", |seed| {
+    for_each_seed("garbles_its_report_2D", |seed| {
         let path = std::env::var("LAB_REPORT").expect("dstest sets the report");
         if seed == 3 {
             std::fs::write(path, "passed\n").expect("the report is writable");
@@ -149,19 +152,19 @@ fn panics_alone_2D() {
 
 #[test]
 fn gives_up_2026() {
-    each("gives_up_2026", |_| Ok(()));
+    for_each_seed("gives_up_2026", |_| Ok(()));
 }
 
 #[test]
 fn votes_twice_X() {
-    each("votes_twice_X", |_| Ok(()));
+    for_each_seed("votes_twice_X", |_| Ok(()));
 }
 
 /// The first call fails with the seeds 6 and 9, and the second with 3 and 8.
 #[test]
 fn calls_the_tester_twice() {
     for bad in [[6, 9], [3, 8]] {
-        each("calls_the_tester_twice", |seed| match bad.contains(&seed) {
+        for_each_seed("calls_the_tester_twice", |seed| match bad.contains(&seed) {
             true => Err("five servers disagree".to_owned()),
             false => Ok(()),
         });
@@ -171,7 +174,7 @@ fn calls_the_tester_twice() {
 #[test]
 #[should_panic = "is lost"]
 fn expects_a_failure() {
-    each("expects_a_failure", |seed| match seed {
+    for_each_seed("expects_a_failure", |seed| match seed {
         2 => Ok(()),
         4 => Err("another failure".to_owned()),
         _ => Err("a server is lost".to_owned()),
@@ -180,5 +183,5 @@ fn expects_a_failure() {
 
 #[test]
 fn insists_on_real_time() {
-    each("insists_on_real_time", |_| Err("no worker".to_owned()));
+    for_each_seed("insists_on_real_time", |_| Err("no worker".to_owned()));
 }

@@ -2,7 +2,7 @@
 
 use std::io::{Seek, Write};
 
-use crate::{LOG, Live, run_on, shown, text};
+use crate::{LOG, RunningChild, run_on, stdout_of, text};
 
 const LINES: &str =
     "000120 TIMR S0 resets its timer\n000200 TEST start\n004305 CMIT S2 commits #1\n";
@@ -15,7 +15,7 @@ fn utf16(text: &str) -> Vec<u8> {
 fn filters_apply_to_saved_logs() {
     let prefixed =
         |prefix| LINES.lines().map(|line| format!("{prefix}{line}\r\n")).collect::<String>();
-    let entry = shown(&["--command", "1"], LINES);
+    let entry = stdout_of(&["--command", "1"], LINES);
     for log in [
         utf16(LINES),
         utf16(&format!("\u{feff}{LINES}")),
@@ -26,8 +26,8 @@ fn filters_apply_to_saved_logs() {
         prefixed("\x1b[36mraft-1  | \x1b[0m").into(),
         LINES.replace("004305", "Jan 31 23:59:59 vm raft[123456]: 004305").into(),
     ] {
-        assert_eq!(shown(&["-j", "CMIT"], &log), "  0.4305s CMIT S2 commits #1\n", "{log:?}");
-        assert_eq!(shown(&["--command", "1"], &log), entry, "{log:?}");
+        assert_eq!(stdout_of(&["-j", "CMIT"], &log), "  0.4305s CMIT S2 commits #1\n", "{log:?}");
+        assert_eq!(stdout_of(&["--command", "1"], &log), entry, "{log:?}");
     }
 }
 
@@ -49,7 +49,7 @@ fn a_followed_file_in_utf16_may_begin_again() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let mut writer = file.as_file();
     writer.write_all(&utf16("\u{feff}000001 VOTE S0 votes in the first run\r\n")).unwrap();
-    let mut live = Live::start(&[file.path().to_str().unwrap(), "--follow"]);
+    let mut live = RunningChild::start(&[file.path().to_str().unwrap(), "--follow"]);
     assert_eq!(live.line(), "  0.0001s VOTE S0 votes in the first run\n");
     writer.set_len(0).unwrap();
     writer.rewind().unwrap();

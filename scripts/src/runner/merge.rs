@@ -19,11 +19,11 @@ impl Tally {
         if other.runs > self.runs {
             std::mem::swap(self, &mut other);
         }
-        let shared_batches = self.batches().shared(&other.batches());
-        let shared_failures = self.failed_seeds().shared(&other.failed_seeds());
+        let shared_batches = self.batch_ids().overlap(&other.batch_ids());
+        let shared_failures = self.failed_seeds().overlap(&other.failed_seeds());
         // In real time, a seed gives a different run each time.
         let shared_seeds = match clock {
-            Clock::Virtual => self.seeds.shared(&other.seeds).max(shared_failures),
+            Clock::Virtual => self.seeds.overlap(&other.seeds).max(shared_failures),
             Clock::Real => 0,
         };
         if other.runs == 0 || shared_batches + shared_seeds == 0 {
@@ -31,7 +31,7 @@ impl Tally {
             return Ok(0);
         }
         let test = &other.test;
-        if shared_batches < other.batches().count() && shared_seeds < other.runs.into() {
+        if shared_batches < other.batch_ids().count() && shared_seeds < other.runs.into() {
             bail!("an earlier file has some of its runs of {test:?}: leave one file out");
         }
         if shared_failures < other.failed_seeds().count() {
@@ -40,20 +40,19 @@ impl Tally {
         Ok(other.runs)
     }
 
-    /// Returns an id for each batch. It is a hash of the process times, which legacy files have
-    /// too.
-    pub(super) fn batches(&self) -> Numbers {
+    /// Returns an id for each batch: a hash of its process times, which legacy files have too.
+    pub(super) fn batch_ids(&self) -> RangeSet {
         let Usage { real_s, user_s, system_s } = self.processes;
         let mix = |id: u64, seconds: f64| id.rotate_left(21) ^ (seconds * 1e9).round() as u64;
         match self.batches.is_empty() {
             true => {
-                Numbers::from_iter([[real_s, user_s, system_s].into_iter().fold(self.runs, mix)])
+                RangeSet::from_iter([[real_s, user_s, system_s].into_iter().fold(self.runs, mix)])
             }
             false => self.batches.clone(),
         }
     }
 
-    fn failed_seeds(&self) -> Numbers {
+    fn failed_seeds(&self) -> RangeSet {
         self.failures.iter().map(|failed| failed.seed).collect()
     }
 }
@@ -62,9 +61,9 @@ impl Tally {
 /// text such as `0x1-0x28`, because many JSON readers do not keep 64 bits of a number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "Vec<String>", try_from = "Vec<String>")]
-pub(crate) struct Numbers(BTreeMap<u64, u64>);
+pub(crate) struct RangeSet(BTreeMap<u64, u64>);
 
-impl Numbers {
+impl RangeSet {
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -80,7 +79,7 @@ impl Numbers {
         self.0.insert(first, last);
     }
 
-    pub(super) fn extend(&mut self, other: &Numbers) {
+    pub(super) fn extend(&mut self, other: &RangeSet) {
         other.0.iter().for_each(|(&first, &last)| self.insert(first, last));
     }
 
@@ -89,33 +88,33 @@ impl Numbers {
     }
 
     /// Returns the size of the intersection.
-    pub(super) fn shared(&self, other: &Numbers) -> u128 {
+    pub(super) fn overlap(&self, other: &RangeSet) -> u128 {
         let mut both = self.clone();
         both.extend(other);
         self.count() + other.count() - both.count()
     }
 }
 
-impl FromIterator<u64> for Numbers {
+impl FromIterator<u64> for RangeSet {
     fn from_iter<I: IntoIterator<Item = u64>>(numbers: I) -> Self {
-        let mut all = Numbers::default();
+        let mut all = RangeSet::default();
         numbers.into_iter().for_each(|number| all.insert(number, number));
         all
     }
 }
 
-impl From<Numbers> for Vec<String> {
-    fn from(numbers: Numbers) -> Self {
+impl From<RangeSet> for Vec<String> {
+    fn from(numbers: RangeSet) -> Self {
         numbers.0.iter().map(|(first, last)| format!("{first:#x}-{last:#x}")).collect()
     }
 }
 
-impl TryFrom<Vec<String>> for Numbers {
+impl TryFrom<Vec<String>> for RangeSet {
     type Error = anyhow::Error;
 
     fn try_from(ranges: Vec<String>) -> Result<Self> {
         let number = |text: &str| u64::from_str_radix(text.strip_prefix("0x")?, 16).ok();
-        let mut numbers = Numbers::default();
+        let mut numbers = RangeSet::default();
         for range in ranges {
             let ends = range.split_once('-').and_then(|(a, b)| number(a).zip(number(b)));
             let ends = ends.filter(|(first, last)| first <= last);
@@ -132,11 +131,11 @@ mod tests {
 
     #[test]
     fn neighbours_become_one_range() {
-        let numbers = Numbers::from_iter([3, 1, u64::MAX, 7, 2, 0, 2]);
+        let numbers = RangeSet::from_iter([3, 1, u64::MAX, 7, 2, 0, 2]);
         let text = ["0x0-0x3", "0x7-0x7", "0xffffffffffffffff-0xffffffffffffffff"];
         assert_eq!(Vec::from(numbers.clone()), text);
-        assert_eq!(numbers.shared(&Numbers::from_iter(3..9)), 2);
-        assert_eq!(Numbers::try_from(Vec::from(numbers.clone())).unwrap(), numbers);
-        assert!(Numbers::try_from(vec!["0x2-0x1".to_owned()]).is_err());
+        assert_eq!(numbers.overlap(&RangeSet::from_iter(3..9)), 2);
+        assert_eq!(RangeSet::try_from(Vec::from(numbers.clone())).unwrap(), numbers);
+        assert!(RangeSet::try_from(vec!["0x2-0x1".to_owned()]).is_err());
     }
 }

@@ -10,55 +10,56 @@ use record::bundle::{FACTS, Facts, LATEST, PAGE, STEPS, STORY};
 use record::draft::DraftFolder;
 use record::story::{Risk, Story};
 
-use super::search::{Decision, RESOLUTION};
-use super::tries::{Extent, Found, Tries};
+use super::search::{Interval, RESOLUTION};
+use super::trials::{BundleScope, FailedRun, Trials};
 use crate::files::{self, cannot};
-use crate::wording::counted;
+use crate::plural::counted;
 
-const MESSAGE: usize = 12;
+const MAX_MESSAGE_LINES: usize = 12;
 
 /// A failed run with its bundle.
-pub(super) struct Told<'a> {
-    pub(super) run: Found<'a>,
+pub(super) struct RecordedRun<'a> {
+    pub(super) run: FailedRun<'a>,
     pub(super) bundle: PathBuf,
     /// Removes a bundle that is not kept.
     draft: DraftFolder,
-    extent: Extent,
-    facts: Facts,
-    story: Story,
-    pub(super) decision: Decision,
+    scope: BundleScope,
+    metadata: Facts,
+    summary: Story,
+    pub(super) interval: Interval,
 }
 
-impl<'a> Told<'a> {
+impl<'a> RecordedRun<'a> {
     /// Repeats a run for its bundle, which stays in a hidden folder of `output` until it is
-    /// [kept](Self::keep). Returns `None` if the bundle is not ready at `end`.
+    /// [kept](Self::persist). Returns `None` if the bundle is not ready at `end`.
     pub(super) fn record(
-        run: Found<'a>,
+        run: FailedRun<'a>,
         output: &Path,
-        extent: Extent,
+        scope: BundleScope,
         end: Instant,
     ) -> Result<Option<Self>> {
         let draft = DraftFolder::new(output).with_context(|| cannot("write", output))?;
         // Ctrl-C ends only the search, so use a new runner that it has not interrupted.
-        let again = Tries::new(end)?.record(&run, draft.path(), extent)?;
-        again.map(|run| Self::read(run, draft, extent)).transpose()
+        let again = Trials::new(end)?.record(&run, draft.path(), scope)?;
+        again.map(|run| Self::read(run, draft, scope)).transpose()
     }
 
-    fn read(run: Found<'a>, draft: DraftFolder, extent: Extent) -> Result<Self> {
-        let bundle = run.recipe.bundle_in(draft.path());
+    fn read(run: FailedRun<'a>, draft: DraftFolder, scope: BundleScope) -> Result<Self> {
+        let bundle = run.spec.bundle_path(draft.path());
         let path = bundle.join(FACTS);
-        let facts = fs::read(&path).and_then(|text| Facts::parse(&text));
-        let facts = facts.with_context(|| cannot("read", &path))?;
+        let metadata = fs::read(&path).and_then(|text| Facts::parse(&text));
+        let metadata = metadata.with_context(|| cannot("read", &path))?;
         // A run without servers has no trace summary.
-        let story = fs::read(bundle.join(STORY)).ok();
-        let story = story.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
-        let decision = Decision::unknown(&run);
-        Ok(Told { run, bundle, draft, extent, facts, story, decision })
+        let summary = fs::read(bundle.join(STORY)).ok();
+        let summary =
+            summary.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
+        let interval = Interval::unknown(&run);
+        Ok(RecordedRun { run, bundle, draft, scope, metadata, summary, interval })
     }
 
     /// Moves the bundle into a folder of bundles, where it replaces an older one of its name.
-    pub(super) fn keep(&mut self, output: &Path) -> Result<()> {
-        let kept = self.run.recipe.bundle_in(output);
+    pub(super) fn persist(&mut self, output: &Path) -> Result<()> {
+        let kept = self.run.spec.bundle_path(output);
         let _ = fs::remove_dir_all(&kept);
         fs::rename(&self.bundle, &kept).with_context(|| cannot("write", &kept))?;
         self.bundle = kept;
@@ -73,52 +74,55 @@ impl<'a> Told<'a> {
 
     /// Adds the search's results to the bundle, and regenerates its timeline page. The critical
     /// interval is shown only if it contains a step of the trace summary.
-    pub(super) fn add(&mut self, decision: Decision, risks: Vec<Risk>) -> Result<()> {
+    pub(super) fn add_analysis(&mut self, interval: Interval, risks: Vec<Risk>) -> Result<()> {
         let has_step = |&(from, to): &(u64, u64)| {
-            self.story.steps.iter().any(|step| (from..=to).contains(&step.t))
+            self.summary.steps.iter().any(|step| (from..=to).contains(&step.t))
         };
-        self.story.deciding = decision.narrow(self.run.time).filter(has_step);
-        self.story.risks = risks;
-        self.decision = decision;
-        files::write(Some(&self.bundle.join(STORY)), || self.story.file())?;
+        self.summary.deciding = interval.bounds_if_narrow(self.run.time).filter(has_step);
+        self.summary.risks = risks;
+        self.interval = interval;
+        files::write(Some(&self.bundle.join(STORY)), || self.summary.file())?;
         let mut page = Vec::new();
         timeline::Page::read(&self.bundle)?.write(&mut page)?;
         files::write(Some(&self.bundle.join(PAGE)), || String::from_utf8_lossy(&page).into_owned())
     }
 
     /// Describes the size of a run in one line.
-    pub(super) fn size(run: &Found<'_>) -> String {
+    pub(super) fn describe_size(run: &FailedRun<'_>) -> String {
         let (rpcs, faults) = (counted(run.rpcs, "RPC"), counted(run.faults, "fault"));
-        let (test, time) = (run.recipe.test.name(), run.time.as_secs_f64());
+        let (test, time) = (run.spec.test.name(), run.time.as_secs_f64());
         format!("{rpcs}, {faults} and {time:.3} s in {test}")
     }
 
     /// Returns the steps and the failure.
     pub(super) fn text(&self) -> String {
-        let mut lines = ::story::lines(&self.story, Length::Whole);
-        let message = self.facts.message.as_deref().unwrap_or_default();
-        let mut message = message.lines().take(MESSAGE).map(|it| printing::without_middle(it, 200));
-        let time = self.facts.time_s.unwrap_or_default();
+        let mut lines = ::story::lines(&self.summary, Length::Whole);
+        let message = self.metadata.message.as_deref().unwrap_or_default();
+        let mut message =
+            message.lines().take(MAX_MESSAGE_LINES).map(|it| printing::without_middle(it, 200));
+        let time = self.metadata.time_s.unwrap_or_default();
         lines.push(format!("FAIL   {time:7.3} {}", message.next().unwrap_or_default()));
-        lines
-            .extend(message.chain(self.story.place.clone()).map(|line| format!("{:15}{line}", "")));
-        if let Some((from, to)) = self.story.deciding {
+        lines.extend(
+            message.chain(self.summary.place.clone()).map(|line| format!("{:15}{line}", "")),
+        );
+        if let Some((from, to)) = self.summary.deciding {
             let [from, to] = [from, to].map(|nanos| nanos as f64 / 1e9);
             lines.push(format!(
                 "\nThe failure becomes inevitable (>) between {from:.4} and {to:.4} s."
             ));
-        } else if self.decision.certain <= RESOLUTION && self.decision.certain < self.run.time {
+        } else if self.interval.inevitable <= RESOLUTION && self.interval.inevitable < self.run.time
+        {
             lines.push("\nThe failure is inevitable: other random choices do not avoid it.".into());
         }
         lines.join("\n") + "\n"
     }
 
     /// Returns the lines that name the page, and what its bundle lacks.
-    pub(super) fn page(&self) -> String {
+    pub(super) fn describe_page(&self) -> String {
         let page = self.bundle.join(PAGE);
-        let lack = match self.extent {
-            Extent::Story => "time ran out before the log and the trace: raise --seconds\n",
-            Extent::Whole => "",
+        let lack = match self.scope {
+            BundleScope::Summary => "time ran out before the log and the trace: raise --seconds\n",
+            BundleScope::Full => "",
         };
         format!("the page, next to {STEPS} with all steps:\n    {}\n{lack}", page.display())
     }

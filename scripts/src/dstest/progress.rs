@@ -14,19 +14,17 @@ use indicatif::{
     HumanCount, HumanDuration, MultiProgress, ProgressBar, ProgressState, ProgressStyle,
 };
 
-use super::paint::Paint;
+use super::colours::Colours;
 use crate::stdout;
 
 /// The interval at which the bars are redrawn when nothing happens.
-const REDRAW: Duration = Duration::from_millis(200);
+const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The interval at which progress is printed if there are no bars.
 const PRINT_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The work left.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Left {
-    /// Runs left.
+pub(crate) struct Remaining {
     pub(crate) runs: u64,
     /// An estimate of the time left, if there is one yet.
     pub(crate) time: Option<Duration>,
@@ -34,35 +32,35 @@ pub(crate) struct Left {
 
 /// The progress display of a batch.
 #[derive(Debug)]
-pub(crate) enum Screen {
+pub(crate) enum Progress {
     /// Bars that are redrawn in place.
     Bars(Bars),
     /// A line every few seconds.
     Lines(Mutex<Lines>),
 }
 
-impl Screen {
+impl Progress {
     /// Uses bars if both output streams are terminals, otherwise lines.
-    pub(crate) fn new(tests: &[&str], paint: Paint) -> Self {
+    pub(crate) fn new(tests: &[&str], colours: Colours) -> Self {
         if io::stdout().is_terminal() && io::stderr().is_terminal() {
-            Screen::Bars(Bars::new(tests, paint))
+            Progress::Bars(Bars::new(tests, colours))
         } else {
-            Screen::Lines(Mutex::new(Lines::new()))
+            Progress::Lines(Mutex::new(Lines::new()))
         }
     }
 
     /// Adds runs of a test to the number of runs left.
-    pub(crate) fn expect(&self, test: usize, runs: u64) {
-        if let Screen::Bars(bars) = self {
-            bars.expect(test, runs);
+    pub(crate) fn add_runs(&self, test: usize, runs: u64) {
+        if let Progress::Bars(bars) = self {
+            bars.add_runs(test, runs);
         }
     }
 
     /// Counts runs of a test that have ended.
-    pub(crate) fn advance(&self, test: usize, passed: u64, failed: u64, left: Left) {
+    pub(crate) fn advance(&self, test: usize, passed: u64, failed: u64, left: Remaining) {
         match self {
-            Screen::Bars(bars) => bars.advance(test, passed + failed, failed, left.time),
-            Screen::Lines(lines) => {
+            Progress::Bars(bars) => bars.advance(test, passed + failed, failed, left.time),
+            Progress::Lines(lines) => {
                 let mut lines = lines.lock().expect("no thread panics while it holds the lock");
                 lines.advance(passed + failed, failed, left);
             }
@@ -70,16 +68,16 @@ impl Screen {
     }
 
     /// Writes a line that stays on the screen when the bars are removed.
-    pub(crate) fn say(&self, line: &str) {
+    pub(crate) fn print_line(&self, line: &str) {
         match self {
-            Screen::Bars(bars) => bars.all.suspend(|| say(line)),
-            Screen::Lines(_) => say(line),
+            Progress::Bars(bars) => bars.all.suspend(|| print_line(line)),
+            Progress::Lines(_) => print_line(line),
         }
     }
 
     /// Removes the bars.
     pub(crate) fn clear(&self) {
-        if let Screen::Bars(bars) = self {
+        if let Progress::Bars(bars) = self {
             // An unfinished bar would reappear after its next update.
             bars.rows.iter().chain([&bars.total]).for_each(ProgressBar::finish_and_clear);
             // Ignore an error: `clear` fails only if the terminal is closed, and then
@@ -93,8 +91,8 @@ impl Screen {
 static OUTPUT_ERROR: Mutex<Option<Error>> = Mutex::new(None);
 
 /// Writes a line to the standard output. A failed write does not end the batch, because
-/// dstest must still write the result files. [`written`] returns the error later.
-pub(crate) fn say(line: &str) {
+/// dstest must still write the result files. [`check_output`] returns the error later.
+pub(crate) fn print_line(line: &str) {
     if let Err(error) = stdout::print(format!("{line}\n")) {
         OUTPUT_ERROR.lock().expect("no holder panics").get_or_insert(error);
     }
@@ -102,7 +100,7 @@ pub(crate) fn say(line: &str) {
 
 /// Returns the error if a line could not be written to the standard output. A
 /// closed pipe (`| head`) is not an error.
-pub(crate) fn written() -> Result<()> {
+pub(crate) fn check_output() -> Result<()> {
     OUTPUT_ERROR.lock().expect("no holder panics").take().map_or(Ok(()), Err)
 }
 
@@ -112,51 +110,51 @@ pub(crate) struct Bars {
     all: MultiProgress,
     total: ProgressBar,
     rows: Vec<ProgressBar>,
-    paint: Paint,
+    colours: Colours,
     /// Failed runs of each test.
     failed: Mutex<Vec<u64>>,
 }
 
 impl Bars {
-    fn new(tests: &[&str], paint: Paint) -> Self {
+    fn new(tests: &[&str], colours: Colours) -> Self {
         let all = MultiProgress::new();
         let width = tests.iter().map(|name| name.len()).max().unwrap_or(0);
         let total = all.add(ProgressBar::new(0).with_style(total_style()));
         total.set_prefix(format!("{:width$}", "all runs"));
-        total.enable_steady_tick(REDRAW);
+        total.enable_steady_tick(REDRAW_INTERVAL);
         let row = |name: &&str| {
-            let bar = all.add(ProgressBar::new(0).with_style(row_style("", TURNING)));
+            let bar = all.add(ProgressBar::new(0).with_style(row_style("", SPINNER)));
             bar.set_prefix(format!("{name:width$}"));
             bar
         };
         let rows = tests.iter().map(row).collect();
-        Bars { all, total, rows, paint, failed: Mutex::new(vec![0; tests.len()]) }
+        Bars { all, total, rows, colours, failed: Mutex::new(vec![0; tests.len()]) }
     }
 
-    fn expect(&self, test: usize, runs: u64) {
+    fn add_runs(&self, test: usize, runs: u64) {
         let row = &self.rows[test];
         row.inc_length(runs);
         if row.message().is_empty() {
-            row.set_style(row_style("", TURNING));
+            row.set_style(row_style("", SPINNER));
         }
         self.total.inc_length(runs);
     }
 
-    fn advance(&self, test: usize, ended: u64, failed: u64, left: Option<Duration>) {
+    fn advance(&self, test: usize, finished: u64, failed: u64, left: Option<Duration>) {
         let row = &self.rows[test];
         let mut counts = self.failed.lock().expect("no thread panics while it holds the lock");
         if failed > 0 {
             counts[test] += failed;
-            row.set_style(self.row_style("red", TURNING));
+            row.set_style(self.row_style("red", SPINNER));
             row.set_message(self.failures(counts[test]));
         }
-        row.inc(ended);
+        row.inc(finished);
         if row.length() == Some(row.position()) && row.message().is_empty() {
-            row.set_style(self.row_style("green", DONE));
+            row.set_style(self.row_style("green", DONE_MARK));
         }
         row.tick();
         self.total.set_message(self.summary(left, counts.iter().sum()));
-        self.total.inc(ended);
+        self.total.inc(finished);
     }
 
     /// Returns the text to the right of the total bar.
@@ -166,19 +164,19 @@ impl Bars {
     }
 
     fn failures(&self, count: u64) -> String {
-        self.paint.red(&format!("{} failed", HumanCount(count)))
+        self.colours.red(&format!("{} failed", HumanCount(count)))
     }
 
     /// Returns the style of a row. If colours are on, the name has this colour.
     fn row_style(&self, colour: &str, mark: &str) -> ProgressStyle {
-        row_style(if self.paint.is_on() { colour } else { "" }, mark)
+        row_style(if self.colours.is_on() { colour } else { "" }, mark)
     }
 }
 
 fn total_style() -> ProgressStyle {
-    let form = "{prefix} {wide_bar} {human_pos}/{human_len} {percent:>3}% {rate} \
+    let template = "{prefix} {wide_bar} {human_pos}/{human_len} {percent:>3}% {rate} \
                 {elapsed}{msg}";
-    let style = ProgressStyle::with_template(form).expect("the constant template is valid");
+    let style = ProgressStyle::with_template(template).expect("the constant template is valid");
     style.with_key("rate", |state: &ProgressState, out: &mut dyn std::fmt::Write| {
         // A failed write leaves an incomplete bar, which is harmless.
         let _ = write!(out, "{:.0}/s", state.per_sec());
@@ -186,45 +184,44 @@ fn total_style() -> ProgressStyle {
 }
 
 /// The mark of a test with runs left.
-const TURNING: &str = "{spinner}";
+const SPINNER: &str = "{spinner}";
 
-/// The mark of a finished test.
-const DONE: &str = "✓";
+const DONE_MARK: &str = "✓";
 
 fn row_style(colour: &str, mark: &str) -> ProgressStyle {
     let name =
         if colour.is_empty() { "{prefix}".to_owned() } else { format!("{{prefix:.{colour}}}") };
-    let form = format!("{name} {mark} {{bar:24}} {{human_pos}}/{{human_len}} {{msg}}");
-    ProgressStyle::with_template(&form).expect("templates with all colours and marks are valid")
+    let template = format!("{name} {mark} {{bar:24}} {{human_pos}}/{{human_len}} {{msg}}");
+    ProgressStyle::with_template(&template).expect("templates with all colours and marks are valid")
 }
 
 /// Progress as lines.
 #[derive(Debug)]
 pub(crate) struct Lines {
-    printed: Instant,
-    ended: u64,
+    last_printed: Instant,
+    finished: u64,
     failed: u64,
 }
 
 impl Lines {
     fn new() -> Self {
-        Lines { printed: Instant::now(), ended: 0, failed: 0 }
+        Lines { last_printed: Instant::now(), finished: 0, failed: 0 }
     }
 
-    fn advance(&mut self, ended: u64, failed: u64, left: Left) {
-        self.ended += ended;
+    fn advance(&mut self, finished: u64, failed: u64, left: Remaining) {
+        self.finished += finished;
         self.failed += failed;
-        if self.printed.elapsed() >= PRINT_INTERVAL {
-            self.printed = Instant::now();
+        if self.last_printed.elapsed() >= PRINT_INTERVAL {
+            self.last_printed = Instant::now();
             printing::error_line!("{}", self.line(left));
         }
     }
 
-    fn line(&self, left: Left) -> String {
-        let all = HumanCount(self.ended + left.runs);
-        let (ended, failed) = (HumanCount(self.ended), HumanCount(self.failed));
+    fn line(&self, left: Remaining) -> String {
+        let all = HumanCount(self.finished + left.runs);
+        let (finished, failed) = (HumanCount(self.finished), HumanCount(self.failed));
         let time = left.time.map(|time| format!(", {} left", HumanDuration(time)));
-        format!("{ended}/{all} runs, {failed} failed{}", time.unwrap_or_default())
+        format!("{finished}/{all} runs, {failed} failed{}", time.unwrap_or_default())
     }
 }
 
@@ -236,21 +233,21 @@ mod tests {
     fn all_styles_are_valid() {
         total_style();
         for colour in ["", "red", "green"] {
-            row_style(colour, TURNING);
-            row_style(colour, DONE);
+            row_style(colour, SPINNER);
+            row_style(colour, DONE_MARK);
         }
     }
 
     #[test]
     fn progress_shows_the_time_left_when_it_is_known() {
         let mut lines = Lines::new();
-        let mut left = Left { runs: 4500, time: None };
+        let mut left = Remaining { runs: 4500, time: None };
         lines.advance(1500, 2, left);
         assert_eq!(lines.line(left), "1,500/6,000 runs, 2 failed");
         left.time = Some(Duration::from_secs(60));
         assert_eq!(lines.line(left), "1,500/6,000 runs, 2 failed, 60 seconds left");
-        let bars = Bars::new(&["a"], Paint::off());
-        bars.expect(0, 2);
+        let bars = Bars::new(&["a"], Colours::off());
+        bars.add_runs(0, 2);
         bars.advance(0, 1, 0, left.time);
         assert_eq!(bars.total.message(), ", 60s left");
         bars.advance(0, 1, 1, None);
@@ -259,9 +256,9 @@ mod tests {
 
     #[test]
     fn a_row_is_green_only_without_a_failure() {
-        let bars = Bars::new(&["a", "b"], Paint::off());
-        bars.expect(0, 2);
-        bars.expect(1, 2);
+        let bars = Bars::new(&["a", "b"], Colours::off());
+        bars.add_runs(0, 2);
+        bars.add_runs(1, 2);
         bars.advance(0, 2, 0, None);
         bars.advance(1, 2, 1, None);
         assert_eq!(bars.total.position(), 4);

@@ -10,7 +10,7 @@ use crate::runner::results::{Failed, Results, Tally};
 use crate::runner::workspace::Test;
 
 /// Returns the results of a test, with the details of one failure.
-fn batch_of(tally: &Tally, began: SystemTime) -> Batch {
+fn batch_from_tally(tally: &Tally, began: SystemTime) -> Batch {
     let mut batch = Batch::new(began, &tally.package, &tally.test);
     batch.runs = tally.runs;
     batch.failed = tally.failed;
@@ -55,7 +55,7 @@ pub(crate) fn save(
         if test.code == Code::default() && tally.failed == 0 {
             continue;
         }
-        let mut new = batch_of(tally, began);
+        let mut new = batch_from_tally(tally, began);
         new.workspace = Some(root.to_owned());
         new.code = Some(test.code.clone());
         new.has_passed_share = has_passed_share;
@@ -81,7 +81,7 @@ pub(crate) fn save(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cargo::Folders;
+    use crate::cargo::BuildDirs;
     use crate::past_runs::read;
     use crate::past_runs::tests::code;
     use crate::runner::Clock;
@@ -94,7 +94,7 @@ mod tests {
     }
 
     fn runs(root: &str, target: &Path, test: &Test) -> u64 {
-        let folders = Folders { target_directory: target.to_owned(), build_directory: None };
+        let folders = BuildDirs { target_directory: target.to_owned(), build_directory: None };
         let batches = read(root.as_ref(), &folders);
         batches.iter().filter(|batch| batch.test == test.path).map(|batch| batch.runs).sum()
     }

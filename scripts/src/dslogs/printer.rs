@@ -5,8 +5,8 @@ use std::io::{self, Write};
 use std::ops::Range;
 
 use super::layout::Columns;
-use super::line::{DebugLine, Line, without_end};
-use super::moment::Moment;
+use super::line::{DebugLine, Line, strip_line_end};
+use super::timestamp::Timestamp;
 use super::topic::{self, Topic};
 use super::wrap::Wrap;
 use printing::escape;
@@ -31,14 +31,14 @@ impl Style {
     /// Returns the number of cells that the label in front of a column takes.
     pub(crate) fn margin(self) -> usize {
         let mut label = String::new();
-        self.write_label(&mut label, self.time, Moment::START, Topic::test());
+        self.write_label(&mut label, self.time, Timestamp::START, Topic::test());
         label.len()
     }
 
     /// Writes the time, if `time` is true, and the topic, if it has no colour.
-    fn write_label(self, label: &mut String, time: bool, moment: Moment, topic: Topic) {
+    fn write_label(self, label: &mut String, time: bool, timestamp: Timestamp, topic: Topic) {
         if time {
-            let _ = write!(label, "{moment} ");
+            let _ = write!(label, "{timestamp} ");
         }
         if !self.colour {
             let _ = write!(label, "{:4} ", topic.name());
@@ -48,7 +48,7 @@ impl Style {
 
 /// Prints lines, and tracks the state that earlier lines leave for later ones.
 #[derive(Debug)]
-pub(crate) struct Page<W> {
+pub(crate) struct Printer<W> {
     out: W,
     columns: Option<Columns>,
     style: Style,
@@ -77,7 +77,7 @@ impl ColourCodes {
         ColourCodes(colours.map(|colour| colour.render_fg().to_string()).collect())
     }
 
-    fn of(&self, topic: Topic) -> Option<&str> {
+    fn for_topic(&self, topic: Topic) -> Option<&str> {
         self.0.get(topic.colour()).map(String::as_str)
     }
 }
@@ -88,26 +88,24 @@ const COLOUR_OFF: &str = "\x1b[0m\n";
 /// Spaces for indents. For a longer indent, this text is written several times.
 const SPACES: &str = "                                                                ";
 
-impl<W: Write> Page<W> {
+impl<W: Write> Printer<W> {
     /// Creates a printer, with or without columns.
     pub(crate) fn new(out: W, columns: Option<Columns>, style: Style) -> Self {
         let (in_foreign_block, panicked) = (false, false);
         let codes = ColourCodes::new(style.colour);
         let (text, label) = (String::new(), String::new());
-        Page { out, columns, style, in_foreign_block, panicked, text, label, codes }
+        Printer { out, columns, style, in_foreign_block, panicked, text, label, codes }
     }
 
-    /// Writes everything that is buffered.
     pub(crate) fn flush(&mut self) -> io::Result<()> {
         self.out.flush()
     }
 
-    /// Prints a line.
     pub(crate) fn print(&mut self, line: &Line<'_>) -> io::Result<()> {
         match line {
             Line::Debug(line) => {
                 self.in_foreign_block = false;
-                self.debug(line)
+                self.print_debug_line(line)
             }
             Line::Seed(text) => self.print_unchanged(text),
             Line::Foreign(text) => {
@@ -133,7 +131,7 @@ impl<W: Write> Page<W> {
         if !self.style.escape_all {
             return self.out.write_all(text);
         }
-        let (content, end) = text.split_at(without_end(text).len());
+        let (content, end) = text.split_at(strip_line_end(text).len());
         self.text.clear();
         escape(content, '\t', &mut self.text);
         self.out.write_all(self.text.as_bytes())?;
@@ -142,14 +140,14 @@ impl<W: Write> Page<W> {
 
     /// Prints a debug line in the column of its server. Lines of the test, and lines
     /// without a server, take the whole width of the page.
-    fn debug(&mut self, line: &DebugLine<'_>) -> io::Result<()> {
+    fn print_debug_line(&mut self, line: &DebugLine<'_>) -> io::Result<()> {
         let peer = line.peer.filter(|_| self.columns.is_some() && !line.topic.is_test());
         let mut label = std::mem::take(&mut self.label);
         label.clear();
         let time = self.style.time || peer.is_none();
         self.style.write_label(&mut label, time, line.time, line.topic);
         if let (Some(columns), Some(_)) = (&mut self.columns, peer)
-            && !line.topic.is_of_course()
+            && !line.topic.is_standard()
         {
             // The columns move to the right once, so that they stay straight behind a long topic.
             columns.margin = columns.margin.max(label.len());
@@ -172,16 +170,16 @@ impl<W: Write> Page<W> {
         message: &[u8],
     ) -> io::Result<()> {
         let columns = self.columns.as_mut().expect("the page has columns");
-        let place = columns.place(peer, self.style.width);
+        let position = columns.position(peer, self.style.width);
         self.text.clear();
         escape(message, ' ', &mut self.text);
-        for row in Wrap::new(&self.text, place.width) {
+        for row in Wrap::new(&self.text, position.width) {
             // Write a space after the label, even if the label is too long for the margin.
-            let least = usize::from(!label.is_empty() && !label.ends_with(' '));
+            let min_gap = usize::from(!label.is_empty() && !label.ends_with(' '));
             self.out.write_all(label.as_bytes())?;
-            let gap = place.indent.saturating_sub(label.len()).max(least);
-            skip(&mut self.out, gap, self.style, place.indent)?;
-            write_line(&mut self.out, self.codes.of(topic), row)?;
+            let gap = position.indent.saturating_sub(label.len()).max(min_gap);
+            pad(&mut self.out, gap, self.style, position.indent)?;
+            write_line(&mut self.out, self.codes.for_topic(topic), row)?;
             label = "";
         }
         Ok(())
@@ -197,7 +195,7 @@ impl<W: Write> Page<W> {
         self.text.clear();
         self.text.push_str(label);
         escape(message, '\t', &mut self.text);
-        write_line(&mut self.out, self.codes.of(topic), &self.text)
+        write_line(&mut self.out, self.codes.for_topic(topic), &self.text)
     }
 
     /// Prints the names of the servers above their columns.
@@ -210,21 +208,21 @@ impl<W: Write> Page<W> {
         self.text.clear();
         self.text.push_str(margin);
         for server in servers {
-            let place = columns.place(server, self.style.width);
+            let position = columns.position(server, self.style.width);
             let _ = write!(
                 self.text,
                 "{:gap$}S{server}",
                 "",
-                gap = place.indent.saturating_sub(self.text.len())
+                gap = position.indent.saturating_sub(self.text.len())
             );
         }
         write_line(&mut self.out, None, &self.text)
     }
 
     /// Prints the failure of the test as a line of the test.
-    pub(crate) fn print_failure(&mut self, (time, text): (Moment, String)) -> io::Result<()> {
+    pub(crate) fn print_failure(&mut self, (time, text): (Timestamp, String)) -> io::Result<()> {
         let message = text.as_bytes();
-        self.debug(&DebugLine { time, topic: Topic::test(), peer: None, message })
+        self.print_debug_line(&DebugLine { time, topic: Topic::test(), peer: None, message })
     }
 
     /// Prints a line that dslogs itself adds, such as a heading.
@@ -240,7 +238,7 @@ impl<W: Write> Page<W> {
 /// On a page with colours, this function moves the cursor forward instead of writing
 /// spaces, because spaces would take ten times as many bytes. But a cursor cannot move
 /// past the edge of the terminal, so a message beyond the edge needs spaces.
-fn skip(out: &mut impl Write, mut cells: usize, style: Style, until: usize) -> io::Result<()> {
+fn pad(out: &mut impl Write, mut cells: usize, style: Style, until: usize) -> io::Result<()> {
     if style.colour && cells > 4 && until < style.width {
         return write!(out, "\x1b[{cells}C");
     }
@@ -269,11 +267,11 @@ mod tests {
     const PLAIN: Style = Style { colour: false, time: false, escape_all: false, width: 29 };
 
     fn printed(columns: Option<Columns>, style: Style, log: &str) -> String {
-        let mut page = Page::new(Vec::new(), columns, style);
+        let mut printer = Printer::new(Vec::new(), columns, style);
         for line in log.split_inclusive('\n') {
-            page.print(&Line::parse(line.as_bytes())).expect("a vector takes all bytes");
+            printer.print(&Line::parse(line.as_bytes())).expect("a vector takes all bytes");
         }
-        String::from_utf8(page.out).expect("the text is UTF-8")
+        String::from_utf8(printer.out).expect("the text is UTF-8")
     }
 
     fn in_columns(count: usize, time: bool, log: &str) -> String {

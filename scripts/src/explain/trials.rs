@@ -8,20 +8,20 @@ use anyhow::{Context, Result, bail};
 use indicatif::{ProgressBar, ProgressStyle};
 use record::FailureKind;
 
-use super::recipe::Recipe;
-use crate::runner::stop::Stop;
+use super::run_spec::RunSpec;
+use crate::runner::stop::StopFlag;
 use crate::runner::{Clock, Failure, Purpose, Run, Runner, Seeds, logs};
 
 /// The timeout of a trial until the typical duration of a run is known.
-const PATIENCE: Duration = Duration::from_secs(180);
+const INITIAL_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// A virtual time limit that no test reaches.
-pub(super) const NEVER: Duration = Duration::from_secs(1_000_000);
+pub(super) const NO_TIME_LIMIT: Duration = Duration::from_secs(1_000_000);
 
 /// A run that has failed.
 #[derive(Clone, Debug)]
-pub(super) struct Found<'a> {
-    pub(super) recipe: Recipe<'a>,
+pub(super) struct FailedRun<'a> {
+    pub(super) spec: RunSpec<'a>,
     pub(super) failure: Failure,
     peers: usize,
     pub(super) rpcs: u64,
@@ -33,7 +33,7 @@ pub(super) struct Found<'a> {
     pub(super) wall: Duration,
 }
 
-impl Found<'_> {
+impl FailedRun<'_> {
     /// Returns the cost that the search minimizes.
     pub(super) fn cost(&self) -> (u64, u64, Duration) {
         (self.rpcs, self.faults, self.time)
@@ -51,8 +51,8 @@ impl Found<'_> {
     }
 
     /// Returns whether two runs fail in the same way, so that the same bug is the likely cause.
-    pub(super) fn is_like(&self, other: &Found<'_>) -> bool {
-        if self.breach() != other.breach()
+    pub(super) fn fails_like(&self, other: &FailedRun<'_>) -> bool {
+        if self.violation() != other.violation()
             || self.failure.finding.causes != other.failure.finding.causes
         {
             return false;
@@ -62,20 +62,20 @@ impl Found<'_> {
         }
         // Very different bugs miss the same deadline, so the workload must match too.
         if self.failure.finding.kind.may_be_due_to_waits()
-            && (self.recipe.test != other.recipe.test || (self.peers == 1) != (other.peers == 1))
+            && (self.spec.test != other.spec.test || (self.peers == 1) != (other.peers == 1))
         {
             return false;
         }
-        self.check() == other.check()
+        self.failed_check() == other.failed_check()
     }
 
     /// Returns the violated invariant, and the source location of the step that violated it.
-    fn breach(&self) -> Option<(&str, Option<&str>)> {
+    fn violation(&self) -> Option<(&str, Option<&str>)> {
         let breach = self.failure.finding.breach.as_ref()?;
         Some((&breach.rule, breach.place.as_deref()))
     }
 
-    fn check(&self) -> (FailureKind, Option<&String>) {
+    fn failed_check(&self) -> (FailureKind, Option<&String>) {
         let Failure { finding, place, .. } = &self.failure;
         (finding.kind, finding.check.as_ref().or(place.as_ref()))
     }
@@ -83,43 +83,44 @@ impl Found<'_> {
 
 /// How much of a bundle to record.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Extent {
+pub(super) enum BundleScope {
     /// Only the trace summary, which takes half the time.
-    Story,
-    Whole,
+    Summary,
+    Full,
 }
 
 /// The outcome of a trial.
-pub(super) enum Tried<'a> {
-    Failed(Box<Found<'a>>),
+pub(super) enum Trial<'a> {
+    Failed(Box<FailedRun<'a>>),
     /// The run passed, or reached its limit.
     Passed,
     /// Ctrl-C or the deadline stopped the trial.
     Stopped,
     /// The test is not simulated, or its process hung or aborted. The text says which.
-    Useless(String),
+    Unusable(String),
 }
 
 /// Runs trials, counts them and shows the progress.
-pub(super) struct Tries {
+pub(super) struct Trials {
     runner: Runner,
     count: AtomicU64,
     pub(super) progress: ProgressBar,
 }
 
-impl Tries {
+impl Trials {
     /// Creates a runner that stops all trials at `end`.
     pub(super) fn new(end: Instant) -> Result<Self> {
-        let mut runner = Runner::new(Clock::Virtual, Some(PATIENCE), Stop::on_signals()?)
-            .context("cannot prepare the runs")?;
+        let mut runner =
+            Runner::new(Clock::Virtual, Some(INITIAL_TIMEOUT), StopFlag::on_signals()?)
+                .context("cannot prepare the runs")?;
         runner.end = Some(end);
         let style = ProgressStyle::with_template("{elapsed} {pos} tries, {msg}");
         let progress = ProgressBar::no_length().with_style(style.expect("the template is valid"));
-        Ok(Tries { runner, count: 0.into(), progress })
+        Ok(Trials { runner, count: 0.into(), progress })
     }
 
     /// From now on, times out a trial that takes far longer than `usual`, and stops all at `end`.
-    pub(super) fn expect(&mut self, usual: &Found<'_>, end: Instant) {
+    pub(super) fn set_time_limits(&mut self, usual: &FailedRun<'_>, end: Instant) {
         self.runner.end = Some(end);
         self.runner.timeout = Some(Duration::from_secs(2) + 4 * usual.wall);
     }
@@ -130,7 +131,7 @@ impl Tries {
     }
 
     /// Calls `work` in a loop on all cores, until it returns false or the deadline passes.
-    pub(super) fn repeat(&self, deadline: Instant, work: impl Fn() -> bool + Sync) {
+    pub(super) fn repeat_on_all_cores(&self, deadline: Instant, work: impl Fn() -> bool + Sync) {
         std::thread::scope(|scope| {
             for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
                 scope.spawn(|| while self.has_time(deadline) && work() {});
@@ -139,51 +140,51 @@ impl Tries {
     }
 
     /// Runs a trial with a limit on virtual time.
-    pub(super) fn run<'a>(&self, recipe: &Recipe<'a>, stop: Duration) -> Tried<'a> {
-        self.run_short(recipe, stop, u64::MAX)
+    pub(super) fn run<'a>(&self, spec: &RunSpec<'a>, stop: Duration) -> Trial<'a> {
+        self.run_limited(spec, stop, u64::MAX)
     }
 
     /// Runs a trial with limits on virtual time and on the number of RPCs.
-    pub(super) fn run_short<'a>(
+    pub(super) fn run_limited<'a>(
         &self,
-        recipe: &Recipe<'a>,
+        spec: &RunSpec<'a>,
         stop: Duration,
         calls: u64,
-    ) -> Tried<'a> {
+    ) -> Trial<'a> {
         self.progress.set_position(self.count.fetch_add(1, Relaxed) + 1);
         let limits = format!("stop:{},calls:{}", stop.as_micros(), calls.saturating_add(1));
-        match self.start(recipe, &[limits], None) {
+        match self.execute(spec, &[limits], None) {
             // A test may go on after its failure. If a limit ends it, its true length is unknown.
-            Tried::Failed(found) if found.time >= stop || found.rpcs > calls => Tried::Passed,
+            Trial::Failed(found) if found.time >= stop || found.rpcs > calls => Trial::Passed,
             tried => tried,
         }
     }
 
     /// Runs a whole test, which makes many runs if it injects faults systematically.
-    pub(super) fn run_test<'a>(&self, recipe: &Recipe<'a>) -> Tried<'a> {
+    pub(super) fn run_test<'a>(&self, spec: &RunSpec<'a>) -> Trial<'a> {
         self.progress.set_position(self.count.fetch_add(1, Relaxed) + 1);
-        self.start(recipe, &[format!("sweep,stop:{}", NEVER.as_micros())], None)
+        self.execute(spec, &[format!("sweep,stop:{}", NO_TIME_LIMIT.as_micros())], None)
     }
 
     /// Repeats a failed run, and writes its bundle into a folder. Returns `None` if it is stopped.
     pub(super) fn record<'a>(
         &self,
-        found: &Found<'a>,
+        found: &FailedRun<'a>,
         folder: &Path,
-        extent: Extent,
-    ) -> Result<Option<Found<'a>>> {
+        scope: BundleScope,
+    ) -> Result<Option<FailedRun<'a>>> {
         let folder = std::path::absolute(folder)?;
         // Without any edit, systematic fault injection would start over.
-        let edit = if extent == Extent::Story { "story" } else { "states:0" };
-        match self.start(&found.recipe, &[edit.to_owned()], Some(&folder)) {
+        let edit = if scope == BundleScope::Summary { "story" } else { "states:0" };
+        match self.execute(&found.spec, &[edit.to_owned()], Some(&folder)) {
             // The process may have reported its run, but not finished the bundle.
             _ if self.runner.end.is_some_and(|end| !self.has_time(end)) => Ok(None),
-            Tried::Failed(again) if again.hash == found.hash => Ok(Some(*again)),
-            Tried::Useless(why) => bail!(why),
+            Trial::Failed(again) if again.hash == found.hash => Ok(Some(*again)),
+            Trial::Unusable(why) => bail!(why),
             _ => bail!(
                 "seed {:#x} gives a different run each time, so no search is possible: run the \
                  test with LAB_CHECK=1 to find out why",
-                found.recipe.seed
+                found.spec.seed
             ),
         }
     }
@@ -194,30 +195,30 @@ impl Tries {
         self.count.load(Relaxed)
     }
 
-    fn start<'a>(&self, recipe: &Recipe<'a>, more: &[String], folder: Option<&Path>) -> Tried<'a> {
-        let (test, seeds) = (recipe.test, Seeds { start: recipe.seed, count: 1 });
-        let outcome =
-            match self.runner.run(test, seeds, Purpose::Edited(&recipe.edits(more), folder)) {
-                Ok(outcome) => outcome,
-                Err(error) => {
-                    return Tried::Useless(format!("cannot run {}: {error}", test.name()));
-                }
-            };
-        let output = logs::end_of(&outcome.output, 1000).unwrap_or_default();
+    fn execute<'a>(&self, spec: &RunSpec<'a>, more: &[String], folder: Option<&Path>) -> Trial<'a> {
+        let (test, seeds) = (spec.test, Seeds { start: spec.seed, count: 1 });
+        let outcome = match self.runner.run(test, seeds, Purpose::Edited(&spec.edits(more), folder))
+        {
+            Ok(outcome) => outcome,
+            Err(error) => {
+                return Trial::Unusable(format!("cannot run {}: {error}", test.name()));
+            }
+        };
+        let output = logs::read_tail(&outcome.output, 1000).unwrap_or_default();
         outcome.discard();
         let Some(run) = outcome.runs.into_iter().next() else {
-            return Tried::Stopped;
+            return Trial::Stopped;
         };
         let Run { measured, failure, .. } = run;
         match (measured.filter(|measured| measured.is_simulation()), failure) {
-            (Some(_), None) => Tried::Passed,
-            (Some(measured), Some(failure)) => Tried::Failed(Box::new(Found {
-                recipe: recipe.with_swept(measured.edits),
+            (Some(_), None) => Trial::Passed,
+            (Some(measured), Some(failure)) => Trial::Failed(Box::new(FailedRun {
+                spec: spec.with_faults(measured.edits),
                 failure,
                 peers: measured.peers,
                 rpcs: measured.rpcs,
                 faults: measured.faults,
-                time: Duration::try_from_secs_f64(measured.lab_seconds).unwrap_or(NEVER),
+                time: Duration::try_from_secs_f64(measured.lab_seconds).unwrap_or(NO_TIME_LIMIT),
                 hash: measured.hash,
                 wall: outcome.ended.wall,
             })),
@@ -225,9 +226,9 @@ impl Tries {
                 let output = String::from_utf8_lossy(&output);
                 let error = output.lines().find_map(|line| line.strip_prefix("error: "));
                 let why = error.or(failure.message.lines().next()).unwrap_or_default();
-                Tried::Useless(format!("{} with seed {:#x}: {why}", test.name(), recipe.seed))
+                Trial::Unusable(format!("{} with seed {:#x}: {why}", test.name(), spec.seed))
             }
-            (None, None) => Tried::Useless(format!("{} is no simulated test", test.name())),
+            (None, None) => Trial::Unusable(format!("{} is no simulated test", test.name())),
         }
     }
 }

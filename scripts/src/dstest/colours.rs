@@ -6,24 +6,23 @@ use anstyle::{AnsiColor, Style};
 
 /// The colours of the lines, as in the course's script.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Paint {
+pub(crate) struct Colours {
     on: bool,
 }
 
-impl Paint {
+impl Colours {
     /// Enables colours if the standard output is a terminal and `NO_COLOR` is not set.
     pub(crate) fn for_stdout() -> Self {
         let unwanted = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-        Paint { on: std::io::stdout().is_terminal() && !unwanted }
+        Colours { on: std::io::stdout().is_terminal() && !unwanted }
     }
 
     /// Turns colours off, even if the unit tests run on a terminal.
     #[cfg(test)]
     pub(crate) fn off() -> Self {
-        Paint { on: false }
+        Colours { on: false }
     }
 
-    /// Returns whether colours are on.
     pub(crate) fn is_on(self) -> bool {
         self.on
     }

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::io::{self, BufRead};
 
-use super::event::{Event, Note};
+use super::event::{Event, Mention};
 use super::groups::Groups;
 use super::input::Input;
 use super::line::{DebugLine, Line};
@@ -16,22 +16,22 @@ use super::trace;
 
 /// The events of a run, each with its time in microseconds.
 #[derive(Debug, Default)]
-pub(crate) struct Events {
+pub(crate) struct EventCollector {
     events: Vec<(u64, Event)>,
     /// The kinds of steps that the trace has.
-    traced: BTreeSet<StepKind>,
+    traced_kinds: BTreeSet<StepKind>,
     /// Whether there is a trace. It has all actions of the test.
     has_trace: bool,
 }
 
-impl Events {
+impl EventCollector {
     /// Reads the steps of servers and the actions of the test from a bundle's trace.
     pub(crate) fn read_trace(&mut self, trace: impl BufRead) -> io::Result<()> {
         self.has_trace = true;
         for event in trace::read(trace) {
             let (nanos, event) = event?;
             if let Event::Step(step) = &event {
-                self.traced.insert(step.kind);
+                self.traced_kinds.insert(step.kind);
             }
             self.events.push((nanos / 1000, event));
         }
@@ -54,14 +54,16 @@ impl Events {
 
     fn read_line(&mut self, line: &DebugLine<'_>, groups: &mut Groups) {
         let event = if line.topic.is_test() {
-            groups.name_by(line.message);
-            let remark = || Event::Remark(String::from_utf8_lossy(line.message).into_owned());
-            (!self.has_trace).then(remark)
+            groups.read_boot_line(line.message);
+            let action = || Event::TestAction(String::from_utf8_lossy(line.message).into_owned());
+            (!self.has_trace).then(action)
         } else {
             line.peer.into_iter().for_each(|peer| groups.add_server(peer));
             match Step::parse(line.message) {
-                Some(step) => (!self.traced.contains(&step.kind)).then_some(Event::Step(step)),
-                None => note(line, groups.index()).map(Event::Note),
+                Some(step) => {
+                    (!self.traced_kinds.contains(&step.kind)).then_some(Event::Step(step))
+                }
+                None => parse_mention(line, groups.index()).map(Event::Mention),
             }
         };
         self.events.extend(event.map(|event| (line.time.as_micros(), event)));
@@ -73,18 +75,18 @@ impl Events {
         for (time, event) in self.events {
             match event {
                 Event::Step(step) => groups.add(time, step),
-                Event::Note(note) => groups.note(time, note),
-                Event::Remark(text) => groups.remark(time, text),
+                Event::Mention(mention) => groups.add_mention(time, mention),
+                Event::TestAction(text) => groups.add_action(time, text),
             }
         }
     }
 }
 
-/// Returns a note if the debug line mentions the entry. Skips detail topics, because heartbeats
+/// Parses a debug line that mentions the entry. Skips detail topics, because heartbeats
 /// keep mentioning the last entry.
-fn note(line: &DebugLine<'_>, index: u64) -> Option<Note> {
+fn parse_mention(line: &DebugLine<'_>, index: u64) -> Option<Mention> {
     let text = std::str::from_utf8(line.message).ok()?;
-    let is_note = !line.topic.is_detail() && step::mentions(text, index);
-    let (_, text) = text.split_once(' ').filter(|_| is_note)?;
-    Some(Note { server: line.peer?, topic: line.topic, text: text.to_owned() })
+    let is_mention = !line.topic.is_detail() && step::mentions(text, index);
+    let (_, text) = text.split_once(' ').filter(|_| is_mention)?;
+    Some(Mention { server: line.peer?, topic: line.topic, text: text.to_owned() })
 }

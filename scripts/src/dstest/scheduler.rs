@@ -24,10 +24,8 @@ pub(crate) struct Chunk {
     pub(crate) seeds: Seeds,
 }
 
-/// What a worker does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Next {
-    /// Run this chunk.
+pub(crate) enum NextAction {
     Run(Chunk),
     /// Wait, because another worker may hand seeds back.
     Wait,
@@ -37,13 +35,12 @@ pub(crate) enum Next {
 
 /// How runs are distributed to workers.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Rules {
+pub(crate) struct Policy {
     /// Whether workers take all runs of one test before they begin the next test.
     /// Otherwise the tests take turns.
     pub(crate) sequential: bool,
     /// Whether each process makes only one run.
-    pub(crate) single: bool,
-    /// The number of workers.
+    pub(crate) unbatched: bool,
     pub(crate) workers: u64,
 }
 
@@ -53,12 +50,11 @@ struct Queue {
     waiting: VecDeque<Seeds>,
     /// The number of runs in the chunks that workers are running now.
     running: u64,
-    /// The number of runs that have ended.
-    ended: u64,
+    finished: u64,
     /// The time that the ended runs took.
     seconds: f64,
     /// Whether a process may make many runs of this test.
-    is_regular: bool,
+    is_batchable: bool,
 }
 
 impl Queue {
@@ -70,7 +66,7 @@ impl Queue {
     /// Returns the mean time of a run. The mean of all runs changes less than that of the
     /// latest chunk, so the estimate of the time left does not jump.
     fn seconds_per_run(&self) -> Option<f64> {
-        (self.ended > 0).then(|| self.seconds / self.ended as f64)
+        (self.finished > 0).then(|| self.seconds / self.finished as f64)
     }
 
     /// Returns the seconds that one worker needs for all runs left. Returns `None` if
@@ -85,20 +81,18 @@ impl Queue {
 
 /// The runs that are left.
 #[derive(Debug)]
-pub(crate) struct Plan {
-    rules: Rules,
+pub(crate) struct Scheduler {
+    policy: Policy,
     queues: Vec<Queue>,
-    /// The test whose turn is next.
-    turn: usize,
-    /// The number of chunks that workers are running now.
-    taken: usize,
+    next_test: usize,
+    running_chunks: usize,
 }
 
-impl Plan {
-    /// Creates an empty plan for a number of tests.
-    pub(crate) fn new(rules: Rules, tests: usize) -> Self {
+impl Scheduler {
+    /// Creates an empty scheduler for a number of tests.
+    pub(crate) fn new(policy: Policy, tests: usize) -> Self {
         let queues = std::iter::repeat_with(Queue::default).take(tests).collect();
-        Plan { rules, queues, turn: 0, taken: 0 }
+        Scheduler { policy, queues, next_test: 0, running_chunks: 0 }
     }
 
     /// Adds seeds for a test.
@@ -108,15 +102,14 @@ impl Plan {
         }
     }
 
-    /// Returns what a worker does next.
-    pub(crate) fn next(&mut self) -> Next {
+    pub(crate) fn next(&mut self) -> NextAction {
         let tests = self.queues.len();
-        let turns = (0..tests).map(|step| (self.turn + step) % tests);
+        let turns = (0..tests).map(|step| (self.next_test + step) % tests);
         let Some(test) = turns.into_iter().find(|&test| !self.queues[test].waiting.is_empty())
         else {
-            return if self.taken > 0 { Next::Wait } else { Next::Done };
+            return if self.running_chunks > 0 { NextAction::Wait } else { NextAction::Done };
         };
-        self.turn = if self.rules.sequential { test } else { test + 1 };
+        self.next_test = if self.policy.sequential { test } else { test + 1 };
         let size = self.chunk_size(test);
         let queue = &mut self.queues[test];
         let seeds = queue.waiting.pop_front().expect("the queue is not empty");
@@ -125,36 +118,37 @@ impl Plan {
             queue.waiting.push_front(rest);
         }
         queue.running += seeds.count;
-        self.taken += 1;
-        Next::Run(Chunk { test, seeds })
+        self.running_chunks += 1;
+        NextAction::Run(Chunk { test, seeds })
     }
 
     fn chunk_size(&self, test: usize) -> u64 {
         let queue = &self.queues[test];
-        let seconds = queue.seconds_per_run().filter(|_| queue.is_regular && !self.rules.single);
+        let seconds =
+            queue.seconds_per_run().filter(|_| queue.is_batchable && !self.policy.unbatched);
         let Some(seconds) = seconds else { return 1 };
         // A number that is too large for the cast becomes `u64::MAX`.
         let size = (CHUNK_SECONDS / seconds.max(1e-9)) as u64;
         // Near the end, take fewer seeds, so that the other workers also get some.
-        size.min(queue.waiting().div_ceil(self.rules.workers)).max(1)
+        size.min(queue.waiting().div_ceil(self.policy.workers)).max(1)
     }
 
     /// Records whether a test [is batchable](crate::runner::Outcome::is_batchable).
-    pub(crate) fn set_regular(&mut self, test: usize, is_regular: bool) {
-        self.queues[test].is_regular = is_regular;
+    pub(crate) fn set_batchable(&mut self, test: usize, is_batchable: bool) {
+        self.queues[test].is_batchable = is_batchable;
     }
 
     /// Takes a chunk back from a worker, which has run the first `ran` seeds.
     pub(crate) fn hand_back(&mut self, chunk: Chunk, ran: u64, took: Duration) {
-        assert!(self.taken > 0, "only a chunk that a worker has taken can be handed back");
-        self.taken -= 1;
+        assert!(self.running_chunks > 0, "only a chunk that a worker has taken can be handed back");
+        self.running_chunks -= 1;
         let queue = &mut self.queues[chunk.test];
         queue.running -= chunk.seeds.count;
         let (_, rest) = chunk.seeds.split(ran);
         if rest.count > 0 {
             queue.waiting.push_front(rest);
         }
-        queue.ended += ran;
+        queue.finished += ran;
         // Time without a finished run would distort the mean.
         queue.seconds += if ran > 0 { took.as_secs_f64() } else { 0.0 };
     }
@@ -164,7 +158,7 @@ impl Plan {
     /// finished a run.
     pub(crate) fn time_left(&self) -> Option<Duration> {
         let seconds: f64 = self.queues.iter().map(Queue::seconds_left).sum::<Option<f64>>()?;
-        Duration::try_from_secs_f64(seconds / self.rules.workers as f64).ok()
+        Duration::try_from_secs_f64(seconds / self.policy.workers as f64).ok()
     }
 }
 
@@ -172,85 +166,85 @@ impl Plan {
 mod tests {
     use super::*;
 
-    fn plan(sequential: bool, workers: u64, runs: &[u64]) -> Plan {
-        let rules = Rules { sequential, single: false, workers };
-        let mut plan = Plan::new(rules, runs.len());
+    fn scheduler(sequential: bool, workers: u64, runs: &[u64]) -> Scheduler {
+        let policy = Policy { sequential, unbatched: false, workers };
+        let mut scheduler = Scheduler::new(policy, runs.len());
         for (test, &count) in runs.iter().enumerate() {
-            plan.add(test, Seeds { start: 100, count });
+            scheduler.add(test, Seeds { start: 100, count });
         }
-        plan
+        scheduler
     }
 
-    fn take(plan: &mut Plan) -> Chunk {
-        match plan.next() {
-            Next::Run(chunk) => chunk,
+    fn take(scheduler: &mut Scheduler) -> Chunk {
+        match scheduler.next() {
+            NextAction::Run(chunk) => chunk,
             other => panic!("{other:?} with work left"),
         }
     }
 
     /// Completes the first run of the next test, and marks the test as batchable.
-    fn probe(plan: &mut Plan, milliseconds: u64) {
-        let first = take(plan);
+    fn finish_first_run(scheduler: &mut Scheduler, milliseconds: u64) {
+        let first = take(scheduler);
         assert_eq!(first.seeds, Seeds { start: 100, count: 1 });
-        plan.set_regular(first.test, true);
-        plan.hand_back(first, 1, Duration::from_millis(milliseconds));
+        scheduler.set_batchable(first.test, true);
+        scheduler.hand_back(first, 1, Duration::from_millis(milliseconds));
     }
 
     #[test]
     fn tests_take_turns_unless_sequential() {
-        let mut turns = plan(false, 1, &[20, 20]);
+        let mut turns = scheduler(false, 1, &[20, 20]);
         assert_eq!([(); 4].map(|()| take(&mut turns).test), [0, 1, 0, 1]);
-        let mut sequence = plan(true, 1, &[2, 2]);
+        let mut sequence = scheduler(true, 1, &[2, 2]);
         assert_eq!([(); 4].map(|()| take(&mut sequence).test), [0, 0, 1, 1]);
     }
 
     #[test]
     fn chunks_take_half_a_second() {
-        let mut plan = plan(false, 2, &[1000]);
-        probe(&mut plan, 5);
-        let second = take(&mut plan);
+        let mut scheduler = scheduler(false, 2, &[1000]);
+        finish_first_run(&mut scheduler, 5);
+        let second = take(&mut scheduler);
         assert_eq!(second.seeds, Seeds { start: 101, count: 100 });
-        plan.hand_back(second, 100, Duration::from_millis(5045));
-        assert_eq!(take(&mut plan).seeds.count, 10, "5050 ms for 101 runs");
+        scheduler.hand_back(second, 100, Duration::from_millis(5045));
+        assert_eq!(take(&mut scheduler).seeds.count, 10, "5050 ms for 101 runs");
     }
 
     #[test]
-    fn an_irregular_test_makes_one_run_per_process() {
-        let mut plan = plan(false, 1, &[1000]);
-        let first = take(&mut plan);
-        plan.hand_back(first, 1, Duration::ZERO);
-        assert_eq!(take(&mut plan).seeds, Seeds { start: 101, count: 1 });
+    fn an_unbatchable_test_makes_one_run_per_process() {
+        let mut scheduler = scheduler(false, 1, &[1000]);
+        let first = take(&mut scheduler);
+        scheduler.hand_back(first, 1, Duration::ZERO);
+        assert_eq!(take(&mut scheduler).seeds, Seeds { start: 101, count: 1 });
     }
 
     #[test]
     fn the_last_chunks_are_smaller() {
-        let mut plan = plan(false, 2, &[1001]);
-        probe(&mut plan, 0);
-        assert_eq!(take(&mut plan).seeds.count, 500, "half of what is left");
+        let mut scheduler = scheduler(false, 2, &[1001]);
+        finish_first_run(&mut scheduler, 0);
+        assert_eq!(take(&mut scheduler).seeds.count, 500, "half of what is left");
     }
 
     #[test]
     fn time_left_is_estimated_per_test() {
-        let mut plan = plan(false, 2, &[1001, 7]);
-        assert_eq!(plan.time_left(), None);
-        probe(&mut plan, 1);
-        assert_eq!(plan.time_left(), None, "no run of the other test has ended");
-        probe(&mut plan, 1000);
-        assert_eq!(plan.time_left(), Some(Duration::from_millis((1000 + 6000) / 2)));
-        take(&mut plan);
-        assert_eq!(plan.time_left(), Some(Duration::from_millis((1000 + 6000) / 2)));
+        let mut scheduler = scheduler(false, 2, &[1001, 7]);
+        assert_eq!(scheduler.time_left(), None);
+        finish_first_run(&mut scheduler, 1);
+        assert_eq!(scheduler.time_left(), None, "no run of the other test has ended");
+        finish_first_run(&mut scheduler, 1000);
+        assert_eq!(scheduler.time_left(), Some(Duration::from_millis((1000 + 6000) / 2)));
+        take(&mut scheduler);
+        assert_eq!(scheduler.time_left(), Some(Duration::from_millis((1000 + 6000) / 2)));
     }
 
     #[test]
     fn seeds_that_did_not_run_are_taken_again() {
-        let mut plan = plan(false, 1, &[5]);
-        probe(&mut plan, 0);
-        let chunk = take(&mut plan);
-        assert_eq!(plan.next(), Next::Wait);
-        plan.hand_back(chunk, 3, Duration::from_secs(1));
-        let chunk = take(&mut plan);
+        let mut scheduler = scheduler(false, 1, &[5]);
+        finish_first_run(&mut scheduler, 0);
+        let chunk = take(&mut scheduler);
+        assert_eq!(scheduler.next(), NextAction::Wait);
+        scheduler.hand_back(chunk, 3, Duration::from_secs(1));
+        let chunk = take(&mut scheduler);
         assert_eq!(chunk.seeds, Seeds { start: 104, count: 1 });
-        plan.hand_back(chunk, 1, Duration::from_secs(1));
-        assert_eq!(plan.next(), Next::Done);
+        scheduler.hand_back(chunk, 1, Duration::from_secs(1));
+        assert_eq!(scheduler.next(), NextAction::Done);
     }
 }
