@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use record::FailureKind;
-use record::batch::{Batch, Failure, MANY_SEEDS, OF_DSTEST, OF_TESTER};
+use record::batch::{self, Batch, Failure, MANY_SEEDS, OF_DSTEST, OF_TESTER};
 use record::code::Code;
 
 use crate::cargo::BuildDirs;
@@ -64,12 +64,11 @@ impl OpenFailure {
 /// Returns the batches of the workspace at `root`, oldest first. Skips corrupt data, such as a
 /// partial line from a killed test.
 pub(crate) fn read(root: &Path, folders: &BuildDirs) -> Vec<Batch> {
-    let text = fs::read(folders.target_directory.join(OF_DSTEST)).unwrap_or_default();
-    let mut batches: Vec<Batch> = serde_json::from_slice(&text).unwrap_or_default();
+    let mut batches = batch::load(&folders.target_directory.join(OF_DSTEST));
     let build = folders.build_directory.as_ref().unwrap_or(&folders.target_directory);
     let files = fs::read_dir(build.join(OF_TESTER)).into_iter().flatten().flatten();
     for file in files.map(|file| file.path()).filter(|file| file.is_file()) {
-        batches.extend(Batch::of_lines(&fs::read(file).unwrap_or_default()));
+        batches.extend(batch::load(&file));
     }
     let is_own = |stored: &Path| is_workspace(stored, root, &folders.target_directory);
     batches.retain(|batch| batch.workspace.as_deref().is_none_or(is_own));
@@ -193,17 +192,19 @@ mod tests {
 
     /// Each batch has a version of the code, its runs, and whether one of them has failed.
     fn history(batches: &[(u8, u64, bool)], present: u8) -> TestHistory {
-        let mut stored: Vec<Batch> = Vec::new();
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("runs.jsonl");
         for &(version, runs, fails) in batches {
             let failure = Failure::new(0x2a, "", None, String::new(), Default::default());
             let mut new =
                 example_batch("raft", "x_2A", SystemTime::now(), runs, fails.then_some(failure));
             new.code = Some(code(version));
-            let before = stored.clone();
-            stored.retain(|old| !new.replaces_among(old, &before));
-            stored.push(new);
+            new.workspace = Some("/labs".into());
+            batch::save(&file, vec![new], &|_| true, None).unwrap();
         }
-        TestHistory::new(String::new(), &stored, |batch| batch.code == Some(code(present)))
+        TestHistory::new(String::new(), &batch::load(&file), |batch| {
+            batch.code == Some(code(present))
+        })
     }
 
     #[test]

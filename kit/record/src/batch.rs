@@ -3,6 +3,8 @@
 
 #![expect(clippy::disallowed_types, reason = "files have real times")]
 
+mod store;
+
 use std::path::PathBuf;
 use std::time::SystemTime;
 
@@ -10,6 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::code::Code;
 use crate::{FailureKind, Finding, earlier};
+#[doc(hidden)]
+pub use store::{load, save};
 
 /// dstest's file in Cargo's target folder: a list of batches.
 pub const OF_DSTEST: &str = "dstest.json";
@@ -140,8 +144,10 @@ impl Batch {
 
     /// Like [`replaces`](Self::replaces), but keeps the evidence that a test failed only sometimes
     /// or alone until it is fixed. `stored` are all earlier batches of the test, the oldest first.
-    #[doc(hidden)]
-    pub fn replaces_among(&self, earlier: &Batch, stored: &[Batch]) -> bool {
+    fn replaces_among(&self, earlier: &Batch, stored: &[Batch]) -> bool {
+        if !self.replaces(earlier) {
+            return false;
+        }
         let mut has_passed = false;
         let mut is_unfixed = false;
         for batch in stored.iter().filter(|it| !it.code_differs(earlier)) {
@@ -153,7 +159,7 @@ impl Batch {
         versions.dedup();
         versions.truncate(MAX_CODE_VERSIONS);
         let is_evidence = versions.contains(&&earlier.code) || has_passed && !is_intermittent;
-        self.replaces(earlier) && !(is_unfixed && is_evidence)
+        !(is_unfixed && is_evidence)
     }
 
     fn credited_runs(&self) -> u64 {

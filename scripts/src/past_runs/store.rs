@@ -4,7 +4,6 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use record::batch::{Batch, Failure, OF_DSTEST};
-use record::code::Code;
 
 use crate::runner::results::{Failed, Results, Tally};
 use crate::runner::workspace::Test;
@@ -42,40 +41,20 @@ pub(crate) fn save(
     repeated: Option<&Failure>,
     has_passed_share: bool,
 ) {
-    let file = target.join(OF_DSTEST);
-    // Batches that end together must not drop each other's results.
-    let lock = std::fs::File::create(file.with_extension("lock"));
-    let _lock = lock.and_then(|lock| lock.lock().map(|()| lock));
-    let text = std::fs::read(&file).unwrap_or_default();
-    let mut entries: Vec<Batch> = serde_json::from_slice(&text).unwrap_or_default();
+    let mut batches = Vec::new();
     for test in tests {
         let is_of_test = |tally: &Tally| tally.package == test.package && tally.test == test.path;
         let ran = batch.tests.iter().find(|tally| is_of_test(tally) && tally.runs > 0);
         let Some(tally) = ran else { continue };
-        if test.code == Code::default() && tally.failed == 0 {
-            continue;
-        }
         let mut new = batch_from_tally(tally, began);
         new.workspace = Some(root.to_owned());
         new.code = Some(test.code.clone());
         new.has_passed_share = has_passed_share;
-        let is_own = |old: &Batch| {
-            old.package == new.package
-                && old.test == new.test
-                && old.workspace.as_ref().is_some_and(|it| super::is_workspace(it, root, target))
-        };
-        let stored = Vec::from_iter(entries.iter().filter(|old| is_own(old)).cloned());
-        entries.retain(|old| {
-            let is_repeated =
-                old.failed == 1 && old.failures.first() == repeated && repeated.is_some();
-            !(is_own(old) && (is_repeated || new.replaces_among(old, &stored)))
-        });
-        entries.push(new);
+        batches.push(new);
     }
+    let is_own = |stored: &Path| super::is_workspace(stored, root, target);
     // Ignore an error, because the results only inform the user of `lab status`.
-    if let Ok(text) = serde_json::to_vec(&entries) {
-        let _ = handout::checkout::write(&file, &text, false);
-    }
+    let _ = record::batch::save(&target.join(OF_DSTEST), batches, &is_own, repeated);
 }
 
 #[cfg(test)]
