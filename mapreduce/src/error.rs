@@ -11,14 +11,8 @@ pub const MOST_TEXT: usize = 4096;
 
 /// Truncates a text to [`MOST_TEXT`] bytes. A truncated text ends with the length
 /// of the whole text.
-pub(crate) fn shorten(mut text: String) -> String {
-    let length = text.len();
-    if length > MOST_TEXT {
-        let end = (0..=MOST_TEXT).rev().find(|&end| text.is_char_boundary(end));
-        text.truncate(end.expect("0 is a boundary"));
-        text.push_str(&format!("... ({length} bytes)"));
-    }
-    text
+pub(crate) fn shorten(text: String) -> String {
+    printing::truncated(text, MOST_TEXT)
 }
 
 /// Why a task failed, in one line.

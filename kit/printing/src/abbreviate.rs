@@ -1,4 +1,38 @@
-//! Abbreviates long text and raw bytes for reports.
+//! Truncates and wraps long text, and makes raw bytes readable.
+
+/// Returns the first `max_chars` characters of a text, or all of a shorter one.
+pub fn prefix(text: &str, max_chars: usize) -> &str {
+    text.char_indices().nth(max_chars).map_or(text, |(end, _)| &text[..end])
+}
+
+/// Truncates a text that exceeds `max_bytes`, and then appends its original length.
+pub fn truncated(text: String, max_bytes: usize) -> String {
+    if text.len() <= max_bytes {
+        return text;
+    }
+    let end = (0..=max_bytes).rfind(|&end| text.is_char_boundary(end)).unwrap_or(0);
+    format!("{}... ({} bytes)", &text[..end], text.len())
+}
+
+/// Splits a text into a first line of at most `width` characters, and the rest.
+///
+/// `rank` gets the byte offset of each space in turn. The line ends at the last space with the
+/// highest rank, or inside a word if no space has one.
+pub fn break_line<R: Ord>(
+    text: &str,
+    width: usize,
+    mut rank: impl FnMut(usize) -> Option<R>,
+) -> (&str, &str) {
+    let limit = prefix(text, width).len();
+    if limit == text.len() {
+        return (text, "");
+    }
+    let spaces = (1..=limit).filter(|&at| text.as_bytes()[at] == b' ');
+    match spaces.filter_map(|at| Some((rank(at)?, at))).max() {
+        Some((_, at)) => (&text[..at], &text[at + 1..]),
+        None => text.split_at(limit),
+    }
+}
 
 /// Truncates the middle of a long text, keeping `kept` characters at each end.
 pub fn without_middle(text: &str, kept: usize) -> String {
@@ -6,9 +40,8 @@ pub fn without_middle(text: &str, kept: usize) -> String {
     if count <= 2 * kept {
         return text.to_owned();
     }
-    let begin: String = text.chars().take(kept).collect();
     let end: String = text.chars().skip(count - kept).collect();
-    format!("{begin}{GAP}{end}")
+    format!("{}{GAP}{end}", prefix(text, kept))
 }
 
 /// The ellipsis that [`without_middle`] inserts.
@@ -31,4 +64,13 @@ pub fn readable(bytes: &[u8]) -> String {
     let parts = bytes.split(|byte| !is_text(byte)).filter(|part| !part.is_empty());
     let parts: Vec<_> = parts.map(String::from_utf8_lossy).collect();
     if parts.is_empty() { format!("<{} bytes>", bytes.len()) } else { parts.join("·") }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn truncation_splits_no_character() {
+        assert_eq!(super::truncated("xäää".into(), 4), "xä... (7 bytes)");
+        assert_eq!(super::truncated("short".into(), 5), "short");
+    }
 }

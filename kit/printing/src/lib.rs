@@ -26,6 +26,8 @@ mod stdout;
 
 pub use abbreviate::{GAP, readable, without_middle};
 #[doc(hidden)]
+pub use abbreviate::{break_line, prefix, truncated};
+#[doc(hidden)]
 pub use diagnostic::print_error_line;
 pub use diagnostic::{raw_to_stderr, to_captured_stderr, to_stderr};
 pub use escape::{escape, escaped, escaped_lines, escaped_name};

@@ -4,6 +4,9 @@ use std::backtrace::{Backtrace, BacktraceStatus};
 use std::panic::PanicHookInfo;
 use std::thread;
 
+use crate::truncated;
+
+/// A message can quote a record of many megabytes.
 const MAX_PANIC_BYTES: usize = 1 << 16;
 
 /// Installs a panic hook that prints with [`to_stderr`](crate::to_stderr), which escapes control
@@ -25,28 +28,5 @@ fn panic_text(info: &PanicHookInfo<'_>) -> String {
         BacktraceStatus::Captured => format!("stack backtrace:\n{backtrace}"),
         _ => String::new(),
     };
-    format!("thread '{name}' {}\n{frames}", truncate(info.to_string()))
-}
-
-/// Shortens the text of a panic. A message can quote a record of many megabytes.
-fn truncate(text: String) -> String {
-    let length = text.len();
-    if length <= MAX_PANIC_BYTES {
-        return text;
-    }
-    let end = (0..=MAX_PANIC_BYTES).rev().find(|&end| text.is_char_boundary(end));
-    format!("{}... ({length} bytes)", &text[..end.expect("0 is a boundary")])
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_long_panic_is_cut_between_characters() {
-        let text = format!("x{}", "ä".repeat(MAX_PANIC_BYTES));
-        let kept = "ä".repeat(MAX_PANIC_BYTES / 2 - 1);
-        assert_eq!(truncate(text), format!("x{kept}... ({} bytes)", 2 * MAX_PANIC_BYTES + 1));
-        assert_eq!(truncate("short".into()), "short");
-    }
+    format!("thread '{name}' {}\n{frames}", truncated(info.to_string(), MAX_PANIC_BYTES))
 }

@@ -159,33 +159,36 @@ pub(crate) fn collapse(field: &str) -> String {
 
 /// Breaks a line at spaces outside of strings: between servers, before a reply or a remark, or
 /// else after a field, unless that leaves half of the line empty.
-pub(crate) fn wrap(mut text: &str, width: usize) -> Vec<&str> {
+fn wrap(mut text: &str, width: usize) -> Vec<&str> {
     let mut lines = Vec::new();
     while let Some((limit, _)) = text.char_indices().nth(width) {
-        let mut best = None;
-        let mut string_end = 0;
-        for (at, c) in text.char_indices().take(width + 1) {
-            if at < string_end {
-                continue;
+        let mut scanned = 0;
+        let (line, rest) = printing::break_line(text, width, |at| {
+            while let Some(offset) = text.get(scanned..at).and_then(|part| part.find('"')) {
+                scanned += offset + string_at(&text[scanned + offset..]).map_or(1, str::len);
             }
-            string_end = at + string_at(&text[at..]).map_or(0, str::len);
-            if c == ' ' && at > 0 && !text[..at].ends_with('⇒') {
-                let is_joint = text[at + 1..].starts_with(['⇒', '(']);
-                let before = &text[..at];
-                best = best.max(Some((
-                    2 * at > limit,
-                    before.ends_with(';'),
-                    is_joint,
-                    before.ends_with(','),
-                    at,
-                )));
+            let before = &text[..at];
+            let is_in_string = at < scanned;
+            if is_in_string || before.ends_with('⇒') {
+                return None;
             }
-        }
-        let (line, rest) = text.split_at(best.map_or(limit, |(.., at)| at));
+            let starts_clause = text[at + 1..].starts_with(['⇒', '(']);
+            Some((2 * at > limit, before.ends_with(';'), starts_clause, before.ends_with(',')))
+        });
         lines.push(line);
-        text = if best.is_some() { &rest[1..] } else { rest };
+        text = rest;
     }
     lines.push(text);
+    lines
+}
+
+/// Wraps a text that follows `head`, and indents the later lines by `margin`.
+pub(crate) fn wrap_after(head: &str, text: &str, margin: usize, width: usize) -> Vec<String> {
+    let mut lines = Vec::new();
+    for line in wrap(text, width - margin) {
+        let indent = if lines.is_empty() { head.to_owned() } else { " ".repeat(margin) };
+        lines.push(indent + line);
+    }
     lines
 }
 

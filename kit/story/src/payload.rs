@@ -13,7 +13,7 @@ pub(crate) const SHORT_LIST_LEN: usize = 30;
 
 /// Returns a key or a value as the steps have it. Messages keep only the ends of a long string.
 pub(crate) fn normalize_string(string: &str) -> String {
-    let begin: String = string.chars().take(1000).collect();
+    let begin = printing::prefix(string, 1000);
     let text = plain(&serde_json::Value::from(begin).to_string());
     strings(&text).next().unwrap_or(&text).to_owned()
 }

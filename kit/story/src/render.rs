@@ -6,7 +6,7 @@ use record::description::{self, Change};
 use record::story::{Life, Passage, Story};
 
 use crate::evidence::Evidence;
-use crate::layout::{Layout, Priority, wrap};
+use crate::layout::{Layout, Priority, wrap_after};
 use crate::payload::{self, shorten};
 use crate::run_stats::{LATE_NANOS, Run};
 use crate::steps::{Kind, Party, Step, Steps};
@@ -363,12 +363,7 @@ fn step_lines(passage: &Passage, text: &str, mark: char, width: usize) -> Vec<St
 
 /// Returns the lines of a text after a head. They all begin in the same column.
 fn indented(head: &str, text: &str, width: usize) -> Vec<String> {
-    let margin = head.len();
-    let mut lines = Vec::new();
-    for line in wrap(text, width - margin) {
-        lines.push(format!("{:margin$}{line}", if lines.is_empty() { head } else { "" }));
-    }
-    lines
+    wrap_after(head, text, head.len(), width)
 }
 
 fn passage_lines(story: &Story, passage: &Passage, length: Length) -> Vec<String> {

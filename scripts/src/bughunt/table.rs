@@ -75,7 +75,7 @@ fn abridge_message(message: &str) -> String {
         None => word.to_owned(),
     };
     let words: Vec<String> = message.split(' ').map(name).collect();
-    words.join(" ").chars().take(MAX_MESSAGE_CHARS).collect()
+    printing::prefix(&words.join(" "), MAX_MESSAGE_CHARS).to_owned()
 }
 
 /// Returns the cells of the course's tests and of the torture tests.

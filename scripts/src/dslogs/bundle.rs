@@ -215,7 +215,7 @@ fn truncate_middle(line: &str) -> String {
     if length <= 3 * CHARS_PER_END {
         return line.to_owned();
     }
-    let start: String = line.chars().take(CHARS_PER_END).collect();
+    let start = printing::prefix(line, CHARS_PER_END);
     let end: String = line.chars().skip(length - CHARS_PER_END).collect();
     format!("{start} ... {} characters ... {end}", length - 2 * CHARS_PER_END)
 }

@@ -6,7 +6,7 @@ use record::story::Story;
 
 use super::rpc_stats::MIN_LOOP_CALLS;
 use super::{LONG_WAIT, seconds, server_list};
-use crate::layout::wrap;
+use crate::layout::wrap_after;
 use crate::render::{Length, WIDTH};
 use crate::steps::group;
 use crate::{collections, heuristics};
@@ -66,12 +66,7 @@ pub(crate) fn bullets(list: &[String]) -> Vec<String> {
 fn paragraph(head: &str, text: &str) -> Vec<String> {
     let head = escaped(head);
     let margin = head.chars().count().clamp(2, WIDTH / 2);
-    let mut lines = Vec::new();
-    for line in wrap(&escaped(text), WIDTH - margin) {
-        let indent = if lines.is_empty() { head.to_string() } else { " ".repeat(margin) };
-        lines.push(indent + line);
-    }
-    lines
+    wrap_after(&head, &escaped(text), margin, WIDTH)
 }
 
 /// Returns the first blocks until `max_lines` is reached, then the names of the rest.

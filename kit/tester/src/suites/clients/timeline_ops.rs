@@ -32,7 +32,7 @@ pub(super) fn operations<M: Model>(
             op.call = *call;
             op.ret = *ret;
             op.text =
-                model.describe_operation(input, output).chars().take(MAX_TEXT_CHARS).collect();
+                printing::prefix(&model.describe_operation(input, output), MAX_TEXT_CHARS).into();
             op.verdict = verdict;
             op
         }));

@@ -28,16 +28,15 @@ pub(crate) fn near_difference<'a>(value: &'a str, other: &str) -> &'a str {
     const CONTEXT_CHARS: usize = 150;
     let at = common_prefix_len(value, other);
     let start = value[..at].char_indices().rev().nth(CONTEXT_CHARS).map_or(0, |(start, _)| start);
-    let end =
-        value[at..].char_indices().nth(CONTEXT_CHARS).map_or(value.len(), |(more, _)| at + more);
+    let end = at + printing::prefix(&value[at..], CONTEXT_CHARS).len();
     &value[start..end]
 }
 
 /// Describes the first difference between two values, which is hard to see in long lines.
 pub(crate) fn first_difference(expected: &str, received: &str) -> String {
     let at = common_prefix_len(expected, received);
-    let next = |value: &str| match value[at..].chars().take(MAX_SHOWN_CHARS).collect::<String>() {
-        end if end.is_empty() => "nothing".to_owned(),
+    let next = |value: &str| match printing::prefix(&value[at..], MAX_SHOWN_CHARS) {
+        "" => "nothing".to_owned(),
         more if at + more.len() < value.len() => format!("{more:?}.."),
         end => format!("{end:?}"),
     };
