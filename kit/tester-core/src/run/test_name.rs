@@ -92,9 +92,8 @@ impl TestName {
         replay.is_release = folder.is_some_and(|name| name == "release");
         // A package such as `starter-tests` has the tests of many labs, and Cargo may run
         // them only if the command names the binary.
-        let file = binary.file_stem().unwrap_or_default().to_string_lossy();
-        let binary = file.rsplit_once('-').filter(|_| self.package.ends_with("-tests"));
-        replay.target = binary.map(|(name, _hash)| format!("--test {}", name.replace('_', "-")));
+        let name = slips::test_crate_name(binary).filter(|_| self.package.ends_with("-tests"));
+        replay.target = name.map(|name| format!("--test {}", name.replace('_', "-")));
         replay
     }
 }
