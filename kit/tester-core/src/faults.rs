@@ -73,6 +73,10 @@ use held_messages::{HeldMessages, Trigger};
 use link::FaultyLink;
 pub(crate) use link::is_late_request;
 
+/// How long the labs' rules allow a client's call to take once all faults have ended.
+#[doc(hidden)]
+pub const CALL_TIMEOUT: Duration = Duration::from_secs(60);
+
 /// The active faults of a run, and the machines of its servers. Clones share them.
 #[derive(Clone, Default)]
 pub struct Faults(Arc<State>);

@@ -104,9 +104,6 @@ const ELECTION_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a step waits for its readers. The workload may have made the service unavailable.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How long the labs' rules allow a call to take after the last fault.
-const RECOVERY: Duration = Duration::from_secs(60);
-
 /// The running workload of [systematic fault injection](Walk::sweep).
 #[doc(alias = "workload")]
 pub struct Scene<'a> {
@@ -156,7 +153,7 @@ impl Walk<'_> {
         self.faults().end_workload();
         self.heal();
         for reader in scene.readers.into_inner() {
-            wait_for("the reply to a client, after the last fault", RECOVERY, || {
+            wait_for("the reply to a client, after the last fault", super::CALL_TIMEOUT, || {
                 reader.is_finished().then_some(())
             });
             reader.join();

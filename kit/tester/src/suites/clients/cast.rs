@@ -7,7 +7,8 @@ use labrt::time::Duration;
 use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
-use super::random_clients::{RandomCalls, TIMEOUT};
+use super::random_clients::RandomCalls;
+use crate::faults::CALL_TIMEOUT;
 use crate::faults::sweep::Scene;
 use crate::{Helper, Node, ms, wait_for};
 
@@ -89,7 +90,7 @@ where
     pub fn finish<N: Node>(self, harness: &Harness<N, C, R>) {
         self.working.iter().for_each(|client| client.connect(harness.all()));
         let are_done = || self.jobs.iter().all(Helper::is_finished).then_some(());
-        wait_for("the reply to a client, after the last fault", TIMEOUT, are_done);
+        wait_for("the reply to a client, after the last fault", CALL_TIMEOUT, are_done);
         [BUSY, NEW].into_iter().for_each(|key| self.working[0].read(key));
     }
 }

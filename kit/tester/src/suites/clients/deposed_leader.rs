@@ -9,9 +9,8 @@ use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 
 use super::large_data::Store;
-use super::random_clients::TIMEOUT;
 use super::snapshot_restore::{check_value, parties};
-use crate::faults::{Faults, Kind, Parties, Request};
+use crate::faults::{CALL_TIMEOUT, Faults, Kind, Parties, Request};
 use crate::for_suites::Shared;
 use crate::{Amount, Cluster, Helper, Node, ms, wait_for};
 
@@ -162,7 +161,7 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
         let context = self.groups[0].context();
         let mut tried = Vec::new();
         while !context.ends_early() {
-            context.set_limit(context.elapsed() + 2 * TIMEOUT);
+            context.set_limit(context.elapsed() + 2 * CALL_TIMEOUT);
             self.runs += 1;
             let work = prepare(self.runs);
             // A late call from the preparation must not count as a trial.
@@ -170,7 +169,7 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
             self.filter.with(|filter| filter.tried = Some(tried.clone()));
             let client = context.spawn("client", work);
             let is_caught = || self.filter.with(|filter| filter.target_method.is_some());
-            wait_for(job, TIMEOUT, || (is_caught() || client.is_finished()).then_some(()));
+            wait_for(job, CALL_TIMEOUT, || (is_caught() || client.is_finished()).then_some(()));
             poll_until(SETTLE_TIME, is_caught);
             let Some(method) = self.filter.with(|filter| filter.target_method.clone()) else {
                 self.reset_filter();
@@ -181,7 +180,7 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
             self.reset_filter();
             let what = format!("{job}, after a call of {method} had waited at a deposed leader");
             let are_done = || client.is_finished() && rival.is_finished();
-            wait_for(&what, TIMEOUT, || are_done().then_some(()));
+            wait_for(&what, CALL_TIMEOUT, || are_done().then_some(()));
             client.join();
             rival.join();
             self.trials.push(method.clone());

@@ -1,9 +1,8 @@
 //! Checks that neither clerks nor servers give up on calls during a long outage.
 
 use super::large_data::Store;
-use super::random_clients::TIMEOUT;
 use super::snapshot_restore::{check_value, faults, parties};
-use crate::faults::{Fault, Kind, Parties};
+use crate::faults::{CALL_TIMEOUT, Fault, Kind, Parties};
 use crate::{Cluster, Node, ms, wait_for, wait_out_outage};
 
 /// A call that gives a new key its value.
@@ -70,7 +69,7 @@ pub(crate) fn check_outage<N: Node, S: Store>(
     wait_out_outage(context);
     faults(group).calm();
     for caller in callers {
-        wait_for("a reply after the outage", TIMEOUT, || caller.is_finished().then_some(()));
+        wait_for("a reply after the outage", CALL_TIMEOUT, || caller.is_finished().then_some(()));
         caller.join();
     }
 }

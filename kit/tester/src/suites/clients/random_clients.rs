@@ -12,6 +12,7 @@ use super::harness::Harness;
 use super::history::Calls;
 use super::large_data::ODD_STRINGS;
 use crate::ensure;
+use crate::faults::CALL_TIMEOUT;
 use crate::faults::one_of;
 use crate::{Amount, Node};
 
@@ -27,9 +28,6 @@ const PAUSE_US: u64 = 10_000;
 const IDLE_SECS: u64 = 7;
 
 const REPEATED_VALUES: [&str; 4] = ["a", "b", "\u{e9}", ""];
-
-/// How long a call may take on healthy servers and a reliable network.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The random calls of a client. Each kind of service has calls of its own.
 pub trait RandomCalls: Send + Sync + 'static {
@@ -112,12 +110,12 @@ where
         self.stop.store(true, Ordering::Relaxed);
         let begin = Instant::now();
         for _ in 0..Amount::Clients.up_to(CLIENT_THREADS) {
-            let left = TIMEOUT.saturating_sub(begin.elapsed());
+            let left = CALL_TIMEOUT.saturating_sub(begin.elapsed());
             let is_done = self.finished.recv_timeout(left).is_ok();
             ensure!(
                 is_done,
                 NoProgress { waiting: "the reply to a client" },
-                "a client still waits for a reply {TIMEOUT:?} after the last fault"
+                "a client still waits for a reply {CALL_TIMEOUT:?} after the last fault"
             );
         }
         (0..self.load.keys).for_each(|key| self.checker.read(&self.load.key(key)));

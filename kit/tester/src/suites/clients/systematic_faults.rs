@@ -7,8 +7,8 @@ use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
 use super::large_data::Store;
-use super::random_clients::{RandomCalls, TIMEOUT};
-use crate::faults::{Class, Crashes, Walk};
+use super::random_clients::RandomCalls;
+use crate::faults::{CALL_TIMEOUT, Class, Crashes, Walk};
 use crate::{Node, ms, wait_for};
 
 /// How long a workload waits for a call to reach a server and its peers.
@@ -117,7 +117,7 @@ where
     #[track_caller]
     fn servers_leader_first(&self) -> [usize; 3] {
         assert_eq!(self.cluster().n(), 3, "the workload has three servers");
-        let leader = wait_for("a leader", TIMEOUT, || self.cluster().leader());
+        let leader = wait_for("a leader", CALL_TIMEOUT, || self.cluster().leader());
         [0, 1, 2].map(|k| (leader + k) % 3)
     }
 
