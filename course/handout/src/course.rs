@@ -79,6 +79,8 @@ pub struct Lab {
     pub script: Vec<(&'static str, &'static str)>,
     /// The tests that were measured in Go.
     pub in_go: Vec<(&'static str, InGo)>,
+    /// The torture tests that need one of the lab's optional challenges.
+    pub optional: Vec<&'static str>,
     chapters: Vec<(&'static str, &'static str)>,
     /// The words of parts, each with the torture tests that need no later part.
     torture: Vec<(&'static str, Vec<&'static str>)>,
@@ -228,6 +230,7 @@ impl Lab {
             in_go: Vec::new(),
             chapters: Vec::new(),
             torture: Vec::new(),
+            optional: Vec::new(),
             view: Vec::new(),
             words: Vec::new(),
             given: Vec::new(),
@@ -248,6 +251,7 @@ impl Lab {
                 "points" => lab.points = parse_table(item, |_, item| Ok(number(item)?.into()))?,
                 "go_names" => lab.go_names = string_pairs(item)?,
                 "chapters" => lab.chapters = string_pairs(item)?,
+                "optional" => lab.optional = strings(item)?,
                 "torture" => lab.torture = parse_table(item, |_, item| strings(item))?,
                 "view" => lab.view = string_pairs(item)?,
                 "words" => lab.words = parse_table(item, |_, item| string_pairs(item))?,
@@ -454,15 +458,11 @@ mod tests {
                     &kit.join(folder).join(lab.package).join("tests"),
                 ));
             }
-            for (word, names) in &lab.torture {
+            for (word, _) in &lab.torture {
                 assert!(lab.part_words().any(|known| known == *word), "{word}");
-                for name in names {
-                    assert!(
-                        tests.iter().any(|test| leaf(test) == *name),
-                        "{}: {name}",
-                        lab.package
-                    );
-                }
+            }
+            for name in lab.torture.iter().flat_map(|(_, names)| names).chain(&lab.optional) {
+                assert!(tests.iter().any(|test| leaf(test) == *name), "{}: {name}", lab.package);
             }
         }
     }

@@ -226,7 +226,8 @@ pub(crate) fn is_torture(test: &Test) -> bool {
 
 /// Returns whether a test is a torture test that needs none of its lab's optional challenges.
 pub(crate) fn is_required_torture(test: &Test) -> bool {
-    is_torture(test) && !test.path.starts_with("challenges::")
+    is_torture(test)
+        && Lab::of(&test.package).is_none_or(|lab| !lab.optional.contains(&test.name()))
 }
 
 /// Splits `raft:X` into a package and a name in this package. `a::b` is a path in Rust.
