@@ -1,4 +1,4 @@
-"""Compares two folders with rustdoc's JSON files, and lists the changes that break programs.
+"""Compares two folders with rustdoc's JSON files, and lists new items and breaking changes.
 
 `.ci/api` writes the folders. Unlike cargo-semver-checks, this script also compares the types
 in signatures, and follows an item that has moved to another package of the workspace.
@@ -53,10 +53,6 @@ class Item(NamedTuple):
     def has(self, attribute: str) -> bool:
         return any(attribute in json.dumps(one) for one in self.data["attrs"])
 
-    def is_internal(self) -> bool:
-        """Hidden items are for macros. A deprecated one is hidden only to discourage its use."""
-        return self.has("doc(hidden)") and not self.data["deprecation"]
-
     def definition(self, id: int | None = None) -> str:
         """Returns where this item, or the item with this id, is defined."""
         summary = self.crate["paths"].get(str(self.data["id"] if id is None else id))
@@ -110,15 +106,14 @@ def test_program(file: Path) -> Json:
 
 
 class Api:
-    """All items of a tree that a program can name."""
+    """All items of a tree that a program can name, including `doc(hidden)` ones."""
 
-    def __init__(self, folder: str, with_internal: bool) -> None:
+    def __init__(self, folder: str, is_release: bool) -> None:
         crates = [json.loads(file.read_text()) for file in sorted(Path(folder).glob("*.json"))]
         tests = [test_program(file) for file in sorted(Path(folder).glob("tests/*.json"))]
         if not crates or not tests:
             sys.exit(f"error: {folder} lacks the JSON files of rustdoc")
         crates += tests
-        self.with_internal = with_internal
         own = (Item(crate, data) for crate in crates for data in crate["index"].values())
         self.defined = {item.definition(): item for item in own if item.definition()}
         # What the types of this tree are called in signatures, if not as they are defined.
@@ -145,13 +140,13 @@ class Api:
         named = {item.definition() for path, item in self.public if path.startswith("tests of ")}
         # If two types have the same name, the last one counts in signatures.
         for definition, item in sorted(self.defined.items(), key=lambda it: it[0] not in named):
-            is_unnamed = with_internal or definition not in named
+            is_unnamed = not is_release or definition not in named
             program = HARNESSES.get(crate_of(definition), crate_of(definition))
             if is_unnamed and item.kind in ("struct", "enum") and program.startswith("tests of "):
                 self.public.append((f"{program}: the type {item.data['name']}", item))
 
-    def visible(self, items: list[Item]) -> list[Item]:
-        return [item for item in items if self.with_internal or not item.is_internal()]
+    def declarations(self) -> set[tuple[str, str]]:
+        return {one for path, item in self.public for one in self.offers(path, item, {})}
 
     def follow(self, item: Item) -> Item:
         """Returns the type for which an alias is only another name, or else the item."""
@@ -167,7 +162,7 @@ class Api:
         yield path, self.follow(item)
         if item.kind != "module":
             return
-        for child in self.visible(item.items(item.inner["items"])):
+        for child in item.items(item.inner["items"]):
             if child.kind == "use":
                 # A private module has no path. An item of std stays as the import.
                 local, *_ = *child.items([child.inner["id"]]), child
@@ -242,12 +237,12 @@ class Api:
         blocks = item.items(inner["impls"] if item.kind in ("struct", "enum") else [])
         for wrapped in self.wrapped(blocks):
             parts += wrapped.members()[0]
-        for part in self.visible(item.items(inner["items"]) if item.kind == "trait" else parts):
+        for part in item.items(inner["items"]) if item.kind == "trait" else parts:
             yield from self.offers(f"{path}::{part.data['name']}", part, known)
         for block in blocks + self.implemented.get(item.definition(), []):
             trait, target = block.inner["trait"], block.inner["for"]
             if not trait:
-                for part in self.visible(block.items(block.inner["items"])):
+                for part in block.items(block.inner["items"]):
                     name = f"{path}::{part.data['name']}"
                     yield from self.offers(name, part, known | {"Self": target})
             elif not block.inner["blanket_impl"] and not block.inner["is_negative"]:
@@ -268,6 +263,16 @@ class Api:
             yield from self.lists(f"{path}::{member.data['name']}", member)
 
 
+def is_inside(name: str, parents: set[str]) -> bool:
+    """Returns whether the item belongs to one of these types or modules, and so needs no line."""
+    return name.rpartition("::")[0] in parents or name.partition(" for ")[2] in parents
+
+
+def additions(old: Api, new: Api) -> list[str]:
+    added = {name for name, _ in new.declarations()} - {name for name, _ in old.declarations()}
+    return sorted(name for name in added if not is_inside(name, added))
+
+
 def breaks(old: Api, new: Api) -> Iterator[str]:
     """Yields a line for each change that breaks a program."""
     types = new.types()
@@ -277,12 +282,11 @@ def breaks(old: Api, new: Api) -> Iterator[str]:
         defaults = {one["name"]: one["kind"].get("type", {}).get("default") for one in gained}
         if defaults and all(defaults.values()):
             new.gained[successor] = defaults
-    before, now = ({one for at in api.public for one in api.offers(*at, {})} for api in (old, new))
+    before, now = old.declarations(), new.declarations()
     names = {name for name, _ in now}
     gone = {name for name, _ in before} - names
     for name, _ in before - now:
-        # If a type or a module is gone, its contents need no lines of their own.
-        if name.rpartition("::")[0] not in gone and name.partition(" for ")[2] not in gone:
+        if not is_inside(name, gone):
             yield f"{name} is gone" if name in gone else f"{name} has another declaration"
     lists = dict(one for at in new.public for one in new.lists(*at))
     for path, members in (one for at in old.public for one in old.lists(*at)):
@@ -295,7 +299,10 @@ def breaks(old: Api, new: Api) -> Iterator[str]:
 
 
 def main() -> None:
-    old, new = Api(sys.argv[1], with_internal=False), Api(sys.argv[2], with_internal=True)
+    old, new = Api(sys.argv[1], is_release=True), Api(sys.argv[2], is_release=False)
+    # A type counts once, so both sides must name it in the same way.
+    for name in additions(old, Api(sys.argv[2], is_release=True)):
+        print(f"new: {name}")
     found = sorted(set(breaks(old, new)))
     for line in found:
         print(f"error: {line}", file=sys.stderr)
